@@ -12,6 +12,11 @@
 
 #include "replica/fetch_op.h"
 
+/* The largest magnitude of a session id. A fetcher presents its id to the next broker at the same address,
+ * which may be Apache Kafka. Kafka 3.9 indexes its eight cache shards with id / (INT32_MAX / 8) and fails the
+ * request if that is out of bounds; these ids, of either sign, select shard 0. */
+#define FETCH_SESSION_ID_MAX ((1 << 27) - 1)
+
 struct fetch_sessions; /* [any thread] */
 
 int fetch_sessions_new(size_t max_sessions, struct fetch_sessions **ret) must_check;

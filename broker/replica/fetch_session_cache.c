@@ -51,7 +51,7 @@ static int32_t unused_id(const struct fetch_sessions *c, bool follower)
         do {
                 if (getrandom(&id, sizeof(id), 0) != sizeof(id))
                         id++;
-                id &= INT32_MAX;
+                id &= FETCH_SESSION_ID_MAX;
         } while (id == 0 || map_get_int(c->by_id, follower ? -(int32_t)id : (int32_t)id));
         return follower ? -(int32_t)id : (int32_t)id;
 }

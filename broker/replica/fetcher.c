@@ -41,6 +41,29 @@ bool fetch_entry_position(struct fetch_entry *e)
         return e->has_position;
 }
 
+static bool position_needs_sync(const struct fetch_entry *e)
+{
+        struct partition *p = e->p;
+        bool needed;
+
+        if (!atomic_load_explicit(&p->flushes, memory_order_relaxed))
+                return false;
+        pthread_mutex_lock(&p->lock);
+        needed = p->syncs && (!p->log || partition_log_recovery_point(p->log) < e->position.offset);
+        pthread_mutex_unlock(&p->lock);
+        return needed;
+}
+
+bool fetch_entry_sync(struct fetch_entry *e)
+{
+        if (!position_needs_sync(e))
+                return true;
+        replica_flush_now(e->f->owner->m, e->p);
+        /* After a failure the replica may be offline, which taking the position again detects. */
+        e->has_position = !position_needs_sync(e);
+        return e->has_position;
+}
+
 /* Who has much to catch up with has a lane of his own, where his large answers hold nobody up.
  *
  * Who has cut his log has not taken over the high watermark that came with the divergence (KAFKA-14704).

@@ -94,6 +94,9 @@ void fetch_entry_ranging(struct fetch_entry *e); /* on no list until the leader 
 void fetch_entry_drop(struct fetch_entry *e);
 /* Take the position if there is none; false: it follows somebody else by now. */
 bool fetch_entry_position(struct fetch_entry *e);
+/* With flush.messages=1 a fetch offset tells the leader that every record below it is on disk. Syncs the log
+ * if the position is not yet. false: the sync failed, and the position must not be sent. */
+bool fetch_entry_sync(struct fetch_entry *e) must_check;
 void fetcher_schedule(struct fetcher *f);
 /* Go on after a pause also when nothing else happens. */
 void fetcher_arm(struct fetcher *f, int64_t ms);

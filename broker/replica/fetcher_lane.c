@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "replica/fetch_session.h"
 #include "wire/fetch.h"
 
 #define VERSION_WITH_IDS 17
@@ -92,6 +93,18 @@ static void begin_anew(struct fetch_lane *lane, int64_t pause_ms)
         drop_left(lane);
 }
 
+/* A new connection may reach Apache Kafka instead of the broker that issued the session id. Older Stepdown
+ * leaders issue ids that Kafka cannot look up, so those are dropped; the leader evicts the idle session. */
+static void drop_unportable_session(struct fetch_lane *lane)
+{
+        if (lane->client && kclient_connected(lane->client))
+                return;
+        if (lane->session_id < -FETCH_SESSION_ID_MAX)
+                begin_anew(lane, 0);
+        if (lane->lost_id < -FETCH_SESSION_ID_MAX)
+                lane->lost_id = 0;
+}
+
 /* --- a request --- */
 
 /* Take the position of each partition; those that follow somebody else by now leave. Returns how many stay.
@@ -105,6 +118,10 @@ static size_t take_positions(struct fetch_lane *lane)
 
                 if (!fetch_entry_position(e)) {
                         fetch_entry_drop(e);
+                        continue;
+                }
+                if (!fetch_entry_sync(e)) {
+                        fetch_entry_delay(e, lane->f->owner->m->options.replica_fetch_backoff_ms);
                         continue;
                 }
                 if (uuid_is_zero(&e->position.topic_id) && !lane->by_name) {
@@ -323,6 +340,7 @@ void fetch_lane_schedule(struct fetch_lane *lane)
 
         if (!may_send(lane))
                 return;
+        drop_unportable_session(lane);
         fetcher_hold_back(lane);
         n = take_positions(lane);
         if (lane->must_begin) {
@@ -401,7 +419,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
                 return;
         r = partition_follow_answer(e->p, e->epoch, &answer, &action);
         if (r == 0) {
-                /* Where every record is to be synced, our next fetch says that ours are. */
+                /* If this fails, fetch_entry_sync() holds the next fetch back. */
                 if (a->records.len > 0 && partition_flush_due(e->p, clock_real_ms()))
                         replica_flush_now(e->f->owner->m, e->p);
                 e->has_position = action == FOLLOWER_APPEND && !moves;

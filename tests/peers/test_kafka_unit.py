@@ -3,6 +3,7 @@
 import shutil
 import unittest
 
+import cluster as c
 import kafka_peer
 from existing_unit import ExistingUnit
 from hosts_case import HostsCase
@@ -18,6 +19,25 @@ class KafkaUnit(ExistingUnit, HostsCase):
         except kafka_peer.Missing as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()
+
+    def wait_in_sync(self):
+        """Kafka has no admin listener, so only the controller can report on it."""
+        if self.show(2, "ActiveState", "kafka") != "active":
+            super().wait_in_sync()
+            return
+
+        def settled():
+            v = self.view()
+            kafkas = [b["id"] for b in v["brokers"] if not b["admin"]]
+            return kafkas == [2] and not v["under_replicated"] and not v["offline"]
+
+        c.wait_for("Kafka is in every ISR", settled, interval=0.1)
+
+    def tearDown(self):
+        """Kafka took over a Stepdown broker's address, so followers sent it their old fetch session ids."""
+        journal = self.journal(2, "kafka")
+        self.assertIn("started (kafka.server.KafkaServer)", journal)
+        self.assertNotIn("IndexOutOfBoundsException", journal)
 
     def configure(self, root):
         settings = {

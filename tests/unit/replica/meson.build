@@ -15,6 +15,10 @@ exe = executable('test_fetcher', 'test_fetcher.c', 'replica_pair.c', dependencie
     link_args: '-Wl,--wrap=loop_add_timer')
 test('replica/fetcher', exe, suite: 'unit', protocol: 'exitcode')
 
+exe = executable('test_follower_sync', 'test_follower_sync.c', 'replica_pair.c',
+    dependencies: [replica_testing_dep, net_dep], link_args: '-Wl,--wrap=fs_sync_dir')
+test('replica/follower_sync', exe, suite: 'unit', protocol: 'exitcode')
+
 exe = executable('test_flush', 'test_flush.c', dependencies: replica_testing_dep,
     link_args: ['-Wl,--wrap=fdatasync', '-Wl,--wrap=mkdir', '-Wl,--wrap=pread64', '-Wl,--wrap=pwrite64'])
 test('replica/flush', exe, suite: 'unit', protocol: 'exitcode')

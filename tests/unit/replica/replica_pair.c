@@ -44,6 +44,8 @@ static void on_fetched(struct replica_response *r, void *userdata)
         body = *(const struct fetch_response *)r->body;
         if (atomic_load(&x->peer->is_kafka))
                 body.session_id = -body.session_id;
+        if (body.session_id != 0)
+                body.session_id += atomic_load(&x->peer->id_shift);
         if (is_held(x, r, &body))
                 return;
         reply(x, &fetch_response_wire, &body);
@@ -92,6 +94,10 @@ static void handle(struct exchange *x)
 
                 atomic_store(&x->peer->longest_wait_ms,
                              MAX(atomic_load(&x->peer->longest_wait_ms), req->max_wait_ms));
+                if (req->session_id / (INT32_MAX / 8) < 0)
+                        (void)atomic_fetch_add(&x->peer->n_unshardable_ids, 1);
+                if (req->session_id != 0)
+                        req->session_id -= atomic_load(&x->peer->id_shift);
                 if (atomic_load(&x->peer->is_kafka))
                         req->session_id = -req->session_id;
                 replica_manager_fetch(x->node->rm, x->body, &call);

@@ -15,7 +15,9 @@ struct peer {
         struct net_server *server;
         uint16_t port;
         _Atomic int n_requests;
-        atomic_bool is_kafka; /* gives session ids as Apache Kafka does */
+        atomic_bool is_kafka;          /* gives session ids as Apache Kafka does */
+        _Atomic int32_t id_shift;      /* added to its session ids, to imitate an older Stepdown leader */
+        _Atomic int n_unshardable_ids; /* fetches with a session id outside Kafka 3.9's cache shards */
         _Atomic int32_t longest_wait_ms;
         bool holds;               /* node.lock, with the next two: its answers to fetches */
         struct exchange *held[4]; /* more than a follower waits for */

@@ -472,6 +472,15 @@ static void who_was_left_out_has_the_next_answer(void **state)
         outcome_done(&o);
 }
 
+/* Kafka 3.9 may replace this broker at the same address and then receives the ids that it issued. */
+static void session_ids_select_kafkas_first_cache_shard(void **state)
+{
+        for (int i = 0; i < 20; i++) {
+                assert_int_equal(begin(*state, 2) / (INT32_MAX / 8), 0);
+                assert_int_equal(begin(*state, -1) / (INT32_MAX / 8), 0);
+        }
+}
+
 static void what_another_session_said_last_stands(void **state)
 {
         /* A follower has two; a partition that changed over is for a moment in both. */
@@ -772,6 +781,7 @@ int main(void)
                 TEST(an_append_is_seen_by_requests_that_overtake_each_other),
                 TEST(who_was_left_out_has_the_next_answer),
                 TEST(what_another_session_said_last_stands),
+                TEST(session_ids_select_kafkas_first_cache_shard),
                 TEST(who_has_gone_leaves_no_session),
                 TEST(a_name_that_no_topic_can_have_is_not_kept),
                 TEST(a_topic_by_name_works_as_well),

@@ -498,6 +498,38 @@ static void a_connection_that_breaks_leaves_no_session(void **state)
         assert_in_range(metric_value("stepdown_fetch_sessions") - before, 1, 2); /* one a lane */
 }
 
+static void replace_older_leader_with_kafka(struct pair *t, bool idle)
+{
+        struct peer *leader = &t->peers[0];
+
+        atomic_store(&leader->id_shift, -(1 << 30));
+        assign(t, 0, 1, 1);
+        write_one(&leader->node, 0, -1, KAFKA_NONE);
+        assert_true(atomic_load(&leader->n_unshardable_ids) > 0);
+        if (idle) {
+                assign(t, 0, 2, 2);
+                write_one(&t->peers[1].node, 0, -1, KAFKA_NONE);
+        }
+        close_server(leader);
+        atomic_store(&leader->id_shift, 0);
+        atomic_store(&leader->n_unshardable_ids, 0);
+        atomic_store(&leader->is_kafka, true);
+        open_server(leader);
+        assign(t, 0, 1, 3);
+        write_one(&leader->node, 0, -1, KAFKA_NONE);
+        assert_int_equal(atomic_load(&leader->n_unshardable_ids), 0);
+}
+
+static void an_older_leaders_session_id_is_not_sent_to_kafka(void **state)
+{
+        replace_older_leader_with_kafka(*state, false);
+}
+
+static void an_older_leaders_idle_session_id_is_not_sent_to_kafka(void **state)
+{
+        replace_older_leader_with_kafka(*state, true);
+}
+
 static void a_leader_that_moved_is_found_at_its_new_port(void **state)
 {
         struct pair *t = *state;
@@ -737,6 +769,8 @@ int main(void)
                 TEST(a_partition_that_the_leader_lacks_does_not_stop_the_others),
                 TEST(a_leader_that_comes_back_is_found_again),
                 TEST(a_connection_that_breaks_leaves_no_session),
+                TEST(an_older_leaders_session_id_is_not_sent_to_kafka),
+                TEST(an_older_leaders_idle_session_id_is_not_sent_to_kafka),
                 TEST(a_leader_that_moved_is_found_at_its_new_port),
                 TEST(who_is_about_to_stop_follows_only_where_it_is_needed),
                 TEST(a_follower_rejoins_the_isr),
