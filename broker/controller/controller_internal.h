@@ -425,6 +425,9 @@ int slot_init(struct controller *c) must_check;
 void slot_load(struct controller *c, ctl_drop_fn loaded, void *arg); /* read it; then @loaded(@arg) */
 void slot_submit(struct controller *c, struct slot_op *op); /* it will be made, and @op->done called */
 void slot_tick(struct controller *c);                       /* leases, and what brokers did */
+/* slot_settle(), then slot_release_empty() for holders without replicas. True: @s must be written. */
+bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
+                         size_t n_peers, const struct slot_now *now);
 void slot_settle_soon(struct controller *c);
 void slot_forget(struct controller *c);
 void slot_free(struct controller *c);

@@ -123,7 +123,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                 free(peers);
                 return false;
         }
-        changed = slot_settle(next, peers, n, &now);
+        changed = slot_follow_brokers(c, next, peers, n, &now);
         waiting = next->n_waiting;
         q->verdict = slot_take(next, &a, peers, n, &now, &holder);
         free(peers);

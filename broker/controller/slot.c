@@ -215,6 +215,29 @@ void slot_submit(struct controller *c, struct slot_op *op)
 
 /* --- what happens by itself --- */
 
+/* Replicas that only await deletion do not count. @b is NULL for a broker that no assignment names. */
+static bool hosts_replicas(const struct controller *c, const struct ctx_broker *b)
+{
+        for (size_t i = 0; b && i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+
+                if (!p->topic->deleting && !(p->finishing && p->slots[b->hosted[i].slot].removing))
+                        return true;
+        }
+        return false;
+}
+
+bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
+                         size_t n_peers, const struct slot_now *now)
+{
+        bool changed = slot_settle(s, peers, n_peers, now);
+
+        for (size_t i = s->n_holders; i-- > 0;)
+                if (!hosts_replicas(c, ctx_broker(&c->ctx, s->holders[i].broker)))
+                        changed |= slot_release_empty(s, s->holders[i].broker, now);
+        return changed;
+}
+
 static bool settle_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
 {
         struct slot_now now = slot_clock(c);
@@ -224,7 +247,7 @@ static bool settle_apply(struct controller *c, struct slot_op *op, struct znode_
 
         (void)op;
         peers = slot_peers(c, slot_needs_missing(next), &n);
-        changed = peers && slot_settle(next, peers, n, &now);
+        changed = peers && slot_follow_brokers(c, next, peers, n, &now);
         free(peers);
         return changed;
 }

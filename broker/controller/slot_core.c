@@ -362,6 +362,18 @@ bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_p
         return changed;
 }
 
+bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_now *now)
+{
+        const struct slot_holder *h = slot_holder_of(s, broker);
+
+        if (!h || h->state != SLOT_DOWN || s->cluster_stop)
+                return false;
+        /* No new kind of end: an older controller would reject the whole znode. */
+        note_end(s, h, SLOT_END_RETURNED, "its broker is stopped and hosts no replicas", now);
+        remove_holder(s, (size_t)(h - s->holders));
+        return true;
+}
+
 bool slot_needs_missing(const struct znode_slot *s)
 {
         for (size_t i = 0; i < s->n_holders; i++)

@@ -61,6 +61,9 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
 /* Follow what brokers and the clock did. True: @s has changed in a way that is to be written. */
 bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_peers,
                  const struct slot_now *now);
+/* @broker hosts no replicas. If it is down it releases the slot, because no partition waits for its return.
+ * During a cluster shutdown it does not: releasing the last holder would end that mode. True: @s changed. */
+bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_now *now);
 /* Does slot_settle() look at what peers are missing? */
 bool slot_needs_missing(const struct znode_slot *s);
 /* The drain of @broker is undone: its id is over, and if it had begun it holds the slot until it is in every
