@@ -83,16 +83,17 @@ class Life(Round):
         with ZooKeeperClient(self.cluster.zookeeper) as z:
             return z.session_of(f"/brokers/ids/{b.id}") not in (0, session)
 
-    def reassign(self):
-        parts = c.wait_for("partitions are listed", lambda: self.cluster.partitions("moved"))
+    def reassign(self, topic="moved", replicas=2, meanwhile=lambda: None):
+        parts = c.wait_for("partitions are listed", lambda: self.cluster.partitions(topic))
         ids = [b.id for b in self.cluster.brokers]
-        wanted = {p["partition"]: self.rng.sample(ids, 2) for p in parts}
+        wanted = {p["partition"]: self.rng.sample(ids, replicas) for p in parts}
         file = self.cluster.dir / "reassign.json"
-        rows = [{"topic": "moved", "partition": p, "replicas": r} for p, r in wanted.items()]
+        rows = [{"topic": topic, "partition": p, "replicas": r} for p, r in wanted.items()]
         file.write_text(json.dumps({"version": 1, "partitions": rows}))
         self.tool("reassign", "--manual-assignment-json-file", file, "--execute", "--additional")
+        meanwhile()
         c.wait_for("replicas have moved",
-                   lambda: {p["partition"]: p["replicas"] for p in self.cluster.partitions("moved") or []} == wanted, 120)
+                   lambda: {p["partition"]: p["replicas"] for p in self.cluster.partitions(topic) or []} == wanted, 120)
 
     def pause(self):
         """A machine that stands still, for less or more than a session lasts."""
@@ -135,8 +136,8 @@ class Elections:
 
     line = re.compile(rb"LeaderAndIsr request \(Leader:(-?\d+),.*?LeaderEpoch:(\d+),.*for partition \[(.*)\]")
 
-    def __init__(self, cluster):
-        self.files = {b.dir / "data" / "state-change.log": None for b in cluster.brokers}
+    def __init__(self, cluster, file="data/state-change.log"):
+        self.files = {b.dir / file: None for b in cluster.brokers}
         self.leaders = {}  # partition: {epoch: leader}
         self.doubles = []
 

@@ -209,6 +209,8 @@ STAGES = [
     ("kubernetes-real", "a real Kubernetes", python_tests("kubernetes", "build", "test_r*.py")),
     ("hostile", "floods of clients and foreign znodes", python_tests("hostile", "build", env=in_memory())),
     ("soak-short", "seconds of a cluster's life", python_tests("soak", "build", env=in_memory())),
+    ("faults", "seeded schedules of operator faults", python_tests("faults", "build", env=in_memory())),
+    ("upgrade", "a rolling upgrade from the last release", python_tests("upgrade", "build", env=in_memory())),
     (
         "cluster-tsan",
         "a cluster under TSan",
@@ -230,6 +232,7 @@ LANES = {
     "clusters": {"cluster"},
     "hosts": {
         "systemd", "kubernetes", "kubernetes-real", "hostile", "peers", "soak-short", "soak", "soak-asan", "soak-tsan",
+        "faults", "upgrade",
     },
     "fuzz": {"fuzz"},
     "last": {"cluster-tsan"},  # wants the machine for itself; fuzzing gives way to anything

@@ -106,12 +106,16 @@ def freeze(pid):
 
 
 class Broker:
+    host = "127.0.0.1"
+    launcher = ()  # command prefix of its processes, such as nsenter
+
     def __init__(self, cluster, number):
         self.cluster = cluster
         self.id = number
         self.dir = cluster.dir / f"b{number}"
         self.process = None
         self.env = {}
+        self.build = cluster.build  # differs between brokers during an upgrade
 
     # --- files ---
     @property
@@ -120,7 +124,7 @@ class Broker:
 
     @property
     def address(self):
-        return f"127.0.0.1:{self.settings['kafka']}"
+        return f"{self.host}:{self.settings['kafka']}"
 
     @property
     def admin_port(self):
@@ -144,7 +148,7 @@ class Broker:
         c = {
             "broker.id": self.id,
             "listeners": f"PLAINTEXT://{self.address}",
-            "admin.listener": f"127.0.0.1:{self.admin_port}",
+            "admin.listener": f"{self.host}:{self.admin_port}",
             "log.dirs": str(self.dir / "data"),
             "zookeeper.connect": self.cluster.zookeeper_for(self),
             **extra,
@@ -153,8 +157,8 @@ class Broker:
 
     def configure_sidecar(self, extra):
         scheme = "https" if self.cluster.tls else "http"
-        own = f"{scheme}://127.0.0.1:{self.admin_port}"
-        others = [f"{scheme}://127.0.0.1:{b.admin_port}" for b in self.cluster.brokers if b is not self]
+        own = f"{scheme}://{self.host}:{self.admin_port}"
+        others = [f"{scheme}://{b.host}:{b.admin_port}" for b in self.cluster.brokers if b is not self]
         c = {
             "broker.id": self.id,
             "admin.endpoints": ",".join([own, *others]),
@@ -173,7 +177,7 @@ class Broker:
             env |= self.env
         with log:
             p = subprocess.Popen(
-                [str(program), "--config", str(config)],
+                [*self.launcher, str(program), "--config", str(config)],
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=log,
@@ -184,12 +188,12 @@ class Broker:
         return p
 
     def start(self, wait=True):
-        self.process = self._spawn("broker", self.cluster.build / "broker" / "stepdown-broker", self.dir / "broker.yaml")
+        self.process = self._spawn("broker", self.build / "broker" / "stepdown-broker", self.dir / "broker.yaml")
         if wait:
             self.wait_running()
 
     def start_sidecar(self):
-        return self._spawn("sidecar", self.cluster.build / "sidecar" / "stepdown-sidecar", self.dir / "sidecar.yaml")
+        return self._spawn("sidecar", self.build / "sidecar" / "stepdown-sidecar", self.dir / "sidecar.yaml")
 
     def pid(self, name="broker"):
         try:
@@ -246,16 +250,17 @@ class Broker:
         return self.process.wait(10) if self.process else None
 
     # --- admin ---
-    def connect_admin(self, port, timeout):
+    def connect_admin(self, port, timeout, host=None):
+        host = host or self.host
         if self.cluster.tls:
-            return http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=self.cluster.tls)
-        return http.client.HTTPConnection("127.0.0.1", port, timeout=timeout)
+            return http.client.HTTPSConnection(host, port, timeout=timeout, context=self.cluster.tls)
+        return http.client.HTTPConnection(host, port, timeout=timeout)
 
     def request(self, method, path, body=None, timeout=10, redirects=3):
         """(status, parsed body) of an admin request; follows the 307 to the controller. An answer cut short is an OSError, too."""
-        port = self.admin_port
+        host, port = self.host, self.admin_port
         for _ in range(redirects + 1):
-            c = self.connect_admin(port, timeout)
+            c = self.connect_admin(port, timeout, host)
             try:
                 c.request(method, path, body=None if body is None else json.dumps(body))
                 r = c.getresponse()
@@ -268,7 +273,9 @@ class Broker:
             if r.status != 307:
                 is_json = (r.getheader("Content-Type") or "").startswith("application/json")
                 return r.status, json.loads(text) if is_json else text.decode()
-            port = urllib.parse.urlsplit(location).port
+            target = urllib.parse.urlsplit(location)
+            port = target.port
+            host = next((b.host for b in self.cluster.brokers if b.host == target.hostname), host)
         raise ClusterError(f"too many redirects for {method} {path}")
 
     def metric(self, row, timeout=10):
@@ -289,6 +296,8 @@ class Broker:
 
 class Cluster:
     tls = None  # an ssl.SSLContext, when the admin listeners speak TLS
+    broker_class = Broker
+    zookeeper_host = "127.0.0.1"
 
     def __init__(self, directory, build=None):
         self.dir = Path(directory).resolve()
@@ -319,7 +328,7 @@ class Cluster:
 
     def start_zookeeper(self):
         port = ["--port", self.zookeeper.rsplit(":", 1)[1]] if self.zookeeper else []
-        self.zookeeper = self._zk("start", "--no-sync", *port)
+        self.zookeeper = self._zk("start", "--no-sync", "--host", self.zookeeper_host, *port)
 
     def stop_zookeeper(self):
         self._zk("stop")
@@ -338,7 +347,7 @@ class Cluster:
         if (self.dir / "cluster.json").exists():
             raise ClusterError(f"there is a cluster in {self.dir} already: `tests/support/cluster down --dir {self.dir}` ends it")
         self.start_zookeeper()
-        self.brokers = [Broker(self, i) for i in range(1, brokers + 1)]
+        self.brokers = [self.broker_class(self, i) for i in range(1, brokers + 1)]
         (self.dir / "cluster.json").write_text(
             json.dumps({"zookeeper": self.zookeeper, "brokers": [b.id for b in self.brokers]})
         )
@@ -404,7 +413,7 @@ class Cluster:
 
         return wait_for(f"the controller sees {n} brokers", registered, timeout)
 
-    def wait_in_sync(self, timeout=60):
+    def wait_in_sync(self, timeout=60, interval=0.02):
         """Every partition has a leader and a full ISR, every running broker says it is in sync, and the controller knows each
         in its present life: of one that has just been killed and started it may not have heard yet."""
 
@@ -416,7 +425,7 @@ class Cluster:
             alive = {i: s["epoch"] if s and s["in_sync"] else None for i, s in own.items() if s is not False}
             return c if alive == {b["id"]: b["epoch"] for b in c["brokers"]} else None
 
-        return wait_for("all partitions are in sync", settled, timeout)
+        return wait_for("all partitions are in sync", settled, timeout, interval)
 
     def partitions(self, topic=None):
         body = self.get("/v1/partitions" + (f"?topic={topic}" if topic else ""))
@@ -439,7 +448,7 @@ class Cluster:
         )
 
     def endpoints(self):
-        return ",".join(f"http://127.0.0.1:{b.admin_port}" for b in self.brokers)
+        return ",".join(f"http://{b.host}:{b.admin_port}" for b in self.brokers)
 
     def create_topic(self, topic, partitions, rf, **config):
         args = ["topics", "create", "--topic", topic, "--partitions", partitions, "--replication-factor", rf]

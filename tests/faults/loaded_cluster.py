@@ -1,0 +1,100 @@
+"""A cluster under load, the operator's commands on it, and the checks that apply whatever the fault."""
+
+import json
+import subprocess
+
+import cluster as c
+from controller_history import History
+from workloads import MIN_ISR
+
+POLL_S = 0.1
+
+
+def require(condition, message):
+    if not condition:
+        raise c.ClusterError(message)
+
+
+class LoadedCluster:
+    def __init__(self, cluster, workloads):
+        self.cluster = cluster
+        self.workloads = [workload(cluster) for workload in workloads]
+        self.verdicts = []
+
+    def start_load(self):
+        for workload in self.workloads:
+            workload.start()
+        self.expect_healthy()
+
+    def close(self):
+        for workload in self.workloads:
+            workload.close()
+        self.cluster.down()
+
+    def drain(self, broker, *flags, verdicts=("drained",)):
+        """Run the drain as ExecStop= does, with the broker's own version of the client, and check its verdict."""
+        file = broker.dir / "last-stop.json"
+        file.unlink(missing_ok=True)
+        r = subprocess.run(
+            [*broker.launcher, broker.build / "broker/cli/stepdown", "drain", "--wait", "--deadline", "90s",
+             "--config", broker.dir / "sidecar.yaml", "--result-file", file, *flags],
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=150, check=False)
+        verdict = json.loads(file.read_text())["verdict"] if file.exists() else None
+        require(verdict in verdicts and r.returncode == 0,
+                f"the drain of broker {broker.id} returned {verdict} with status {r.returncode}, "
+                f"expected {' or '.join(verdicts)}: {(r.stdout + r.stderr)[-500:]}")
+        if verdict == "drained":
+            self.check_drained(broker, others_stay="cluster-stop" not in verdicts)
+        self.verdicts.append(verdict)
+
+    def check_drained(self, broker, others_stay):
+        """Compare the verdict with ZooKeeper's transaction log instead of trusting the controller."""
+        for path, state in History(self.cluster).states.items():
+            writable = len(set(state["isr"]) - {broker.id}) >= MIN_ISR
+            require(state["leader"] != broker.id and (writable or not others_stay),
+                    f"broker {broker.id} is reported as drained, but {path} is {state}")
+
+    def terminate(self, broker):
+        status = broker.stop()
+        require(status == 0, f"broker {broker.id} exited with status {status} after SIGTERM")
+
+    def stop(self, broker, *flags, verdicts=("drained",)):
+        self.drain(broker, *flags, verdicts=verdicts)
+        self.terminate(broker)
+
+    def expect_progress(self):
+        for workload in self.workloads:
+            workload.expect_progress()
+
+    def expect_healthy(self):
+        """Without further commands, every replica catches up, the drain slot is released and clients are served."""
+        for broker in self.cluster.brokers:
+            require(broker.running(), f"broker {broker.id} exited with status {broker.process.returncode}")
+            require(broker.pid("sidecar"), f"the sidecar of broker {broker.id} exited")
+        self.cluster.wait_in_sync(interval=POLL_S)
+        c.wait_for("the drain slot is free", self.slot_is_free, 60, POLL_S)
+        self.expect_progress()
+        self.expect_identical_replicas()
+        self.cluster.wait_in_sync(interval=POLL_S)
+        for workload in self.workloads:
+            workload.on_healthy()
+
+    def slot_is_free(self):
+        status = self.cluster.get("/v1/brokers/1/drain")
+        return status and status["slot"] is None
+
+    def expect_identical_replicas(self):
+        """ISR membership is only a claim. Every replica's segments must hold the same bytes."""
+        topics = {workload.topic for workload in self.workloads}
+        for p in c.wait_for("the controller lists the partitions", self.cluster.partitions, 60, POLL_S):
+            if p["topic"] in topics:
+                name = f"{p['topic']}-{p['partition']}"
+                dirs = [self.cluster[i].dir / "data" / name for i in p["replicas"]]
+                c.wait_for(f"the replicas of {name} are identical", lambda dirs=dirs: same_logs(dirs), 30)
+
+
+def same_logs(directories):
+    try:
+        return len({b"".join(f.read_bytes() for f in sorted(d.glob("*.log"))) for d in directories}) == 1
+    except FileNotFoundError:  # a truncation removed the segment
+        return False

@@ -1,0 +1,63 @@
+"""A cluster whose brokers each have a network namespace, so that any two hosts can be partitioned.
+
+The calling process must have been started with ISOLATE. Its own namespace holds the bridge, the clients and
+ZooKeeper. The namespaces have no names and no route out, and they disappear with their processes.
+"""
+
+import contextlib
+import os
+import subprocess
+
+import cluster as c
+
+ISOLATE = ["unshare", "--net", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+SUBNET = "192.0.2"  # reserved for documentation (RFC 5737)
+CLIENTS, ZOOKEEPER = f"{SUBNET}.100", f"{SUBNET}.101"
+UNUSED_MAC = "02:00:00:00:00:ff"
+
+
+def unavailable():
+    """Why this machine cannot create the network, or None."""
+    r = subprocess.run([*ISOLATE, "ip", "link", "add", "name", "switch", "type", "bridge"],
+                       capture_output=True, text=True, check=False)
+    return f"cannot create network namespaces (run as root): {r.stderr.strip()}" if r.returncode else None
+
+
+def ip(*commands, launcher=()):
+    subprocess.run([*launcher, "ip", "-batch", "-"], input="\n".join(commands) + "\n", text=True, check=True)
+
+
+class NamespacedBroker(c.Broker):
+    def __init__(self, cluster, number):
+        super().__init__(cluster, number)
+        self.host = f"{SUBNET}.{number}"
+        # The holder keeps the namespace across broker restarts, and exits when this process closes its input.
+        self.holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"],
+                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.holder.stdout.readline()
+        self.launcher = ("nsenter", f"--net=/proc/{self.holder.pid}/ns/net")
+        ip(f"link add name port{number} type veth peer name eth0 netns {self.holder.pid}",
+           f"link set port{number} master switch up")
+        ip("link set lo up", f"address add {self.host}/24 dev eth0", "link set eth0 up", launcher=self.launcher)
+
+
+class NamespacedCluster(c.Cluster):
+    broker_class = NamespacedBroker
+    zookeeper_host = ZOOKEEPER
+
+    def __init__(self, directory, build=None):
+        super().__init__(directory, build)
+        ip("link set lo up", "link add name switch address 02:00:00:00:00:01 type bridge",
+           f"address add {CLIENTS}/24 dev switch", f"address add {ZOOKEEPER}/24 dev switch", "link set switch up")
+
+
+@contextlib.contextmanager
+def dropping(routes):
+    """For each (broker, address), silently drop the packets that the broker sends to the address."""
+    for broker, address in routes:
+        ip(f"neighbour replace {address} lladdr {UNUSED_MAC} nud permanent dev eth0", launcher=broker.launcher)
+    try:
+        yield
+    finally:
+        for broker, address in routes:
+            ip(f"neighbour delete {address} dev eth0", launcher=broker.launcher)

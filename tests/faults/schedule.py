@@ -1,0 +1,104 @@
+"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS WORKLOAD...
+
+Prints each step and writes DIRECTORY/result.json.
+"""
+
+import contextlib
+import json
+import subprocess
+import sys
+from datetime import UTC, datetime
+from pathlib import Path
+
+import cluster as c
+from controller_history import History
+from faults import SESSION_S, Faults, describe, plan
+from life import Elections
+from loaded_cluster import LoadedCluster, require
+from network import NamespacedCluster
+from workloads import WORKLOADS
+
+
+def broker_config(broker):
+    return {
+        "zookeeper.session.timeout.ms": SESSION_S * 1000,
+        "replica.lag.time.max.ms": 4000,
+        "replica.high.watermark.checkpoint.interval.ms": 500,
+        "log.flush.offset.checkpoint.interval.ms": 3000,
+        "log.segment.bytes": 32768,
+        "state.change.log": str(broker.dir / "state-change.log"),  # outside the disk that faults damage
+    }
+
+
+def note(text):
+    print(datetime.now(UTC).strftime("%H:%M:%S.%f")[:-3], text, flush=True)
+
+
+class Schedule:
+    def __init__(self, directory, workloads):
+        self.cluster = NamespacedCluster(directory)
+        self.loaded = LoadedCluster(self.cluster, workloads)
+        self.failures, self.steps, self.leader_changes = [], 0, 0
+
+    @contextlib.contextmanager
+    def recording_failure(self):
+        try:
+            yield
+        except (c.ClusterError, OSError, subprocess.SubprocessError) as e:
+            note(f"FAILED: {e}")
+            if not self.failures:
+                self.save_state()
+            self.failures.append(str(e))
+
+    def save_state(self):
+        state = {b.id: b.try_get("/v1/broker") for b in self.cluster.brokers}
+        state["cluster"] = self.cluster.get("/v1/partitions")
+        (self.cluster.dir / "state.json").write_text(json.dumps(state))
+
+    def check_history(self):
+        elections = Elections(self.cluster, "state-change.log")
+        elections.read()
+        self.leader_changes = elections.changes()
+        wrong = elections.doubles + History(self.cluster).wrong
+        require(not wrong, f"invalid leadership history: {wrong[:3]}")
+
+    def run(self, seed, length):
+        brokers, steps = plan(seed, length)
+        self.cluster.up(brokers, config=broker_config)
+        self.loaded.start_load()
+        faults = Faults(self.loaded, seed, lambda text: note("  " + text))
+        with self.recording_failure():
+            for name, parameters in steps:
+                note(describe(name, parameters))
+                getattr(faults, name)(**parameters)
+                self.loaded.expect_healthy()
+                self.steps += 1
+        note("verify")
+        for check in (*(w.verify for w in self.loaded.workloads), self.check_history):
+            with self.recording_failure():
+                check()
+
+    def figures(self):
+        workloads = self.loaded.workloads
+        return {
+            "steps": self.steps,
+            "acked": sum(w.acked for w in workloads),
+            "lost": sum(w.lost or 0 for w in workloads),
+            "unverified": int(any(w.lost is None for w in workloads)),
+            "verdicts": len(self.loaded.verdicts),
+            "leader_changes": self.leader_changes,
+        }
+
+
+def main(directory, seed, length, *workloads):
+    if len(Path("/proc/net/route").read_text().splitlines()) > 1:
+        sys.exit("schedule.py needs an empty network namespace: use tests/faults/run")
+    schedule = Schedule(Path(directory), [WORKLOADS[name] for name in workloads])
+    with contextlib.closing(schedule.loaded):
+        schedule.run(int(seed), int(length))
+    (Path(directory) / "result.json").write_text(json.dumps(schedule.figures()))
+    return 1 if schedule.failures else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))

@@ -1,0 +1,43 @@
+"""Builds the programs of the last release from the git history, and caches them in build-release/."""
+
+import fcntl
+import subprocess
+
+import cluster as c
+
+COMMIT = "3438131946b10cf85a19d0e570b04ff6479c8ea1"
+PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
+
+
+class NoHistoryError(Exception):
+    pass
+
+
+def run(*command, data=b""):
+    r = subprocess.run(command, input=data, capture_output=True, check=False)
+    if r.returncode != 0:
+        output = (r.stdout + r.stderr).decode(errors="replace")
+        raise c.ClusterError(f"{' '.join(map(str, command))} failed: {output[-3000:]}")
+    return r.stdout
+
+
+def archive():
+    try:
+        return run("git", "-C", c.ROOT, "archive", COMMIT)
+    except (c.ClusterError, FileNotFoundError) as e:
+        raise NoHistoryError(f"cannot read commit {COMMIT[:7]}; use a full git clone ({str(e).strip()})") from e
+
+
+def build():
+    """Returns the build directory. Raises NoHistoryError in a shallow clone or an unpacked archive."""
+    source = c.ROOT / "build-release" / COMMIT[:7]
+    directory = source / "build"
+    source.mkdir(parents=True, exist_ok=True)
+    with open(source / ".lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (directory / "build.ninja").exists():
+            run("tar", "-x", "-C", source, data=archive())
+            run("meson", "setup", directory, source, "--prefix=/usr", "-Dtests=false", "-Dwerror=false",
+                "-Doptimization=0", "-Ddebug=false")
+        run("ninja", "-C", directory, *PROGRAMS)
+    return directory
