@@ -1,4 +1,4 @@
-"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS WORKLOAD...
+"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS
 
 Prints each step and writes DIRECTORY/result.json.
 """
@@ -35,9 +35,9 @@ def note(text):
 
 
 class Schedule:
-    def __init__(self, directory, workloads):
+    def __init__(self, directory):
         self.cluster = NamespacedCluster(directory)
-        self.loaded = LoadedCluster(self.cluster, workloads)
+        self.loaded = LoadedCluster(self.cluster, WORKLOADS)
         self.failures, self.steps, self.leader_changes = [], 0, 0
 
     @contextlib.contextmanager
@@ -90,10 +90,10 @@ class Schedule:
         }
 
 
-def main(directory, seed, length, *workloads):
+def main(directory, seed, length):
     if len(Path("/proc/net/route").read_text().splitlines()) > 1:
         sys.exit("schedule.py needs an empty network namespace: use tests/faults/run")
-    schedule = Schedule(Path(directory), [WORKLOADS[name] for name in workloads])
+    schedule = Schedule(Path(directory))
     with contextlib.closing(schedule.loaded):
         schedule.run(int(seed), int(length))
     (Path(directory) / "result.json").write_text(json.dumps(schedule.figures()))

@@ -108,4 +108,4 @@ class Idle(Workload):
         self.record_loss(len(set(range(self.acked)) - set(map(int, self.read_all("%s\n").split()))))
 
 
-WORKLOADS = {workload.topic: workload for workload in (Stream, Idle)}
+WORKLOADS = (Stream, Idle)

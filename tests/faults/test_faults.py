@@ -1,0 +1,62 @@
+"""Fixed schedules that cover every fault, and proof that the runner's checks detect lost data."""
+
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "soak"))
+
+import cluster as c
+import network
+from faults import FAULTS, plan
+from harness import ClusterCase
+from loaded_cluster import LoadedCluster
+from workloads import Idle, Stream, Workload
+
+SEEDS = (1, 3, 11, 14, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
+STEPS = 3
+
+
+class FixedSchedules(unittest.TestCase):
+    def test_seeds_cover_every_choice_of_every_fault(self):
+        wanted = {(name, key, value) for name, (_, choices) in FAULTS.items() for key in choices
+                  for value in choices[key]}
+        covered = {(name, *choice) for seed in SEEDS for name, chosen in plan(seed, STEPS)[1]
+                   for choice in chosen.items()}
+        self.assertEqual(wanted - covered, set(), "find seeds for these with tests/faults/run --list")
+
+    def test_no_acknowledged_record_is_lost_and_the_cluster_heals(self):
+        if why := network.unavailable():
+            self.skipTest(why)
+        command = [c.ROOT / "tests/faults/run", "--jobs", "4", "--steps", str(STEPS), *map(str, SEEDS)]
+        r = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
+        print(r.stdout, flush=True)
+        self.assertEqual(r.returncode, 0, "the failed schedules are listed above")
+        self.assertRegex(r.stdout, rf"failed=0 steps={len(SEEDS) * STEPS} acked=[1-9]\d* lost=0 unverified=0 ")
+
+
+class Checks(ClusterCase):
+    def test_a_false_verdict_and_records_lost_after_they_were_read_are_detected(self):
+        loaded = LoadedCluster(self.cluster, (Stream, Idle))
+        stream = loaded.workloads[0]
+        self.addCleanup(stream.close)
+        loaded.start_load()
+        with self.assertRaisesRegex(c.ClusterError, "broker 1 is reported as drained, but"):
+            loaded.check_drained(self.cluster[1], others_stay=True)
+
+        self.assertEqual(stream.load.finish()["lost"], 0)
+        for workload in loaded.workloads:
+            workload.topic += "-empty"
+            Workload.start(workload)
+            c.wait_for("every broker knows the topic", lambda w=workload: self.known_everywhere(w.topic))
+            with self.assertRaisesRegex(c.ClusterError, r"lost ([1-9]\d*) of \1 acknowledged records"):
+                workload.verify()
+
+    def known_everywhere(self, topic):
+        return all(b"partition 0," in subprocess.check_output(["kcat", "-b", b.address, "-L", "-m", "60", "-t", topic])
+                   for b in self.cluster.brokers)
+
+
+if __name__ == "__main__":
+    unittest.main()
