@@ -8,3 +8,6 @@ test('lint/past-bugs', python, args: [files('past_bugs.py')], suite: 'lint')
 test('lint/catalog', python, args: [files('catalog.py')], suite: 'lint')
 test('lint/monitoring', python, args: [files('monitoring_files.py')], suite: 'lint')
 test('lint/promtool', python, args: [files('monitoring_files.py'), '--promtool'], suite: 'lint')
+test('lint/ruff', python, args: [files('linters.py'), 'ruff'], suite: 'lint', timeout: 120)
+test('lint/clang-tidy', python, args: [files('linters.py'), 'clang-tidy', meson.project_build_root()],
+    suite: 'lint', timeout: 300)

@@ -1,0 +1,57 @@
+"""Run a linter on every source file that legacy_files.txt does not exempt.
+
+    linters.py ruff
+    linters.py clang-tidy BUILD_DIR
+"""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+LEGACY = ROOT / "tests/lint/legacy_files.txt"
+
+
+def language(path):
+    if path.suffix:
+        return {".c": "c", ".h": "c", ".py": "python"}.get(path.suffix)
+    return "python" if re.match(rb"#!.*python", path.read_bytes()) else None
+
+
+def sources(wanted):
+    legacy = {line for line in LEGACY.read_text().splitlines() if not line.startswith("#")}
+    if missing := sorted(name for name in legacy if not (ROOT / name).exists()):
+        sys.exit(f"{LEGACY} lists files that do not exist; rename or remove these entries: {', '.join(missing)}")
+    paths = [*ROOT.iterdir()]
+    paths += [p for top in paths if top.is_dir() and not top.name.startswith((".", "build")) for p in top.rglob("*")]
+    return sorted({str(p.relative_to(ROOT)) for p in paths if p.is_file() and language(p) == wanted} - legacy)
+
+
+def ruff():
+    directory = subprocess.check_output([ROOT / "tests/support/setup", "python", "ruff"], text=True).strip()
+    command = [f"{directory}/bin/ruff", "check", "--no-cache", "--output-format", "concise"]
+    return subprocess.call([*command, *sources("python")], cwd=ROOT)
+
+
+def clang_tidy(build):
+    """Headers are checked through the files that include them."""
+    files, status = sources("c"), 0
+    headers = "|".join(["^$", *(re.escape(name) + "$" for name in files if name.endswith(".h"))])
+    command = ["clang-tidy-14", "--quiet", "-p", Path(build).resolve(), f"--header-filter={headers}", "--extra-arg=-w"]
+    for name in files:
+        if name.endswith(".c"):
+            # The analyzer does not know that a failed cmocka assertion ends the test.
+            checks = ["--checks=-clang-analyzer-*"] if name.startswith("tests/unit/") else []
+            status |= subprocess.call([*command, *checks, name], cwd=ROOT)
+    return status
+
+
+if __name__ == "__main__":
+    match sys.argv[1:]:
+        case ["ruff"]:
+            sys.exit(ruff())
+        case ["clang-tidy", build_dir]:
+            sys.exit(clang_tidy(build_dir))
+        case _:
+            sys.exit(__doc__)
