@@ -41,6 +41,7 @@ class KafkaBroker(c.Broker):
     heap = HEAP
     jvm = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")  # quick to start; a bench wants another one
     log4j = LOG4J
+    started_message = "started (kafka.server.KafkaServer)"
 
     @property
     def config(self):
@@ -66,14 +67,16 @@ class KafkaBroker(c.Broker):
         self.config.write_text("".join(f"{k}={v}\n" for k, v in settings.items()))
         (self.dir / "log4j.properties").write_text(self.log4j)
 
-    def start(self, wait=True):
-        command = [
+    def command(self):
+        return [
             "java", f"-Xmx{self.heap}", "-Xshare:auto", *self.jvm, "-XX:-UsePerfData", f"-Dlog4j.configuration=file:{self.dir / 'log4j.properties'}",
             f"-Dkafka.logs.dir={self.dir}", "-cp", f"{jars(fetch=False)}/*", "kafka.Kafka", str(self.config),
         ]  # fmt: skip
+
+    def start(self, wait=True):
         with open(self.dir / "broker.log", "ab") as log:
             self.log_start = log.tell()
-            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+            self.process = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         (self.dir / "broker.pid").write_text(str(self.process.pid))
         if wait:
             self.wait_running()
@@ -93,7 +96,7 @@ class KafkaBroker(c.Broker):
         def started():
             if not self.running():
                 raise c.ClusterError(f"Apache Kafka's broker {self.id} ended while starting:\n{self.log[-3000:]}")
-            return "started (kafka.server.KafkaServer)" in self.log_since_start()
+            return self.started_message in self.log_since_start()
 
         c.wait_for(f"Apache Kafka's broker {self.id} has started", started, timeout, interval=0.05)
 

@@ -1,0 +1,73 @@
+"""Apache Kafka 4.4 on loopback: brokers with default settings, and one separate KRaft controller."""
+
+import functools
+import json
+import subprocess
+
+import cluster as c
+from kafka_peer import KafkaBroker
+
+CLUSTER_ID = "StepdownBenchmarkKRaAA"
+CONTROLLER_ID = 100
+
+
+def output_of(*command):
+    r = subprocess.run([*map(str, command)], stdin=subprocess.DEVNULL, capture_output=True, text=True,
+                       timeout=600, check=False)
+    if r.returncode != 0:
+        raise c.ClusterError(f"{' '.join(r.args)} failed: {(r.stdout + r.stderr)[-2000:]}")
+    return r.stdout.strip()
+
+
+@functools.cache
+def java():
+    jars = output_of(c.SUPPORT / "fetch_kafka", "--4.4")
+    return "java", "-cp", f"{jars}/*", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
+
+
+class KraftNode(KafkaBroker):
+    started_message = "Kafka Server started"
+
+    def format(self, controller):
+        """Write the configuration and format the log directory. The controller goes first."""
+        role, listener = ("controller", "CONTROLLER") if self is controller else ("broker", "PLAINTEXT")
+        self.dir.mkdir(parents=True)
+        (self.dir / "ports.json").write_text(json.dumps({"kafka": c.free_port()}))
+        settings = {
+            "node.id": self.id,
+            "process.roles": role,
+            "listeners": f"{listener}://{self.address}",
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.voters": f"{controller.id}@{controller.address}",
+            "log.dirs": self.dir / "data",
+        }
+        self.config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
+        output_of(*java(), "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format",
+                  "--cluster-id", CLUSTER_ID, "--config", self.config)
+
+    def command(self):
+        return [*java(), "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+                "-XX:InitiatingHeapOccupancyPercent=35",
+                "-Dorg.slf4j.simpleLogger.log.kafka.server.KafkaRaftServer=info", "kafka.Kafka", self.config]
+
+
+class KraftCluster(c.Cluster):
+    def __init__(self, directory, build=None):
+        super().__init__(directory, build)
+        self.quorum = KraftNode(self, CONTROLLER_ID)
+
+    def up(self, brokers=3):
+        self.brokers = [KraftNode(self, i + 1) for i in range(brokers)]
+        for node in (self.quorum, *self.brokers):
+            node.format(self.quorum)
+            node.start(wait=False)
+        for node in self.brokers:
+            node.wait_running()
+
+    def controller(self):
+        return self.quorum
+
+    def down(self):
+        super().down()
+        if self.quorum.running():
+            self.quorum.kill()
