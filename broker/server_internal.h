@@ -87,6 +87,7 @@ struct server {
         int64_t retry_at_ms;
         int64_t leaving_at_ms;   /* from then on it hands over although another broker holds the drain slot */
         bool leaving;            /* the last attempt has said so */
+        bool restarting;         /* systemd will start this broker again */
         int64_t vacant_since_ms; /* there has been no controller to ask since then; 0: there was one */
         int64_t slot_until_ms;   /* its turn to end is waited for until then */
         char slot_holder[512];   /* who is first, as last heard; "": nobody is waited for */

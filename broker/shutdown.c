@@ -16,6 +16,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/slog.h"
+#include "base/systemd_jobs.h"
 #include "wire/controlled_shutdown.h"
 #include "wire/error.h"
 
@@ -228,6 +229,7 @@ static void try_handover(struct server *s)
         req.broker_epoch = atomic_load(&s->broker_epoch);
         req.slot_wait_ms = SLOT_WAIT_MS;
         req.follows = true;
+        req.restarting = s->restarting;
         req.leaving = s->leaving = loop_now_ms(s->control_loop) >= s->leaving_at_ms;
         if (c) {
                 *c = (struct shutdown_call){
@@ -330,6 +332,8 @@ void server_stop(struct server *s, const char *why)
                 server_take_down(s);
                 return;
         }
+        /* ExecStop= may have been skipped or have failed before it reported the intent. */
+        s->restarting = systemd_restart_pending();
         server_set_state(s, SERVER_HANDING_OVER);
         /* What is moved away now is not fetched any more, so that this broker stays out of the ISR (R9). */
         replica_manager_begin_shutdown(s->replicas);

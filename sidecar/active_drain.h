@@ -9,6 +9,7 @@ struct active_drain {
         char drain_id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
         int32_t broker;
         int64_t epoch;
+        enum stop_intent intent;
         int64_t started_real_ms, deadline_real_ms;
         bool replace, force, cluster_stop; /* with what force it was asked for */
 };

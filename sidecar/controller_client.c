@@ -237,7 +237,8 @@ int controller_call_drain(struct controller_client *c, enum drain_call call, con
         struct controller_call proto = {
                 .want = WANT_DRAIN, .broker = broker, .fn = fn, .userdata = userdata, .verb = call};
         cleanup_with(freep) char *body = NULL;
-        char url[512 + 3 * DRAIN_TEXT_MAX], id[3 * DRAIN_TEXT_MAX];
+        const char *query = "";
+        char url[512 + 3 * DRAIN_TEXT_MAX], value[3 * DRAIN_TEXT_MAX] = "";
 
         if (c->kind == BROKER_REDPANDA) {
                 text_copy(proto.drain_id, sizeof(proto.drain_id), ask && ask->drain_id ? ask->drain_id : "");
@@ -248,9 +249,14 @@ int controller_call_drain(struct controller_client *c, enum drain_call call, con
                 if (!body)
                         return -ENOMEM;
         }
-        url_escape(call == DRAIN_CALL_GET && ask ? ask->drain_id : "", id, sizeof(id));
-        (void)snprintf(url, sizeof(url), "%s/v1/brokers/%" PRId32 "/drain%s%s", base, broker,
-                       id[0] ? "?drain_id=" : "", id);
+        if (call == DRAIN_CALL_PUT && ask->intent != STOP_INTENT_STOP) {
+                query = "?intent=";
+                url_escape(stop_intent_name(ask->intent), value, sizeof(value));
+        } else if (call == DRAIN_CALL_GET && ask && ask->drain_id[0]) {
+                query = "?drain_id=";
+                url_escape(ask->drain_id, value, sizeof(value));
+        }
+        (void)snprintf(url, sizeof(url), "%s/v1/brokers/%" PRId32 "/drain%s%s", base, broker, query, value);
         return start(c, drain_calls[call].method, url, body, &proto, ret);
 }
 

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "base/loop.h"
+#include "base/stop_intent.h"
 #include "drain_core.h"
 #include "http_client.h"
 
@@ -87,12 +88,13 @@ typedef void (*controller_result_fn)(const struct controller_result *r, void *us
 
 struct drain_ask { /* body of a PUT */
         const char *drain_id, *reason, *requested_by;
-        int64_t epoch;       /* DRAIN_UNKNOWN: whichever is registered */
-        int64_t deadline_ms; /* from now */
-        int64_t lease_ms;    /* undone when nobody has asked for it for so long; 0: the cluster's own */
-        bool replace;        /* take the slot from whoever holds it; with a reason */
-        bool cluster_stop;   /* D8 */
-        bool force;          /* D4: safe or not; with a reason */
+        int64_t epoch;           /* DRAIN_UNKNOWN: whichever is registered */
+        int64_t deadline_ms;     /* from now */
+        int64_t lease_ms;        /* undone when nobody has asked for it for so long; 0: the cluster's own */
+        bool replace;            /* take the slot from whoever holds it; with a reason */
+        bool cluster_stop;       /* D8 */
+        bool force;              /* D4: safe or not; with a reason */
+        enum stop_intent intent; /* sent in the query: older controllers reject unknown body members */
 };
 
 int controller_client_new(struct loop *loop, const struct http_limits *limits,

@@ -78,6 +78,7 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                 .replace = run->replace && run->core.state == DRAIN_WAITING,
                 .cluster_stop = run->cluster_stop,
                 .force = force,
+                .intent = run->status.intent,
         };
         char reason[DRAIN_TEXT_MAX];
 
@@ -474,12 +475,13 @@ static int join(struct drain_run *run, const struct drain_job *job)
 {
         struct drain_params params;
 
-        if (job->cluster_stop && !run->cluster_stop)
+        if ((job->cluster_stop && !run->cluster_stop) || job->intent > run->status.intent)
                 run->core.ask_anew = true;
         if (job->replace && job->reason && job->reason[0] != '\0')
                 text_copy(run->status.reason, sizeof(run->status.reason), job->reason);
         run->replace |= job->replace;
         run->force |= job->force;
+        run->status.intent = MAX(run->status.intent, job->intent);
         run->cluster_stop |= job->cluster_stop;
         run->main_pid = job->main_pid > 0 ? job->main_pid : run->main_pid;
         set_params(run, job->deadline_ms, &params);
@@ -506,6 +508,7 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
                 return r;
         run->replace = job->replace;
         run->force = job->force;
+        run->status.intent = job->intent;
         run->cluster_stop = job->cluster_stop;
         run->main_pid = job->main_pid;
         run->status.controller = -1;

@@ -18,6 +18,7 @@ typedef void (*drain_run_fn)(struct drain_run *run, enum drain_phase from, void 
 struct drain_job {
         const char *drain_id; /* NULL: one is made up */
         const char *reason, *requested_by;
+        enum stop_intent intent;
         int64_t epoch;           /* DRAIN_UNKNOWN: that of the broker as it is now */
         int64_t deadline_ms;     /* from now; 0: as configured */
         int64_t started_real_ms; /* of a drain that is taken up again; 0: now */

@@ -148,6 +148,7 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "state", json_string(drain_phase_name(s->state)));
         bad |= set(o, "verdict", verdict ? json_string(verdict) : json_null());
         bad |= set(o, "why", json_string(drain_why_name(s->why)));
+        bad |= set(o, "intent", json_string(stop_intent_name(s->intent)));
         bad |= set(o, "blocked", blocked_to_json(s));
         bad |= set(o, "slot", slot_to_json(&s->slot));
         bad |= set(o, "rate", json_real((double)s->rate_milli / 1000.0));
@@ -248,6 +249,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
                         return -EBADMSG;
                 text_copy((char *)ret + text_members[i].offset, text_members[i].size, text);
         }
+        ret->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         ret->stalled = json_is_true(json_object_get(o, "stalled"));
         ret->may_extend = json_is_true(json_object_get(o, "may_extend"));
         if (read_ints(o, ret) < 0 || api_parse_slot(o, &ret->slot) < 0 || read_blocked(o, ret) < 0 ||

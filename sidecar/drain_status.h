@@ -3,7 +3,8 @@
  *
  * Members of the JSON object (docs/events.md): drain_id broker epoch state verdict why message remaining
  * initial moved leaders rf1_led blocked blocked_total controller rate seconds deadline_in_seconds stalled
- * reason requested_by started_at ended_at slot. A count that is not known is null, never 0 (L1). */
+ * reason requested_by started_at ended_at slot intent affected_topics. A count that is not known is null,
+ * never 0 (L1). */
 #pragma once
 
 #include <jansson.h>
@@ -20,6 +21,7 @@ struct drain_status {
         int64_t epoch;
         enum drain_phase state;
         enum drain_why why;
+        enum stop_intent intent;
         int32_t remaining, initial, leaders; /* DRAIN_UNKNOWN: not known; leaders: the broker's own view */
         int32_t moved, rf1_led, blocked_total;
         int64_t rate_milli;                     /* partitions a second, in thousandths */

@@ -111,6 +111,7 @@ static void ask(struct question *q)
                 .deadline_ms = g->config->drain_deadline_ms > 0 ? g->config->drain_deadline_ms
                                                                 : g->config->stop_timeout_ms,
                 .lease_ms = g->config->gate_lease_ms,
+                .intent = STOP_INTENT_RESTART, /* the StatefulSet replaces an evicted pod */
         };
 
         (void)snprintf(reason, sizeof(reason), "eviction of pod %.200s", q->review.pod);

@@ -66,6 +66,7 @@ static void note_disk(struct sidecar *s, const char *path, int error)
 static bool is_written(const struct active_drain *old, const struct active_drain *a)
 {
         return strcmp(old->drain_id, a->drain_id) == 0 && old->epoch == a->epoch &&
+               old->intent == a->intent &&
                llabs(old->deadline_real_ms - a->deadline_real_ms) < CLOCK_SET_MS &&
                old->replace == a->replace && old->force == a->force && old->cluster_stop == a->cluster_stop;
 }
@@ -77,6 +78,7 @@ static void save_active(struct sidecar *s, const struct drain_status *st)
         struct active_drain a = {
                 .broker = st->broker,
                 .epoch = st->epoch,
+                .intent = st->intent,
                 .started_real_ms = MIN(st->started_real_ms, now_ms),
                 .deadline_real_ms = now_ms + st->deadline_in_ms,
                 .replace = force.replace,
@@ -285,6 +287,8 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
 
         if (wrong)
                 return error_line(wrong);
+        if (stop_intent_parse(json_string_value(json_object_get(request, "intent")), &job.intent) < 0)
+                return error_line("bad_intent");
         r = drain_run_start(s->run, &job);
         if (r == -EBUSY)
                 return error_line("undoing");
@@ -312,10 +316,8 @@ static const struct {
         const char *op;
         json_t *(*fn)(struct sidecar *s, const json_t *request);
 } operations[] = {
-        {"drain", do_drain},
-        {"undo", do_undo},
-        {"status", do_status},
-        {"subscribe", do_status},
+        {"drain", do_drain},   {"drain-with-intent", do_drain}, {"undo", do_undo},
+        {"status", do_status}, {"subscribe", do_status},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -346,11 +348,13 @@ static void on_request(struct control_peer *p, const json_t *request, void *user
 #define SHUTDOWN_ASKS "logind" /* who asked for the drain, in its record */
 
 /* A head start: the drain begins while logind still waits with the shutdown. The broker's ExecStop= finds it
- * done, or joins it. */
+ * done, or joins it, and supplies the intent: logind's signal is the same for reboot and poweroff. */
 static void on_shutdown(bool begins, void *userdata)
 {
-        struct drain_job job = {
-                .reason = "shutdown of the host", .requested_by = SHUTDOWN_ASKS, .epoch = DRAIN_UNKNOWN};
+        struct drain_job job = {.reason = "shutdown of the host",
+                                .requested_by = SHUTDOWN_ASKS,
+                                .epoch = DRAIN_UNKNOWN,
+                                .intent = STOP_INTENT_UNDECIDED};
         struct sidecar *s = userdata;
 
         if (!begins) {
@@ -488,6 +492,7 @@ static int resume(struct sidecar *s)
                 .reason = a.reason,
                 .requested_by = a.requested_by,
                 .epoch = a.epoch,
+                .intent = a.intent,
                 .deadline_ms = left_ms,
                 .started_real_ms = a.started_real_ms,
                 .replace = a.replace,

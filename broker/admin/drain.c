@@ -59,10 +59,11 @@ static json_t *reasons_json(const struct drain_status *s)
 
 static json_t *holder_json(const struct slot_holder *h)
 {
-        return json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s}", "broker", (int)h->broker, "epoch",
+        return json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "broker", (int)h->broker, "epoch",
                          (json_int_t)h->epoch, "drain_id", h->drain_id, "state", slot_state_name(h->state),
                          "since_ms", (json_int_t)h->since_ms, "expires_ms", (json_int_t)h->expires_ms,
-                         "reason", h->reason, "requested_by", h->requested_by);
+                         "reason", h->reason, "requested_by", h->requested_by, "intent",
+                         stop_intent_name(h->intent));
 }
 
 /* D4: what stopping the broker means, each risk with its partitions, the worst first. */
@@ -196,6 +197,11 @@ void admin_put_drain(struct http_request *r)
 
         if (drain_body_parse(r->body.data, r->body.len, &b, &code, error) < 0) {
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, code, error);
+                return;
+        }
+        if (stop_intent_parse(http_query(r, "intent"), &q.intent) < 0) {
+                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
+                                 "intent must be stop, restart or undecided");
                 return;
         }
         q.broker_epoch = b.epoch;

@@ -69,6 +69,7 @@ void api_handle_controlled_shutdown(struct api_request *r)
                                               .broker_epoch = req->broker_epoch,
                                               .wait_ms = MAX(req->slot_wait_ms, 0),
                                               .follows = req->follows,
+                                              .restarting = req->restarting,
                                               .leaving = req->leaving};
 
         controller_controlled_shutdown(r->api->env.controller, &q, on_shut_down, r);

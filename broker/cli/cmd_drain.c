@@ -8,17 +8,19 @@
 
 #include "base/parse.h"
 #include "base/slog.h"
+#include "base/systemd_jobs.h"
 #include "cli/admin_ask.h"
 #include "cli/drain_session.h"
 #include "cli/json_out.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
 #include "drain_record.h"
+#include "notify.h"
 #include "sidecar_config.h"
 
 struct options {
         int32_t broker;
-        bool wait, status, json, undo, clear_stale, record_exit, force, cluster_shutdown;
+        bool wait, status, json, undo, clear_stale, record_exit, force, cluster_shutdown, restart;
         int64_t deadline_ms;
         const char *config, *socket, *endpoints, *reason, *result_file;
 };
@@ -42,6 +44,8 @@ static const struct cli_option options[] = {
          0, 0},
         {"cluster-shutdown", CLI_FLAG, AT(cluster_shutdown), NULL,
          "all of the cluster is being stopped: nothing is moved, and no broker waits for another", 0, 0},
+        {"restart", CLI_FLAG, AT(restart), NULL,
+         "the broker will start again: never count this drain toward a cluster shutdown", 0, 0},
         {"json", CLI_FLAG, AT(json), NULL, "print the status as JSON", 0, 0},
         {"config", CLI_STRING, AT(config), "FILE",
          "where endpoints, token and deadline come from (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
@@ -214,12 +218,23 @@ static bool goes_on(const struct drain_status *st)
         return st->state == DRAIN_SKIPPED || (st->state == DRAIN_INCOMPLETE && st->initial != DRAIN_UNKNOWN);
 }
 
+static enum stop_intent intent_of(const struct options *o)
+{
+        if (o->restart || (under_exec_stop() && systemd_restart_pending()))
+                return STOP_INTENT_RESTART;
+        /* Without --wait no stop follows directly, and a loop over all brokers is not a cluster shutdown. */
+        return o->wait || o->cluster_shutdown ? STOP_INTENT_STOP : STOP_INTENT_UNDECIDED;
+}
+
 static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
 {
         struct drain_session_options session;
         int r;
 
         fill_session(o, config, &session);
+        if (session.under_systemd)
+                notify_extend(); /* the job list query must not use up TimeoutStopSec= */
+        session.intent = intent_of(o);
         if (!session.under_systemd)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
         r = drain_session_run(&session, config, st);
@@ -277,6 +292,10 @@ static int check_usage(const struct options *o, int n_args)
 
         if (o->force && (!o->reason || o->reason[0] == '\0')) {
                 (void)fprintf(stderr, "stepdown drain: --force needs --reason TEXT, which is recorded\n");
+                return -EINVAL;
+        }
+        if (o->restart && o->cluster_shutdown) {
+                (void)fprintf(stderr, "stepdown drain: use either --restart or --cluster-shutdown\n");
                 return -EINVAL;
         }
         if (n_args == 0 && modes <= 1 && !(modes == 1 && o->wait && !o->undo))

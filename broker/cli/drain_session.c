@@ -196,6 +196,8 @@ static json_t *request_json(const struct session *s, const char *op)
                 (void)json_object_set_new(o, "replace", json_true());
                 (void)json_object_set_new(o, "force", json_true());
         }
+        if (o)
+                (void)json_object_set_new(o, "intent", json_string(stop_intent_name(s->o->intent)));
         if (o && s->o->main_pid > 0)
                 (void)json_object_set_new(o, "main_pid", json_integer(s->o->main_pid));
         if (o && s->o->cluster_stop)
@@ -206,6 +208,14 @@ static json_t *request_json(const struct session *s, const char *op)
         return o;
 }
 
+/* An older sidecar would silently drop the intent of a "drain". It rejects the other operation, and this
+ * process then drains directly. Without --wait the drain must stay with the sidecar, which renews its lease.
+ */
+static const char *drain_op(const struct session *s)
+{
+        return s->o->intent == STOP_INTENT_RESTART && s->o->wait ? "drain-with-intent" : "drain";
+}
+
 static int on_again(struct loop *l, void *userdata)
 {
         struct session *s = userdata;
@@ -214,7 +224,7 @@ static int on_again(struct loop *l, void *userdata)
         (void)l;
         if (s->over || !s->sidecar)
                 return 0;
-        request = request_json(s, "drain");
+        request = request_json(s, drain_op(s));
         if (!request || json_conn_send(s->sidecar, request) < 0)
                 go_direct(s, "the sidecar takes no request");
         else
@@ -260,6 +270,7 @@ static int start_direct(struct session *s)
                 .started_real_ms = s->last.started_real_ms,
                 .replace = s->o->force,
                 .force = s->o->force,
+                .intent = s->o->intent,
                 .cluster_stop = s->o->cluster_stop,
                 .main_pid = s->o->main_pid,
         };
@@ -391,7 +402,8 @@ static void session_init(struct session *s, const struct drain_session_options *
                 .config = config,
                 .pid_fd = -1,
                 .started_ms = clock_mono_ms(),
-                .last = {.broker = o->broker >= 0 ? o->broker : config->broker_id,
+                .last = {.intent = o->intent,
+                         .broker = o->broker >= 0 ? o->broker : config->broker_id,
                          .controller = -1,
                          .epoch = DRAIN_UNKNOWN,
                          .remaining = DRAIN_UNKNOWN,
@@ -417,7 +429,7 @@ static int wait_for_verdict(struct session *s)
 
         loop_timer_arm(s->tick, 0, NOTIFY_PERIOD_MS);
         loop_timer_arm(s->deadline, patience_ms(&s->params, s->o->undo), 0);
-        r = ask_sidecar(s, s->o->undo ? "undo" : "drain");
+        r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
         if (r < 0)
                 go_direct(s, r == -ENOENT ? "there is no sidecar" : strerrordesc_np(-r));
         if (!s->over)

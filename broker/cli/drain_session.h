@@ -13,6 +13,7 @@ struct drain_session_options {
         bool named;     /* without one, and without a sidecar that knows its own: refuse with -EDESTADDRREQ */
         const char *socket; /* of the sidecar; "": do not ask it */
         const char *reason, *requested_by;
+        enum stop_intent intent;
         int64_t deadline_ms; /* 0: as configured */
         int64_t main_pid;    /* leave when this process ends; 0: none */
         bool undo;           /* undo instead of drain */

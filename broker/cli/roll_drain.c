@@ -120,6 +120,7 @@ static void fill_job(const struct work *w, char reason[DRAIN_TEXT_MAX], struct d
                        o->reason ? ": " : "", o->reason ? o->reason : "");
         *ret = (struct drain_job){.reason = reason,
                                   .requested_by = "stepdown roll",
+                                  .intent = STOP_INTENT_RESTART,
                                   .epoch = DRAIN_UNKNOWN,
                                   .deadline_ms = o->deadline_ms};
 }

@@ -226,6 +226,7 @@ struct drain_request {
         bool replace;      /* with a reason: also takes the slot from another broker, whose drain is undone */
         bool force;        /* D4: do not wait until stopping it is safe; with a reason */
         bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits from here on */
+        enum stop_intent intent;
 };
 /* Answers at once with the state as it is now; the work goes on by itself. Strings are copied. */
 void controller_drain_start(struct controller *c, const struct drain_request *r, controller_drain_fn fn,
@@ -251,6 +252,7 @@ struct controller_shutdown {
                        */
         bool leaving; /* it stops in any case: it gets the slot beside whoever holds it, so that leadership is
                          handed over first, and only its end waits */
+        bool restarting; /* STOP_INTENT_RESTART */
 };
 struct controller_partition {
         const char *topic;

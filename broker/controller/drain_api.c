@@ -134,6 +134,7 @@ void controller_drain_start(struct controller *c, const struct drain_request *r,
         q->deadline_ms = r->deadline_ms;
         q->lease_ms = r->lease_ms;
         q->replace = r->replace;
+        q->intent = r->intent;
         q->cluster_stop = r->cluster_stop;
         q->force = r->force && r->reason && r->reason[0];
         q->id = strdup(r->drain_id ? r->drain_id : "");
@@ -191,6 +192,7 @@ void controller_controlled_shutdown(struct controller *c, const struct controlle
         q->wait_ms = r->wait_ms;
         q->follows = r->follows;
         q->leaving = r->leaving;
+        q->intent = r->restarting ? STOP_INTENT_RESTART : STOP_INTENT_STOP;
         q->requested_by = strdup("controlled-shutdown");
         if (!q->requested_by) {
                 drain_refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);

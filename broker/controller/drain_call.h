@@ -14,6 +14,7 @@ struct drain_call {
         int64_t broker_epoch, deadline_ms, lease_ms, wait_ms;
         bool replace, refreshed, cluster_stop, force;
         bool follows, leaving; /* ControlledShutdown */
+        enum stop_intent intent;
         char *id, *reason, *requested_by;
         controller_drain_fn fn;
         controller_shutdown_fn shutdown_fn;

@@ -110,6 +110,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                              .requested_by = q->requested_by,
                              .deadline_ms = q->deadline_ms,
                              .lease_ms = q->lease_ms,
+                             .intent = q->intent,
                              .leaders = b ? b->leaders_multi : 0,
                              .replace = q->replace && (replace || slot_holder_of(next, q->broker_id)),
                              .cluster_stop = q->cluster_stop,
@@ -124,6 +125,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                 return false;
         }
         changed = slot_follow_brokers(c, next, peers, n, &now);
+        changed |= slot_raise_intent(next, q->broker_id, q->intent);
         waiting = next->n_waiting;
         q->verdict = slot_take(next, &a, peers, n, &now, &holder);
         free(peers);
@@ -189,8 +191,27 @@ static void ask_for_slot(struct controller *c, struct drain_call *q)
         slot_submit(c, &q->slot);
 }
 
+static bool intent_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
+{
+        const struct drain_call *q = container_of(op, struct drain_call, slot);
+
+        (void)c;
+        return slot_raise_intent(next, q->broker_id, q->intent);
+}
+
+static void intent_done(struct controller *c, struct slot_op *op, int r)
+{
+        struct drain_call *q = container_of(op, struct drain_call, slot);
+
+        if (r < 0)
+                drain_refuse(q, r == -ECANCELED ? KAFKA_NOT_CONTROLLER : KAFKA_UNKNOWN_SERVER_ERROR);
+        else
+                drain_serve(c, q);
+}
+
 void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_call *q)
 {
+        const struct slot_holder *h = slot_holder_of(c->slot.cur, b->id);
         struct drain *d = b->drain;
         struct slot_now now = slot_clock(c);
         bool other;
@@ -203,6 +224,10 @@ void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_ca
         other = d && q->id && q->id[0] && strcmp(q->id, d->id) != 0;
         if (q->id && q->id[0] && slot_id_is_over(c->slot.cur, q->broker_id, q->broker_epoch, q->id)) {
                 drain_answer(c, q, KAFKA_NONE, true); /* a late duplicate */
+        } else if (d && h && h->state == SLOT_DRAINING && h->intent < q->intent && ctl_lease(c)) {
+                /* Joining a drain normally writes nothing, but the next controller needs the new intent. */
+                q->slot = (struct slot_op){.apply = intent_apply, .done = intent_done};
+                slot_submit(c, &q->slot);
         } else if (other && !q->replace) {
                 drain_answer(c, q, KAFKA_INVALID_REQUEST, false);
         } else if (d && !other && !q->cluster_stop) {

@@ -111,6 +111,20 @@ static void lease_anew(struct slot_holder *h, const struct slot_now *now)
 
 /* --- asking --- */
 
+bool slot_raise_intent(struct znode_slot *s, int32_t broker, enum stop_intent intent)
+{
+        struct slot_holder *h = slot_holder_of(s, broker);
+        struct slot_waiter *w = (struct slot_waiter *)slot_waiter_of(s, broker);
+
+        if (h && h->state == SLOT_DRAINING && h->intent < intent)
+                h->intent = intent;
+        else if (w && w->intent < intent)
+                w->intent = intent;
+        else
+                return false;
+        return true;
+}
+
 static void note_waiter(struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
 {
         struct slot_waiter *w = (struct slot_waiter *)slot_waiter_of(s, a->broker);
@@ -126,6 +140,7 @@ static void note_waiter(struct znode_slot *s, const struct slot_ask *a, const st
                 *w = (struct slot_waiter){.broker = a->broker,
                                           .epoch = a->epoch,
                                           .since_ms = now->wall_ms,
+                                          .intent = a->intent,
                                           .asked_ms = now->mono_ms};
         }
         w->last_ms = now->mono_ms;
@@ -141,12 +156,12 @@ static bool asks_to_stop(struct znode_slot *s, int32_t broker, int64_t epoch, co
 
         if (h && h->state == SLOT_DRAINING && h->epoch == epoch) {
                 *ret_ms = h->asked_ms;
-                return true;
+                return h->intent == STOP_INTENT_STOP;
         }
         if (!w || w->epoch != epoch || now->mono_ms - w->last_ms > SLOT_PATIENCE_MS)
                 return false;
         *ret_ms = w->asked_ms;
-        return true;
+        return w->intent == STOP_INTENT_STOP;
 }
 
 /* D8: every broker that lives asks to stop, and so did the one that holds the slot and is down; all of them
@@ -167,7 +182,7 @@ static bool everybody_stops(struct znode_slot *s, const struct slot_peer *peers,
         for (size_t i = 0; i < s->n_holders; i++) {
                 const struct slot_holder *h = &s->holders[i];
 
-                if (h->state == SLOT_RETURNING)
+                if (h->state == SLOT_RETURNING || h->intent != STOP_INTENT_STOP)
                         return false;
                 if (h->state != SLOT_DOWN)
                         continue;
@@ -183,6 +198,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         const struct slot_waiter *w = slot_waiter_of(s, a->broker);
         struct slot_holder *h = slot_holder_of(s, a->broker);
         int64_t asked_ms = w ? w->asked_ms : now->mono_ms;
+        enum stop_intent intent = w ? MAX(w->intent, a->intent) : a->intent;
 
         if (!h) {
                 if (s->n_holders == ZNODE_SLOT_MAX_HOLDERS)
@@ -192,6 +208,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         *h = (struct slot_holder){.broker = a->broker,
                                   .epoch = a->epoch,
                                   .state = SLOT_DRAINING,
+                                  .intent = intent,
                                   .since_ms = now->wall_ms,
                                   .deadline_ms = a->deadline_ms,
                                   .lease_ms = a->lease_ms,

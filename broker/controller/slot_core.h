@@ -11,6 +11,8 @@
  * by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it is told
  * who was first, and ends when that one is back, or when it must.
  *
+ * Only requests with STOP_INTENT_STOP count toward recognising a cluster shutdown.
+ *
  * Leases are counted with the clock in @now, which is the controller's own; see slot_adopt() for what a
  * controller makes of a slot that another one has written. */
 #pragma once
@@ -38,6 +40,7 @@ struct slot_ask {
         int64_t deadline_ms;
         int64_t lease_ms; /* while it drains; 0, or longer than everybody's: everybody's */
         int32_t leaders;
+        enum stop_intent intent;
         bool replace;      /* take it from whoever holds it; a reason is given */
         bool cluster_stop; /* all of the cluster is being stopped */
         bool beside;       /* it stops in any case: beside whoever holds it, rather than not at all */
@@ -58,6 +61,8 @@ enum slot_verdict {
 enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, const struct slot_peer *peers,
                             size_t n_peers, const struct slot_now *now,
                             const struct slot_holder **ret_holder);
+/* Raises the intent of @broker's current request, granted or waiting, to @intent. True: @s changed. */
+bool slot_raise_intent(struct znode_slot *s, int32_t broker, enum stop_intent intent);
 /* Follow what brokers and the clock did. True: @s has changed in a way that is to be written. */
 bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_peers,
                  const struct slot_now *now);

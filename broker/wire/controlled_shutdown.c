@@ -7,6 +7,7 @@ static const struct wire_field controlled_shutdown_request_fields[] = {
         FIELD(controlled_shutdown_request, slot_wait_ms, INT32, 3, LAST, TAG(7300), IGNORABLE),
         FIELD(controlled_shutdown_request, follows, BOOL, 3, LAST, TAG(7301), IGNORABLE),
         FIELD(controlled_shutdown_request, leaving, BOOL, 3, LAST, TAG(7302), IGNORABLE),
+        FIELD(controlled_shutdown_request, restarting, BOOL, 3, LAST, TAG(7303), IGNORABLE),
 };
 const struct wire_message controlled_shutdown_request_wire =
         MESSAGE(controlled_shutdown_request, "ControlledShutdownRequest", 7, 0, 3, 3);

@@ -12,6 +12,7 @@ struct controlled_shutdown_request {
         bool follows; /* ours, v3+, default false: it goes on fetching as long as it is named in an ISR (D4)
                        */
         bool leaving; /* ours, v3+, default false: it stops in any case, whoever holds the slot */
+        bool restarting; /* ours, v3+, default false: systemd will start it again */
 };
 
 extern const struct wire_message controlled_shutdown_request_wire;

@@ -58,6 +58,11 @@ static int put_number(struct buf *out, const char *key, int64_t value)
         return buf_printf(out, ",\"%s\":%lld", key, (long long)value);
 }
 
+static int put_intent(struct buf *out, enum stop_intent intent)
+{
+        return intent == STOP_INTENT_STOP ? 0 : put_text(out, "intent", stop_intent_name(intent));
+}
+
 static int put_holder(const struct slot_holder *h, struct buf *out)
 {
         int r = buf_printf(out, "{\"broker\":%d,\"epoch\":%lld", (int)h->broker, (long long)h->epoch);
@@ -73,14 +78,18 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
         r = r < 0 ? r : put_number(out, "asked_ago_ms", h->asked_ago_ms);
         r = r < 0 ? r : put_text(out, "reason", h->reason);
         r = r < 0 ? r : put_text(out, "requested_by", h->requested_by);
+        r = r < 0 ? r : put_intent(out, h->intent);
         return r < 0 ? r : buf_append_str(out, "}");
 }
 
 static int put_waiter(const struct slot_waiter *w, struct buf *out)
 {
-        return buf_printf(out, "{\"broker\":%d,\"epoch\":%lld,\"since_ms\":%lld,\"asked_ago_ms\":%lld}",
-                          (int)w->broker, (long long)w->epoch, (long long)w->since_ms,
-                          (long long)w->asked_ago_ms);
+        int r = buf_printf(out, "{\"broker\":%d,\"epoch\":%lld,\"since_ms\":%lld,\"asked_ago_ms\":%lld",
+                           (int)w->broker, (long long)w->epoch, (long long)w->since_ms,
+                           (long long)w->asked_ago_ms);
+
+        r = r < 0 ? r : put_intent(out, w->intent);
+        return r < 0 ? r : buf_append_str(out, "}");
 }
 
 static int put_ended(const struct slot_ended *e, struct buf *out)
@@ -170,6 +179,7 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         int state, r;
 
         h->missing = -1;
+        h->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         r = take_who(o, &h->broker, &h->epoch);
         r = r < 0 ? r : take_text(o, "drain_id", h->drain_id);
         r = r < 0 ? r : take_name(o, "state", state_names, N_SLOT_STATES, &state);
@@ -192,6 +202,7 @@ static int take_waiter(const json_t *o, struct slot_waiter *w)
 {
         int r = take_who(o, &w->broker, &w->epoch);
 
+        w->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         r = r < 0 ? r : take_number(o, "since_ms", 0, MAX_MS, &w->since_ms);
         return r < 0 ? r : take_number(o, "asked_ago_ms", 0, MAX_MS, &w->asked_ago_ms);
 }

@@ -6,6 +6,8 @@
  *    "waiting":[{"broker":2,"epoch":43,"since_ms":…,"asked_ago_ms":…}],
  *    "ended":[{"drain_id":"…","broker":3,"epoch":41,"how":"returned","at_ms":…,"note":"…"}]}
  *
+ * Holders and waiters also have "intent", unless it is "stop".
+ *
  * Valid is an object of version 1 whose texts fit; what is missing is empty. The znode is persistent and
  * written whole, in a multi with the check of /controller_epoch and its own version. Times are wall clock,
  * for people. Nobody counts with them: `asked_ago_ms` is an age at the time of the write, which together with
@@ -14,6 +16,7 @@
 #pragma once
 
 #include "base/buf.h"
+#include "base/stop_intent.h"
 #include "base/util.h"
 
 #define ZNODE_STEPDOWN         "/stepdown"
@@ -36,6 +39,7 @@ struct slot_holder {
         int64_t epoch;
         char drain_id[ZNODE_SLOT_TEXT_SIZE], reason[ZNODE_SLOT_TEXT_SIZE], requested_by[ZNODE_SLOT_TEXT_SIZE];
         enum slot_state state;
+        enum stop_intent intent;
         int64_t since_ms, expires_ms, deadline_ms; /* deadline 0: none */
         int64_t lease_ms; /* while it drains, when it asked for a shorter one than others have; 0: it did not
                            */
@@ -51,6 +55,7 @@ struct slot_waiter {
         int32_t broker;
         int64_t epoch;
         int64_t since_ms, asked_ago_ms;
+        enum stop_intent intent;
         /* Not in the znode. */
         int64_t asked_ms, last_ms;
         char drain_id[ZNODE_SLOT_TEXT_SIZE]; /* it asked with last */

@@ -1,0 +1,94 @@
+#include "base/systemd_jobs.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <systemd/sd-bus.h>
+
+#include "base/clock.h"
+#include "base/slog.h"
+#include "base/util.h"
+
+#define TIMEOUT_US   5000000
+#define SYSTEMD      "org.freedesktop.systemd1"
+#define SYSTEMD_PATH "/org/freedesktop/systemd1"
+
+/* Completes the handshake and limits the next call to the remaining time. sd-bus would wait 90 s for the
+ * handshake, and during a shutdown the bus socket can outlive its daemon. */
+static int prepare_call(sd_bus *bus, int64_t deadline_us)
+{
+        for (;;) {
+                int64_t left_us = deadline_us - clock_mono_us();
+                int r;
+
+                if (left_us <= 0)
+                        return -ETIMEDOUT;
+                if (sd_bus_is_ready(bus) > 0)
+                        return sd_bus_set_method_call_timeout(bus, (uint64_t)left_us);
+                r = sd_bus_process(bus, NULL);
+                if (r == 0)
+                        r = sd_bus_wait(bus, (uint64_t)left_us);
+                if (r < 0 && r != -EINTR)
+                        return r;
+        }
+}
+
+static bool job_restarts(const char *unit, const char *type, const char *own_unit)
+{
+        static const char *const reboots[] = {"reboot.target", "kexec.target", "soft-reboot.target"};
+        bool starts = strcmp(type, "start") == 0;
+
+        for (size_t i = 0; i < ARRAY_SIZE(reboots); i++)
+                if (strcmp(unit, reboots[i]) == 0)
+                        return starts;
+        /* `systemctl start` during a stop replaces the stop job. */
+        return strcmp(unit, own_unit) == 0 && (starts || strcmp(type, "restart") == 0);
+}
+
+/* Returns 1 if such a job exists, 0 if none does, or -errno. */
+static int find_restart_job(void)
+{
+        cleanup_with(sd_bus_close_unrefp) sd_bus *bus = NULL;
+        cleanup_with(sd_bus_message_unrefp) sd_bus_message *jobs = NULL;
+        cleanup_with(freep) char *own_unit = NULL;
+        int64_t deadline_us = clock_mono_us() + TIMEOUT_US;
+        const char *unit, *type;
+        int r = sd_bus_open_system(&bus);
+
+        if (r >= 0)
+                r = prepare_call(bus, deadline_us);
+        /* Not sd_pid_get_unit(): it reads /proc/1, which ProtectProc= hides. */
+        if (r >= 0)
+                r = sd_bus_get_property_string(bus, SYSTEMD, SYSTEMD_PATH "/unit/self", SYSTEMD ".Unit", "Id",
+                                               NULL, &own_unit);
+        if (r >= 0)
+                r = prepare_call(bus, deadline_us);
+        if (r >= 0)
+                r = sd_bus_call_method(bus, SYSTEMD, SYSTEMD_PATH, SYSTEMD ".Manager", "ListJobs", NULL,
+                                       &jobs, "");
+        if (r >= 0)
+                r = sd_bus_message_enter_container(jobs, 'a', "(usssoo)");
+        if (r < 0)
+                return r;
+        while ((r = sd_bus_message_read(jobs, "(usssoo)", NULL, &unit, &type, NULL, NULL, NULL)) > 0)
+                if (job_restarts(unit, type, own_unit))
+                        return 1;
+        return r;
+}
+
+bool systemd_restart_pending(void)
+{
+        const char *invocation = getenv("INVOCATION_ID");
+        sd_id128_t id;
+        int r;
+
+        if (!invocation || sd_id128_from_string(invocation, &id) < 0)
+                return false;
+        r = find_restart_job();
+        if (r < 0)
+                slog_warning("stop-intent-unknown",
+                             "cannot read systemd's job list, so a restart counts as a stop; check that "
+                             "D-Bus is running",
+                             SL_ERR(r));
+        return r > 0;
+}
