@@ -56,9 +56,8 @@ struct ctx_broker {
         struct sender *sender; /* while alive */
         enum broker_voice voice;
         int64_t asked_ms;         /* loop clock: VOICE_ASKED since */
-        bool taken;               /* some slot of it may be `taken` */
-        int32_t returned;         /* of them, since it came back */
-        int64_t in_sync_since_ms; /* loop clock, kept while something is `taken`; 0: it is not */
+        int32_t returned;         /* leaderships returned since it came back */
+        int64_t in_sync_since_ms; /* loop clock, kept while leadership is due; 0: it is not */
 };
 
 struct ctx_slot { /* one replica */
@@ -69,7 +68,7 @@ struct ctx_slot { /* one replica */
         uint8_t delete_failed;           /* how often it could not be deleted, of `removing` */
         int16_t lai_error;               /* its broker's answer to the last LeaderAndIsr */
         bool dir_offline : 1;            /* which was KAFKA_STORAGE_ERROR, and no better one since */
-        bool taken : 1;                  /* a drain of its broker took the leadership, and owes it (D11) */
+        bool taken : 1;                  /* its leadership is being returned and is not yet counted */
         bool bounced : 1;                /* restarted; not yet taken out of the ISR */
         bool stop_sent : 1, stopped : 1; /* drain: StopReplica queued or sent; acknowledged or given up on */
         bool stopping : 1; /* drain: between the two, or stopped and still in the ISR (counted there) */

@@ -15,7 +15,6 @@
 #include "controller/controller_internal.h"
 #include "controller/drain_history.h"
 #include "controller/drain_internal.h"
-#include "controller/leader_return.h"
 #include "wire/error.h"
 
 #define MAX_STOPPING 500  /* replicas stopped, or being stopped, that are still in an ISR */

@@ -11,7 +11,6 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "controller/drain_internal.h"
-#include "controller/leader_return.h"
 
 #define MAX_BYTES  (256 * 1024)
 #define SWEEP_MS   1000
@@ -192,8 +191,6 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
         merge(h, &read);
         znode_drains_done(&read);
         h->version = res->stat.version;
-        if (h->active)
-                leader_return_active(c);
 }
 
 static void read_again(struct controller *c)
@@ -468,14 +465,6 @@ static struct znode_drain *last_of(const struct controller *c, const struct ctx_
                 if (c->history->items[i].broker == b->id)
                         return &c->history->items[i];
         return NULL;
-}
-
-bool drain_history_took_all(const struct controller *c, const struct ctx_broker *b)
-{
-        const struct znode_drain *z = last_of(c, b);
-
-        return z && z->verdict[0] != '\0' && z->returned_ms == 0 && z->moved > 0 && z->preferred > 0 &&
-               z->preferred_led == z->preferred;
 }
 
 void drain_history_returned(struct controller *c, const struct ctx_broker *b)

@@ -1,6 +1,5 @@
-/* Which leaderships go back is remembered in the partitions (slot.taken), in this controller's memory. After
- * a change of controllers the record of drains tells: of a broker that led every partition whose first
- * replica it is when its drain began, all of these go back; of any other only the operator knows. */
+/* The write that grants the drain slot also lists the broker as due, so the list survives controller
+ * failovers and cluster shutdowns. A broker leaves the list once it leads all its preferred partitions. */
 #include "controller/leader_return.h"
 
 #include "base/slog.h"
@@ -27,7 +26,7 @@ void leader_return_metrics_unregister(void)
 
 static void look_in(struct controller *c, int64_t ms)
 {
-        if (!loop_timer_armed(c->return_timer))
+        if (!c->o.no_leadership_return && !loop_timer_armed(c->return_timer))
                 loop_timer_arm(c->return_timer, ms, 0);
 }
 
@@ -85,13 +84,10 @@ static int hand_back(struct controller *c, struct ctx_broker *b, int room, int32
                 struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
                 struct ctx_slot *s = &p->slots[b->hosted[i].slot];
 
+                b->returned += s->taken && p->leader == b->id;
+                s->taken = owed(b, p);
                 if (!s->taken)
                         continue;
-                if (!owed(b, p)) {
-                        b->returned += p->leader == b->id;
-                        s->taken = false;
-                        continue;
-                }
                 (*ret_left)++;
                 if (n >= room || !fits(c, b, p))
                         continue;
@@ -102,9 +98,43 @@ static int hand_back(struct controller *c, struct ctx_broker *b, int room, int32
         return n;
 }
 
+static bool is_stopping(struct znode_slot *s, int32_t broker)
+{
+        const struct slot_holder *h = slot_holder_of(s, broker);
+
+        return h && h->state != SLOT_RETURNING;
+}
+
+struct clear_due {
+        struct slot_op op;
+        int32_t broker;
+};
+
+static bool clear_due_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
+{
+        int32_t broker = container_of(op, struct clear_due, op)->broker;
+
+        (void)c;
+        /* A new drain may have been granted while this operation was queued. */
+        return !is_stopping(next, broker) && znode_slot_remove_due(next, broker);
+}
+
+static void clear_due_done(struct controller *c, struct slot_op *op, int r)
+{
+        (void)c;
+        (void)r; /* after a failure the broker is still due, and a later step retries */
+        free(container_of(op, struct clear_due, op));
+}
+
 static void done(struct controller *c, struct ctx_broker *b)
 {
-        b->taken = false;
+        struct clear_due *clear = malloc(sizeof(*clear));
+
+        if (!clear)
+                return;
+        *clear =
+                (struct clear_due){.op = {.apply = clear_due_apply, .done = clear_due_done}, .broker = b->id};
+        slot_submit(c, &clear->op);
         b->in_sync_since_ms = 0;
         if (b->returned > 0) {
                 slog_notice("leaders-returned", "leadership that a drain took is back",
@@ -120,21 +150,19 @@ static void done(struct controller *c, struct ctx_broker *b)
 /* Returns when to look again, 0: nobody is owed anything. */
 static int64_t step(struct controller *c)
 {
-        bool hold = atomic_load(&c->n_drains) > 0 || !ctl_lease(c);
+        bool hold = atomic_load(&c->n_drains) > 0 || c->slot.cur->cluster_stop || !ctl_lease(c);
         int room = BATCH;
         int64_t next = 0;
-        size_t cursor = 0;
-        void *v;
 
-        while (map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
-                struct ctx_broker *b = v;
+        for (size_t i = 0; i < c->slot.cur->n_due; i++) {
+                struct ctx_broker *b = ctx_broker(&c->ctx, c->slot.cur->due[i]);
                 int32_t left;
                 int n;
 
-                if (!b->taken || !b->alive || b->drain)
+                if (!b || !b->alive || b->drain)
                         continue;
                 next = next ? next : LOOK_MS;
-                if (!settled(c, b, hold))
+                if (!settled(c, b, hold || is_stopping(c->slot.cur, b->id)))
                         continue;
                 if (c->writer.multis > 0) { /* the last batch, or something more urgent */
                         next = STEP_MS;
@@ -166,54 +194,25 @@ int leader_return_init(struct controller *c)
         return loop_add_timer(c->loop, on_timer, c, &c->return_timer);
 }
 
-void leader_return_took(struct controller *c, struct ctx_partition *p, int from)
-{
-        struct ctx_slot *s = ctx_slot(p, from);
-
-        if (c->o.no_leadership_return || !s || p->replicas[0] != from)
-                return;
-        s->taken = true;
-        s->broker->taken = true;
-}
-
 void leader_return_on_dead(struct controller *c, struct ctx_broker *b)
 {
-        for (size_t i = 0; i < b->n_hosted; i++) {
-                struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
-                struct ctx_slot *s = &p->slots[b->hosted[i].slot];
+        int32_t left;
 
-                if (s->taken && p->leader == b->id) {
-                        s->taken = false;
-                        b->returned++;
-                }
-        }
+        if (b->in_sync_since_ms == 0 || is_stopping(c->slot.cur, b->id))
+                return;
+        b->in_sync_since_ms = 0;
+        (void)hand_back(c, b, 0, &left); /* only counts */
+        if (left == 0)
+                done(c, b);
 }
 
 void leader_return_on_back(struct controller *c, struct ctx_broker *b)
 {
-        if (c->o.no_leadership_return)
-                return;
-        if (!b->taken && drain_history_took_all(c, b)) {
-                for (size_t i = 0; i < b->n_hosted; i++) {
-                        struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
-
-                        p->slots[b->hosted[i].slot].taken = owed(b, p);
-                }
-                b->taken = true;
-        }
-        if (b->taken)
-                look_in(c, STEP_MS);
+        b->in_sync_since_ms = 0;
+        look_in(c, STEP_MS);
 }
 
 void leader_return_active(struct controller *c)
 {
-        size_t cursor = 0;
-        void *v;
-
-        while (map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
-                struct ctx_broker *b = v;
-
-                if (b->alive && !b->drain)
-                        leader_return_on_back(c, b);
-        }
+        look_in(c, STEP_MS);
 }

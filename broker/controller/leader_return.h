@@ -1,20 +1,15 @@
-/* Leadership that a drain took goes back, gently (D11).
+/* Returns leadership to a broker after a drain or a cluster shutdown.
  *
- * Once a drained broker has restarted, or its drain was undone, and all its replicas are in sync, the
- * partitions whose first replica it is and whose leadership its drain took are handed back in bounded
- * batches. Nothing moves while any broker drains. This is no rebalance: what a crash or an operator moved
- * stays where it is (docs/decisions/0004, 0005). Controller thread; internal to controller/. */
+ * Once the broker has restarted, or its drain was undone, and all its replicas are in sync, it receives the
+ * partitions whose preferred replica it is, in bounded batches. Nothing moves while any broker drains. A
+ * crash triggers no return (docs/decisions/0004, 0005). Controller thread; internal to controller/. */
 #pragma once
 
 struct controller;
 struct ctx_broker;
-struct ctx_partition;
 
 int leader_return_init(struct controller *c);
-/* A drain has moved @p away from broker @from. */
-void leader_return_took(struct controller *c, struct ctx_partition *p, int from);
-/* In office: brokers whose leadership an earlier controller's drain took are found in the record of drains.
- */
+/* Resumes the returns that earlier controllers left unfinished. */
 void leader_return_active(struct controller *c);
 /* A broker has died: what it leads again by then was returned, and what the crash moves stays where it is. */
 void leader_return_on_dead(struct controller *c, struct ctx_broker *b);

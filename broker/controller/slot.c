@@ -346,7 +346,8 @@ void slot_forget(struct controller *c)
         }
         drain_refuse_parked(c);
         if (s->cur)
-                s->cur->n_holders = s->cur->n_waiting = s->cur->n_ended = s->cur->cluster_stop = 0;
+                s->cur->n_holders = s->cur->n_waiting = s->cur->n_ended = s->cur->n_due =
+                        s->cur->cluster_stop = 0;
         s->exists = false;
         s->version = 0;
         atomic_store(&c->slot_holders, 0);

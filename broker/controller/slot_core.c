@@ -219,6 +219,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         copy_text(h->reason, a->reason);
         copy_text(h->requested_by, a->requested_by);
         lease_anew(h, now);
+        znode_slot_add_due(s, a->broker);
         remove_waiter(s, a->broker);
         return SLOT_GRANTED;
 }
@@ -388,6 +389,7 @@ bool slot_release_empty(struct znode_slot *s, int32_t broker, const struct slot_
         /* No new kind of end: an older controller would reject the whole znode. */
         note_end(s, h, SLOT_END_RETURNED, "its broker is stopped and hosts no replicas", now);
         remove_holder(s, (size_t)(h - s->holders));
+        znode_slot_remove_due(s, broker);
         return true;
 }
 

@@ -44,6 +44,24 @@ void slot_holder_text(const struct slot_holder *h, char out[SLOT_HOLDER_TEXT_SIZ
                        (long long)h->epoch, state_names[h->state], since, until, h->drain_id);
 }
 
+bool znode_slot_remove_due(struct znode_slot *s, int32_t broker)
+{
+        for (size_t i = 0; i < s->n_due; i++)
+                if (s->due[i] == broker) {
+                        s->n_due--;
+                        memmove(&s->due[i], &s->due[i + 1], (s->n_due - i) * sizeof(s->due[0]));
+                        return true;
+                }
+        return false;
+}
+
+void znode_slot_add_due(struct znode_slot *s, int32_t broker)
+{
+        if (!znode_slot_remove_due(s, broker) && s->n_due == ZNODE_SLOT_MAX_DUE)
+                znode_slot_remove_due(s, s->due[0]);
+        s->due[s->n_due++] = broker;
+}
+
 /* --- writing --- */
 
 static int put_text(struct buf *out, const char *key, const char *value)
@@ -122,6 +140,9 @@ int znode_slot_encode(const struct znode_slot *s, struct buf *out)
                 r = i ? buf_append_str(out, ",") : 0;
                 r = r < 0 ? r : put_ended(&s->ended[i], out);
         }
+        r = r < 0 ? r : buf_append_str(out, "],\"leadership_due\":[");
+        for (size_t i = 0; r >= 0 && i < s->n_due; i++)
+                r = buf_printf(out, "%s%d", i ? "," : "", (int)s->due[i]);
         r = r < 0 ? r : buf_append_str(out, "]}");
         return r < 0 ? r : 0;
 }
@@ -222,6 +243,25 @@ static int take_ended(const json_t *o, struct slot_ended *e)
         return 0;
 }
 
+static int take_due(const json_t *list, struct znode_slot *s)
+{
+        int32_t broker;
+
+        if (!list) {
+                for (size_t i = 0; i < s->n_ended; i++)
+                        znode_slot_add_due(s, s->ended[i].broker);
+                for (size_t i = 0; i < s->n_holders; i++)
+                        znode_slot_add_due(s, s->holders[i].broker);
+                return 0;
+        }
+        for (size_t i = 0; i < json_array_size(list) && i < ZNODE_SLOT_MAX_DUE; i++) {
+                if (znode_int32(json_array_get(list, i), 0, INT32_MAX, &broker) < 0)
+                        return -EBADMSG;
+                znode_slot_add_due(s, broker);
+        }
+        return json_is_array(list) ? 0 : -EBADMSG;
+}
+
 static int take_all(const json_t *o, struct znode_slot *s)
 {
         const json_t *holders = json_object_get(o, "holders"), *waiting = json_object_get(o, "waiting"),
@@ -243,7 +283,7 @@ static int take_all(const json_t *o, struct znode_slot *s)
                 r = take_waiter(item, &s->waiting[s->n_waiting++]);
         for (i = 0; r >= 0 && s->n_ended < ARRAY_SIZE(s->ended) && (item = json_array_get(ended, i)); i++)
                 r = take_ended(item, &s->ended[s->n_ended++]);
-        return r;
+        return r < 0 ? r : take_due(json_object_get(o, "leadership_due"), s);
 }
 
 int znode_slot_decode(const char *s, size_t len, struct znode_slot *ret)

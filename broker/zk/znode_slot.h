@@ -6,7 +6,8 @@
  *    "waiting":[{"broker":2,"epoch":43,"since_ms":…,"asked_ago_ms":…}],
  *    "ended":[{"drain_id":"…","broker":3,"epoch":41,"how":"returned","at_ms":…,"note":"…"}]}
  *
- * Holders and waiters also have "intent", unless it is "stop".
+ * Holders and waiters also have "intent", unless it is "stop". "leadership_due" lists broker IDs; an older
+ * controller omits it, and every broker in "holders" and "ended" is then taken as due.
  *
  * Valid is an object of version 1 whose texts fit; what is missing is empty. The znode is persistent and
  * written whole, in a multi with the check of /controller_epoch and its own version. Times are wall clock,
@@ -25,6 +26,7 @@
 #define ZNODE_SLOT_MAX_HOLDERS 256
 #define ZNODE_SLOT_MAX_WAITING 64
 #define ZNODE_SLOT_MAX_ENDED   64
+#define ZNODE_SLOT_MAX_DUE     1024
 
 enum slot_state {
         SLOT_DRAINING,  /* its broker is up, in the life that asked, and masked */
@@ -82,7 +84,14 @@ struct znode_slot {
         struct slot_holder holders[ZNODE_SLOT_MAX_HOLDERS];
         struct slot_waiter waiting[ZNODE_SLOT_MAX_WAITING];
         struct slot_ended ended[ZNODE_SLOT_MAX_ENDED]; /* oldest first */
+        size_t n_due;
+        int32_t due[ZNODE_SLOT_MAX_DUE]; /* brokers that were granted the slot and await their leadership */
 };
+
+/* Adds @broker to `due` unless it is there. A full list drops its oldest entry. */
+void znode_slot_add_due(struct znode_slot *s, int32_t broker);
+/* Returns false if @broker was not in `due`. */
+bool znode_slot_remove_due(struct znode_slot *s, int32_t broker);
 
 int znode_slot_encode(const struct znode_slot *s, struct buf *out) must_check;
 /* Entries beyond the room there is are left out. Fills all of *ret. -EBADMSG, -ENOMEM. */
