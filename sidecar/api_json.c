@@ -158,6 +158,7 @@ static void parse_slot(const json_t *o, const char *key, struct slot_info *ret)
             get_text(v, "drain_id", s.drain_id, sizeof(s.drain_id)) < 0 ||
             get_text(v, "state", s.state, sizeof(s.state)) < 0)
                 return;
+        s.intent = stop_intent_or_undecided(json_string_value(json_object_get(v, "intent")));
         *ret = s;
 }
 
@@ -193,6 +194,13 @@ void api_parse_waiting(const char *body, size_t len, struct blocked_partition bl
                 text_copy(b->reason, sizeof(b->reason), risk);
                 (*ret_n)++;
         }
+}
+
+void api_parse_affected(const char *body, size_t len, struct affected_topics *ret)
+{
+        cleanup_with(json_decrefp) json_t *o = load_object(body, len);
+
+        affected_topics_from_json(o, ret);
 }
 
 int api_parse_slot(const json_t *o, struct slot_info *ret)

@@ -75,6 +75,7 @@ static bool is_success(int status)
 struct room {
         char base[320], code[64], message[768];
         struct slot_info slot;
+        struct affected_topics affected;
         struct drain_answer drain;
         struct broker_answer broker;
         struct blocked_partition blocked[BLOCKED_MAX];
@@ -155,6 +156,10 @@ static void read_reply(const struct controller_call *call, const struct http_rep
                                        reply->status);
         } else if (!joins_other_drain(call, reply, room, res)) {
                 read_refusal(call, reply, room, res);
+        }
+        if (res->drain || res->slot_held || res->unsafe) {
+                api_parse_affected(reply->body, reply->body_len, &room->affected);
+                res->affected = room->drain.affected = room->affected.known ? &room->affected : NULL;
         }
 }
 

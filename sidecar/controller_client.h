@@ -6,6 +6,7 @@
 
 #include <stdint.h>
 
+#include "affected_topics.h"
 #include "base/loop.h"
 #include "base/stop_intent.h"
 #include "drain_core.h"
@@ -27,6 +28,7 @@ struct blocked_partition {
 /* Who holds the cluster's drain slot (D3). */
 struct slot_info {
         bool held;
+        enum stop_intent intent;
         int32_t broker;
         int64_t epoch, since_ms, expires_ms; /* wall clock */
         char drain_id[DRAIN_TEXT_MAX], state[32];
@@ -44,6 +46,7 @@ struct drain_answer {
         struct slot_info slot;
         size_t n_blocked;
         const struct blocked_partition *blocked;
+        const struct affected_topics *affected; /* NULL if not reported */
 };
 
 struct broker_answer {
@@ -72,6 +75,7 @@ struct controller_result {
         bool zookeeper_down;                 /* a refusal that blames ZooKeeper */
         bool slot_held, unsafe, drain_ended; /* refusals (D3); @slot says who has it */
         const struct slot_info *slot;
+        const struct affected_topics *affected;  /* NULL if not reported */
         const struct blocked_partition *blocked; /* with `unsafe`: what is waited for */
         size_t n_blocked;
         int32_t blocked_total, remaining; /* remaining: DRAIN_UNKNOWN if not told */

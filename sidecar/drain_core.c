@@ -79,6 +79,11 @@ bool drain_phase_is_ended(enum drain_phase s)
         return states[s].kind == ENDED;
 }
 
+bool drain_phase_is_waiting(enum drain_phase s)
+{
+        return BIT(s) & WAITS;
+}
+
 const char *drain_phase_name(enum drain_phase s)
 {
         return states[s].name;
@@ -157,7 +162,7 @@ static void ask_broker(struct drain *d, struct drain_effects *fx)
 
 static bool waits(const struct drain *d)
 {
-        return BIT(d->state) & WAITS;
+        return drain_phase_is_waiting(d->state);
 }
 
 /* A round asks the controller and the broker once each; it is over when both have answered or failed. */

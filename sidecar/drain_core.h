@@ -220,6 +220,7 @@ void drain_check(const struct drain *d);
 
 bool drain_phase_is_active(enum drain_phase s); /* neither idle nor ended */
 bool drain_phase_is_ended(enum drain_phase s);
+bool drain_phase_is_waiting(enum drain_phase s); /* for the slot, or until stopping is safe */
 const char *drain_phase_name(enum drain_phase s);
 int drain_phase_parse(const char *name, enum drain_phase *ret) must_check; /* -EINVAL */
 /* Exit status of a command that waited for the drain; 75 for states that have not ended. */

@@ -69,6 +69,13 @@ void drain_record_change(struct drain_record *r, const struct drain_status *s, e
                 *r = (struct drain_record){.progress_ms = now_ms, .remaining = DRAIN_UNKNOWN};
                 emit(&started, s);
         } else if (s->state != from && endings[s->state]) {
+                if (drain_status_affects_topics(s))
+                        slog_warning("drain-affects-topics",
+                                     "topics are unavailable or reject acks=all while this broker is stopped",
+                                     SL_STR("drain_id", s->drain_id), SL_INT("broker", s->broker),
+                                     SL_INT("omitted", s->affected.omitted),
+                                     SL_STR("unavailable", s->affected.unavailable),
+                                     SL_STR("unwritable", s->affected.unwritable));
                 emit(endings[s->state], s);
         } else if ((s->state == DRAIN_DRAINING || s->state == DRAIN_CONFIRMING) &&
                    s->remaining != r->remaining && now_ms - r->progress_ms >= PROGRESS_MS) {

@@ -206,6 +206,8 @@ static void on_controller(const struct controller_result *res, void *userdata)
 
         run->controller_call = NULL;
         set_message(run, res->message);
+        if (res->affected)
+                run->status.affected = *res->affected;
         if (res->error < 0) {
                 ev.type = DRAIN_EV_CONTROLLER_FAILED;
         } else if (res->drain) {

@@ -150,6 +150,7 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "why", json_string(drain_why_name(s->why)));
         bad |= set(o, "intent", json_string(stop_intent_name(s->intent)));
         bad |= set(o, "blocked", blocked_to_json(s));
+        bad |= set(o, "affected_topics", affected_topics_to_json(&s->affected));
         bad |= set(o, "slot", slot_to_json(&s->slot));
         bad |= set(o, "rate", json_real((double)s->rate_milli / 1000.0));
         bad |= set(o, "seconds", json_real((double)s->elapsed_ms / 1000.0));
@@ -250,6 +251,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
                 text_copy((char *)ret + text_members[i].offset, text_members[i].size, text);
         }
         ret->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
+        affected_topics_from_json(o, &ret->affected);
         ret->stalled = json_is_true(json_object_get(o, "stalled"));
         ret->may_extend = json_is_true(json_object_get(o, "may_extend"));
         if (read_ints(o, ret) < 0 || api_parse_slot(o, &ret->slot) < 0 || read_blocked(o, ret) < 0 ||
@@ -447,4 +449,11 @@ int drain_status_print_blocked(const struct drain_status *s, struct buf *out)
         if (r == 0 && s->n_blocked > 0 && s->remaining > 0 && s->blocked_total > (int32_t)s->n_blocked)
                 r = buf_printf(out, "  and %" PRId32 " more\n", s->blocked_total - (int32_t)s->n_blocked);
         return r;
+}
+
+bool drain_status_affects_topics(const struct drain_status *s)
+{
+        if (s->why == DRAIN_WHY_UNDONE || s->state == DRAIN_STALE || s->state == DRAIN_LOST)
+                return false;
+        return s->affected.known && (s->affected.unavailable[0] || s->affected.unwritable[0]);
 }

@@ -32,6 +32,7 @@ struct drain_status {
         struct slot_info slot; /* who holds the cluster's drain slot, as last heard */
         size_t n_blocked;
         struct blocked_partition blocked[BLOCKED_MAX];
+        struct affected_topics affected;
 };
 
 /* NULL on out of memory. */
@@ -44,5 +45,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret) must_check
 void drain_status_line(const struct drain_status *s, char *out, size_t size);
 /* The partitions that cannot move, a line each, with the reason; nothing when there are none. -ENOMEM. */
 int drain_status_print_blocked(const struct drain_status *s, struct buf *out) must_check;
+/* Does @s describe a stop that makes topics unavailable or unwritable? */
+bool drain_status_affects_topics(const struct drain_status *s);
 /* "2026-11-29T23:06:10.614Z" */
 void format_time_utc(int64_t real_ms, char out[32]);

@@ -11,6 +11,7 @@
 #include "wire/error.h"
 
 #define BLOCKED_LISTED 100
+#define NAMES_BYTES    65536 /* of affected topics; sidecars reject a response above 512 KiB */
 
 static json_t *int_array(const int32_t *v, int32_t n)
 {
@@ -66,6 +67,16 @@ static json_t *holder_json(const struct slot_holder *h)
                          stop_intent_name(h->intent));
 }
 
+void admin_set_slot(json_t *o, const struct slot_view *slot)
+{
+        json_t *holders = json_array();
+
+        for (size_t i = 0; i < slot->n_holders; i++)
+                (void)json_array_append_new(holders, holder_json(&slot->holders[i]));
+        (void)json_object_set_new(o, "slot_holders", holders);
+        (void)json_object_set_new(o, "cluster_shutdown", json_boolean(slot->cluster_stop));
+}
+
 /* D4: what stopping the broker means, each risk with its partitions, the worst first. */
 static json_t *risks_json(const struct stop_check *sum)
 {
@@ -95,6 +106,27 @@ static json_t *risks_json(const struct stop_check *sum)
         return o;
 }
 
+static void set_affected_topics(json_t *o, const struct drain_status *s)
+{
+        json_t *unavailable, *unwritable;
+        size_t bytes = 0, listed = 0;
+
+        if (!s->affected)
+                return;
+        unavailable = json_array();
+        unwritable = json_array();
+        for (size_t i = 0; i < s->n_affected && bytes < NAMES_BYTES; i++) {
+                const struct stopped_topic *t = &s->affected[i];
+
+                bytes += strlen(t->name) + 2;
+                listed += json_array_append_new(t->unavailable ? unavailable : unwritable,
+                                                json_string(t->name)) == 0;
+        }
+        (void)json_object_set_new(o, "affected_topics",
+                                  json_pack("{s:o, s:o, s:I}", "unavailable", unavailable, "unwritable",
+                                            unwritable, "omitted", (json_int_t)(s->n_affected - listed)));
+}
+
 static json_t *status_json(const struct drain_status *s)
 {
         json_t *o = json_pack("{s:i, s:I, s:s, s:s, s:i, s:i, s:i, s:i, s:i, s:I, s:I, s:I, s:b, s:b}",
@@ -121,6 +153,7 @@ static json_t *status_json(const struct drain_status *s)
         (void)json_object_set_new(o, "slot", s->holder ? holder_json(s->holder) : json_null());
         if (s->risks)
                 (void)json_object_set_new(o, "risks", risks_json(s->risks));
+        set_affected_topics(o, s);
         if (s->ended)
                 (void)json_object_set_new(o, "error", json_string("drain_ended"));
         if (!s->zookeeper_available)
@@ -142,6 +175,7 @@ static void reply_held(struct http_request *r, const struct drain_status *s)
                       "broker", (int)s->broker_id, "state", drain_state_name(DRAIN_WAITING), "since_ms",
                       (json_int_t)s->since_ms, "leaders_remaining", (int)s->leaders_remaining, "holder",
                       s->holder ? holder_json(s->holder) : json_null());
+        set_affected_topics(o, s);
         http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, o);
 }
 
@@ -161,6 +195,7 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
                 (void)json_object_set_new(o, "leaders_remaining", json_integer(s->leaders_remaining));
         if (o && s->risks)
                 (void)json_object_set_new(o, "risks", risks_json(s->risks));
+        set_affected_topics(o, s);
         http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, o);
 }
 

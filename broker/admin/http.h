@@ -24,6 +24,10 @@ void admin_reply_to_controller(struct http_request *r);
 /* "host:port"; with TLS "https://host:port". */
 void admin_format_address(const char *host, uint16_t port, bool tls, char out[300]);
 
+/* Adds the members slot_holders and cluster_shutdown to @o. */
+struct slot_view;
+void admin_set_slot(json_t *o, const struct slot_view *slot);
+
 /* handlers */
 void admin_put_drain(struct http_request *r);
 void admin_get_drain(struct http_request *r);

@@ -80,12 +80,21 @@ static json_t *draining_json(const struct draining_broker *d)
                          (json_int_t)d->since_ms, "deadline_ms", (json_int_t)d->deadline_ms);
 }
 
+static bool waits_for_slot(const struct broker_check *c)
+{
+        for (size_t i = 0; i < c->slot.n_holders; i++)
+                if (c->slot.holders[i].broker == c->broker_id)
+                        return false;
+        return c->slot.n_holders > 0 && !c->slot.cluster_stop;
+}
+
 /* What cannot move waits for others, and nobody knows for how long: then no budget is known to be enough. */
 static json_t *budget_json(const struct broker_check *c, int64_t budget_ms)
 {
         const char *why = c->stuck > 0                 ? "stuck"
                           : c->n_draining > 0          ? "another_drain"
                           : c->estimate.ms > budget_ms ? "too_short"
+                          : waits_for_slot(c)          ? "another_drain"
                                                        : "";
 
         return json_pack("{s:I, s:b, s:s}", "ms", (json_int_t)budget_ms, "suffices", (int)(why[0] == '\0'),
@@ -115,6 +124,8 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
         (void)json_object_set_new(o, "unclean", json_integer(c->sum.unclean));
         (void)json_object_set_new(o, "never_safe", json_integer(c->sum.never_safe));
         (void)json_object_set_new(o, "draining", draining);
+        admin_set_slot(o, &c->slot);
+        (void)json_object_set_new(o, "waits_for_slot", json_boolean(waits_for_slot(c)));
         (void)json_object_set_new(o, "estimate", estimate_json(&c->estimate));
         if (budget_ms > 0)
                 (void)json_object_set_new(o, "budget", budget_json(c, budget_ms));

@@ -90,6 +90,7 @@ static json_t *view_json(const struct admin *a, const struct cluster_view *v)
         }
         for (size_t i = 0; i < v->n_brokers; i++)
                 (void)json_array_append_new(list, broker_json(&v->brokers[i]));
+        admin_set_slot(o, &v->slot);
         (void)json_object_set_new(o, "brokers", list);
         return o;
 }

@@ -7,9 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api_json.h"
 #include "base/clock.h"
 #include "base/loop.h"
 #include "cli/json_out.h"
+#include "drain_status.h"
 #include "endpoints.h"
 #include "http_client.h"
 #include "sidecar_config.h"
@@ -233,4 +235,23 @@ void admin_format_ms(int64_t ms, char out[32])
                 (void)snprintf(out, 32, "%" PRId64 ".%" PRId64 " s", ms / 1000, ms % 1000 / 100);
         else
                 (void)snprintf(out, 32, "%" PRId64 " min", ms / 60000);
+}
+
+void admin_print_slot(const json_t *response)
+{
+        const json_t *holders = json_object_get(response, "slot_holders");
+
+        if (admin_flag(response, "cluster_shutdown"))
+                printf("cluster shutdown in progress: no broker waits for the drain slot\n");
+        for (size_t i = 0; i < json_array_size(holders); i++) {
+                const json_t *h = json_array_get(holders, i);
+                char until[32], by[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX];
+
+                format_time_utc(admin_int(h, "expires_ms"), until);
+                text_copy(by, sizeof(by), admin_text(h, "requested_by"));
+                text_copy(reason, sizeof(reason), admin_text(h, "reason"));
+                printf("drain slot: held by broker %lld (%s), lease expires %.19sZ%s%s%s%s\n",
+                       (long long)admin_int(h, "broker"), admin_text(h, "state"), until,
+                       by[0] ? "; requested by " : "", by, reason[0] ? "; reason: " : "", reason);
+        }
 }

@@ -67,3 +67,5 @@ const char *admin_text(const json_t *o, const char *key);
 bool admin_flag(const json_t *o, const char *key);
 /* "25 min", "1.2 s", "300 ms" */
 void admin_format_ms(int64_t ms, char out[32]);
+/* Prints a line for each drain slot holder in a cluster or check response. */
+void admin_print_slot(const json_t *response);

@@ -38,7 +38,8 @@ static const struct cli_exit_row exits[] = {
         {CLI_FAILED, "there is no such broker"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "not now, but waiting helps: replicas catch up, or another broker drains"},
+        {CLI_INCOMPLETE,
+         "not now, but waiting helps: replicas catch up, or another broker holds the drain slot"},
         {CLI_RISK, "stopping it does harm that does not go away by itself, or the budget is too short"},
         {0, NULL},
 };
@@ -121,7 +122,7 @@ static int judge(const struct options *o, const json_t *v)
 
         if (status == CLI_RISK || (budget && strcmp(admin_text(budget, "why"), "too_short") == 0))
                 return CLI_RISK;
-        if (json_array_size(json_object_get(v, "draining")) > 0)
+        if (json_array_size(json_object_get(v, "draining")) > 0 || admin_flag(v, "waits_for_slot"))
                 return CLI_INCOMPLETE; /* one at a time (D3) */
         return status;
 }
@@ -232,6 +233,7 @@ static void print_check(const json_t *v, int status)
                 printf("%" PRId64 " partitions wait for its replicas to catch up\n", admin_int(v, "delays"));
         print_estimate(v);
         print_draining(v);
+        admin_print_slot(v);
         if (!admin_flag(v, "zookeeper_available"))
                 printf("ZooKeeper does not answer the controller: this is what was last known\n");
 }

@@ -48,6 +48,7 @@ static void print_cluster(const json_t *v)
         printf("broker   address                  admin                     leaders  replicas  state   (* "
                "controller)\n");
         json_array_foreach(json_object_get(v, "brokers"), i, b) print_broker(b, controller);
+        admin_print_slot(v);
         if (json_is_false(json_object_get(v, "zookeeper_available")))
                 printf("ZooKeeper does not answer the controller: this is what was last known\n");
 }

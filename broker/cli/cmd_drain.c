@@ -64,7 +64,8 @@ static const struct cli_exit_row exits[] = {
         {CLI_FAILED, ""},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "incomplete: the deadline came, the drain was cancelled, or the wait was cut short"},
+        {CLI_INCOMPLETE, "incomplete: the deadline came, the drain was cancelled, or the wait was cut short; "
+                         "without --wait: the drain cannot start yet"},
         {CLI_BROKER_GONE, "the broker ended before it was drained, or none is up that has the id given"},
         {0, NULL},
 };
@@ -83,6 +84,31 @@ static const char *hint(const struct options *o)
                                access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0
                        ? ""
                        : ADMIN_HINT;
+}
+
+static void print_affected(const struct drain_status *st)
+{
+        const struct affected_topics *t = &st->affected;
+
+        if (!drain_status_affects_topics(st))
+                return;
+        if (t->unavailable[0])
+                printf("Topics with unavailable partitions while the broker is stopped: %s\n",
+                       t->unavailable);
+        if (t->unwritable[0])
+                printf("Topics that reject acks=all writes while the broker is stopped: %s\n", t->unwritable);
+        if (t->omitted > 0)
+                printf("Affected topics not listed: %" PRId32 "\n", t->omitted);
+}
+
+static void print_not_started(const struct drain_status *st, bool by_sidecar)
+{
+        if (by_sidecar)
+                printf("The drain has not started; the sidecar keeps retrying. Follow it with --wait, or "
+                       "cancel it with: stepdown drain --undo --broker %" PRId32 "\n",
+                       st->broker);
+        else
+                printf("The drain has not started and is not queued. Retry later, or use --wait.\n");
 }
 
 static void print_status(const struct options *o, const struct drain_status *st)
@@ -104,6 +130,15 @@ static void print_blocked(const struct drain_status *st)
         buf_init(&text, 0);
         if (drain_status_print_blocked(st, &text) == 0 && text.len > 0)
                 printf("%s", buf_cstr(&text));
+}
+
+static void print_details(const struct drain_status *st, bool by_sidecar)
+{
+        if (st->state == DRAIN_INCOMPLETE)
+                print_blocked(st);
+        print_affected(st);
+        if (drain_phase_is_waiting(st->state))
+                print_not_started(st, by_sidecar);
 }
 
 static void write_result(const struct options *o, const struct sidecar_config *config, bool by_systemd,
@@ -166,6 +201,7 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                 .wait = o->wait,
                 .under_systemd = by_systemd,
                 .live = !by_systemd && !o->json && terminal_is_live(STDERR_FILENO),
+                .progress_lines = !by_systemd && !o->json,
         };
 }
 
@@ -182,8 +218,10 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
                 return CLI_UNAVAILABLE;
         }
         print_status(o, st);
-        if (!o->json)
+        if (!o->json) {
                 print_blocked(st);
+                print_affected(st);
+        }
         return st->state == DRAIN_UNKNOWN_BROKER && o->broker >= 0 ? CLI_BROKER_GONE : CLI_OK;
 }
 
@@ -199,7 +237,8 @@ static int exit_status(const struct options *o, const struct drain_status *st)
         if (o->undo)
                 return undo_exit_status(o, st);
         if (!drain_phase_is_ended(st->state))
-                return o->wait ? CLI_INCOMPLETE
+                return o->wait || drain_phase_is_waiting(st->state)
+                               ? CLI_INCOMPLETE
                                : CLI_OK; /* without --wait: accepted is all that was asked for */
         /* Who stops with its broker is done. Who named one may have mistyped it, and go on to stop another.
          */
@@ -229,15 +268,16 @@ static enum stop_intent intent_of(const struct options *o)
 static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
 {
         struct drain_session_options session;
+        bool by_sidecar;
         int r;
 
         fill_session(o, config, &session);
         if (session.under_systemd)
-                notify_extend(); /* the job list query must not use up TimeoutStopSec= */
+                notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
         session.intent = intent_of(o);
         if (!session.under_systemd)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
-        r = drain_session_run(&session, config, st);
+        r = drain_session_run(&session, config, st, &by_sidecar);
         if (r == -EDESTADDRREQ) {
                 (void)fprintf(stderr, "stepdown drain: say which broker: --broker N\n");
                 return CLI_USAGE;
@@ -253,8 +293,8 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
         /* Under systemd the journal has it as an event, and the unit's status shows it. */
         if (!session.under_systemd || o->json)
                 print_status(o, st);
-        if (!session.under_systemd && !o->json && st->state == DRAIN_INCOMPLETE)
-                print_blocked(st);
+        if (!session.under_systemd && !o->json)
+                print_details(st, by_sidecar);
         if (!session.under_systemd && exit_status(o, st) == CLI_UNAVAILABLE && hint(o)[0])
                 (void)fprintf(stderr, "stepdown drain: nobody answers%s\n", hint(o));
         if (session.live && goes_on(st) && st->broker >= 0)

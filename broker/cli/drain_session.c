@@ -24,6 +24,7 @@
 
 #define SILENCE_MS    3500 /* the sidecar speaks every second */
 #define ASK_AGAIN_MS  200
+#define PROGRESS_MS   5000
 #define READ_MS       50 /* to read what has arrived */
 #define LINE_BYTES    (256 * 1024)
 #define REQUEST_BYTES 8192
@@ -39,7 +40,8 @@ struct session {
         struct signals *signals;
         struct loop_fd *main_process;
         int pid_fd;
-        int64_t started_ms;
+        int64_t started_ms, printed_ms;
+        enum drain_phase printed; /* state in the last progress line */
         struct drain_status last;
         struct drain_record record;
         int error;
@@ -50,21 +52,40 @@ static void go_direct(struct session *s, const char *why);
 
 /* --- what is seen --- */
 
-static void show_live(const struct session *s, const struct drain_status *st)
+/* A quick drain prints only its verdict; a wait is reported when it begins. */
+static bool progress_line_due(const struct session *s, const struct drain_status *st)
+{
+        if (!s->o->progress_lines || !drain_phase_is_active(st->state))
+                return false;
+        return (s->o->wait && drain_phase_is_waiting(st->state) && st->state != s->printed) ||
+               clock_mono_ms() - MAX(s->started_ms, s->printed_ms) >= PROGRESS_MS;
+}
+
+static void show_progress(struct session *s, const struct drain_status *st)
 {
         char line[512];
 
-        if (!s->o->live)
+        if (!s->o->live && !progress_line_due(s, st))
                 return;
         drain_status_line(st, line, sizeof(line));
-        (void)fprintf(stderr, "\r\033[K%.*s", terminal_fit(line, terminal_size(STDERR_FILENO).ws_col), line);
+        s->printed = st->state;
+        s->printed_ms = clock_mono_ms();
+        if (!s->o->live)
+                (void)fprintf(stderr, "%s\n", line);
+        else
+                (void)fprintf(stderr, "\r\033[K%.*s", terminal_fit(line, terminal_size(STDERR_FILENO).ws_col),
+                              line);
 }
 
 static bool is_enough(const struct session *s, const struct drain_status *st)
 {
         if (drain_phase_is_ended(st->state))
                 return true;
-        return !s->o->wait && !s->o->undo && (st->state == DRAIN_DRAINING || st->state == DRAIN_CONFIRMING);
+        if (s->o->wait || s->o->undo)
+                return false;
+        if (drain_phase_is_waiting(st->state)) /* these end the wait with the next request */
+                return !s->o->force && !s->o->cluster_stop;
+        return st->state == DRAIN_DRAINING || st->state == DRAIN_CONFIRMING;
 }
 
 static void leave(struct session *s)
@@ -81,7 +102,7 @@ static void see(struct session *s, const struct drain_status *st)
                 return;
         s->last = *st;
         drain_record_change(&s->record, st, from);
-        show_live(s, st);
+        show_progress(s, st);
         if (s->o->under_systemd && st->state != from)
                 notify_drain(st);
         if (is_enough(s, st))
@@ -315,7 +336,7 @@ static int on_tick(struct loop *l, void *userdata)
                 s->last = *drain_run_status(s->run);
         if (s->o->under_systemd)
                 notify_drain(&s->last);
-        show_live(s, &s->last);
+        show_progress(s, &s->last);
         return 0;
 }
 
@@ -440,7 +461,7 @@ static int wait_for_verdict(struct session *s)
 }
 
 int drain_session_run(const struct drain_session_options *o, const struct sidecar_config *config,
-                      struct drain_status *ret)
+                      struct drain_status *ret, bool *ret_by_sidecar)
 {
         cleanup_with(freep) struct session *s = malloc(sizeof(*s));
         int r;
@@ -448,8 +469,6 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
         if (!s)
                 return -ENOMEM;
         session_init(s, o, config);
-        if (o->under_systemd)
-                notify_extend(); /* at once: TimeoutStopSec= may be as short as connecting takes */
         r = set_up(s);
         if (r == 0)
                 /* A closed terminal ends the wait. Under systemd there is none, and SIGHUP asks a service to
@@ -465,8 +484,10 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
         }
         if (o->live)
                 (void)fputs("\r\033[K", stderr);
-        if (r == 0)
+        if (r == 0) {
                 *ret = s->last;
+                *ret_by_sidecar = s->sidecar != NULL;
+        }
         session_done(s);
         if (o->under_systemd)
                 notify_barrier();
@@ -556,6 +577,10 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
                 st->controller = a->controller;
                 st->epoch = a->epoch;
                 st->slot = a->slot;
+                st->intent =
+                        a->slot.held && a->slot.broker == a->broker ? a->slot.intent : STOP_INTENT_UNDECIDED;
+                if (a->affected)
+                        st->affected = *a->affected;
                 st->state = phases[a->state];
                 st->remaining = a->state == CONTROLLER_NONE ? DRAIN_UNKNOWN : a->remaining;
                 st->moved = a->moved;

@@ -18,15 +18,17 @@ struct drain_session_options {
         int64_t main_pid;    /* leave when this process ends; 0: none */
         bool undo;           /* undo instead of drain */
         bool force; /* take the slot from whoever holds it, and do not wait until it is safe; with a reason */
-        bool cluster_stop;  /* D8: all of the cluster is being stopped */
-        bool wait;          /* else: leave as soon as the drain is accepted */
-        bool under_systemd; /* tell systemd and the journal */
-        bool live;          /* a progress line on the terminal */
+        bool cluster_stop;   /* D8: all of the cluster is being stopped */
+        bool wait;           /* else: leave as soon as the drain is accepted or has to wait */
+        bool under_systemd;  /* tell systemd and the journal */
+        bool live;           /* a progress line on the terminal */
+        bool progress_lines; /* without a terminal: periodic lines on stderr */
 };
 
-/* 0 and the last status, or -errno when nothing could even be tried. */
+/* 0 and the last status, or -errno when nothing could even be tried. *ret_by_sidecar: the sidecar runs the
+ * drain, so an unfinished one continues. */
 int drain_session_run(const struct drain_session_options *o, const struct sidecar_config *config,
-                      struct drain_status *ret) must_check;
+                      struct drain_status *ret, bool *ret_by_sidecar) must_check;
 /* Ask how the drain stands and leave: the sidecar first, then the controller. -EHOSTUNREACH and a message
  * when nobody answers. */
 int drain_session_status(const struct drain_session_options *o, const struct sidecar_config *config,

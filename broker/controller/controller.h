@@ -180,6 +180,11 @@ struct drain_blocked {
 #define DRAIN_TEXT_SIZE  256
 #define DRAIN_MAX_LISTED 1000 /* entries of `blocked` and of `single`; the counts are always whole */
 
+struct stopped_topic {
+        const char *name;
+        bool unavailable; /* a partition loses its leader; otherwise one only rejects acks=all */
+};
+
 struct drain_status {
         enum drain_state state;
         bool stale; /* D2: the request named an epoch older than the registration: nothing to do */
@@ -201,6 +206,8 @@ struct drain_status {
         size_t n_blocked;
         const struct drain_blocked *single; /* RF = 1 */
         size_t n_single;
+        const struct stopped_topic *affected; /* by name; NULL: not evaluated for this response */
+        size_t n_affected;
         const struct slot_holder *holder; /* of the drain slot, whoever that is; NULL: it is free */
         const struct stop_check
                 *risks; /* D4: what stopping the broker means now; answers to a request only */
@@ -338,6 +345,11 @@ struct cluster_partition {
         bool under_replicated; /* |ISR| < |replicas| */
         bool offline;          /* no leader, or the leader is not alive */
 };
+struct slot_view {
+        const struct slot_holder *holders;
+        size_t n_holders;
+        bool cluster_stop;
+};
 struct cluster_view { /* immutable, one allocation arena; usable on any thread */
         int32_t controller_id, controller_epoch;
         bool zookeeper_available; /* false: all of this is what was last known */
@@ -348,6 +360,7 @@ struct cluster_view { /* immutable, one allocation arena; usable on any thread *
         size_t n_topics;
         const struct cluster_partition *partitions; /* by topic, partition; empty unless asked for */
         size_t n_partitions;
+        struct slot_view slot;
 };
 struct cluster_view *cluster_view_free(struct cluster_view *v);
 DEFINE_FREEP(struct cluster_view, cluster_view_free)

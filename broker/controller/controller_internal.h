@@ -425,6 +425,8 @@ int slot_init(struct controller *c) must_check;
 void slot_load(struct controller *c, ctl_drop_fn loaded, void *arg); /* read it; then @loaded(@arg) */
 void slot_submit(struct controller *c, struct slot_op *op); /* it will be made, and @op->done called */
 void slot_tick(struct controller *c);                       /* leases, and what brokers did */
+/* Copies the holders into @a, without those whose release is due but not yet written. -ENOMEM. */
+int slot_describe(const struct controller *c, struct arena *a, struct slot_view *ret) must_check;
 /* slot_settle(), then slot_release_empty() for holders without replicas. True: @s must be written. */
 bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
                          size_t n_peers, const struct slot_now *now);

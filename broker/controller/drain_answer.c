@@ -63,6 +63,10 @@ void drain_answer(struct controller *c, struct drain_call *q, int16_t error, boo
         status.unsafe = error == KAFKA_OPERATION_NOT_ATTEMPTED && q->verdict == SLOT_UNSAFE;
         if (q->ask == ASK_START && b && b->alive && stop_check_broker(c, b, RISKS_LISTED, &a, &risks) == 0)
                 status.risks = &risks;
+        /* Polls skip this pass over all partitions while the controller is busy moving them. */
+        if (b && b->alive && !stale &&
+            (q->ask == ASK_START || (status.state != DRAIN_NONE && status.state != DRAIN_DRAINING)))
+                status.affected = stop_check_topics(c, b, &a, &status.n_affected);
         status.ended = stale && q->id && slot_id_is_over(c->slot.cur, q->broker_id, q->broker_epoch, q->id);
         q->fn(error, &status, q->userdata);
         drain_call_free(q);

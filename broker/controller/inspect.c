@@ -115,7 +115,7 @@ static void answer_check(struct controller *c, const struct ctx_broker *b, struc
 
         arena_init(&a, 0);
         if (stop_check_broker(c, b, INSPECT_LISTED, &a, &check.sum) < 0 ||
-            fill_draining(c, b, &a, &check) < 0) {
+            fill_draining(c, b, &a, &check) < 0 || slot_describe(c, &a, &check.slot) < 0) {
                 refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
                 return;
         }

@@ -33,6 +33,7 @@ struct broker_check {
         enum drain_state drain;                 /* its own */
         const struct draining_broker *draining; /* the others */
         size_t n_draining;
+        struct slot_view slot;
 };
 typedef void (*controller_check_fn)(int16_t error, const struct broker_check *check, void *userdata);
 void controller_check(struct controller *c, int32_t broker_id, controller_check_fn fn, void *userdata);

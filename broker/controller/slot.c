@@ -238,6 +238,26 @@ bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const
         return changed;
 }
 
+int slot_describe(const struct controller *c, struct arena *a, struct slot_view *ret)
+{
+        const struct znode_slot *s = c->slot.cur;
+        struct slot_holder *holders = arena_alloc(a, s->n_holders + 1, sizeof(*holders));
+        size_t n = 0;
+
+        if (!holders)
+                return -ENOMEM;
+        for (size_t i = 0; i < s->n_holders; i++) {
+                const struct slot_holder *h = &s->holders[i];
+                const struct ctx_broker *b = ctx_broker(&c->ctx, h->broker);
+                bool back = b && b->alive && (h->state == SLOT_RETURNING || b->epoch > h->epoch);
+
+                if (!back || count_missing(c, b) > 0)
+                        holders[n++] = *h;
+        }
+        *ret = (struct slot_view){.holders = holders, .n_holders = n, .cluster_stop = s->cluster_stop};
+        return 0;
+}
+
 static bool settle_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
 {
         struct slot_now now = slot_clock(c);

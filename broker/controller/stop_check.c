@@ -2,6 +2,8 @@
 #include "controller/stop_check.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 
 static void add(const struct controller *c, const struct ctx_broker *b, const struct ctx_partition *p,
                 struct stop_check *sum)
@@ -44,4 +46,42 @@ int stop_check_broker(const struct controller *c, const struct ctx_broker *b, si
         }
         *ret = sum;
         return 0;
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+        const struct stopped_topic *x = a, *y = b;
+        int r = strcmp(x->name, y->name);
+
+        return r ? r : y->unavailable - x->unavailable;
+}
+
+const struct stopped_topic *stop_check_topics(const struct controller *c, const struct ctx_broker *b,
+                                              struct arena *a, size_t *ret_n)
+{
+        struct stopped_topic *topics = arena_alloc(a, b->n_hosted + 1, sizeof(*topics));
+        size_t n = 0, unique = 0;
+
+        if (!topics)
+                return NULL;
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+                struct stop_check one = {0};
+                enum stop_risk risk;
+
+                if (!p || p->topic->deleting)
+                        continue;
+                add(c, b, p, &one);
+                /* In a cluster shutdown the other replicas stop too. */
+                risk = b->stopping ? STOP_UNAVAILABLE : stop_check_worst(&one);
+                if (risk >= STOP_BELOW_MIN_ISR)
+                        topics[n++] = (struct stopped_topic){p->topic->name, risk > STOP_BELOW_MIN_ISR};
+        }
+        /* Each topic's worst entry sorts first and is the one kept. */
+        qsort(topics, n, sizeof(*topics), compare_topics);
+        for (size_t i = 0; i < n; i++)
+                if (unique == 0 || topics[unique - 1].name != topics[i].name)
+                        topics[unique++] = topics[i];
+        *ret_n = unique;
+        return topics;
 }

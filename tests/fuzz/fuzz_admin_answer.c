@@ -46,6 +46,16 @@ static void check_others(const char *text, size_t size)
         FUZZ_CHECK(n <= BLOCKED_MAX && total >= 0 && remaining >= DRAIN_UNKNOWN);
 }
 
+static void check_affected(const char *text, size_t size)
+{
+        static struct affected_topics t;
+        cleanup_with(json_decrefp) json_t *o = NULL;
+
+        api_parse_affected(text, size, &t);
+        o = affected_topics_to_json(&t);
+        FUZZ_CHECK(t.known ? json_is_object(o) && t.omitted >= 0 : json_is_null(o));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         char *text = malloc(size + 1);
@@ -58,6 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         text[size] = '\0';
         check_drain(text, size);
         check_others(text, size);
+        check_affected(text, size);
         if (platform_parse_span(text, &ms) == 0)
                 FUZZ_CHECK(ms > 0);
         free(text);
