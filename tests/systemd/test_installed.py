@@ -67,6 +67,17 @@ class OwnUnit(ExistingUnit, HostsCase):
         (root / "etc/kafka/broker.yaml").write_text(config.replace("/var/lib/stepdown-broker", "/var/lib/kafka"))
 
 
+class ShellUnit(OwnUnit):
+    """The redirection keeps the shell as the main process, with the broker as its child."""
+
+    command = f"/bin/sh -c '{OwnUnit.command} > /var/lib/kafka/kafka.log 2>&1'"
+
+    def test_an_existing_unit_gets_the_sidecar_by_a_drop_in(self):
+        super().test_an_existing_unit_gets_the_sidecar_by_a_drop_in()
+        self.assertNotIn("SIGKILL", self.journal(2, "kafka"))
+        self.assertTrue((self.cluster.root(2) / "var/lib/kafka/data/.kafka_cleanshutdown").exists())
+
+
 class Operations(HostsCase):
     """docs/OPERATIONS.md: every block of commands on systemd hosts runs as it stands there."""
 
