@@ -80,6 +80,17 @@ static void describe(const struct drain_status *st, char *out, size_t size)
                               st->blocked[i].partition, st->blocked[i].reason);
 }
 
+static void report_topics(const struct work *w, const char *effect, const char *names)
+{
+        const struct roll_backend_events *ev = w->drains->events;
+        char *text;
+
+        if (!names[0] || asprintf(&text, "topics %s during its restart: %s", effect, names) < 0)
+                return;
+        ev->say(w->id, text, ev->userdata);
+        free(text);
+}
+
 static int on_over(struct loop *l, void *userdata)
 {
         cleanup_with(work_freep) struct work *w = userdata;
@@ -95,6 +106,10 @@ static int on_over(struct loop *l, void *userdata)
         if (w->job == ROLL_JOB_DRAIN && result == ROLL_OK) {
                 note->moved = st->moved;
                 note->drain_ms = st->elapsed_ms;
+                if (drain_status_affects_topics(st)) {
+                        report_topics(w, "with unavailable partitions", st->affected.unavailable);
+                        report_topics(w, "that reject acks=all", st->affected.unwritable);
+                }
         }
         list_remove(&w->node); /* done() may begin another one */
         ev->done(w->id, w->job, result, text, ev->userdata);
