@@ -15,12 +15,14 @@ import sys
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import cluster as c
 from host_cluster import HOSTS, HostsCluster, run
 
 TOPIC = "orders"
+NO_RECORD = {"verdict": "no record", "remaining": -1}
 
 
 # --- what is shown ---
@@ -92,7 +94,7 @@ class ProcessCluster:
         self.busy[i] = "deactivating (stop)"
         self.cluster.client(
             *("drain", "--wait", "--deadline", "120s", "--socket", b.dir / "sidecar.sock", "--config", b.dir / "sidecar.yaml"),
-            *("--result-file", b.dir / "last-stop.json"),
+            *("--restart", "--result-file", b.dir / "last-stop.json"),
             timeout=180,
         )
         b.stop()
@@ -254,16 +256,34 @@ class Demo:
         else:
             self.note(f"broker {i}: restart, while it leads {leaders} partitions")
             self.watch(f"broker {i}: restarting", lambda: self.cluster.restart(i))
-            drained = self.cluster.result(i) or {"verdict": "no record", "remaining": -1}
+            drained = self.cluster.result(i) or NO_RECORD
         restarted = time.monotonic()
         if self.o.unclean:
             self.wait_gone_and_back(i)
         self.wait_in_sync(i, f"broker {i}: catching up")
+        self.report(i, leaders, restarted - start, time.monotonic() - restarted, drained)
+
+    def restart_all(self):
+        """Issue every restart concurrently, as a playbook does. The drain slot serializes them."""
+        leaders = {b["id"]: b["leaders"] for b in self.cluster.get("/v1/cluster")["brokers"]}
+        start = time.monotonic()
+
+        def restart(i):
+            self.cluster.restart(i)
+            restarted = time.monotonic()
+            c.wait_for(f"broker {i} is back in sync", lambda: (self.cluster.get(f"/v1/brokers/{i}") or {}).get("caught_up"), 60, 0.1)
+            self.report(i, leaders[i], restarted - start, time.monotonic() - restarted, self.cluster.result(i) or NO_RECORD)
+
+        self.note("all brokers: restart, issued concurrently")
+        pool = ThreadPoolExecutor(len(leaders))
+        self.watch("all brokers: restarting", lambda: list(pool.map(restart, leaders)))
+
+    def report(self, i, leaders, restart_s, sync_s, drained):
         row = {
             "broker": i,
             "leaders": leaders,
-            "restart_s": restarted - start,
-            "sync_s": time.monotonic() - restarted,
+            "restart_s": restart_s,
+            "sync_s": sync_s,
             "verdict": drained["verdict"] if drained else "killed",
             "remaining": drained["remaining"] if drained else 0,
         }
@@ -295,22 +315,25 @@ class Demo:
         )
         self.load = Load(self.build, self.cluster.bootstrap, self.dir, 12, self.o.rate)
         self.load.wait_flowing()
-        for i in self.cluster.ids:
-            self.epochs = {b["id"]: b["epoch"] for b in self.cluster.get("/v1/cluster")["brokers"]}
-            self.roll(i)
+        if self.o.all_at_once:
+            self.restart_all()
+        else:
+            for i in self.cluster.ids:
+                self.epochs = {b["id"]: b["epoch"] for b in self.cluster.get("/v1/cluster")["brokers"]}
+                self.roll(i)
         self.note("all brokers restarted; reading to the end")
         totals = self.load.finish()
         return self.conclude(totals)
 
     def conclude(self, t):
         drains = sum(r["verdict"] == "drained" for r in self.rows)
-        remaining = sum(max(r["remaining"], 0) for r in self.rows)
+        remaining = sum(max(r["remaining"] or 0, 0) for r in self.rows)
         print()
         print("broker  led before  restart   back in sync  verdict      left behind")
         for r in self.rows:
             print(
                 f"{r['broker']:>6}  {r['leaders']:>10}  {r['restart_s']:>5.1f} s  {r['sync_s']:>10.1f} s  "
-                f"{r['verdict']:<11}  {r['remaining']:>11}"
+                f"{r['verdict']:<11}  {r['remaining']!s:>11}"
             )
         print()
         print(
@@ -355,7 +378,9 @@ def take_down(directory):
 
 def main():
     p = argparse.ArgumentParser(prog="./demo", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    p.add_argument("--unclean", action="store_true", help="SIGKILL each broker instead, for contrast")
+    how = p.add_mutually_exclusive_group()
+    how.add_argument("--all-at-once", action="store_true", help="issue all three restarts concurrently")
+    how.add_argument("--unclean", action="store_true", help="SIGKILL each broker instead, for contrast")
     p.add_argument("--keep", action="store_true", help="leave the cluster up and say how to talk to it and how to end it")
     p.add_argument("--down", metavar="DIR", help="end a cluster that --keep left")
     p.add_argument("--plain", action="store_true", help="plain processes, even where systemd could be booted")

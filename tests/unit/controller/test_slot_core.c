@@ -245,6 +245,68 @@ static void a_stop_is_recognised_by_a_successor_unless_it_is_long_ago(void **sta
         }
 }
 
+static void fail_over(void)
+{
+        cleanup_with(buf_donep) struct buf out = {0};
+
+        buf_init(&out, 0);
+        assert_int_equal(znode_slot_encode(s, &out), 0);
+        assert_int_equal(znode_slot_decode((const char *)out.data, out.len, s), 0);
+        slot_adopt(s, 0, &now);
+}
+
+static void one_restart_among_stops_prevents_a_cluster_shutdown(void **state)
+{
+        (void)state;
+        for (int32_t restarting = 1; restarting <= 3; restarting++) {
+                memset(s, 0, sizeof(*s));
+                for (int32_t b = 1; b <= 3; b++)
+                        (void)take_as((struct slot_ask){.broker = b,
+                                                        .intent = b == restarting ? STOP_INTENT_RESTART
+                                                                                  : STOP_INTENT_STOP},
+                                      "a");
+                fail_over();
+                assert_false(slot_raise_intent(s, restarting, STOP_INTENT_STOP));
+                /* SIGTERM follows, and its request states no intent. */
+                assert_int_equal(take_as((struct slot_ask){.broker = 2, .beside = true}, "b"), SLOT_GRANTED);
+                assert_int_equal(take(3, "b"), SLOT_HELD);
+        }
+}
+
+static void an_undecided_request_counts_once_it_becomes_a_stop(void **state)
+{
+        (void)state;
+        (void)take(1, "a");
+        (void)take_as((struct slot_ask){.broker = 2, .intent = STOP_INTENT_UNDECIDED}, "b");
+        assert_int_equal(take(3, "c"), SLOT_HELD);
+        assert_true(slot_raise_intent(s, 2, STOP_INTENT_STOP));
+        assert_int_equal(take(3, "c"), SLOT_GRANTED);
+}
+
+static void an_empty_broker_does_not_end_a_cluster_shutdown(void **state)
+{
+        (void)state;
+        (void)take_as((struct slot_ask){.broker = 3, .cluster_stop = true}, "a");
+        n_peers = 2;
+        assert_true(settle());
+        assert_false(slot_release_empty(s, 3, &now));
+        assert_true(s->cluster_stop);
+}
+
+static void leadership_is_due_to_the_brokers_in_an_older_controllers_slot(void **state)
+{
+        static const char old[] = "{\"version\":1,\"holders\":[{\"broker\":1,\"epoch\":7}],"
+                                  "\"ended\":[{\"broker\":1,\"epoch\":5},{\"broker\":2,\"epoch\":6}]}";
+
+        (void)state;
+        assert_int_equal(znode_slot_decode(old, strlen(old), s), 0);
+        assert_int_equal(s->holders[0].intent, STOP_INTENT_STOP);
+        assert_true(znode_slot_remove_due(s, 2));
+        fail_over();
+        assert_int_equal(s->n_due, 1);
+        assert_int_equal(s->due[0], 1);
+}
+
 static void a_takeover_is_recorded_with_who_and_why(void **state)
 {
         (void)state;
@@ -334,6 +396,10 @@ int main(void)
                 TEST(all_within_ten_seconds_are_a_cluster_stop_and_two_of_three_are_not),
                 TEST(a_third_that_asks_later_or_is_only_down_makes_no_cluster_stop),
                 TEST(a_stop_is_recognised_by_a_successor_unless_it_is_long_ago),
+                TEST(one_restart_among_stops_prevents_a_cluster_shutdown),
+                TEST(an_undecided_request_counts_once_it_becomes_a_stop),
+                TEST(an_empty_broker_does_not_end_a_cluster_shutdown),
+                TEST(leadership_is_due_to_the_brokers_in_an_older_controllers_slot),
                 TEST(a_takeover_is_recorded_with_who_and_why),
                 TEST(long_texts_are_cut_between_characters),
                 TEST(who_waits_hears_that_its_drain_is_undone),

@@ -205,6 +205,25 @@ static void endpoints_are_normalised_or_refused(void **state)
         }
 }
 
+static void affected_topics_are_named_counted_or_unknown(void **state)
+{
+        static struct affected_topics t;
+        json_t *names = json_array();
+        cleanup_with(json_decrefp) json_t *in = json_pack("{s:{s:o, s:[], s:i}}", "affected_topics",
+                                                          "unavailable", names, "unwritable", "omitted", 7);
+        cleanup_with(json_decrefp) json_t *out = NULL;
+
+        (void)state;
+        for (int i = 0; i < 5000; i++)
+                assert_int_equal(json_array_append_new(names, json_sprintf("topic-%d", i)), 0);
+        affected_topics_from_json(in, &t);
+        out = affected_topics_to_json(&t);
+        assert_true(t.omitted > 7);
+        assert_int_equal(json_array_size(json_object_get(out, "unavailable")) + t.omitted, 5007);
+        api_parse_affected("{}", 2, &t);
+        assert_true(json_is_null(affected_topics_to_json(&t)));
+}
+
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
@@ -212,6 +231,7 @@ int main(void)
                 cmocka_unit_test(L1_a_missing_or_odd_count_is_never_zero),
                 cmocka_unit_test(truncation_at_every_byte_is_refused),
                 cmocka_unit_test(no_drain_needs_no_counts),
+                cmocka_unit_test(affected_topics_are_named_counted_or_unknown),
                 cmocka_unit_test(either_word_for_a_lost_zookeeper_is_understood),
                 cmocka_unit_test(a_long_list_is_kept_to_its_ceiling),
                 cmocka_unit_test(a_broker_tells_its_own_view),
