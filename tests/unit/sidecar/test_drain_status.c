@@ -80,7 +80,11 @@ static void an_object_with_a_member_missing_is_refused(void **state)
                         continue;
                 copy = json_copy(o);
                 assert_int_equal(json_object_del(copy, key), 0);
-                assert_int_equal(drain_status_from_json(copy, &back), -EBADMSG);
+                /* Older sidecars and their records lack these two. */
+                if (strcmp(key, "intent") == 0 || strcmp(key, "affected_topics") == 0)
+                        assert_int_equal(drain_status_from_json(copy, &back), 0);
+                else
+                        assert_int_equal(drain_status_from_json(copy, &back), -EBADMSG);
                 json_decref(copy);
         }
         json_decref(o);
