@@ -125,7 +125,7 @@ class Faults:
 
     def restart(self, count):
         def restart_one(broker):
-            self.loaded.stop(broker)
+            self.loaded.stop(broker, "--restart")
             broker.start()
 
         concurrently(restart_one, self.choose(count))
