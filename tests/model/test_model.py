@@ -35,8 +35,12 @@ BREAKS = {
 }
 SHALLOW = {"NO_LEASE"}  # a few steps deep: depth first it would be passed by
 
+RECOVERY = MODEL.with_name("recovery.pml")
+RECOVERY_SHORT = ["RECORDS=1", "EPOCHS=3", "FAULTS=3"]
+RECOVERY_GUARDS = re.findall(r"#ifn?def (NO_\w+)", RECOVERY.read_text())
 
-def check(name, defines, breadth_first=False):
+
+def check(name, defines, breadth_first=False, model=MODEL):
     """(errors, states, the checker's words) of one run."""
     with tempfile.TemporaryDirectory(prefix="stepdown-model-") as d:
         options = [f"-D{x}" for x in defines]
@@ -45,7 +49,7 @@ def check(name, defines, breadth_first=False):
             r = subprocess.run(command, cwd=d, capture_output=True, text=True, timeout=timeout, stdin=subprocess.DEVNULL)
             return r.stdout + r.stderr
 
-        said = run("spin", "-a", *options, str(MODEL))
+        said = run("spin", "-a", *options, str(model))
         if not (Path(d) / "pan.c").exists():
             raise AssertionError(f"{name}: spin does not take the model: {said}")
         memory = "-DMEMLIM=8000" if "STEPDOWN_MODEL" in os.environ else "-DMEMLIM=2000"
@@ -58,8 +62,8 @@ def check(name, defines, breadth_first=False):
         incomplete = "not completed" in said or "max search depth too small" in said  # the first also after an error
         if not errors or not states or (incomplete and errors[1] == "0"):
             raise AssertionError(f"{name}: the search did not come to its end: {said}")
-        if int(errors[1]) and (Path(d) / "partition.pml.trail").exists():
-            said += run("spin", "-t", *options, "-k", "partition.pml.trail", str(MODEL))
+        if int(errors[1]) and (Path(d) / f"{model.name}.trail").exists():
+            said += run("spin", "-t", *options, "-k", f"{model.name}.trail", str(model))
         return int(errors[1]), int(states[1]), said
 
 
@@ -79,6 +83,18 @@ class Model(unittest.TestCase):
                     self.assertIn("assertion violated", said)
                 else:
                     self.assertEqual(errors, 0, said)
+
+    def test_recovery_loses_nothing_and_needs_every_guard(self):
+        runs = {"whole": BOUND if "STEPDOWN_MODEL" in os.environ else RECOVERY_SHORT,
+                "old controller": [*RECOVERY_SHORT, "OLD_CONTROLLER"]}
+        runs.update({guard: [*RECOVERY_SHORT, guard] for guard in RECOVERY_GUARDS})
+        runs["NO_KEEP"].append("OLD_CONTROLLER")
+        for name, defines in runs.items():
+            with self.subTest(name):
+                errors, states, output = check(name, defines, model=RECOVERY)
+                print(f"recovery model: {name}: {states} states, {errors} errors", flush=True)
+                self.assertEqual(errors, int(name in RECOVERY_GUARDS), output)
+                self.assertEqual("assertion violated" in output, name in RECOVERY_GUARDS, output)
 
     def test_the_model_and_this_file_know_the_same_guards(self):
         self.assertEqual(set(re.findall(r"#\s*(?:ifdef|if defined\() ?\(?(NO_\w+)", MODEL.read_text())), set(BREAKS))
