@@ -69,6 +69,10 @@ static const struct config_row rows[] = {
          100, DAY_MS,
          .help = "How long start-up waits for ZooKeeper before it gives up, and an attempt at a new session "
                  "after a loss."},
+        {"zookeeper.outage.policy", CONFIG_ENUM, AT(zookeeper_outage_policy), "serve",
+         .choices = (const char *const[]){[OUTAGE_SERVE] = "serve", [OUTAGE_FENCE] = "fence", NULL},
+         .help = "While ZooKeeper is unreachable: serve (a leader continues as long as its whole ISR fetches "
+                 "from it) or fence (reject reads and writes after two thirds of the session timeout)."},
         {"zookeeper.session.expired.policy", CONFIG_ENUM, AT(session_expired_policy), "reconnect",
          .choices = session_policy_names,
          .help = "When the session has expired: reconnect (lead nothing, open a new session, register, and "

@@ -5,6 +5,8 @@
 
 #define NUM_NETWORK_THREADS_MAX 64
 
+enum outage_policy { OUTAGE_SERVE, OUTAGE_FENCE };
+
 struct broker_config {
         int32_t broker_id;
         char *broker_name; /* "": broker_id was given */
@@ -15,7 +17,8 @@ struct broker_config {
         char *state_change_log;
         char *zookeeper_connect;
         int64_t zookeeper_session_timeout_ms, zookeeper_connection_timeout_ms;
-        int session_expired_policy; /* enum session_expired_policy */
+        int session_expired_policy;  /* enum session_expired_policy */
+        int zookeeper_outage_policy; /* enum outage_policy */
         int32_t session_reconnect_max_attempts;
         int64_t session_reconnect_backoff_ms;
 

@@ -8,6 +8,7 @@ broker_lib = static_library('broker', files(
         'controller_link.c',
         'dir_report.c',
         'handover_record.c',
+        'restore_probe.c',
         'server.c',
         'session.c',
         'session_core.c',

@@ -70,24 +70,38 @@ int server_result(const struct server *s)
 
 struct sync_check {
         int32_t broker_id;
-        bool out_of_sync;
+        struct replica_manager *replicas;
+        bool out_of_sync, catching_up;
 };
 
 static void check_partition(const struct metadata_partition *p, void *userdata)
 {
         struct sync_check *c = userdata;
 
-        if (ids_contain(p->replicas, p->n_replicas, c->broker_id) &&
-            !ids_contain(p->isr, p->n_isr, c->broker_id))
-                c->out_of_sync = true;
+        if (!ids_contain(p->replicas, p->n_replicas, c->broker_id) ||
+            ids_contain(p->isr, p->n_isr, c->broker_id))
+                return;
+        c->out_of_sync = true;
+        c->catching_up = c->catching_up || !replica_manager_is_adding(c->replicas, p->topic, p->partition);
+}
+
+/* Partitions with one replica need no confirmation, so they are no evidence against isolation. */
+static bool is_fenced(const struct server *s, const struct replica_counts *n)
+{
+        if (zk_lease_valid(s->zk))
+                return false;
+        return s->config->zookeeper_outage_policy == OUTAGE_FENCE || atomic_load(&s->broker_epoch) < 0 ||
+               (n->unconfirmed > 0 && n->unconfirmed >= n->led_replicated);
 }
 
 static void on_broker_status(struct admin_broker_status *ret, void *userdata)
 {
         struct server *s = userdata;
         struct replica_counts n = {0};
-        struct sync_check sync = {.broker_id = s->config->broker_id};
+        struct sync_check sync = {.broker_id = s->config->broker_id, .replicas = s->replicas};
         struct metadata_broker self;
+        /* Before the controller's first UpdateMetadata nothing is known, and unknown is not in sync. */
+        bool known = metadata_cache_broker(s->metadata, s->config->broker_id, &self);
 
         replica_manager_get_counts(s->replicas, &n);
         metadata_cache_each(s->metadata, check_partition, &sync);
@@ -100,10 +114,9 @@ static void on_broker_status(struct admin_broker_status *ret, void *userdata)
                 .replicas = n.partitions,
                 .under_replicated = n.under_replicated,
                 .offline = n.offline,
-                /* Before the controller's first UpdateMetadata nothing is known, and unknown is not in sync.
-                 */
-                .in_sync = metadata_cache_broker(s->metadata, s->config->broker_id, &self) &&
-                           !sync.out_of_sync && n.lagging == 0,
+                .in_sync = known && !sync.out_of_sync && n.lagging == 0,
+                .caught_up = known && !sync.catching_up && n.lagging == n.lagging_added,
+                .fenced = is_fenced(s, &n),
                 .zookeeper_connected = zk_is_connected(s->zk),
                 .lease_valid = zk_lease_valid(s->zk),
         };

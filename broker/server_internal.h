@@ -13,6 +13,7 @@
 #include "log/log_manager.h"
 #include "net/net.h"
 #include "replica/replica_manager.h"
+#include "restore_probe.h"
 #include "server.h"
 #include "session_core.h"
 #include "state_change_log.h"
@@ -54,6 +55,7 @@ struct server {
         struct metadata_cache *metadata;
         struct replica_manager *replicas;
         struct zk *zk;
+        struct restore_probe *restore_probe;
         struct topic_configs *topic_configs;
         struct broker_configs *broker_configs;
         struct broker_dynamic dynamic; /* in force */

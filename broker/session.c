@@ -101,9 +101,11 @@ static void on_registered(const struct zk_registration_result *res, void *userda
                 return;
         on_recovered(s);
         atomic_store(&s->broker_epoch, res->broker_epoch);
+        log_manager_add_broker_epoch(s->logs, res->broker_epoch);
         replica_manager_set_broker_epoch(s->replicas, res->broker_epoch);
         api_control_resume(s->api); /* requests for an older epoch are now told from those for this one */
         topic_configs_on_session(s->topic_configs);
+        producer_ids_reserve(s->producer_ids);
         dir_report_on_session(s->dir_report);
         controller_on_registered(s->controller, res->broker_epoch);
         slog_info("broker-registered", "the broker is registered", SL_INT("broker", s->config->broker_id),
@@ -128,6 +130,7 @@ static void register_now(struct server *s)
                 .endpoints = &endpoint,
                 .n_endpoints = 1,
                 .admin_endpoint = s->admin_endpoint,
+                .min_insync_replicas = s->config->min_insync_replicas,
                 .timestamp_ms = clock_real_ms(),
         };
         int r;
@@ -348,6 +351,8 @@ void server_on_zk_event(enum zk_event e, void *userdata)
 
         if (s->state >= SERVER_STOPPING)
                 return;
+        restore_probe_set_disconnected(s->restore_probe,
+                                       e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0);
         switch (e) {
         case ZK_CONNECTED:
                 controller_on_session(s->controller, e);
@@ -358,7 +363,8 @@ void server_on_zk_event(enum zk_event e, void *userdata)
         case ZK_DISCONNECTED:
                 controller_on_session(s->controller, e);
                 slog_warning("zookeeper-disconnected",
-                             "the connection to ZooKeeper is lost; serving within the lease");
+                             "the connection to ZooKeeper is lost; zookeeper.outage.policy applies when the "
+                             "lease expires");
                 break;
         case ZK_EXPIRED:
                 on_session_lost(s, "the ZooKeeper session expired");
@@ -369,8 +375,22 @@ void server_on_zk_event(enum zk_event e, void *userdata)
         }
 }
 
+/* The restored ISRs may be outdated, so no log may be elected on their word after the restart. */
+static void on_zookeeper_restored(void *userdata)
+{
+        struct server *s = userdata;
+
+        log_manager_distrust_all(s->logs);
+        server_status(s, "ZooKeeper was restored from a backup: stop all brokers, then start them");
+}
+
 int server_init_session(struct server *s)
 {
+        const struct restore_probe_options probe = {.connect = s->config->zookeeper_connect,
+                                                    .session_timeout_ms =
+                                                            s->config->zookeeper_session_timeout_ms,
+                                                    .on_restored = on_zookeeper_restored,
+                                                    .userdata = s};
         int r;
 
         r = loop_add_timer(s->control_loop, on_connect_timeout, s, &s->connect_timer);
@@ -380,6 +400,8 @@ int server_init_session(struct server *s)
                 r = loop_add_timer(s->control_loop, on_reopen, s, &s->reopen_timer);
         if (r == 0)
                 r = loop_add_timer(s->control_loop, on_attempt_timeout, s, &s->attempt_timer);
+        if (r == 0)
+                r = restore_probe_new(s->control_loop, &probe, &s->restore_probe);
         metrics_register(&attempts);
         metrics_register(&attempts_failed);
         metrics_register(&recovered);

@@ -123,8 +123,8 @@ static const struct setting topic_settings[] = {
          "log.roll.jitter.ms", NULL, NULL, NULL},
         {"segment.ms", SETTING_INT64, STORE_INT64, TOPIC(log.segment_ms), 1, INT64_MAX, "604800000",
          "log.roll.ms", NULL, NULL, NULL},
-        {"unclean.leader.election.enable", SETTING_BOOL, STORE_NOT, 0, 0, 0, "false",
-         "unclean.leader.election.enable", bools, NULL, NULL},
+        {"unclean.leader.election.enable", SETTING_BOOL, STORE_TEXT, TOPIC(unclean_leader_election), 0, 0,
+         "false", "unclean.leader.election.enable", bools, NULL, NULL},
 };
 
 static const struct setting broker_settings[] = {

@@ -26,7 +26,8 @@ enum setting_source { /* Kafka's again; the lower wins */
 };
 
 struct topic_config {
-        int32_t min_insync_replicas; /* 0: the broker's default */
+        int32_t min_insync_replicas;         /* 0: the broker's default */
+        const char *unclean_leader_election; /* "true", "false", or NULL for the default; borrowed */
         struct log_config log;
         /* KIP-73: "p:b,p:b" or "*"; NULL: none. Borrowed from the text they were read from. */
         const char *leader_throttled, *follower_throttled;

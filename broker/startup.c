@@ -94,6 +94,9 @@ static int start_replicas(struct server *s)
         replica_options_default(&o);
         o.broker_id = c->broker_id;
         o.min_insync_replicas = c->min_insync_replicas;
+        o.unclean_leader_election = c->unclean_leader_election;
+        if (c->zookeeper_outage_policy == OUTAGE_SERVE)
+                o.confirmation_ms = c->zookeeper_session_timeout_ms * 2 / 3; /* as long as the lease */
         o.replica_lag_time_max_ms = c->replica_lag_time_max_ms;
         o.replica_fetch_wait_max_ms = (int32_t)c->replica_fetch_wait_max_ms;
         o.replica_fetch_min_bytes = c->replica_fetch_min_bytes;
@@ -157,13 +160,16 @@ static int start_controller(struct server *s)
 
 static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
 {
+        struct server *s = userdata;
         const struct replica_topic_config config = {
+                .unclean_leader_election = c->unclean_leader_election
+                                                   ? strcmp(c->unclean_leader_election, "true") == 0
+                                                   : s->config->unclean_leader_election,
                 .min_isr = c->min_insync_replicas,
                 .log = &c->log,
                 .leader_throttled = c->leader_throttled,
                 .follower_throttled = c->follower_throttled,
         };
-        struct server *s = userdata;
 
         if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
                 slog_warning("topic-config-lost",

@@ -94,6 +94,7 @@ static void stop_serving(struct server *s)
 /* Only now: what runs on the control loop until here may still ask ZooKeeper. */
 static void close_session(struct server *s)
 {
+        s->restore_probe = restore_probe_free(s->restore_probe);
         s->zk = zk_free(s->zk);
         next_step(s);
 }

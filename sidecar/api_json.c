@@ -257,8 +257,11 @@ int api_parse_broker(const char *body, size_t len, struct broker_answer *ret)
             get_text(o, "state", a.state, sizeof(a.state)) < 0 ||
             get_text(o, "zookeeper", zookeeper, sizeof(zookeeper)) < 0)
                 return -EBADMSG;
-        a.in_sync = json_is_true(json_object_get(o, "in_sync"));
-        a.fenced = !json_is_true(json_object_get(o, "lease_valid"));
+        /* Older brokers send neither caught_up nor fenced. */
+        a.in_sync =
+                json_is_true(json_object_get(o, "in_sync")) || json_is_true(json_object_get(o, "caught_up"));
+        a.fenced = !json_is_true(json_object_get(o, "lease_valid")) &&
+                   !json_is_false(json_object_get(o, "fenced"));
         a.zookeeper_down = zookeeper[0] != '\0' && strcmp(zookeeper, "connected") != 0;
         *ret = a;
         return 0;

@@ -70,7 +70,25 @@ static int put_partition(struct buf *out, const struct cluster_partition *p)
                 r = put_ints(out, "replicas", p->replicas, p->n_replicas);
         if (r == 0)
                 r = put_ints(out, "isr", p->isr, p->n_isr);
+        if (r == 0 && p->n_awaited > 0)
+                r = put_ints(out, "awaited_brokers", p->awaited, p->n_awaited);
         return r < 0 ? r : buf_append_str(out, "}");
+}
+
+static json_t *waiting_json(const struct cluster_view *v)
+{
+        json_t *list = json_array();
+
+        for (int32_t i = 0; i < MIN(v->n_waiting, CLUSTER_WAITING_MAX); i++) {
+                const struct cluster_partition *p = &v->waiting[i];
+                json_t *brokers = json_array();
+
+                for (int32_t k = 0; k < p->n_awaited; k++)
+                        (void)json_array_append_new(brokers, json_integer(p->awaited[k]));
+                (void)json_array_append_new(list, json_pack("{s:s, s:i, s:o}", "topic", p->topic, "partition",
+                                                            (int)p->partition, "awaited_brokers", brokers));
+        }
+        return list;
 }
 
 static json_t *view_json(const struct admin *a, const struct cluster_view *v)
@@ -92,6 +110,8 @@ static json_t *view_json(const struct admin *a, const struct cluster_view *v)
                 (void)json_array_append_new(list, broker_json(&v->brokers[i]));
         admin_set_slot(o, &v->slot);
         (void)json_object_set_new(o, "brokers", list);
+        (void)json_object_set_new(o, "waiting_partitions_total", json_integer(v->n_waiting));
+        (void)json_object_set_new(o, "waiting_partitions", waiting_json(v));
         return o;
 }
 
@@ -212,16 +232,16 @@ void admin_get_broker(struct http_request *r)
         struct admin_broker_status s = {0};
 
         env->broker_status(&s, env->userdata);
-        http_reply_json(r, MHD_HTTP_OK,
-                        json_pack("{s:i, s:I, s:I, s:s, s:i, s:i, s:i, s:i, s:i, s:b, s:i, s:i, s:s, s:b}",
-                                  "broker", (int)env->broker_id, "epoch", (json_int_t)s.epoch, "started_ms",
-                                  (json_int_t)s.started_ms, "state", s.state, "leaders", (int)s.leaders,
-                                  "leaders_rf1", (int)s.leaders_rf1, "replicas", (int)s.replicas,
-                                  "under_replicated", (int)s.under_replicated, "offline", (int)s.offline,
-                                  "in_sync", (int)s.in_sync, "controller",
-                                  (int)controller_active_id(env->controller), "pid", (int)getpid(),
-                                  "zookeeper", s.zookeeper_connected ? "connected" : "disconnected",
-                                  "lease_valid", (int)s.lease_valid));
+        http_reply_json(
+                r, MHD_HTTP_OK,
+                json_pack("{s:i, s:I, s:I, s:s, s:i, s:i, s:i, s:i, s:i, s:b, s:i, s:i, s:s, s:b, s:b, s:b}",
+                          "broker", (int)env->broker_id, "epoch", (json_int_t)s.epoch, "started_ms",
+                          (json_int_t)s.started_ms, "state", s.state, "leaders", (int)s.leaders,
+                          "leaders_rf1", (int)s.leaders_rf1, "replicas", (int)s.replicas, "under_replicated",
+                          (int)s.under_replicated, "offline", (int)s.offline, "in_sync", (int)s.in_sync,
+                          "controller", (int)controller_active_id(env->controller), "pid", (int)getpid(),
+                          "zookeeper", s.zookeeper_connected ? "connected" : "disconnected", "lease_valid",
+                          (int)s.lease_valid, "fenced", (int)s.fenced, "caught_up", (int)s.caught_up));
 }
 
 void admin_get_livez(struct http_request *r)
@@ -239,11 +259,11 @@ void admin_get_readyz(struct http_request *r)
         env->broker_status(&s, env->userdata);
         if (strcmp(s.state, "running") != 0)
                 why = s.state;
-        else if (!s.lease_valid)
+        else if (s.fenced)
                 why = "fenced: no confirmed ZooKeeper session";
         else if (s.epoch < 0)
                 why = "not registered: the ZooKeeper session was lost";
-        else if (!s.in_sync)
+        else if (!s.caught_up)
                 why = "catching up: not every replica here is in sync";
         if (why)
                 http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "not_ready", why);

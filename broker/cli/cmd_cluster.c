@@ -33,6 +33,34 @@ static void print_broker(const json_t *b, json_int_t controller)
                state && strcmp(state, "none") != 0 ? state : "serving");
 }
 
+static void print_waiting(const json_t *v)
+{
+        const json_t *list = json_object_get(v, "waiting_partitions");
+        size_t n = json_array_size(list);
+
+        if (n == 0)
+                return;
+        printf("\nOffline partitions that wait for a broker which may hold acknowledged records:\n");
+        for (size_t i = 0; i < n; i++) {
+                const json_t *p = json_array_get(list, i), *brokers = json_object_get(p, "awaited_brokers");
+
+                printf("  %s-%lld waits for broker", admin_text(p, "topic"),
+                       (long long)admin_int(p, "partition"));
+                for (size_t k = 0; k < json_array_size(brokers); k++)
+                        printf("%s %lld", k > 0 ? "," : "",
+                               (long long)json_integer_value(json_array_get(brokers, k)));
+                putchar('\n');
+        }
+        if (admin_int(v, "waiting_partitions_total") > (int64_t)n)
+                printf("  and %lld more\n",
+                       (long long)admin_int(v, "waiting_partitions_total") - (long long)n);
+        printf("Start those brokers. To elect the most complete online replica instead, accepting data "
+               "loss:\n"
+               "  stepdown unclean-election --topic=%s --partition=%lld   (or --all)\n",
+               admin_text(json_array_get(list, 0), "topic"),
+               (long long)admin_int(json_array_get(list, 0), "partition"));
+}
+
 static void print_cluster(const json_t *v)
 {
         json_int_t controller = json_integer_value(json_object_get(v, "controller"));
@@ -51,6 +79,7 @@ static void print_cluster(const json_t *v)
         admin_print_slot(v);
         if (json_is_false(json_object_get(v, "zookeeper_available")))
                 printf("ZooKeeper does not answer the controller: this is what was last known\n");
+        print_waiting(v);
 }
 
 static bool is_cluster(const json_t *v)

@@ -7,17 +7,15 @@
 #include <string.h>
 
 #include "cli/cluster.h"
+#include "cli/elect_leaders.h"
 #include "cli/json_file.h"
 #include "cli/json_out.h"
 #include "cli/partition_choice.h"
 #include "cli/verbs.h"
 #include "cli/zk_cluster.h"
-#include "wire/elect_leaders.h"
 #include "wire/error.h"
 
-#define MAX_VERSION 2
-#define PREFERRED   0
-#define DOING       "preferred replica leader election"
+#define DOING "preferred replica leader election"
 
 struct election_options {
         struct cluster_options where;
@@ -72,63 +70,6 @@ static int report(struct election *e)
 
 /* --- over Kafka's protocol --- */
 
-static bool moved(const void *response)
-{
-        const struct elect_leaders_response *res = response;
-
-        if (res->error_code == KAFKA_NOT_CONTROLLER)
-                return true;
-        return res->replica_election_results.n > 0 &&
-               res->replica_election_results.items[0].partition_result.n > 0 &&
-               res->replica_election_results.items[0].partition_result.items[0].error_code ==
-                       KAFKA_NOT_CONTROLLER;
-}
-
-/* May it succeed later, without anybody changing the request? */
-static bool is_temporary(int16_t error)
-{
-        switch (error) {
-        case KAFKA_PREFERRED_LEADER_NOT_AVAILABLE:
-        case KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE:
-        case KAFKA_LEADER_NOT_AVAILABLE:
-        case KAFKA_REQUEST_TIMED_OUT:
-        case KAFKA_NOT_CONTROLLER:
-                return true;
-        default:
-                return false;
-        }
-}
-
-static int fill_request(struct election *e, struct elect_leaders_request *req)
-{
-        const struct znode_partition_list *l = &e->list;
-        struct arena *a = &e->c->arena;
-
-        wire_init(&elect_leaders_request_wire, req);
-        req->election_type = PREFERRED;
-        req->timeout_ms = (int32_t)MIN(e->o->where.timeout_ms, (int64_t)INT32_MAX);
-        if (e->all) {
-                req->topic_partitions.n = -1;
-                return 0;
-        }
-        req->topic_partitions.items = arena_alloc(a, l->n + 1, sizeof(*req->topic_partitions.items));
-        if (!req->topic_partitions.items)
-                return -ENOMEM;
-        for (size_t i = 0, run; i < l->n; i += run) {
-                struct elect_leaders_request_topic_partitions *t =
-                        &req->topic_partitions.items[req->topic_partitions.n++];
-
-                run = partitions_run(l, i);
-                t->topic = wire_str(l->items[i].topic);
-                t->partitions.items = arena_alloc(a, run, sizeof(int32_t));
-                if (!t->partitions.items)
-                        return -ENOMEM;
-                for (size_t k = 0; k < run; k++)
-                        t->partitions.items[t->partitions.n++] = l->items[i + k].partition;
-        }
-        return 0;
-}
-
 static void report_one(struct election *e, struct wire_str topic,
                        const struct elect_leaders_response_partition_result *p)
 {
@@ -142,7 +83,7 @@ static void report_one(struct election *e, struct wire_str topic,
                               (int)topic.len, topic.data, p->partition_id, kafka_error_name(p->error_code),
                               p->error_message.len > 0 ? ": " : "", (int)MAX(p->error_message.len, 0),
                               p->error_message.len > 0 ? p->error_message.data : "");
-                worsen(e, is_temporary(p->error_code) ? CLI_INCOMPLETE : CLI_FAILED);
+                worsen(e, elect_error_is_retriable(p->error_code) ? CLI_INCOMPLETE : CLI_FAILED);
         }
         o = json_pack("{s:o, s:i, s:s}", "topic", json_out_str(topic), "partition", (int)p->partition_id,
                       "result",
@@ -188,17 +129,11 @@ static int refused(const char *why)
 static int by_kafka(struct election *e)
 {
         const struct elect_leaders_response *res;
-        struct elect_leaders_request req;
-        void *response;
         int r;
 
-        r = fill_request(e, &req);
-        if (r == 0)
-                r = kafka_admin_ask_controller(&e->c->kafka, wire_api_find(KEY_ELECT_LEADERS), MAX_VERSION,
-                                               &req, moved, &response);
+        r = elect_leaders(e->c, ELECT_PREFERRED, e->all ? NULL : &e->list, &res);
         if (r < 0)
                 return cluster_fail(e->c, r);
-        res = response;
         if (res->error_code != KAFKA_NONE)
                 return refused(kafka_error_name(res->error_code));
         for (int32_t i = 0; i < res->replica_election_results.n; i++)

@@ -9,6 +9,7 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_roll,
         &cli_verb_shutdown_broker,
         &cli_verb_preferred_election,
+        &cli_verb_unclean_election,
         &cli_verb_topics,
         &cli_verb_partitions,
         &cli_verb_reassign,

@@ -9,6 +9,7 @@ extern const size_t cli_n_verbs;
 extern const struct cli_verb cli_verb_drain;
 extern const struct cli_verb cli_verb_shutdown_broker;
 extern const struct cli_verb cli_verb_preferred_election;
+extern const struct cli_verb cli_verb_unclean_election;
 extern const struct cli_verb cli_verb_topics;
 extern const struct cli_verb cli_verb_partitions;
 extern const struct cli_verb cli_verb_reassign;

@@ -92,6 +92,7 @@ static void on_dead(struct controller *c, struct ctx_broker *b)
 
                 s->bounced = true; /* whatever comes back under this id must catch up before it counts */
                 p->bounces++;
+                s->report.integrity = LOG_UNREPORTED;
                 s->stop_sent = s->stopped = s->stopping = false;
                 s->delete_sent = s->delete_in_flight = false;
                 if (p->topic->deleting) {
@@ -103,7 +104,7 @@ static void on_dead(struct controller *c, struct ctx_broker *b)
                 if (p->leader == b->id && p->state == PARTITION_ONLINE)
                         partition_set_state(c, p, PARTITION_OFFLINE);
                 /* What is being written may name it, too. */
-                if (p->has_state && (ctx_in_isr(p, b->id) || p->in_flight))
+                if (p->has_state && (ctx_in_isr(p, b->id) || p->in_flight || p->leader < 0))
                         writer_mark(c, p, WRITER_URGENT);
         }
         /* Last: a partition it could not hand over is now an ordinary case of a dead leader. */

@@ -483,6 +483,8 @@ void ctx_partition_set_state(struct ctx *c, struct ctx_partition *p, int32_t lea
                              int32_t controller_epoch, int32_t version, int32_t **isr, int32_t n_isr)
 {
         count_leader(p, -1);
+        for (uint16_t i = 0; i < p->n_slots; i++)
+                p->slots[i].report.integrity = LOG_UNREPORTED;
         p->leader = leader;
         p->leader_epoch = leader_epoch;
         p->controller_epoch = controller_epoch;
@@ -597,6 +599,14 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .bounced = s->bounced,
                         .voice = s->broker->voice,
                         .leaving = p->finishing && s->removing,
+                        .eligible = s->eligible,
+                        .reports = s->broker->alive && s->broker->info.min_insync_replicas > 0,
+                        .min_isr = p->topic->own_min_isr || !s->broker->alive
+                                           ? p->topic->min_isr
+                                           : s->broker->info.min_insync_replicas,
+                        .broker_epoch = s->broker->epoch,
+                        .in_sync_epoch = s->in_sync_epoch,
+                        .report = s->report,
                 };
         }
         for (int32_t i = 0; i < p->n_isr && n < ZNODE_MAX_REPLICAS; i++) {
@@ -620,6 +630,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                 .unclean = unclean || p->unclean,
                 .leader = p->leader,
                 .leader_epoch = p->leader_epoch,
+                .unclean_epoch = p->unclean_epoch,
                 .min_isr = p->topic->min_isr,
                 .isr = p->isr,
                 .n_isr = p->n_isr,

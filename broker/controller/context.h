@@ -3,7 +3,7 @@
  * A partition has a dense number for as long as it lives, so that sets of partitions are bitmaps and queues
  * of integers. Each broker knows the partitions it hosts; counts of led partitions follow every change,
  * because all changes of a partition's state go through ctx_partition_set_state(). Nothing here does I/O; not
- * thread-safe (controller thread). 100,000 partitions of three replicas take about 25 MB. */
+ * thread-safe (controller thread). 100,000 partitions of three replicas take about 35 MB. */
 #pragma once
 
 #include "base/arena.h"
@@ -78,6 +78,9 @@ struct ctx_slot { /* one replica */
                             */
         bool delete_sent : 1, delete_in_flight : 1,
                 deleted : 1; /* StopReplica with deletion, of `removing`; the second also of a topic */
+        bool eligible : 1;   /* recovery_core.h, as are the next two */
+        int64_t in_sync_epoch;
+        struct log_report report;
 };
 
 struct ctx_topic {
@@ -87,7 +90,8 @@ struct ctx_topic {
         struct ctx_partition **partitions; /* by number; NULL where a number is not used */
         int32_t n_partitions;              /* highest number + 1 */
         int32_t min_isr;
-        bool unclean; /* a replica that is out of sync may lead when there is no other */
+        bool own_min_isr; /* set for the topic; otherwise each leader applies its own default */
+        bool unclean;     /* a replica that is out of sync may lead when there is no other */
         bool deleting;
         bool doomed;         /* its deletion was asked for before this term: nobody is told anything else */
         uint8_t delete_step; /* deletion's own, as are the next three */
@@ -129,6 +133,7 @@ struct ctx_partition {
         int32_t n_want;
         bool want_refused; /* the last one: its topic's znode would be too large */
         int32_t leader, leader_epoch, controller_epoch, version;
+        int32_t unclean_epoch;      /* of the latest unclean election; 0: none */
         struct ctx_broker *counted; /* whose counts include this partition */
         int32_t *isr;
         int32_t n_isr;

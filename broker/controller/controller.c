@@ -8,6 +8,7 @@
 
 #include "base/slog.h"
 #include "controller/controller_internal.h"
+#include "controller/recovery.h"
 #include "controller/drain_history.h"
 #include "controller/leader_return.h"
 
@@ -79,6 +80,7 @@ static void forget_cluster(struct controller *c)
         topic_settings_forget(c);
         deletion_forget(c);
         slot_forget(c);
+        recovery_forget(c);
         drain_forget(c);
         drain_history_forget(c);
         while (map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
@@ -211,6 +213,7 @@ static int on_tick(struct loop *l, void *userdata)
         writer_read_unreadable(c);
         drain_history_tick(c);
         slot_tick(c);
+        recovery_tick(c);
         ctl_progress(c);
         return 0;
 }

@@ -342,14 +342,17 @@ struct cluster_partition {
         int32_t partition, leader, leader_epoch, partition_epoch;
         const int32_t *replicas, *isr;
         int32_t n_replicas, n_isr;
-        bool under_replicated; /* |ISR| < |replicas| */
-        bool offline;          /* no leader, or the leader is not alive */
+        bool under_replicated;  /* |ISR| < |replicas| */
+        bool offline;           /* no leader, or the leader is not alive */
+        const int32_t *awaited; /* brokers whose return an offline partition waits for */
+        int32_t n_awaited;
 };
 struct slot_view {
         const struct slot_holder *holders;
         size_t n_holders;
         bool cluster_stop;
 };
+#define CLUSTER_WAITING_MAX 100
 struct cluster_view { /* immutable, one allocation arena; usable on any thread */
         int32_t controller_id, controller_epoch;
         bool zookeeper_available; /* false: all of this is what was last known */
@@ -361,6 +364,9 @@ struct cluster_view { /* immutable, one allocation arena; usable on any thread *
         const struct cluster_partition *partitions; /* by topic, partition; empty unless asked for */
         size_t n_partitions;
         struct slot_view slot;
+        struct cluster_partition
+                waiting[CLUSTER_WAITING_MAX]; /* the first partitions that wait for a broker */
+        int32_t n_waiting;                    /* all of them */
 };
 struct cluster_view *cluster_view_free(struct cluster_view *v);
 DEFINE_FREEP(struct cluster_view, cluster_view_free)

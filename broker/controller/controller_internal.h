@@ -188,7 +188,8 @@ struct controller {
         int64_t drain_step_us; /* what the last step took, and when it ended */
         int64_t drain_step_at_us;
         struct loop_timer *drain_timer;
-        struct drain_history *history; /* drain_history.c */
+        struct drain_history *history;     /* drain_history.c */
+        struct recovery_metrics *recovery; /* NULL while no partition is offline */
         struct loop_timer *return_timer;
         struct { /* controller_stop() waits for the deletion of /controller */
                 pthread_mutex_t lock;

@@ -1,12 +1,15 @@
 /* Elections; see the header. Pure. */
 #include "controller/election_core.h"
 
+#include "controller/recovery_core.h"
+
 static const char *const kind_names[N_ELECTION_KINDS] = {
         [ELECTION_NONE] = "none",         [ELECTION_NEW] = "new",
         [ELECTION_OFFLINE] = "offline",   [ELECTION_LEADERLESS] = "leaderless",
         [ELECTION_DRAIN] = "drain",       [ELECTION_SHRINK] = "shrink",
         [ELECTION_REASSIGN] = "reassign", [ELECTION_PREFERRED] = "preferred",
         [ELECTION_RENEW] = "renew",       [ELECTION_UNCLEAN] = "unclean",
+        [ELECTION_RECOVERY] = "recovery",
 };
 
 const char *election_kind_name(enum election_kind k)
@@ -115,26 +118,45 @@ static void decide_new(const struct election_input *in, struct election_result *
 }
 
 /* Assignment order, so that leaders return where they were placed (KAFKA-3670). A bounced replica may have
- * lost its tail; it is taken only when nobody else of the ISR is there. */
+ * lost its tail, and is left to recovery. */
 static const struct election_replica *offline_candidate(const struct election_input *in)
 {
-        for (int pass = 0; pass < 4; pass++)
+        for (int with_leaving = 0; with_leaving < 2; with_leaving++)
                 for (int i = 0; i < in->n_replicas; i++) {
                         const struct election_replica *r = &in->replicas[i];
 
-                        if (r->assigned && r->alive && !r->draining && in_isr(in, r->id) &&
-                            (pass & 1 || !r->bounced) && (pass & 2 || !r->leaving))
+                        if (r->assigned && serves(r) && !r->draining && in_isr(in, r->id) &&
+                            (with_leaving || !r->leaving))
                                 return r;
                 }
         return NULL;
 }
 
-static const struct election_replica *unclean_candidate(const struct election_input *in)
+static bool recover(const struct election_input *in, struct election_result *ret)
 {
-        for (int i = 0; in->unclean && i < in->n_replicas; i++)
-                if (in->replicas[i].assigned && in->replicas[i].alive && !in->replicas[i].draining)
-                        return &in->replicas[i];
-        return NULL;
+        static const enum election_kind kinds[] = {
+                [RECOVERY_TRUSTED] = ELECTION_OFFLINE,
+                [RECOVERY_COMPARED] = ELECTION_RECOVERY,
+                [RECOVERY_SALVAGED] = ELECTION_RECOVERY,
+                [RECOVERY_FORCED] = ELECTION_UNCLEAN,
+        };
+        struct recovery recovery;
+
+        recovery_decide(in, &recovery);
+        ret->reports_due = recovery.verdict == RECOVERY_REPORTS_DUE;
+        if (!recovery.leader)
+                return false;
+        ret->kind = kinds[recovery.verdict];
+        ret->new_history = recovery.verdict == RECOVERY_SALVAGED || recovery.verdict == RECOVERY_FORCED;
+        ret->leader = recovery.leader->id;
+        ret->leader_epoch = recovery.highest_epoch;
+        if (recovery.verdict == RECOVERY_TRUSTED && in_isr(in, ret->leader)) {
+                shrink_isr(in, ret->leader, true, ret);
+        } else {
+                ret->isr[0] = ret->leader;
+                ret->n_isr = 1;
+        }
+        return true;
 }
 
 static void decide_offline(const struct election_input *in, struct election_result *ret)
@@ -147,16 +169,10 @@ static void decide_offline(const struct election_input *in, struct election_resu
                 shrink_isr(in, r->id, true, ret);
                 return;
         }
-        r = unclean_candidate(in);
-        if (r) {
-                ret->kind = ELECTION_UNCLEAN;
-                ret->leader = r->id;
-                ret->isr[0] = r->id;
-                ret->n_isr = 1;
+        if (recover(in, ret))
                 return;
-        }
-        /* The ISR stays as it is: every member has all that was committed, so whichever returns first may
-         * lead; none of them could have committed anything since (KAFKA-708, KAFKA-5083). */
+        /* The ISR stays as it is: every member has received all that was committed, and none of them
+         * could have committed anything since (KAFKA-708, KAFKA-5083). */
         if (in->leader != -1) {
                 ret->kind = ELECTION_LEADERLESS;
                 ret->leader = -1;
@@ -229,7 +245,7 @@ static void decide_alive(const struct election_input *in, const struct election_
         shrink_isr(in, in->leader, false, ret);
         if (ret->n_isr != in->n_isr)
                 ret->kind = ELECTION_SHRINK;
-        else if (in->renew)
+        else if (in->renew || eligibility_outdated(in))
                 ret->kind = ELECTION_RENEW;
 }
 
@@ -241,6 +257,7 @@ void election_decide(const struct election_input *in, struct election_result *re
                 .kind = ELECTION_NONE, .leader = in->leader, .leader_epoch = in->leader_epoch};
         if (!in->has_state) {
                 decide_new(in, ret);
+                eligibility_update(in, ret);
                 return;
         }
         keep_isr(in, ret);
@@ -249,5 +266,6 @@ void election_decide(const struct election_input *in, struct election_result *re
         else
                 decide_offline(in, ret);
         if (ret->kind != ELECTION_NONE)
-                ret->leader_epoch = in->leader_epoch + 1;
+                ret->leader_epoch++;
+        eligibility_update(in, ret);
 }

@@ -2,14 +2,15 @@
  *
  * One function looks at a partition as it is and says what it should become, so that an election after a
  * failure, the hand-over of a drain and the shrink of an ISR cannot contradict each other whatever order
- * events arrive in. What holds for every result: the leader is a member of the ISR, the ISR is a subset of
- * the old one and never empty (R22), a leader is alive, and nobody outside the ISR is ever elected unless
- * unclean election is switched on. */
+ * events arrive in. What holds for every result: the leader is a member of the ISR, the ISR is never empty
+ * (R22), and a leader is alive. The ISR is a subset of the old one, except after a recovery
+ * (recovery_core.h). */
 #pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "wire/log_report.h"
 #include "zk/znode.h"
 
 enum broker_voice {
@@ -29,6 +30,12 @@ struct election_replica {
         bool leaving;    /* its reassignment ends: no leadership, leaves the ISR (R60, KAFKA-1097) */
         bool bounced;    /* restarted since it was last in sync: counts as dead unless nobody else is left */
         enum broker_voice voice; /* nothing is handed over to one that has not been heard */
+        /* For recovery_core.h. */
+        bool eligible;   /* as the partition state records it */
+        bool reports;    /* its broker sends log reports */
+        int32_t min_isr; /* a lower bound of the min.insync.replicas that it applies as leader */
+        int64_t broker_epoch, in_sync_epoch; /* current; as the partition state records it */
+        struct log_report report;            /* of the current leader epoch and broker epoch */
 };
 
 struct election_input {
@@ -37,6 +44,7 @@ struct election_input {
         bool prefer;    /* the first replica is to lead, if it is fit for it (R54) */
         bool unclean;   /* unclean.leader.election.enable, or asked for by hand */
         int32_t leader, leader_epoch;
+        int32_t unclean_epoch;
         int32_t min_isr; /* min.insync.replicas of the topic */
         const int32_t *isr;
         int n_isr;
@@ -55,6 +63,7 @@ enum election_kind {
         ELECTION_SHRINK,    /* same leader, smaller ISR */
         ELECTION_RENEW,     /* same leader, same ISR, next epoch */
         ELECTION_UNCLEAN,   /* outside the ISR */
+        ELECTION_RECOVERY,  /* no replica is known to be complete; the most complete one takes over */
         N_ELECTION_KINDS,
 };
 const char *election_kind_name(enum election_kind k);
@@ -64,6 +73,9 @@ struct election_result {
         int32_t leader, leader_epoch;
         int n_isr;
         int32_t isr[ZNODE_MAX_REPLICAS];
+        bool new_history; /* committed records may be lost, so earlier eligibility is void */
+        bool reports_due; /* the election continues when log reports arrive */
+        struct znode_eligibility eligibility;
 };
 
 /* *ret is complete for every kind; with ELECTION_NONE it repeats the input. Ties between candidates go to the

@@ -7,6 +7,7 @@
 
 #include "base/slog.h"
 #include "controller/controller_internal.h"
+#include "controller/recovery.h"
 
 struct job {
         char **names;
@@ -250,19 +251,6 @@ static void on_topic(struct controller *c, const struct zk_result *res, void *ar
 
 /* --- partition states --- */
 
-/* Who registered after the last write of a state, while nobody was controller, has restarted: every bounce
- * that a controller saw was followed by a write. It may have lost the end of its log, and must not go on in
- * an epoch of its earlier life. The same holds for who is away, and may come back at any moment. */
-static void find_bounced(struct ctx_partition *p, int64_t written_zxid)
-{
-        for (uint16_t i = 0; i < p->n_slots; i++) {
-                struct ctx_slot *s = &p->slots[i];
-
-                s->bounced = s->bounced || (ctx_in_isr(p, s->broker_id) &&
-                                            (!s->broker->alive || s->broker->epoch > written_zxid));
-        }
-}
-
 static void take_state(struct controller *c, struct ctx_partition *p, const struct zk_result *res)
 {
         struct znode_state st = {.leader = -1};
@@ -279,7 +267,7 @@ static void take_state(struct controller *c, struct ctx_partition *p, const stru
         p->has_state = p->dir_made = true;
         ctx_partition_set_state(&c->ctx, p, st.leader, st.leader_epoch, st.controller_epoch,
                                 res->stat.version, &isr, (int32_t)st.n_isr);
-        find_bounced(p, res->stat.mzxid);
+        recovery_on_state_read(p, &st, res->stat.mzxid);
         partition_set_state(c, p,
                             ctx_partition_online(&c->ctx, p) && ctx_in_isr(p, p->leader) ? PARTITION_ONLINE
                                                                                          : PARTITION_OFFLINE);

@@ -30,6 +30,8 @@ controller_lib = static_library('controller', files(
         'reassign.c',
         'reassign_api.c',
         'rebalance.c',
+        'recovery.c',
+        'recovery_core.c',
         'requests.c',
         'sender.c',
         'slot.c',

@@ -161,6 +161,8 @@ bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s
 {
         if (!p->finishing || !s->removing)
                 return false;
+        if (p->leader < 0 && ctx_in_isr(p, s->broker_id))
+                return false; /* recovery needs its log report */
         for (uint16_t i = 0; i < p->n_slots; i++)
                 if (p->slots[i].removing && p->slots[i].broker_id == p->leader)
                         return false;

@@ -119,6 +119,9 @@ static int fill_lai(const struct ctx_broker *to, struct ctx_partition *p, struct
                 .isr = {p->isr, p->n_isr},
                 .partition_epoch = p->version,
                 .is_new = s && s->is_new,
+                .report_log = p->leader < 0,
+                .in_sync_epoch = s && p->leader < 0 ? s->in_sync_epoch : 0,
+                .unclean_epoch = p->unclean_epoch,
         };
         if (p->reassigning && (pick(p, is_kept, a, &kept) < 0 || pick(p, is_added, a, &added) < 0 ||
                                pick(p, is_removed, a, &removed) < 0))

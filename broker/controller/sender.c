@@ -11,6 +11,7 @@
 
 #include "base/slog.h"
 #include "client/kclient.h"
+#include "controller/recovery.h"
 #include "controller/topics_internal.h"
 #include "wire/error.h"
 #include "wire/leader_and_isr.h"
@@ -325,14 +326,17 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                 for (int32_t k = 0; k < res->topics.items[i].partition_errors.n; k++) {
                         const struct leader_and_isr_response_partition_error *e =
                                 &res->topics.items[i].partition_errors.items[k];
-                        struct ctx_partition *p = e->error_code == KAFKA_NONE
-                                                          ? NULL
-                                                          : item_of(s, &res->topics.items[i].topic_id,
-                                                                    WIRE_NULL_STR, e->partition_index);
+                        struct ctx_partition *p =
+                                e->error_code == KAFKA_NONE && e->log.integrity == LOG_UNREPORTED
+                                        ? NULL
+                                        : item_of(s, &res->topics.items[i].topic_id, WIRE_NULL_STR,
+                                                  e->partition_index);
                         struct ctx_slot *slot = p ? ctx_slot(p, s->broker->id) : NULL;
 
-                        if (slot)
-                                slot->lai_error = e->error_code;
+                        if (!slot)
+                                continue;
+                        slot->lai_error = e->error_code;
+                        recovery_on_report(s->c, p, slot, e);
                 }
         for (size_t i = 0; i < s->n_items; i++) {
                 struct ctx_slot *slot = ctx_slot(s->items[i], s->broker->id);
@@ -522,7 +526,8 @@ static void fill_items(struct sender *s, enum kind k, size_t max)
 
 /* A leader that has registered anew hears of no epoch but the next one: an ISR change that it proposed in its
  * earlier life may be under way, and it would go on with the ISR before it. Its first LeaderAndIsr has to
- * hold everything, so all of it waits; each write that ends wakes us. */
+ * hold everything, so all of it waits; each write that ends wakes us. The same holds for a follower in
+ * the ISR, which must not acknowledge records in a broker epoch that the partition state does not record. */
 static bool awaits_elections(const struct sender *s)
 {
         const struct ctx_broker *b = s->broker;
@@ -530,8 +535,9 @@ static bool awaits_elections(const struct sender *s)
         for (size_t i = 0; i < b->n_hosted; i++) {
                 const struct ctx_partition *p = ctx_partition(&s->c->ctx, b->hosted[i].partition);
 
-                if (p->has_state && p->leader == b->id && p->slots[b->hosted[i].slot].bounced &&
-                    !p->topic->deleting && !p->topic->forgotten && writer_busy_with(s->c, p))
+                if (p->has_state && p->leader >= 0 && (p->leader == b->id || ctx_in_isr(p, b->id)) &&
+                    p->slots[b->hosted[i].slot].bounced && !p->topic->deleting && !p->topic->forgotten &&
+                    writer_busy_with(s->c, p))
                         return true;
         }
         return false;
@@ -689,13 +695,14 @@ void sender_announce_metadata(struct controller *c, struct ctx_partition *p)
 }
 
 /* Draining brokers are told too when it concerns them (R12, KAFKA-7482). A draining follower that has stopped
- * is not: LeaderAndIsr would start its fetcher again (R9). */
+ * is not: LeaderAndIsr would start its fetcher again (R9), unless there is no leader and its log report is
+ * needed. */
 void sender_announce(struct controller *c, struct ctx_partition *p, int32_t old_leader)
 {
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 struct ctx_slot *slot = &p->slots[i];
 
-                if (slot->broker->drain && slot->stop_sent && slot->broker_id != old_leader)
+                if (slot->broker->drain && slot->stop_sent && slot->broker_id != old_leader && p->leader >= 0)
                         continue;
                 sender_push_lai(slot->broker->sender, p);
         }

@@ -25,6 +25,8 @@ static void take_one(struct ctx_topic *t, const struct znode_config_entry *e)
         if (strcmp(e->key, "min.insync.replicas") == 0) {
                 if (parse_int32(e->value, 1, INT32_MAX, &t->min_isr) < 0)
                         say_ignored(t, e);
+                else
+                        t->own_min_isr = true;
         } else if (strcmp(e->key, "unclean.leader.election.enable") == 0) {
                 if (is_true || strcmp(e->value, "false") == 0)
                         t->unclean = is_true;
@@ -36,6 +38,7 @@ static void take_one(struct ctx_topic *t, const struct znode_config_entry *e)
 void topic_settings_take(const struct controller *c, struct ctx_topic *t, const struct znode_config *config)
 {
         t->min_isr = c->o.default_min_insync_replicas;
+        t->own_min_isr = false;
         t->unclean = c->o.unclean_leader_election;
         for (size_t i = 0; i < config->n; i++)
                 take_one(t, &config->entries[i]);
@@ -58,11 +61,11 @@ void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, con
 
 static void pump(struct controller *c);
 
-/* Who had nobody to lead it may have somebody now, and drains are judged anew. */
+/* Both settings change which replicas may be elected, and whether drains are safe. */
 static void look_again(struct controller *c, struct ctx_topic *t)
 {
-        for (int32_t i = 0; t->unclean && i < t->n_partitions; i++)
-                if (t->partitions[i] && t->partitions[i]->state == PARTITION_OFFLINE)
+        for (int32_t i = 0; i < t->n_partitions; i++)
+                if (t->partitions[i])
                         writer_mark(c, t->partitions[i], WRITER_URGENT);
         ctl_progress(c);
 }

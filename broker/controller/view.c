@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "controller/controller_internal.h"
+#include "controller/recovery.h"
 #include "wire/error.h"
 
 struct view_call {
@@ -125,13 +126,16 @@ static bool in_scope(const struct controller *c, const struct ctx_partition *p, 
 static int describe_partition(const struct controller *c, const struct ctx_partition *p, const char *topic,
                               struct arena *a, struct cluster_partition *ret)
 {
-        int32_t *ids = arena_alloc(a, (size_t)p->n_slots + (size_t)p->n_isr + 1, sizeof(*ids));
+        int32_t awaited[ZNODE_MAX_REPLICAS], n_awaited = recovery_awaited(c, p, awaited);
+        int32_t *ids =
+                arena_alloc(a, (size_t)p->n_slots + (size_t)p->n_isr + (size_t)n_awaited + 1, sizeof(*ids));
 
         if (!ids)
                 return -ENOMEM;
         memcpy(ids, p->replicas, p->n_slots * sizeof(*ids));
         if (p->n_isr)
                 memcpy(ids + p->n_slots, p->isr, (size_t)p->n_isr * sizeof(*ids));
+        memcpy(ids + p->n_slots + p->n_isr, awaited, (size_t)n_awaited * sizeof(*ids));
         *ret = (struct cluster_partition){.topic = topic,
                                           .partition = p->number,
                                           .leader = p->leader,
@@ -141,9 +145,21 @@ static int describe_partition(const struct controller *c, const struct ctx_parti
                                           .isr = ids + p->n_slots,
                                           .n_replicas = p->n_slots,
                                           .n_isr = p->n_isr,
+                                          .awaited = ids + p->n_slots + p->n_isr,
+                                          .n_awaited = n_awaited,
                                           .under_replicated = p->n_isr < p->n_slots,
                                           .offline = offline(c, p)};
         return 0;
+}
+
+static int note_waiting(const struct controller *c, const struct ctx_partition *p, const char *topic,
+                        struct view_box *box)
+{
+        int32_t awaited[ZNODE_MAX_REPLICAS];
+
+        if (recovery_awaited(c, p, awaited) == 0 || ++box->view.n_waiting > CLUSTER_WAITING_MAX)
+                return 0;
+        return describe_partition(c, p, topic, &box->arena, &box->view.waiting[box->view.n_waiting - 1]);
 }
 
 static int fill_topic(const struct controller *c, const struct view_call *q, struct ctx_topic *t,
@@ -166,6 +182,8 @@ static int fill_topic(const struct controller *c, const struct view_call *q, str
                 box->view.n_partitions_total++;
                 box->view.n_under_replicated += p->n_isr < p->n_slots && !t->deleting;
                 box->view.n_offline += offline(c, p) && !t->deleting;
+                if (note_waiting(c, p, ret->name, box) < 0)
+                        return -ENOMEM;
                 if (!in_scope(c, p, q->scope) || (q->topic && strcmp(q->topic, t->name) != 0))
                         continue;
                 if (describe_partition(c, p, ret->name, &box->arena, &partitions[box->view.n_partitions++]) <

@@ -12,6 +12,7 @@
 
 #include "base/slog.h"
 #include "controller/controller_internal.h"
+#include "controller/recovery.h"
 #include "wire/error.h"
 
 struct batch {
@@ -158,19 +159,21 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
         struct election_input in;
 
         ret->prefer = p->prefer;
-        ret->unclean = p->unclean;
         ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &in);
         election_decide(&in, &ret->to);
+        ret->unclean = p->unclean && !ret->to.reports_due;
         if (ret->to.kind != ELECTION_NONE)
                 return true;
         settle_unchanged(p);
-        p->prefer = p->unclean = false; /* looked at; there was nothing to do */
+        p->prefer = false; /* looked at; there was nothing to do */
+        p->unclean = p->unclean && !ret->unclean;
         if (!p->has_state)
                 return false;
         if (!alter_next(c, p, &ret->alter))
                 return false;
         ret->to.n_isr = ret->alter->n_isr;
         memcpy(ret->to.isr, ret->alter->isr, (size_t)ret->alter->n_isr * sizeof(int32_t));
+        eligibility_update(&in, &ret->to);
         return true;
 }
 
@@ -276,6 +279,7 @@ void writer_apply(struct controller *c, struct writer_plan *pl, int32_t version)
         p->lost = false;
         ctx_partition_set_state(&c->ctx, p, pl->to.leader, pl->to.leader_epoch, c->epoch, version, &pl->isr,
                                 pl->to.n_isr);
+        recovery_on_state_written(p, &pl->to);
         settle_written(p, pl);
         partition_set_state(c, p, p->leader >= 0 ? PARTITION_ONLINE : PARTITION_OFFLINE);
         log_written(c, p, pl);
@@ -425,14 +429,15 @@ static int add_ops(struct controller *c, struct batch *b, struct writer_plan *pl
         struct znode_state st = {.controller_epoch = c->epoch,
                                  .leader = pl->to.leader,
                                  .leader_epoch = pl->to.leader_epoch,
-                                 .n_isr = (size_t)pl->to.n_isr};
+                                 .n_isr = (size_t)pl->to.n_isr,
+                                 .eligibility = pl->to.eligibility};
         char *path = arena_alloc(a, 1, ZNODE_PATH_SIZE), *dir = arena_alloc(a, 1, ZNODE_PATH_SIZE);
-        char *data = arena_alloc(a, 1, ZNODE_STATE_SIZE);
+        char text[ZNODE_STATE_SIZE], *data;
 
+        memcpy(st.isr, pl->to.isr, (size_t)pl->to.n_isr * sizeof(int32_t));
+        data = arena_strndup(a, text, znode_state_encode(&st, text));
         if (!path || !dir || !data)
                 return -ENOMEM;
-        memcpy(st.isr, pl->to.isr, (size_t)pl->to.n_isr * sizeof(int32_t));
-        (void)znode_state_encode(&st, data);
         znode_path_state(p->topic->name, p->number, path);
         if (pl->makes_dir) {
                 znode_path_partition(p->topic->name, p->number, dir);
@@ -467,7 +472,8 @@ static int submit(struct controller *c, struct batch *b)
 
 static size_t plan_bytes(const struct ctx_partition *p, const struct writer_plan *pl)
 {
-        return 2 * (strlen(p->topic->name) + 64) + 128 + (size_t)pl->to.n_isr * 12;
+        return 2 * (strlen(p->topic->name) + 64) + 168 + (size_t)pl->to.n_isr * 12 +
+               pl->to.eligibility.n * 36;
 }
 
 static bool take(struct controller *c, struct index_queue *q, struct batch *b)

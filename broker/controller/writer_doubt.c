@@ -4,6 +4,7 @@
 
 #include "base/slog.h"
 #include "controller/controller_internal.h"
+#include "controller/recovery.h"
 #include "wire/error.h"
 
 static bool is_our_write(const struct controller *c, const struct writer_plan *pl,
@@ -25,8 +26,9 @@ static void drop_doubt(struct controller *c, struct ctx_partition *p, struct wri
 
 /* Somebody else's write, or an older state of ours: start from it. */
 static void adopt(struct controller *c, struct ctx_partition *p, struct writer_plan *pl,
-                  const struct znode_state *st, int32_t version)
+                  const struct znode_state *st, const struct zk_stat *stat)
 {
+        int32_t version = stat->version;
         int32_t *isr = calloc(st->n_isr + 1, sizeof(*isr)), old_leader = p->leader;
 
         if (!isr) {
@@ -45,6 +47,7 @@ static void adopt(struct controller *c, struct ctx_partition *p, struct writer_p
         p->unreadable = p->lost = false;
         ctx_partition_set_state(&c->ctx, p, st->leader, st->leader_epoch, st->controller_epoch, version, &isr,
                                 (int32_t)st->n_isr);
+        recovery_on_state_read(p, st, stat->mzxid);
         partition_set_state(
                 c, p, p->leader >= 0 && ctx_in_isr(p, p->leader) ? PARTITION_ONLINE : PARTITION_OFFLINE);
         if (st->controller_epoch > c->epoch)
@@ -151,7 +154,7 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
                 writer_apply(c, pl, res->stat.version);
                 free(pl);
         } else if (r == 0) {
-                adopt(c, p, pl, &st, res->stat.version);
+                adopt(c, p, pl, &st, &res->stat);
         } else if (r == -ENOENT) {
                 on_missing(c, p, pl);
         } else if (r == -EBADMSG) {

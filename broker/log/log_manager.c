@@ -242,6 +242,7 @@ static int create_in(struct log_manager *m, struct managed_dir *d, const char *t
 
         if (!l)
                 return -ENOMEM;
+        l->continuity = (struct log_continuity){.epochs = MIN(d->history.n, 1), .damaged = true};
         r = manager_path(l->dir, l->name, NULL, path);
         if (r == 0)
                 r = partition_log_open(path, &m->defaults, 0, false, &l->log);
@@ -328,6 +329,14 @@ void log_manager_each(struct log_manager *m,
 
                 fn(l->topic, l->partition, l->log, userdata);
         }
+}
+
+enum log_integrity log_manager_integrity(const struct log_manager *m, const char *topic, int32_t partition,
+                                         int64_t in_sync_epoch)
+{
+        const struct managed_log *l = find(m, topic, partition);
+
+        return l ? log_integrity_since(&l->dir->history, &l->continuity, in_sync_epoch) : LOG_DAMAGED;
 }
 
 int log_manager_topic_id(const struct log_manager *m, const char *topic, int32_t partition, struct uuid *ret)
@@ -567,6 +576,8 @@ static int close_dir(struct log_manager *m, struct managed_dir *d)
         mark_synced(m, d);
         for (size_t kind = 0; r == 0 && kind < N_CHECKPOINTS; kind++)
                 r = manager_write_checkpoint(m, d, (enum checkpoint_kind)kind);
+        if (r == 0)
+                r = manager_write_inventory(m, d);
         if (r == 0)
                 r = manager_path(d, CLEAN_MARKER, NULL, path);
         return r < 0 ? r : fs_write_atomic(path, "", 0);

@@ -4,6 +4,7 @@
 
 #include "base/uuid.h"
 #include "log/partition_log.h"
+#include "wire/log_report.h"
 
 struct log_manager;
 
@@ -51,6 +52,14 @@ int log_manager_get(struct log_manager *m, const char *topic, int32_t partition,
  * start: to unlink thousands would keep the control thread for seconds. After an error but -ENOENT it is
  * still there, refuses everything, and can be deleted once more. */
 int log_manager_delete(struct log_manager *m, const char *topic, int32_t partition) must_check;
+
+/* The broker has registered in @broker_epoch. A clean shutdown stores it with the logs. */
+void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch);
+/* Whether the log still holds everything that it held in the broker epoch @in_sync_epoch (0: unknown). */
+enum log_integrity log_manager_integrity(const struct log_manager *m, const char *topic, int32_t partition,
+                                         int64_t in_sync_epoch);
+/* Report every log as damaged for all earlier broker epochs, so that the controller compares all replicas. */
+void log_manager_distrust_all(struct log_manager *m);
 
 /* The id of the topic whose partition this is (partition.metadata), so that a topic of the same name that was
  * made anew does not take over the old one's log. -ENOENT: no such partition, or no id yet. */

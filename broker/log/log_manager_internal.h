@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "base/map.h"
+#include "log/integrity_core.h"
 #include "log/log_manager.h"
 
 #define CLEAN_MARKER ".kafka_cleanshutdown"
@@ -30,6 +31,7 @@ struct managed_dir {
         bool meta_stale;             /* meta.properties has to be written */
         bool written[N_CHECKPOINTS]; /* there is a file that names some partitions */
         struct map *saved;           /* while loading: struct saved_offsets by "<topic>-<partition>" */
+        struct epoch_history history;
 };
 
 struct saved_offsets { /* 0: none */
@@ -42,6 +44,7 @@ struct managed_log {
         struct managed_dir *dir;
         struct partition_log *log;
         int64_t hw;
+        struct log_continuity continuity;
 };
 
 struct doomed_dirs { /* of deleted logs, to be removed at leisure */
@@ -88,6 +91,10 @@ int manager_doom_dir(struct log_manager *m, const char *path) must_check;
 void manager_remove_dirs(const struct doomed_dirs *doomed);
 struct doomed_dirs manager_take_doomed(struct log_manager *m);
 void manager_forget_dirs(struct doomed_dirs *doomed); /* the next start finds them again */
+
+/* log_manager_inventory.c */
+void manager_read_inventory(struct log_manager *m, struct managed_dir *d); /* after the logs are loaded */
+int manager_write_inventory(const struct log_manager *m, const struct managed_dir *d) must_check;
 
 /* log_manager_failure.c */
 /* The disk's, and not one that passes or that the operator has to mend before a start? */

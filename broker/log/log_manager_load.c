@@ -179,6 +179,7 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         if (saved)
                 partition_log_restore_clean(l->log, saved->at[CHECKPOINT_CLEANER]);
         l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
+        l->continuity.damaged = saved && saved->at[CHECKPOINT_HW] > l->hw;
         return 0;
 }
 
@@ -270,6 +271,8 @@ int manager_load(struct log_manager *m, int threads, char **ret_error)
         }
         if (r == 0)
                 r = load_all(m, threads, ret_error);
+        for (size_t i = 0; r == 0 && i < m->n_dirs; i++)
+                manager_read_inventory(m, &m->dirs[i]);
         if (r == 0)
                 slog_info("logs-loaded", "all logs are loaded", SL_INT("logs", map_count(m->logs)),
                           SL_STR("clean", clean ? "yes" : "no"), SL_INT("ms", clock_mono_ms() - begin));

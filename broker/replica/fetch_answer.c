@@ -86,23 +86,31 @@ static void read_part(const struct fetch_op *op, struct fetch_part *part, bool l
         rd->n += part->read_n;
 }
 
-/* F2: asked before and after the reads. A consumer gets nothing that was read while the lease ran out. */
+/* F2: asked before and after the reads. A consumer gets nothing that was read while its leader became fenced.
+ */
 static void read_all(struct fetch_op *op, struct reading *rd)
 {
-        bool lease = fetch_lease_valid(op->m);
+        bool lease = fetch_lease_valid(op->m), stale = false;
         size_t limit = response_limit(op);
 
         for (size_t i = 0; i < op->n_parts; i++)
                 read_part(op, op->parts[i], lease, limit, rd);
         if (op->replica_id >= 0 || fetch_lease_valid(op->m))
                 return;
+        for (size_t i = 0; i < op->n_parts; i++) {
+                struct fetch_part *part = op->parts[i];
+
+                if (!part->p || partition_is_confirmed(part->p))
+                        continue;
+                part->state.error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+                stale |= part->read_n > 0;
+        }
+        if (!stale)
+                return;
         rd->r->records.len = 0;
         replica_response_return_loans(rd->r);
-        for (size_t i = 0; i < op->n_parts; i++) {
+        for (size_t i = 0; i < op->n_parts; i++)
                 op->parts[i]->read_n = op->parts[i]->loan = 0;
-                if (op->parts[i]->p)
-                        op->parts[i]->state.error = KAFKA_NOT_LEADER_OR_FOLLOWER;
-        }
 }
 
 /* --- saying it --- */

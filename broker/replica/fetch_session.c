@@ -163,7 +163,8 @@ static int copy_forgotten(struct fetch_op *op, const struct fetch_request *req)
  * is none any more (F2): without a session it hears so of every partition. */
 static bool must_ask_afresh(const struct fetch_op *op, const struct fetch_session *s)
 {
-        return (!s->follower && !fetch_lease_valid(op->m)) || s->follower != (op->replica_id >= 0);
+        return (!s->follower && op->m->options.confirmation_ms == 0 && !fetch_lease_valid(op->m)) ||
+               s->follower != (op->replica_id >= 0);
 }
 
 /* Names are kept as long as the session. One that no topic can have is an error in each answer, and would

@@ -53,6 +53,7 @@ struct fetch_session {
         int64_t used_ms;
 
         struct map *parts, *topics; /* who is busy: struct session_part, struct session_topic */
+        int64_t swept_ms;           /* likewise: the last sweep of all parts */
 
         pthread_mutex_t lock; /* all of these */
         struct list places[N_PART_PLACES];

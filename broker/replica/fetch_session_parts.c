@@ -240,6 +240,29 @@ static int take_due(struct fetch_op *op)
         return r;
 }
 
+/* Requests do not name idle partitions. A follower confirms their leader epochs all the same, and a consumer
+ * must learn when their leader is fenced. */
+static void sweep(struct fetch_op *op, int64_t now_ms)
+{
+        struct fetch_session *s = op->session;
+        int64_t interval_ms = op->m->options.confirmation_ms / 8;
+        size_t cursor = 0;
+        void *value;
+
+        if (interval_ms == 0 || now_ms - s->swept_ms < interval_ms ||
+            (!s->follower && fetch_lease_valid(op->m)))
+                return;
+        s->swept_ms = now_ms;
+        while (map_next(s->parts, &cursor, NULL, NULL, &value)) {
+                struct session_part *sp = value;
+
+                if (!s->follower)
+                        give_back(s, sp);
+                else if (sp->part.p && sp->part.fetch.repeated)
+                        partition_fetch_confirm(sp->part.p, &sp->part.fetch, now_ms);
+        }
+}
+
 int fetch_session_begin(struct fetch_op *op)
 {
         struct fetch_session *s = op->session;
@@ -252,6 +275,7 @@ int fetch_session_begin(struct fetch_op *op)
                 r = update(s, &op->asked[i]);
         if (r < 0)
                 return r;
+        sweep(op, now_ms);
         /* What the last answer told is on its way to a reader who has sent this request before he heard of
          * it: to say it again would send the same records twice. He comes back with it. */
         pthread_mutex_lock(&s->lock);

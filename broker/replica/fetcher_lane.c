@@ -433,7 +433,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
                 return;
         }
         /* Of a full disk each partition would say it, and again each time it is tried. */
-        if (slog_gate_pass(&e->f->owner->m->appends_failed, clock_mono_ms(), &suppressed))
+        if (r != -ECANCELED && slog_gate_pass(&e->f->owner->m->appends_failed, clock_mono_ms(), &suppressed))
                 slog_warning("follower-append-failed",
                              "what the leader sent could not be appended; fetched again later",
                              SL_STR("topic", e->p->topic), SL_INT("partition", e->p->index),

@@ -51,6 +51,12 @@ int64_t follower_truncation_offset(const struct follower_log *log, int32_t diver
         return MIN(offset, own_end_offset);
 }
 
+bool follower_may_truncate(const struct follower_log *log, int64_t leader_end, int32_t last_epoch,
+                           int32_t unclean_epoch)
+{
+        return MAX(leader_end, log->start_offset) >= log->hw || unclean_epoch > MAX(last_epoch, 0);
+}
+
 enum follower_range_action follower_on_range(const struct follower_log *log, int64_t leader_start,
                                              int64_t leader_end, int64_t *ret_offset)
 {

@@ -39,6 +39,12 @@ enum follower_action follower_on_answer(const struct follower_log *log, const st
 int64_t follower_truncation_offset(const struct follower_log *log, int32_t diverging_epoch,
                                    int64_t diverging_end_offset, int32_t own_epoch, int64_t own_end_offset);
 
+/* Whether the follower may adopt a history that departs from its own at @leader_end at the latest. Below its
+ * high watermark that deletes committed records, which only an unclean election justifies: @unclean_epoch
+ * must then be later than @last_epoch, the epoch of the follower's last record. */
+bool follower_may_truncate(const struct follower_log *log, int64_t leader_end, int32_t last_epoch,
+                           int32_t unclean_epoch);
+
 /* Out of range. The leader's log is [@leader_start, @leader_end). */
 enum follower_range_action {
         FOLLOWER_RANGE_TRUNCATE, /* we are ahead: cut to *ret_offset */

@@ -104,6 +104,33 @@ int32_t leader_effective_min_isr(const struct leader *l)
         return l->min_isr < assigned ? l->min_isr : assigned;
 }
 
+/* --- serving without a lease --- */
+
+void leader_on_confirmation(struct leader *l, int32_t follower_id, int64_t now_ms)
+{
+        struct leader_replica *r = find(l, follower_id);
+
+        if (r)
+                r->confirmed_ms = MAX(r->confirmed_ms, now_ms);
+}
+
+bool leader_is_confirmed(const struct leader *l, int64_t now_ms)
+{
+        /* Below min.insync.replicas, replicas outside the ISR are eligible. Without any follower in the ISR,
+         * a leader of a replicated partition cannot tell an outage from its own isolation. */
+        int32_t required = MAX(leader_effective_min_isr(l), MIN(l->n_replicas, 2));
+
+        if (l->confirmation_ms == 0 || leader_isr_size(l) < required)
+                return false;
+        for (int32_t i = 0; i < l->n_replicas; i++) {
+                const struct leader_replica *r = &l->replicas[i];
+
+                if (r->id != l->self && in_maximal_isr(r) && now_ms - r->confirmed_ms >= l->confirmation_ms)
+                        return false;
+        }
+        return true;
+}
+
 /* --- high watermark --- */
 
 /* May join the ISR soon: an HW that passed it would shut it out until it has caught up again, which under
@@ -121,9 +148,10 @@ static void maybe_advance_hw(struct leader *l, int64_t now_ms, struct leader_eff
 {
         int64_t hw = l->syncs ? MIN(l->leo, l->synced) : l->leo;
 
-        /* F2: a broker whose lease lapsed acknowledges nothing. KAFKA-15583: what consumers saw below
+        /* F2: a fenced leader acknowledges nothing. KAFKA-15583: what consumers saw below
          * min.insync could still be lost with the last replica. */
-        if (!l->may_commit || leader_isr_size(l) < leader_effective_min_isr(l))
+        if (!(l->may_commit || leader_is_confirmed(l, now_ms)) ||
+            leader_isr_size(l) < leader_effective_min_isr(l))
                 return;
         for (int32_t i = 0; i < l->n_replicas; i++) {
                 const struct leader_replica *r = &l->replicas[i];
@@ -151,6 +179,7 @@ static struct leader_replica *add_replica(struct leader_replica *replicas, int32
                                                .log_start = LEO_UNKNOWN,
                                                .last_fetch_leader_leo = LEO_UNKNOWN,
                                                .last_fetch_ms = INT64_MIN / 2,
+                                               .confirmed_ms = INT64_MIN / 2,
                                                .broker_epoch = -1};
         return &replicas[(*n)++];
 }
@@ -197,6 +226,7 @@ int leader_begin(struct leader *l, const struct leader_start *s, struct leader_e
                 .partition_epoch = s->partition_epoch,
                 .min_isr = s->min_isr,
                 .lag_max_ms = s->lag_max_ms,
+                .confirmation_ms = s->confirmation_ms,
                 .epoch_start_offset = same_epoch ? l->epoch_start_offset : s->leo,
                 .leo = s->leo,
                 .hw = s->hw,
@@ -321,7 +351,7 @@ static void update_progress(const struct leader *l, struct leader_replica *r, co
         r->leo = f->offset;
         r->log_start = f->log_start;
         r->last_fetch_leader_leo = l->leo;
-        r->last_fetch_ms = f->now_ms;
+        r->last_fetch_ms = r->confirmed_ms = f->now_ms;
         r->broker_epoch = f->broker_epoch; /* with the offset, from the same request (KAFKA-15221) */
 }
 

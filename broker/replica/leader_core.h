@@ -25,6 +25,7 @@ struct leader_replica { /* the leader itself has one, too */
         bool in_isr;      /* committed */
         bool in_proposal; /* in the proposed ISR while one is in flight */
         int64_t leo, last_fetch_leader_leo, last_fetch_ms, last_caught_up_ms;
+        int64_t confirmed_ms;   /* when it last fetched in this leader epoch */
         int64_t log_start;      /* where its log begins, as it said last */
         int64_t broker_epoch;   /* from its latest fetch, -1 unknown (KIP-903) */
         int64_t proposed_epoch; /* what that was when the proposal in flight was made */
@@ -35,8 +36,9 @@ struct leader {
         int32_t self, epoch, partition_epoch, min_isr;
         int64_t lag_max_ms, epoch_start_offset, leo, hw;
         int64_t ticked_ms; /* the latest leader_on_tick() */
-        bool may_commit;   /* the lease (F2), set by the caller before each event: without it the HW stands
-                              still */
+        bool may_commit;   /* the lease (F2), set by the caller before each event: without it the HW advances
+                              only while leader_is_confirmed() */
+        int64_t confirmation_ms; /* how long a fetch confirms the leader epoch; 0: the lease is required */
         /* The topic wants every record synced: ours is one of the replicas that must have done so. */
         bool syncs;
         int64_t synced; /* up to where our log is on disk; counts with @syncs */
@@ -57,7 +59,7 @@ struct leader_start {
         int32_t self, epoch, partition_epoch, min_isr;
         const int32_t *replicas, *isr;
         int32_t n_replicas, n_isr;
-        int64_t lag_max_ms, leo, hw, synced, now_ms;
+        int64_t lag_max_ms, confirmation_ms, leo, hw, synced, now_ms;
         bool syncs;
         bool was_leader; /* has not followed since @l began. What it knows of the followers' logs still holds
                             when @epoch is the next one */
@@ -83,6 +85,13 @@ struct leader_fetch {
  * KAFKA-13141). -ENOENT: not a replica of this partition. -ESTALE: sent in an earlier registration of the
  * follower than one that has fetched already. */
 int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leader_effects *ret) must_check;
+
+/* A fetch session of @follower_id still includes the partition, in this leader epoch. */
+void leader_on_confirmation(struct leader *l, int32_t follower_id, int64_t now_ms);
+/* Whether the leader may serve without a ZooKeeper lease: every replica that could replace it has recently
+ * fetched from it. This bounds stale reads only; writes are safe because the whole ISR must acknowledge them.
+ */
+bool leader_is_confirmed(const struct leader *l, int64_t now_ms);
 
 /* Periodically, every lag_max_ms / 2: who fell behind leaves. */
 void leader_on_tick(struct leader *l, int64_t now_ms, struct leader_effects *ret);

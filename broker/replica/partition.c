@@ -66,7 +66,7 @@ void partition_set_role(struct partition *p, enum replica_role role)
         if (role != REPLICA_LEADER)
                 leader_done(&p->leader);
         if (role != REPLICA_FOLLOWER)
-                p->caught_up = false;
+                p->caught_up = p->truncation_refused = false;
         partition_verify(p);
         if (old != role)
                 slog_debug("replica-role", "a replica changed its role", SL_STR("topic", p->topic),
@@ -268,6 +268,7 @@ static int begin_leading(struct partition *p, const struct partition_assignment 
                 .n_replicas = a->n_replicas,
                 .n_isr = a->n_isr,
                 .lag_max_ms = p->env->lag_max_ms,
+                .confirmation_ms = p->env->confirmation_ms,
                 .leo = partition_log_end_offset(p->log),
                 .hw = p->hw,
                 .syncs = p->syncs,
@@ -300,6 +301,8 @@ static void take_assignment(struct partition *p, const struct partition_assignme
         p->leader_id = a->leader;
         p->leader_epoch = a->leader_epoch;
         p->partition_epoch = a->partition_epoch;
+        p->unclean_epoch = MAX(p->unclean_epoch, a->unclean_epoch);
+        p->adding = a->adding;
         if (!uuid_is_zero(&a->topic_id))
                 p->topic_id = a->topic_id;
 }
@@ -437,7 +440,9 @@ int16_t partition_leader_error(const struct partition *p, bool lease)
 {
         if (p->role == REPLICA_OFFLINE)
                 return KAFKA_STORAGE_ERROR;
-        return p->role == REPLICA_LEADER && lease ? KAFKA_NONE : KAFKA_NOT_LEADER_OR_FOLLOWER;
+        if (p->role == REPLICA_LEADER && (lease || leader_is_confirmed(&p->leader, clock_mono_ms())))
+                return KAFKA_NONE;
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
 static void append_locked(struct partition *p, uint8_t *data, size_t len, struct partition_append *ret,
@@ -519,7 +524,8 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         pthread_mutex_unlock(&p->lock);
         /* The append may have taken long: with acks 0 and 1 this is the acknowledgement, so it is asked
          * again. */
-        if (ret->error == KAFKA_NONE && !partition_lease_valid(p))
+        ret->replicates = ret->error == KAFKA_NONE && !partition_lease_valid(p);
+        if (ret->replicates && !partition_is_confirmed(p))
                 ret->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
@@ -565,7 +571,8 @@ bool partition_sync_state(struct partition *p, uint32_t term, int64_t required_o
         if (*ret_error == KAFKA_NONE && p->term != term)
                 *ret_error = KAFKA_NOT_LEADER_OR_FOLLOWER;
         if (*ret_error == KAFKA_NONE)
-                decided = !p->leader.syncs || p->leader.synced >= required_offset;
+                decided = lease ? !p->leader.syncs || p->leader.synced >= required_offset
+                                : p->hw >= required_offset;
         pthread_mutex_unlock(&p->lock);
         return decided;
 }

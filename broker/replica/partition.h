@@ -23,7 +23,7 @@ struct fetch_entry;
 
 struct partition_env { /* the same for all partitions of a broker; outlives them */
         int32_t broker_id;
-        int64_t lag_max_ms;
+        int64_t lag_max_ms, confirmation_ms;
         bool (*lease_valid)(void *userdata); /* NULL: always (F2) */
         /* A replica has gone offline. Called under its lock: only to post. NULL allowed. */
         void (*went_offline)(void *userdata);
@@ -64,6 +64,10 @@ struct partition {
         int32_t min_isr;
         bool syncs;     /* the topic wants every record synced before it is acknowledged */
         bool caught_up; /* follower: reached the leader's HW since it follows */
+        bool adding;    /* a reassignment is adding this replica */
+        /* Truncation below the high watermark: follower_may_truncate(). */
+        bool unclean_enabled, truncation_refused;
+        int32_t unclean_epoch;
 
         _Atomic bool flushes;   /* the topic asks for syncs */
         struct list flush_node; /* replica manager's flush_lock */
@@ -95,6 +99,7 @@ void partition_detach_log(struct partition *p);
 void partition_set_min_isr(struct partition *p, int32_t min_isr, int64_t now_ms,
                            struct partition_effects *ret);
 void partition_set_log_config(struct partition *p, const struct log_config *c);
+void partition_set_unclean_enabled(struct partition *p, bool enabled);
 
 /* --- control --- */
 struct partition_assignment {
@@ -102,6 +107,8 @@ struct partition_assignment {
         int32_t leader, leader_epoch, partition_epoch;
         const int32_t *replicas, *isr;
         int32_t n_replicas, n_isr;
+        int32_t unclean_epoch; /* of the latest unclean election; 0: none known */
+        bool adding;
 };
 enum partition_outcome {
         PARTITION_REFUSED,   /* see the error */
@@ -129,6 +136,7 @@ struct partition_append {
         int64_t base_offset, required_offset /* the HW to wait for */, log_start_offset;
         int64_t append_time_ms; /* of every record, where the topic says so; else -1 */
         bool syncs;             /* with acks=1: partition_sync_state() is to be waited for */
+        bool replicates;        /* with acks=1: partition_ack_state() instead, because there is no lease */
 };
 void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t acks,
                        struct partition_append *ret, struct partition_effects *ret_effects);
@@ -188,6 +196,10 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                            struct partition_fetch_state *ret, struct partition_effects *ret_effects);
 void partition_fetch_check(struct partition *p, const struct partition_fetch *f, bool lease,
                            struct partition_fetch_state *ret);
+/* The fetch session of a follower still includes @f, although its requests do not name it. */
+void partition_fetch_confirm(struct partition *p, const struct partition_fetch *f, int64_t now_ms);
+/* Whether this replica leads and may serve clients without the lease. */
+bool partition_is_confirmed(struct partition *p);
 /* Check again and append the batches to @out; *ret_n bytes. With @ret_loan consumers may get them there; what
  * followers read can still be truncated. */
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,
@@ -202,6 +214,8 @@ struct partition_position {
 };
 /* Where to fetch from as a follower in @leader_epoch; false when it isn't that any more. */
 bool partition_follow_position(struct partition *p, int32_t leader_epoch, struct partition_position *ret);
+/* Fill in the offsets and the epoch of @ret. The partition has a log and no leader. */
+void partition_report_log(struct partition *p, struct log_report *ret);
 struct partition_answer {
         struct follower_answer answer;
         struct wire_bytes records;
@@ -209,7 +223,8 @@ struct partition_answer {
 };
 /* Handle what the leader answered to a fetch made in @leader_epoch. *ret_action says what was found; append
  * and truncation have been done. -ESTALE: role or epoch changed meanwhile, ignore; -EBADMSG: bad records, ask
- * again later; -EIO …: the partition went offline. */
+ * again later; -ECANCELED: committed records were kept, ask again later; -EIO …: the partition went offline.
+ */
 int partition_follow_answer(struct partition *p, int32_t leader_epoch, const struct partition_answer *a,
                             enum follower_action *ret_action) must_check;
 /* Out of range: the leader's log is [@leader_start, @leader_end). */

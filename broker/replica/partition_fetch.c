@@ -60,8 +60,7 @@ static int16_t check_reader(const struct partition *p, const struct partition_fe
                                         : partition_epoch_error(p, f->current_leader_epoch);
         if (error != KAFKA_NONE)
                 return error;
-        /* Followers may go on without the lease: they are bound by the epoch, and the HW stands still (F2).
-         */
+        /* Followers may go on without the lease: they are bound by the epoch (F2). */
         error = partition_leader_error(p, lease || f->replica_id >= 0);
         if (error == KAFKA_NONE && f->replica_id >= 0 && !leader_find_replica(&p->leader, f->replica_id))
                 return KAFKA_UNKNOWN_LEADER_EPOCH; /* an assignment that we have not heard of yet */
@@ -158,6 +157,24 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                 ret->at_rest = is_at_rest(p, f, ret);
         }
         pthread_mutex_unlock(&p->lock);
+}
+
+void partition_fetch_confirm(struct partition *p, const struct partition_fetch *f, int64_t now_ms)
+{
+        pthread_mutex_lock(&p->lock);
+        if (p->role == REPLICA_LEADER && f->current_leader_epoch == p->leader_epoch)
+                leader_on_confirmation(&p->leader, f->replica_id, now_ms);
+        pthread_mutex_unlock(&p->lock);
+}
+
+bool partition_is_confirmed(struct partition *p)
+{
+        bool confirmed;
+
+        pthread_mutex_lock(&p->lock);
+        confirmed = partition_leader_error(p, false) == KAFKA_NONE;
+        pthread_mutex_unlock(&p->lock);
+        return confirmed;
 }
 
 /* The disk does not give back what is on it. If others have it they are to lead; the last one goes on with

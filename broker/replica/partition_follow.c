@@ -37,6 +37,42 @@ static struct follower_log log_state(const struct partition *p)
                                      .hw = p->hw};
 }
 
+void partition_report_log(struct partition *p, struct log_report *ret)
+{
+        pthread_mutex_lock(&p->lock);
+        ret->end_offset = partition_log_end_offset(p->log);
+        ret->last_epoch = partition_log_epoch_for_offset(p->log, ret->end_offset);
+        ret->high_watermark = p->hw;
+        pthread_mutex_unlock(&p->lock);
+}
+
+void partition_set_unclean_enabled(struct partition *p, bool enabled)
+{
+        pthread_mutex_lock(&p->lock);
+        p->unclean_enabled = enabled;
+        pthread_mutex_unlock(&p->lock);
+}
+
+/* The leader has lost committed records, and this may be their last copy. */
+static bool refuses_truncation(struct partition *p, int64_t leader_end)
+{
+        struct follower_log log = log_state(p);
+        bool refused = !p->unclean_enabled &&
+                       !follower_may_truncate(&log, leader_end,
+                                              partition_log_epoch_for_offset(p->log, log.end_offset),
+                                              p->unclean_epoch);
+
+        if (refused && !p->truncation_refused)
+                slog_error("truncation-refused",
+                           "the leader lacks committed records; this replica keeps them and stops "
+                           "replicating. To restore them, stop the leader and run stepdown unclean-election",
+                           SL_STR("topic", p->topic), SL_INT("partition", p->index),
+                           SL_INT("leader", p->leader_id), SL_INT("leader_end_offset", leader_end),
+                           SL_INT("high_watermark", p->hw));
+        p->truncation_refused = refused;
+        return refused;
+}
+
 /* The HW goes down with the log; only what was never committed can be cut (KIP-101). */
 static int truncate_locked(struct partition *p, int64_t offset)
 {
@@ -91,6 +127,11 @@ static int resolve_divergence(struct partition *p, const struct follower_answer 
         partition_log_end_offset_for_epoch(p->log, a->diverging_epoch, &own_epoch, &own_end);
         offset = follower_truncation_offset(&log, a->diverging_epoch, a->diverging_end_offset, own_epoch,
                                             own_end);
+        /* A leader that copied a compacted log may not know our epoch at all. We then truncate further than
+         * necessary and fetch the same records again, which is no loss. */
+        if (refuses_truncation(p, partition_log_cleanup(p->log) & CLEANUP_COMPACT ? a->diverging_end_offset
+                                                                                  : offset))
+                return -ECANCELED;
         return offset < log.start_offset ? restart_locked(p, offset) : truncate_locked(p, offset);
 }
 
@@ -133,6 +174,7 @@ static int append_locked(struct partition *p, const struct partition_answer *a)
         if (r < 0)
                 return r;
         log = log_state(p);
+        p->truncation_refused = false;
         p->hw = follower_high_watermark(&log, a->leader_hw);
         if (log.end_offset >= a->leader_hw)
                 p->caught_up = true;
@@ -160,7 +202,7 @@ static int answer_locked(struct partition *p, const struct partition_answer *a,
 static bool is_fatal(int r)
 {
         return r < 0 && r != -ERANGE && r != -EBADMSG && r != -EPROTO && r != -EINVAL && r != -ENOMEM &&
-               r != -ENOSPC && r != -EMFILE;
+               r != -ENOSPC && r != -EMFILE && r != -ECANCELED;
 }
 
 int partition_follow_answer(struct partition *p, int32_t leader_epoch, const struct partition_answer *a,
@@ -183,6 +225,8 @@ static int range_locked(struct partition *p, int64_t leader_start, int64_t leade
         struct follower_log log = log_state(p);
         int64_t offset;
 
+        if (refuses_truncation(p, leader_end))
+                return -ECANCELED;
         switch (follower_on_range(&log, leader_start, leader_end, &offset)) {
         case FOLLOWER_RANGE_TRUNCATE:
                 return truncate_locked(p, offset);

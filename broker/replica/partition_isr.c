@@ -71,6 +71,7 @@ void partition_tick(struct partition *p, int64_t now_ms, struct partition_effect
         if (p->role == REPLICA_LEADER) {
                 p->leader.may_commit = lease;
                 leader_on_tick(&p->leader, now_ms, &e);
+                ret->settled = !lease; /* producers that wait at a fenced leader must look for the new one */
                 partition_take_effects(p, &e, ret);
         }
         pthread_mutex_unlock(&p->lock);

@@ -100,8 +100,9 @@ struct order { /* one partition of the request, whatever its version */
         struct wire_str topic;
         int32_t index;
         struct partition_assignment assignment;
-        bool is_new;    /* it cannot have been here before */
-        int16_t *error; /* in the response */
+        bool is_new; /* it cannot have been here before */
+        const struct leader_and_isr_request_partition_state *state;
+        struct leader_and_isr_response_partition_error *response;
 };
 
 static struct order order_of(struct wire_str topic, const struct uuid *id,
@@ -113,16 +114,20 @@ static struct order order_of(struct wire_str topic, const struct uuid *id,
         return (struct order){
                 .topic = topic,
                 .index = s->partition_index,
-                .assignment = {.topic_id = *id,
-                               .leader = s->leader,
-                               .leader_epoch = s->leader_epoch,
-                               .partition_epoch = s->partition_epoch,
-                               .replicas = s->replicas.items,
-                               .isr = s->isr.items,
-                               .n_replicas = MAX(s->replicas.n, 0),
-                               .n_isr = MAX(s->isr.n, 0)},
+                .assignment =
+                        {.topic_id = *id,
+                         .leader = s->leader,
+                         .leader_epoch = s->leader_epoch,
+                         .partition_epoch = s->partition_epoch,
+                         .replicas = s->replicas.items,
+                         .isr = s->isr.items,
+                         .n_replicas = MAX(s->replicas.n, 0),
+                         .n_isr = MAX(s->isr.n, 0),
+                         /* Apache Kafka's controller marks an unclean election with the recovery state. */
+                         .unclean_epoch = s->leader_recovery_state ? s->leader_epoch : s->unclean_epoch},
                 .is_new = s->is_new,
-                .error = &answer->error_code,
+                .state = s,
+                .response = answer,
         };
 }
 
@@ -216,6 +221,14 @@ static void follow(struct replica_manager *m, struct partition *p, const struct 
         fetchers_want(m->fetchers, p, leader, a->leader_epoch);
 }
 
+static void report_log(struct replica_manager *m, struct partition *p, const struct order *o)
+{
+        partition_report_log(p, &o->response->log);
+        o->response->log.integrity =
+                (int8_t)log_manager_integrity(m->logs, p->topic, p->index, o->state->in_sync_epoch);
+        o->response->log_leader_epoch = o->assignment.leader_epoch;
+}
+
 static int16_t carry_out(struct replica_manager *m, const struct order *o)
 {
         cleanup_with(partition_unrefp) struct partition *p = NULL;
@@ -231,6 +244,8 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         metadata_cache_lead(m->metadata, o->topic, o->index, o->assignment.leader,
                             o->assignment.leader_epoch);
         error = partition_apply(p, &o->assignment, clock_mono_ms(), &outcome, &old, &e);
+        if (error == KAFKA_NONE && o->state->report_log)
+                report_log(m, p, o);
         if (outcome == PARTITION_REFUSED || outcome == PARTITION_UNCHANGED)
                 return error;
         replica_set_topic_id(m, p, &o->assignment.topic_id);
@@ -256,12 +271,12 @@ static void carry_out_all(struct replica_manager *m, const struct leader_and_isr
                         continue;
                 say_state(m, "received LeaderAndIsr request", o->topic, o->index, &o->assignment,
                           req->controller_id, req->controller_epoch);
-                *o->error = carry_out(m, o);
-                if (*o->error == KAFKA_STALE_CONTROLLER_EPOCH)
+                o->response->error_code = carry_out(m, o);
+                if (o->response->error_code == KAFKA_STALE_CONTROLLER_EPOCH)
                         stale_refused(STALE_OF_LEADER);
-                if (*o->error != KAFKA_NONE)
-                        say_state(m, kafka_error_name(*o->error), o->topic, o->index, &o->assignment,
-                                  req->controller_id, req->controller_epoch);
+                if (o->response->error_code != KAFKA_NONE)
+                        say_state(m, kafka_error_name(o->response->error_code), o->topic, o->index,
+                                  &o->assignment, req->controller_id, req->controller_epoch);
         }
 }
 
@@ -285,6 +300,10 @@ int replica_manager_leader_and_isr(struct replica_manager *m, const struct leade
         for (int32_t i = 0; i < req->live_leaders.n; i++)
                 replica_set_endpoint(m, req->live_leaders.items[i].broker_id,
                                      req->live_leaders.items[i].host_name, req->live_leaders.items[i].port);
+        for (size_t i = 0; i < n; i++)
+                orders[i].assignment.adding =
+                        ids_contain(orders[i].state->adding_replicas.items,
+                                    orders[i].state->adding_replicas.n, m->options.broker_id);
         carry_out_all(m, req, orders, n, true);
         carry_out_all(m, req, orders, n, false);
         hand_over_said(m);

@@ -373,6 +373,8 @@ static int wait_for(struct fetch_op *op)
                 bool rests = fetch_session_at_rest(op);
 
                 wait_ms = MIN(wait_ms, rests ? RESTING_WAIT_MS : RESTLESS_WAIT_MS);
+                if (op->m->options.confirmation_ms > 0) /* the next request renews the confirmation */
+                        wait_ms = MIN(wait_ms, op->m->options.confirmation_ms / 2);
                 if (rests)
                         op->base.ops = &resting_follower_ops;
         }

@@ -22,6 +22,7 @@ struct replica_endpoint {
 
 struct topic_config {
         int32_t min_isr; /* <= 0: default */
+        bool unclean_leader_election;
         struct log_config log;
         const char *leader_throttled, *follower_throttled; /* in text; NULL: none */
         char text[];

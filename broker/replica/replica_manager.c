@@ -362,6 +362,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
         m->metadata = metadata;
         m->env = (struct partition_env){.broker_id = o->broker_id,
                                         .lag_max_ms = o->replica_lag_time_max_ms,
+                                        .confirmation_ms = o->confirmation_ms,
                                         .lease_valid = lease_valid,
                                         .went_offline = went_offline,
                                         .userdata = m};

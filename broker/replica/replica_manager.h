@@ -6,7 +6,8 @@
  * purgatory expiry, ISR changes), "housekeeping" (checkpoints, retention) and "cleaner" (compaction). No lock
  * is held while a callback of the caller runs.
  *
- * Who leads is decided by LeaderAndIsr alone; each reply to a client is also bound by the lease (F2). */
+ * Who leads is decided by LeaderAndIsr alone; each reply to a client is also bound by the lease (F2), or
+ * without it by the confirmation of the ISR (leader_is_confirmed()). */
 #pragma once
 
 #include "base/arena.h"
@@ -36,7 +37,9 @@ struct offset_for_leader_epoch_response;
 struct replica_options { /* names are Kafka's */
         int32_t broker_id;
         int32_t min_insync_replicas;
+        bool unclean_leader_election; /* for topics without a configuration of their own */
         int64_t replica_lag_time_max_ms;
+        int64_t confirmation_ms; /* see struct leader */
         int32_t replica_fetch_wait_max_ms, replica_fetch_min_bytes;
         int32_t replica_fetch_max_bytes;          /* a partition */
         int32_t replica_fetch_response_max_bytes; /* a response */
@@ -108,7 +111,8 @@ void replica_manager_set_broker_epoch(struct replica_manager *m, int64_t broker_
 int32_t replica_manager_step_down(struct replica_manager *m, const char *reason);
 /* Configuration of one topic, known or not yet known; copied. */
 struct replica_topic_config {
-        int32_t min_isr;              /* <= 0: the default */
+        int32_t min_isr; /* <= 0: the default */
+        bool unclean_leader_election;
         const struct log_config *log; /* NULL: the defaults */
         /* KIP-73: lists as in base/throttled_list.h; NULL: none. */
         const char *leader_throttled, *follower_throttled;
@@ -218,6 +222,11 @@ struct replica_counts {
                 offline;
         int32_t under_replicated, under_min_isr, at_min_isr; /* of those led */
         int32_t lagging; /* followed, not yet caught up with the leader since the last start of the fetcher */
+        int32_t truncation_refused; /* followed, and holding committed records that the leader lacks */
+        int32_t lagging_added;      /* of the lagging ones, those that a reassignment is adding */
+        int32_t unconfirmed;        /* led, and not served without the lease */
         int32_t produce_waiting, fetch_waiting; /* in the purgatories (R75) */
 };
 void replica_manager_get_counts(struct replica_manager *m, struct replica_counts *ret);
+/* Whether a reassignment is adding this replica to the broker. */
+bool replica_manager_is_adding(struct replica_manager *m, const char *topic, int32_t partition);

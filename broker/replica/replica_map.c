@@ -94,12 +94,13 @@ static void configure(struct replica_manager *m, struct partition *p)
         int32_t min_isr = m->options.min_insync_replicas;
         const struct topic_config *c;
         int32_t self = m->options.broker_id;
-        bool leader = false, follower = false;
+        bool leader = false, follower = false, unclean = m->options.unclean_leader_election;
 
         pthread_rwlock_rdlock(&m->map_lock);
         c = map_get_str(m->topic_configs, p->topic);
         if (c) {
                 log = c->log;
+                unclean = c->unclean_leader_election;
                 min_isr = c->min_isr > 0 ? c->min_isr : min_isr;
                 leader = throttled_list_has(c->leader_throttled, p->index, self);
                 follower = throttled_list_has(c->follower_throttled, p->index, self);
@@ -108,6 +109,7 @@ static void configure(struct replica_manager *m, struct partition *p)
         atomic_store_explicit(&p->leader_throttled, leader, memory_order_relaxed);
         atomic_store_explicit(&p->follower_throttled, follower, memory_order_relaxed);
         partition_set_log_config(p, &log);
+        partition_set_unclean_enabled(p, unclean);
         if (atomic_load_explicit(&p->flushes, memory_order_relaxed))
                 replica_flush_expect(m);
         partition_set_min_isr(p, min_isr, clock_mono_ms(), &e);
@@ -209,6 +211,7 @@ static int put_topic_config(struct replica_manager *m, const char *topic,
                 return -ENOMEM;
         at = c->text;
         c->min_isr = from->min_isr;
+        c->unclean_leader_election = from->unclean_leader_election;
         c->log = from->log ? *from->log : m->options.log_defaults;
         c->leader_throttled = put_text(&at, from->leader_throttled);
         c->follower_throttled = put_text(&at, from->follower_throttled);

@@ -26,6 +26,9 @@ static const struct {
         {"stepdown_lagging_replicas",
          "Followed partitions that have not caught up since the fetcher last started",
          offsetof(struct replica_counts, lagging)},
+        {"stepdown_truncation_refused_replicas",
+         "Followers that stopped replicating to keep committed records that their leader lacks",
+         offsetof(struct replica_counts, truncation_refused)},
 };
 
 struct dir_metrics {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "wire/list_offsets.h"
 #include "wire/offset_for_leader_epoch.h"
 
@@ -181,6 +182,7 @@ static void count_leader(const struct partition *p, struct replica_counts *c)
         int32_t isr = leader_isr_size(&p->leader), min_isr = leader_effective_min_isr(&p->leader);
 
         c->led++;
+        c->unconfirmed += !leader_is_confirmed(&p->leader, clock_mono_ms());
         c->led_replicated += p->n_replicas > 1;
         c->under_replicated += isr < leader_assigned_size(&p->leader);
         c->under_min_isr += isr < min_isr;
@@ -196,7 +198,9 @@ static void count_one(struct partition *p, struct replica_counts *c)
                 count_leader(p, c);
         if (p->role == REPLICA_FOLLOWER) {
                 c->followed++;
+                c->truncation_refused += p->truncation_refused;
                 c->lagging += !p->caught_up;
+                c->lagging_added += !p->caught_up && p->adding;
         }
         pthread_mutex_unlock(&p->lock);
 }
@@ -212,4 +216,17 @@ void replica_manager_get_counts(struct replica_manager *m, struct replica_counts
         for (size_t c = 0; map_next(m->partitions, &c, NULL, NULL, &p);)
                 count_one(p, ret);
         pthread_rwlock_unlock(&m->map_lock);
+}
+
+bool replica_manager_is_adding(struct replica_manager *m, const char *topic, int32_t partition)
+{
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, wire_str(topic), partition);
+        bool adding;
+
+        if (!p)
+                return false;
+        pthread_mutex_lock(&p->lock);
+        adding = p->adding;
+        pthread_mutex_unlock(&p->lock);
+        return adding;
 }

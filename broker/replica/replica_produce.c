@@ -20,6 +20,7 @@ struct produce_status {      /* R65: one partition of the request */
         uint32_t term;
         int64_t required_offset;
         bool pending;
+        bool replicates;                  /* waits for the ISR, not only for the local disk */
         struct partition_effects effects; /* of the append, until all are done */
 };
 
@@ -33,6 +34,7 @@ struct produce_op {
         struct delayed_wait *waits;
         size_t n, n_waits;
         int16_t acks;
+        bool replicates; /* some partition does */
 };
 
 /* --- responses --- */
@@ -103,7 +105,7 @@ static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key 
         for (size_t i = 0; i < op->n; i++) {
                 struct produce_status *s = &op->statuses[i];
 
-                if (s->pending && op->acks == 1)
+                if (s->pending && !s->replicates)
                         s->pending =
                                 !partition_sync_state(s->p, s->term, s->required_offset, &s->out->error_code);
                 else if (s->pending)
@@ -343,7 +345,9 @@ static void append_one(struct produce_op *op, struct produce_status *s,
         s->out->log_start_offset = a.log_start_offset;
         s->term = a.term;
         s->required_offset = a.required_offset;
-        s->pending = a.error == KAFKA_NONE && (op->acks == -1 || (op->acks == 1 && a.syncs));
+        s->replicates = op->acks == -1 || (op->acks == 1 && a.replicates);
+        op->replicates |= s->replicates;
+        s->pending = a.error == KAFKA_NONE && (s->replicates || (op->acks == 1 && a.syncs));
         if (s->pending)
                 op->waits[op->n_waits++].key = &s->p->produce_key;
 }
@@ -393,5 +397,5 @@ void replica_manager_produce(struct replica_manager *m, const struct produce_req
         /* The request's time is for the other replicas to have it. Our own disk is waited for, as by Kafka.
          */
         purgatory_try_or_wait(m->produce, &op->base, op->waits, op->n_waits,
-                              req->acks == 1 ? INT32_MAX : req->timeout_ms);
+                              op->replicates ? req->timeout_ms : INT32_MAX);
 }

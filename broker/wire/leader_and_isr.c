@@ -14,6 +14,9 @@ static const struct wire_field leader_and_isr_request_partition_state_fields[] =
         ARRAY(leader_and_isr_request_partition_state, removing_replicas, INT32, 3, LAST, IGNORABLE),
         FIELD(leader_and_isr_request_partition_state, is_new, BOOL, 1, LAST, IGNORABLE),
         FIELD(leader_and_isr_request_partition_state, leader_recovery_state, INT8, 6, LAST),
+        FIELD(leader_and_isr_request_partition_state, report_log, BOOL, 4, LAST, TAG(7300), IGNORABLE),
+        FIELD(leader_and_isr_request_partition_state, in_sync_epoch, INT64, 4, LAST, TAG(7301), IGNORABLE),
+        FIELD(leader_and_isr_request_partition_state, unclean_epoch, INT32, 4, LAST, TAG(7302), IGNORABLE),
 };
 const struct wire_struct leader_and_isr_request_partition_state_wire =
         STRUCT_TABLE(leader_and_isr_request_partition_state);
@@ -49,10 +52,21 @@ static const struct wire_field leader_and_isr_request_fields[] = {
 const struct wire_message leader_and_isr_request_wire =
         MESSAGE(leader_and_isr_request, "LeaderAndIsrRequest", 4, 0, 7, 4);
 
+static const struct wire_field log_report_fields[] = {
+        FIELD(log_report, integrity, INT8, 4, LAST),
+        FIELD(log_report, last_epoch, INT32, 4, LAST),
+        FIELD(log_report, end_offset, INT64, 4, LAST),
+        FIELD(log_report, high_watermark, INT64, 4, LAST),
+};
+const struct wire_struct log_report_wire = STRUCT_TABLE(log_report);
+
 static const struct wire_field leader_and_isr_response_partition_error_fields[] = {
         FIELD(leader_and_isr_response_partition_error, topic_name, STRING, 0, 4, IGNORABLE),
         FIELD(leader_and_isr_response_partition_error, partition_index, INT32, 0, LAST),
         FIELD(leader_and_isr_response_partition_error, error_code, INT16, 0, LAST),
+        STRUCT(leader_and_isr_response_partition_error, log, log_report, 4, LAST, TAG(7300), IGNORABLE),
+        FIELD(leader_and_isr_response_partition_error, log_leader_epoch, INT32, 4, LAST, TAG(7301),
+              IGNORABLE),
 };
 const struct wire_struct leader_and_isr_response_partition_error_wire =
         STRUCT_TABLE(leader_and_isr_response_partition_error);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "wire/codec.h"
+#include "wire/log_report.h"
 
 struct leader_and_isr_request_partition_state {
         struct wire_str topic_name; /* v0-1 */
@@ -16,6 +17,11 @@ struct leader_and_isr_request_partition_state {
         WIRE_ARRAY(int32_t) removing_replicas; /* v3+ */
         bool is_new;                           /* v1+ */
         int8_t leader_recovery_state;          /* v6+ */
+        /* Stepdown's tagged fields, v4+. */
+        bool report_log;
+        int64_t in_sync_epoch; /* without a leader: the broker epoch that the log report refers to; 0: unknown
+                                */
+        int32_t unclean_epoch; /* leader epoch of the latest unclean election; 0: none */
 };
 
 struct leader_and_isr_request_topic_state {
@@ -50,6 +56,9 @@ struct leader_and_isr_response_partition_error {
         struct wire_str topic_name; /* v0-4 */
         int32_t partition_index;
         int16_t error_code;
+        /* Stepdown's tagged fields, v4+: the requested report, and the leader epoch in which it was taken. */
+        struct log_report log;
+        int32_t log_leader_epoch;
 };
 
 struct leader_and_isr_response_topic {
@@ -63,6 +72,7 @@ struct leader_and_isr_response {
         WIRE_ARRAY(struct leader_and_isr_response_topic) topics;                     /* v5+ */
 };
 
+extern const struct wire_struct log_report_wire;
 extern const struct wire_struct leader_and_isr_response_partition_error_wire;
 extern const struct wire_struct leader_and_isr_response_topic_wire;
 extern const struct wire_message leader_and_isr_response_wire;

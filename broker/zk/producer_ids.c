@@ -107,8 +107,10 @@ static void on_claimed(const struct zk_result *res, void *userdata)
                 p->next = p->claim_first;
                 p->last = p->claim_last;
         }
-        if (p->closed || res->r == 0 || (res->r == -ESTALE && ++p->tries < MAX_TRIES))
-                serve(p); /* -ESTALE: another broker was faster */
+        if (p->closed || res->r == 0)
+                serve(p);
+        else if (res->r == -ESTALE && ++p->tries < MAX_TRIES)
+                claim(p); /* another broker was faster */
         else
                 claim_failed(p, res->r); /* outcome unknown: the block is skipped, never used twice */
         (void)pthread_mutex_unlock(&p->lock);
@@ -226,4 +228,12 @@ int producer_ids_next(struct producer_ids *p, producer_id_fn fn, void *userdata)
 int producer_ids_take(struct producer_ids *p, producer_id_block_fn fn, void *userdata)
 {
         return wait_for_ids(p, &(struct waiter){.whole = fn, .userdata = userdata});
+}
+
+void producer_ids_reserve(struct producer_ids *p)
+{
+        (void)pthread_mutex_lock(&p->lock);
+        if (p->next > p->last && !p->claiming && !p->closed)
+                claim(p);
+        (void)pthread_mutex_unlock(&p->lock);
 }

@@ -22,3 +22,6 @@ typedef void (*producer_id_block_fn)(int r, int64_t first, int32_t n, void *user
 int producer_ids_take(struct producer_ids *p, producer_id_block_fn fn, void *userdata)
         must_check;                                                                          /* -ENOMEM */
 int producer_ids_next(struct producer_ids *p, producer_id_fn fn, void *userdata) must_check; /* -ENOMEM */
+/* Claim a block now if none is in hand, so that producers can start during a ZooKeeper outage. Best effort.
+ */
+void producer_ids_reserve(struct producer_ids *p);

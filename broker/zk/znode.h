@@ -60,6 +60,8 @@ struct znode_broker {
         size_t n_endpoints;
         char *rack;           /* NULL: none */
         char *admin_endpoint; /* "http://host:port", or https; our own key, NULL on a Kafka broker */
+        /* Our own key: the broker's default for topics. 0 on brokers that send no log reports. */
+        int32_t min_insync_replicas;
         int64_t timestamp_ms;
 };
 int znode_broker_encode(const struct znode_broker *b, struct buf *out) must_check;
@@ -100,12 +102,24 @@ void znode_topic_done(struct znode_topic *t);
 #define ZNODE_MAX_REPLICAS 128
 /* Epochs count up from here; one that somebody wrote and that has no room for it is no epoch. */
 #define ZNODE_MAX_EPOCH  (INT32_MAX / 2)
-#define ZNODE_STATE_SIZE (192 + ZNODE_MAX_REPLICAS * 12)
+#define ZNODE_STATE_SIZE (256 + ZNODE_MAX_REPLICAS * (12 + 36))
+/* Stepdown's own keys "eligible" and "unclean_epoch". Other controllers ignore them and drop them with their
+ * next write, so they never describe another ISR than the one beside them. Malformed ones are read as absent.
+ */
+struct znode_eligibility {
+        int32_t unclean_epoch; /* leader epoch of the latest unclean election; 0: none */
+        size_t n;
+        struct znode_eligible {
+                int32_t id;
+                int64_t broker_epoch; /* in which the replica was last in sync; 0: unknown */
+        } replicas[ZNODE_MAX_REPLICAS];
+};
 struct znode_state {
         int32_t controller_epoch, leader /* -1: none */, leader_epoch;
         bool recovering; /* leader_recovery_state 1 */
         size_t n_isr;
         int32_t isr[ZNODE_MAX_REPLICAS];
+        struct znode_eligibility eligibility;
 };
 /* Hand-written, about 100 ns: a drain writes thousands. NUL-terminates; returns the length. */
 size_t znode_state_encode(const struct znode_state *st, char out[ZNODE_STATE_SIZE]);

@@ -110,6 +110,8 @@ int znode_broker_encode(const struct znode_broker *b, struct buf *out)
                 r = put_optional(out, "rack", b->rack);
         if (r >= 0)
                 r = put_optional(out, "admin_endpoint", b->admin_endpoint);
+        if (r >= 0 && b->min_insync_replicas > 0)
+                r = buf_printf(out, ",\"min_insync_replicas\":%d", (int)b->min_insync_replicas);
         if (r >= 0)
                 r = put_legacy(b, out);
         if (r >= 0)
@@ -231,6 +233,8 @@ static int decode_into(const json_t *j, struct znode_broker *b)
         r = decode_optional(j, "admin_endpoint", &b->admin_endpoint);
         if (r < 0)
                 return r;
+        if (znode_int32(json_object_get(j, "min_insync_replicas"), 1, INT32_MAX, &b->min_insync_replicas) < 0)
+                b->min_insync_replicas = 0;
         v = json_object_get(j, "timestamp");
         return v ? znode_int64(v, INT64_MIN, INT64_MAX, &b->timestamp_ms) : 0;
 }

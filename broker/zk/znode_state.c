@@ -16,11 +16,11 @@ static char *put_text(char *at, const char *s, size_t len)
 }
 #define PUT(at, literal) put_text(at, literal, sizeof(literal) - 1)
 
-static char *put_int(char *at, int32_t v)
+static char *put_int(char *at, int64_t v)
 {
-        char digits[12];
+        char digits[20];
         size_t n = 0;
-        uint32_t u = v < 0 ? 0U - (uint32_t)v : (uint32_t)v;
+        uint64_t u = v < 0 ? 0U - (uint64_t)v : (uint64_t)v;
 
         do {
                 digits[n++] = (char)('0' + u % 10);
@@ -31,6 +31,19 @@ static char *put_int(char *at, int32_t v)
         while (n > 0)
                 *at++ = digits[--n];
         return at;
+}
+
+static char *put_eligibility(char *at, const struct znode_eligibility *e)
+{
+        for (size_t i = 0; i < e->n; i++) {
+                at = i == 0 ? PUT(at, ",\"eligible\":[[") : PUT(at, "],[");
+                at = put_int(at, e->replicas[i].id);
+                *at++ = ',';
+                at = put_int(at, e->replicas[i].broker_epoch);
+        }
+        if (e->n > 0)
+                at = PUT(at, "]]");
+        return e->unclean_epoch > 0 ? put_int(PUT(at, ",\"unclean_epoch\":"), e->unclean_epoch) : at;
 }
 
 size_t znode_state_encode(const struct znode_state *st, char out[ZNODE_STATE_SIZE])
@@ -50,7 +63,9 @@ size_t znode_state_encode(const struct znode_state *st, char out[ZNODE_STATE_SIZ
                         *at++ = ',';
                 at = put_int(at, st->isr[i]);
         }
-        at = st->recovering ? PUT(at, "],\"leader_recovery_state\":1}") : PUT(at, "]}");
+        at = st->recovering ? PUT(at, "],\"leader_recovery_state\":1") : PUT(at, "]");
+        at = put_eligibility(at, &st->eligibility);
+        *at++ = '}';
         *at = '\0';
         return (size_t)(at - out);
 }
@@ -69,6 +84,25 @@ static int decode_isr(const json_t *j, struct znode_state *st)
         }
         st->n_isr = n;
         return 0;
+}
+
+static void decode_eligibility(const json_t *state, struct znode_eligibility *ret)
+{
+        const json_t *list = json_object_get(state, "eligible");
+        size_t n = json_array_size(list);
+
+        if (znode_int32(json_object_get(state, "unclean_epoch"), 0, ZNODE_MAX_EPOCH, &ret->unclean_epoch) < 0)
+                ret->unclean_epoch = 0;
+        if (n > ARRAY_SIZE(ret->replicas))
+                return;
+        for (size_t i = 0; i < n; i++) {
+                const json_t *pair = json_array_get(list, i);
+
+                if (znode_int32(json_array_get(pair, 0), 0, INT32_MAX, &ret->replicas[i].id) < 0 ||
+                    znode_int64(json_array_get(pair, 1), 0, INT64_MAX, &ret->replicas[i].broker_epoch) < 0)
+                        return;
+        }
+        ret->n = n;
 }
 
 int znode_state_decode(const char *s, size_t len, struct znode_state *ret)
@@ -96,6 +130,7 @@ int znode_state_decode(const char *s, size_t len, struct znode_state *ret)
         if (r < 0)
                 return r;
         st.recovering = recovery_state == 1;
+        decode_eligibility(j, &st.eligibility);
         *ret = st;
         return 0;
 }

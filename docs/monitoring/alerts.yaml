@@ -30,6 +30,33 @@ groups:
           description: Nobody reads or writes them until a replica that was in sync is back. `stepdown topics list --unavailable-partitions` names them.
           runbook: docs/OPERATIONS.md#9-a-disk-is-lost
 
+      - alert: StepdownPartitionWaitsForBroker
+        expr: stepdown_controller_partition_waiting > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.topic }}-{{ $labels.partition }} is offline until broker {{ $labels.awaited_broker }} returns"
+          description: Start that broker, or accept data loss with `stepdown unclean-election --topic={{ $labels.topic }} --partition={{ $labels.partition }}`.
+          runbook: docs/operating/recovery.md#a-partition-waits-for-a-broker
+
+      - alert: StepdownTruncationRefused
+        expr: stepdown_truncation_refused_replicas > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} hold committed records that their leader lacks"
+          description: They have stopped replicating to keep those records. The log event truncation-refused names the partitions.
+          runbook: docs/operating/recovery.md#a-follower-refuses-to-truncate
+
+      - alert: StepdownZooKeeperRestored
+        expr: max by (job) (stepdown_zookeeper_restored) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "ZooKeeper of {{ $labels.job }} has older data than its brokers have seen"
+          description: No leader can be elected until the cluster is restarted.
+          runbook: docs/operating/recovery.md#zookeeper-was-restored-from-a-backup
+
       - alert: StepdownPartitionsUnderMinIsr
         expr: sum by (job) (stepdown_under_min_isr_partitions) > 0
         for: 1m

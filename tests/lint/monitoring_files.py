@@ -18,7 +18,6 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent / "support"))
 import monitoring as m  # noqa: E402
 
-OPERATIONS = m.ROOT / "docs" / "OPERATIONS.md"
 RULE_TESTS = Path(__file__).with_name("alerts_test.yaml")
 
 
@@ -43,8 +42,7 @@ class Files(unittest.TestCase):
                 self.assertIn(r["labels"]["severity"], ("critical", "warning"))
                 self.assertEqual(set(r["annotations"]), {"summary", "description", "runbook"})
                 file, anchor = r["annotations"]["runbook"].split("#")
-                self.assertEqual(m.ROOT / file, OPERATIONS)
-                self.assertIn(anchor, known)
+                self.assertIn(anchor, anchors(m.ROOT / file))
 
     def test_grafana_finds_what_it_needs(self):
         d = m.dashboard()

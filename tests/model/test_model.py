@@ -103,7 +103,7 @@ class Model(unittest.TestCase):
 class Document(unittest.TestCase):
     def test_what_the_document_names_exists(self):
         text = DOCUMENT.read_text()
-        for guard in BREAKS:
+        for guard in [*BREAKS, *RECOVERY_GUARDS]:
             self.assertIn(f"`{guard}`", text)
         named = re.findall(r"`([\w./]+\.(?:c|h|py|pml|md))`((?: `\w+(?:\(\))?`)*)", text)
         self.assertGreater(len(named), 30)

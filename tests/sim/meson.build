@@ -1,5 +1,6 @@
 exe = executable('test_sim',
-    ['test_sim.c', 'sim.c', 'sim_broker.c', 'sim_check.c', 'sim_controller.c', 'sim_follower.c', 'sim_log.c', 'sim_session.c'],
+    ['test_sim.c', 'sim.c', 'sim_broker.c', 'sim_check.c', 'sim_controller.c', 'sim_follower.c', 'sim_log.c', 'sim_session.c',
+     'sim_storage.c'],
     dependencies: [replica_dep, controller_dep, cmocka_dep])
 # Sanitizers look for other mistakes, in fewer schedules.
 sanitized = get_option('b_sanitize') != 'none'

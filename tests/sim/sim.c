@@ -29,6 +29,21 @@ const struct sim_guard_info sim_guards[N_SIM_GUARDS] = {
         [GUARD_LEASE] = {"lease", "a leader serves as if its session could not have ended"},
         [GUARD_TERM] = {"term", "a producer is answered by the next leadership of its broker"},
         [GUARD_MIN_ISR] = {"min_isr", "messages are committed below min.insync.replicas"},
+        [GUARD_ELIGIBLE] = {"eligible", "replicas that leave an ISR below its minimum are forgotten"},
+        [GUARD_ELIGIBLE_RESET] = {"eligible_reset",
+                                  "replicas stay eligible while the leader commits without them"},
+        [GUARD_RECORDED_EPOCH] = {"recorded_epoch",
+                                  "a new controller misses a restart that precedes the last write"},
+        [GUARD_CLEAN_STOP] = {"clean_stop", "a replica is trusted after a crash"},
+        [GUARD_INVENTORY] = {"inventory",
+                             "a replica is trusted although its files shrank while it was stopped"},
+        [GUARD_HISTORY] = {"history", "an older copy of a log directory is trusted"},
+        [GUARD_WAIT] = {"wait", "logs are compared before every eligible replica is online"},
+        [GUARD_COMPARE] = {"compare", "all reported logs count as equally complete"},
+        [GUARD_KEEP] = {"keep", "a follower truncates below its high watermark"},
+        [GUARD_CONFIRM] = {"confirm", "a leader without a lease serves although its ISR does not fetch"},
+        [GUARD_REPLICATED_ACK] = {"replicated_ack",
+                                  "a leader without a lease acknowledges acks=1 immediately"},
 };
 
 /* splitmix64: any seed is a good one */
@@ -115,6 +130,8 @@ static void deliver(struct sim *s)
                 arrive_at_broker(s, &s->brokers[m.to], &m);
         else if (m.kind == MSG_ALTER)
                 controller_on_alter(s, &s->controllers[m.to - SIM_BROKERS], &m);
+        else if (m.kind == MSG_REPORT)
+                controller_on_report(s, &s->controllers[m.to - SIM_BROKERS], &m);
         else
                 controller_on_stopped(s, &s->controllers[m.to - SIM_BROKERS], &m);
 }
@@ -133,13 +150,18 @@ enum trouble {
         TROUBLE_RENEW,
         TROUBLE_STANDSTILL,
         TROUBLE_DISK,
+        TROUBLE_STOP, /* from here on, only in some schedules */
+        TROUBLE_POWER,
+        TROUBLE_DAMAGE,
+        TROUBLE_CLUSTER_STOP,
+        TROUBLE_OUTAGE,
         N_TROUBLES,
 };
 
 static void trouble(struct sim *s, struct sim_broker *b)
 {
         struct sim_controller *c = &s->controllers[s->active];
-        uint32_t kind = sim_random(s, N_TROUBLES);
+        uint32_t kind = sim_random(s, s->troubles < SIM_ID(TROUBLE_STOP) ? TROUBLE_STOP : N_TROUBLES);
 
         if (!(s->troubles & SIM_ID(kind)))
                 return;
@@ -176,6 +198,22 @@ static void trouble(struct sim *s, struct sim_broker *b)
                 return;
         case TROUBLE_DISK:
                 process_lose_disk(s, b);
+                return;
+        case TROUBLE_STOP:
+                if (b->up)
+                        process_stop(s, b);
+                return;
+        case TROUBLE_POWER:
+                storage_lose_power(s, b);
+                return;
+        case TROUBLE_DAMAGE:
+                storage_damage(s, b);
+                return;
+        case TROUBLE_CLUSTER_STOP:
+                cluster_stop(s);
+                return;
+        case TROUBLE_OUTAGE:
+                s->zk.unreachable_until_ms = s->now_ms + sim_random(s, 2 * SIM_SESSION_MS);
                 return;
         default:
                 s->now_ms += sim_random(s, sim_one_in(s, 4) ? 2 * SIM_SESSION_MS
@@ -253,19 +291,37 @@ static void reset_broker(struct sim *s, int id)
         session_open(s, b);
 }
 
+/* Stops, data loss and outages get schedules of their own, with fewer other faults, so that recoveries
+ * finish. */
+static void plan_recoveries(struct sim *s)
+{
+        s->min_isr = 2 + (int32_t)sim_random(s, s->n > 3 ? 2 : 1);
+        s->serves_unleased = !sim_one_in(s, 4);
+        s->old_controller = sim_one_in(s, 8);
+        s->troubles &= sim_random(s, SIM_ID(TROUBLE_STOP));
+        s->troubles |= (1 + sim_random(s, SIM_ID(N_TROUBLES - TROUBLE_STOP) - 1)) << TROUBLE_STOP;
+        for (int i = 0; i < s->n; i++) { /* an earlier run, of which there may be a backup */
+                process_stop(s, &s->brokers[i]);
+                process_start(s, &s->brokers[i]);
+                session_open(s, &s->brokers[i]);
+        }
+}
+
 static void reset(struct sim *s, uint64_t seed)
 {
         s->seed = s->random = seed;
         s->violation = NULL;
-        s->disks_lost = false;
+        s->disks_lost = s->unprotected = false;
+        s->losers = 0;
         s->step = 0;
         s->now_ms = 0;
         s->n = sim_one_in(s, 4) ? 4 + (int)sim_random(s, 2) : 3;
         s->min_isr = 1 + (int32_t)sim_random(s, 2);
+        s->serves_unleased = s->old_controller = false;
         s->closes_sessions = sim_one_in(s, 4);
         s->deletes = sim_one_in(s, 2);
         /* Not everything everywhere: what happens seldom needs others to be absent. */
-        s->troubles = sim_random(s, SIM_ID(N_TROUBLES));
+        s->troubles = sim_random(s, SIM_ID(TROUBLE_STOP));
         s->trouble_rate = 1 + sim_random(s, 4);
         s->slow_rate = 4U << sim_random(s, 4);
         s->loss_rate = 8U << sim_random(s, 4);
@@ -279,6 +335,8 @@ static void reset(struct sim *s, uint64_t seed)
         s->zk.leader = s->zk.leader_epoch = -1;
         for (int i = 0; i < s->n; i++)
                 reset_broker(s, i);
+        if (s->without == GUARD_NONE ? seed % 2 == 0 : s->without >= GUARD_ELIGIBLE)
+                plan_recoveries(s);
         controller_replace(s);
 }
 

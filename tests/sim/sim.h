@@ -6,7 +6,7 @@
  * A schedule is a seed. At each step one of the things that may happen does: a message that is under way
  * arrives in any order, late, twice or never; a process is killed, paused or started; a session ends; a
  * controller is replaced; somebody drains a broker. After each step sim_check() looks at the whole. Logs
- * survive a killed process, as the page cache does.
+ * survive a killed process, as the page cache does; sim_storage.c adds the ways to lose data.
  *
  * A guard is a rule that the safety of the whole rests on (docs/correctness.md). Each can be taken away, and
  * then a schedule must be found that breaks an invariant. */
@@ -14,6 +14,7 @@
 
 #include "controller/election_core.h"
 #include "log/epoch_cache_core.h"
+#include "log/integrity_core.h"
 #include "replica/leader_core.h"
 
 #define SIM_BROKERS     5
@@ -48,6 +49,17 @@ enum sim_guard {
         GUARD_LEASE,
         GUARD_TERM,
         GUARD_MIN_ISR,
+        GUARD_ELIGIBLE,
+        GUARD_ELIGIBLE_RESET,
+        GUARD_RECORDED_EPOCH,
+        GUARD_CLEAN_STOP,
+        GUARD_INVENTORY,
+        GUARD_HISTORY,
+        GUARD_WAIT,
+        GUARD_COMPARE,
+        GUARD_KEEP,
+        GUARD_CONFIRM,
+        GUARD_REPLICATED_ACK,
         N_SIM_GUARDS,
 };
 struct sim_guard_info {
@@ -64,6 +76,7 @@ enum message_kind {
         MSG_FETCHED,
         MSG_ALTER,
         MSG_ALTERED,
+        MSG_REPORT,
         N_MESSAGES,
 };
 
@@ -78,6 +91,8 @@ struct message { /* the fields that its kind needs */
         int64_t broker_epoch, offset, diverging_end, hw, log_start;
         uint32_t isr, proposal;
         int64_t isr_epochs[SIM_BROKERS];
+        int64_t in_sync_epoch;
+        struct log_report report;
         int n_records;
         int32_t record_epochs[SIM_BATCH];
         uint32_t values[SIM_BATCH];
@@ -94,6 +109,13 @@ struct sim_produce { /* acks=all, waiting */
         bool open;
         uint32_t term, value;
         int64_t required;
+};
+
+struct sim_backup { /* of a cleanly closed log directory; log.epochs is not valid */
+        struct sim_log log;
+        int64_t hw;
+        struct epoch_history history;
+        struct log_continuity continuity;
 };
 
 enum sim_role { SIM_IDLE, SIM_FOLLOWS, SIM_LEADS };
@@ -115,11 +137,16 @@ struct sim_broker {
         bool alter_wanted;
         struct leader leader;
         struct sim_log log;
+        struct epoch_history history;
+        struct log_continuity continuity;
+        struct sim_backup backup;
         struct sim_produce waiting[SIM_WAITING];
         /* for the invariants */
-        int64_t agreed;     /* so far its log has been compared with what is committed */
-        int64_t told_under; /* the registration that it was made leader under */
-        int64_t seen_hw;    /* as leader of seen_epoch in seen_term */
+        int64_t lost_in_epoch;           /* its broker epoch when it last lost data */
+        int64_t fetched_ms[SIM_BROKERS]; /* as leader: when each follower last fetched, by the true clock */
+        int64_t agreed;                  /* so far its log has been compared with what is committed */
+        int64_t told_under;              /* the registration that it was made leader under */
+        int64_t seen_hw;                 /* as leader of seen_epoch in seen_term */
         int32_t seen_epoch, seen_controller;
         uint32_t seen_term;
 };
@@ -130,9 +157,11 @@ struct sim_controller {
         bool has_state;
         int32_t leader, leader_epoch, version;
         uint32_t isr;
+        struct znode_eligibility eligibility;
         struct {
                 bool alive, bounced, drains, stop_sent, stopped;
                 int64_t epoch;
+                struct log_report report;
         } brokers[SIM_BROKERS];
         uint32_t bounces, planned_bounces; /* counted; when the plan was made */
         bool prefer, renew;                /* somebody asks for the first replica to lead, for a new epoch */
@@ -145,6 +174,8 @@ struct sim_zookeeper {
         bool exists;
         int32_t leader, leader_epoch, version, controller_epoch, state_controller_epoch;
         uint32_t isr, drains;
+        struct znode_eligibility eligibility;
+        int64_t unreachable_until_ms;    /* for the brokers; their sessions expire meanwhile */
         int64_t registered[SIM_BROKERS]; /* the broker epoch; 0: nobody */
         int64_t heard_ms[SIM_BROKERS];
         int64_t zxid, written_zxid; /* the last of all, and of the state */
@@ -155,6 +186,8 @@ struct sim {
         enum sim_guard without;
         bool deletes;         /* somebody deletes records */
         bool closes_sessions; /* somebody closes sessions whose brokers are sure of them: no lease helps */
+        bool serves_unleased; /* zookeeper.outage.policy is serve */
+        bool old_controller;  /* it elects any returning ISR member, as Apache Kafka 3.9 does */
         int n;                /* brokers */
         int first;            /* in the assignment: the preferred leader */
         int32_t min_isr;
@@ -171,12 +204,15 @@ struct sim {
         bool trace;
         /* for the invariants */
         const char *violation;
-        bool disks_lost;            /* who had a message need not have it now */
+        uint32_t losers;  /* brokers that lost data and are not back in the ISR */
+        bool unprotected; /* data was lost under an old controller: only the followers' guard holds */
+        bool disks_lost;  /* who had a message need not have it now */
         int64_t committed, deleted; /* up to there; what is deleted before is committed */
         int32_t committed_epochs[SIM_RECORDS];
         uint32_t committed_values[SIM_RECORDS];
-        int8_t led_by[SIM_EPOCHS];                /* by leader epoch; -1: nobody yet */
-        uint64_t acked, elected, joined, drained; /* that something happens at all */
+        int8_t led_by[SIM_EPOCHS]; /* by leader epoch; -1: nobody yet */
+        uint64_t acked, elected, joined, drained, losses, compared,
+                unleased; /* that something happens at all */
 };
 
 /* sim.c */
@@ -203,6 +239,7 @@ int32_t sim_log_last_epoch(const struct sim_log *l, int64_t offset); /* of the r
 /* sim_broker.c, sim_follower.c: a broker does or hears something */
 int64_t broker_now(const struct sim *s, const struct sim_broker *b);
 bool broker_lease(const struct sim *s, const struct sim_broker *b);
+bool broker_serves(const struct sim *s, const struct sim_broker *b); /* with the lease or without */
 void broker_take_effects(struct sim *s, struct sim_broker *b, const struct leader_effects *e);
 void broker_idle(struct sim_broker *b);
 void broker_on_order(struct sim *s, struct sim_broker *b, const struct message *m);
@@ -225,7 +262,16 @@ void process_kill(struct sim *s, struct sim_broker *b);
 void process_start(struct sim *s, struct sim_broker *b);
 void process_lose_disk(struct sim *s, struct sim_broker *b);
 
+/* sim_storage.c */
+void process_stop(struct sim *s, struct sim_broker *b);
+void cluster_stop(struct sim *s);
+void storage_lose_power(struct sim *s, struct sim_broker *b);
+void storage_damage(struct sim *s, struct sim_broker *b); /* while its broker is down */
+void storage_report(struct sim *s, const struct sim_broker *b, const struct message *order);
+
 /* sim_controller.c */
+const struct znode_eligible *eligible_find(const struct znode_eligibility *e, int id); /* NULL: it is not */
+void controller_on_report(struct sim *s, struct sim_controller *c, const struct message *m);
 void controller_replace(struct sim *s);
 void controller_step(struct sim *s, struct sim_controller *c);
 void controller_drain(struct sim *s, struct sim_controller *c, int id);
@@ -237,6 +283,8 @@ void check_that(struct sim *s, bool holds, const char *invariant);
 void check_begins_leading(struct sim *s, struct sim_broker *b);
 void check_obeys(struct sim *s, struct sim_broker *b, const struct message *m);
 void check_serves(struct sim *s, const struct sim_broker *b);
+void check_confirmed(struct sim *s, const struct sim_broker *b);
+void check_truncates(struct sim *s, const struct sim_broker *b, int64_t offset);
 void check_commits(struct sim *s, const struct sim_broker *b);
 void check_acked(struct sim *s, const struct sim_produce *p);
 void sim_check(struct sim *s);

@@ -22,7 +22,7 @@ static void complete(struct sim *s, struct sim_broker *b)
         for (int i = 0; i < SIM_WAITING; i++) {
                 struct sim_produce *p = &b->waiting[i];
 
-                if (!p->open || !broker_lease(s, b))
+                if (!p->open || !broker_serves(s, b))
                         continue;
                 if (b->term != p->term && sim_guarded(s, GUARD_TERM)) {
                         p->open = false; /* R73: an error */
@@ -92,6 +92,7 @@ static void begin_leading(struct sim *s, struct sim_broker *b, const struct mess
                 .isr = isr,
                 .n_replicas = s->n,
                 .lag_max_ms = SIM_LAG_MS,
+                .confirmation_ms = s->serves_unleased ? SIM_SESSION_MS * 2 / 3 : 0,
                 .leo = b->log.end,
                 .hw = b->hw,
                 .now_ms = broker_now(s, b),
@@ -130,10 +131,8 @@ static bool accept(const struct sim *s, const struct sim_broker *b, const struct
         return b->role == SIM_IDLE || (m->leader == b->leader_id && m->partition_epoch != b->partition_epoch);
 }
 
-void broker_on_order(struct sim *s, struct sim_broker *b, const struct message *m)
+static void take_role(struct sim *s, struct sim_broker *b, const struct message *m)
 {
-        if (!epochs_fit(s, b, m) || !accept(s, b, m))
-                return;
         sim_say(s, "B%d hears of epoch %d: leader B%d, ISR %x, version %d", b->id, m->leader_epoch, m->leader,
                 m->isr, m->partition_epoch);
         b->leader_id = m->leader;
@@ -147,6 +146,16 @@ void broker_on_order(struct sim *s, struct sim_broker *b, const struct message *
         b->role = SIM_FOLLOWS;
         if (!sim_guarded(s, GUARD_EPOCH_CUT))
                 sim_log_truncate(&b->log, b->hw);
+}
+
+void broker_on_order(struct sim *s, struct sim_broker *b, const struct message *m)
+{
+        if (!epochs_fit(s, b, m))
+                return;
+        if (accept(s, b, m))
+                take_role(s, b, m);
+        if (m->leader < 0 && m->leader_epoch == b->leader_epoch && !s->old_controller)
+                storage_report(s, b, m);
 }
 
 void broker_on_stop(struct sim *s, struct sim_broker *b, const struct message *m)
@@ -175,21 +184,25 @@ static struct sim_produce *free_place(struct sim_broker *b)
 
 void broker_produce(struct sim *s, struct sim_broker *b)
 {
-        struct sim_produce *p = sim_one_in(s, 4) ? NULL : free_place(b); /* NULL: acks=1 */
+        bool lease = broker_lease(s, b), replicates = !lease && sim_guarded(s, GUARD_REPLICATED_ACK);
+        struct sim_produce *p = sim_one_in(s, 4) && !replicates ? NULL : free_place(b); /* NULL: acks=1 */
         struct leader_effects e;
 
-        if (b->role != SIM_LEADS || !broker_lease(s, b) || b->log.end == SIM_RECORDS)
+        if (b->role != SIM_LEADS || !broker_serves(s, b) || b->log.end == SIM_RECORDS || (replicates && !p))
                 return;
         if (p && leader_isr_size(&b->leader) < leader_effective_min_isr(&b->leader))
                 return; /* I11: nothing is appended */
-        check_serves(s, b);
+        if (replicates)
+                check_confirmed(s, b);
+        else
+                check_serves(s, b);
         sim_log_append(&b->log, b->leader_epoch, ++s->produced);
         sim_say(s, "B%d appends %u at %lld, epoch %d", b->id, s->produced, (long long)b->log.end - 1,
                 b->leader_epoch);
         if (p)
                 *p = (struct sim_produce){
                         .open = true, .term = b->term, .value = s->produced, .required = b->log.end};
-        b->leader.may_commit = true;
+        b->leader.may_commit = lease;
         leader_on_append(&b->leader, b->log.end, broker_now(s, b), &e);
         broker_take_effects(s, b, &e);
 }

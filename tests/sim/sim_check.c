@@ -4,7 +4,7 @@
 
 void check_that(struct sim *s, bool holds, const char *invariant)
 {
-        if (!holds && !s->violation)
+        if (!holds && !s->violation && !s->unprotected)
                 s->violation = invariant;
 }
 
@@ -31,6 +31,35 @@ void check_serves(struct sim *s, const struct sim_broker *b)
                    "a leader serves whose session has ended");
         check_that(s, b->told_under == b->epoch,
                    "a leader serves that nobody made one since its session was lost");
+}
+
+/* A leader serves without its lease. */
+void check_confirmed(struct sim *s, const struct sim_broker *b)
+{
+        s->unleased++;
+        for (int i = 0; i < s->n; i++)
+                check_that(s,
+                           i == b->id || !leader_find_replica(&b->leader, i)->in_isr ||
+                                   s->now_ms - b->fetched_ms[i] < SIM_SESSION_MS,
+                           "an isolated leader serves");
+}
+
+/* This one holds under any controller. */
+void check_truncates(struct sim *s, const struct sim_broker *b, int64_t offset)
+{
+        if (MAX(offset, b->log.start) < b->hw && !s->violation)
+                s->violation = "a follower deletes records below its high watermark";
+}
+
+/* A replica that lost data is held to the invariants again once the controller has admitted it to the ISR. */
+static bool must_be_complete(struct sim *s, const struct sim_broker *b)
+{
+        const struct znode_eligible *e = eligible_find(&s->zk.eligibility, b->id);
+
+        if ((e && e->broker_epoch > b->lost_in_epoch) ||
+            (b->role == SIM_LEADS && b->leader_epoch == s->zk.leader_epoch))
+                s->losers &= ~SIM_ID(b->id);
+        return (e || s->zk.isr & SIM_ID(b->id)) && !(s->losers & SIM_ID(b->id));
 }
 
 /* The high watermark of a leader went up: consumers see what is below it. */
@@ -96,8 +125,8 @@ void sim_check(struct sim *s)
                 while (b->agreed < end && b->log.values[b->agreed] == s->committed_values[b->agreed])
                         b->agreed++;
                 check_that(s,
-                           !(zk->isr & SIM_ID(i)) || b->agreed == s->committed || s->deleted == s->committed,
-                           "I1: a member of the ISR has not all that was committed");
+                           !must_be_complete(s, b) || b->agreed == s->committed || s->deleted == s->committed,
+                           "I1: an eligible replica lacks a committed record");
                 check_that(s, b->hw <= b->log.end, "I7: a high watermark above the log's end");
                 if (b->role == SIM_LEADS)
                         check_leader(s, b);

@@ -5,10 +5,26 @@
 
 #include "controller/drain_core.h"
 #include "controller/isr_core.h"
+#include "controller/recovery_core.h"
 #include "sim.h"
 #include "wire/error.h"
 
 #define ID(s, c) (SIM_BROKERS + (int)((c) - (s)->controllers))
+
+const struct znode_eligible *eligible_find(const struct znode_eligibility *e, int id)
+{
+        for (size_t i = 0; i < e->n; i++)
+                if (e->replicas[i].id == id)
+                        return &e->replicas[i];
+        return NULL;
+}
+
+static int64_t in_sync_epoch(const struct sim_controller *c, int id)
+{
+        const struct znode_eligible *e = eligible_find(&c->eligibility, id);
+
+        return e ? e->broker_epoch : 0;
+}
 
 /* --- telling brokers --- */
 
@@ -22,11 +38,14 @@ static void tell(struct sim *s, struct sim_controller *c, int id)
                             .leader = c->leader,
                             .leader_epoch = c->leader_epoch,
                             .partition_epoch = c->version,
+                            .in_sync_epoch = in_sync_epoch(c, id),
                             .isr = c->isr};
 
-        if (!c->has_state || !c->brokers[id].alive || (c->brokers[id].stop_sent && c->leader != id))
+        if (!c->has_state || !c->brokers[id].alive ||
+            (c->brokers[id].stop_sent && c->leader >= 0 && c->leader != id))
                 return;
-        if (c->brokers[id].bounced && c->leader == id && sim_guarded(s, GUARD_NEW_EPOCH))
+        if (c->brokers[id].bounced && c->leader >= 0 && c->isr & SIM_ID(id) &&
+            sim_guarded(s, GUARD_NEW_EPOCH))
                 return; /* it hears of its next epoch */
         c->brokers[id].stop_sent = c->brokers[id].stopped = false;
         sim_send(s, &m);
@@ -51,6 +70,7 @@ static void look_at_brokers(struct sim *s, struct sim_controller *c)
                         c->brokers[i].stop_sent = c->brokers[i].stopped = false;
                         c->brokers[i].bounced = true;
                         c->bounces++;
+                        c->brokers[i].report.integrity = LOG_UNREPORTED;
                         s->zk.drains &= ~SIM_ID(i);
                 }
                 if (!c->brokers[i].alive && found) {
@@ -70,6 +90,9 @@ static void read_state(const struct sim *s, struct sim_controller *c)
         c->leader_epoch = s->zk.leader_epoch;
         c->version = s->zk.version;
         c->isr = s->zk.isr;
+        c->eligibility = s->zk.eligibility;
+        for (int i = 0; i < s->n; i++)
+                c->brokers[i].report.integrity = LOG_UNREPORTED;
 }
 
 struct input {
@@ -77,6 +100,23 @@ struct input {
         struct election_replica replicas[SIM_BROKERS];
         struct election_input in;
 };
+
+static void add_recovery_input(const struct sim *s, const struct sim_controller *c,
+                               struct election_replica *r)
+{
+        r->eligible = eligible_find(&c->eligibility, r->id);
+        r->reports = r->alive && !s->old_controller;
+        r->min_isr = s->old_controller || !sim_guarded(s, GUARD_ELIGIBLE) ? 0 : s->min_isr;
+        r->broker_epoch = c->brokers[r->id].epoch;
+        r->in_sync_epoch = in_sync_epoch(c, r->id);
+        r->report = c->brokers[r->id].report;
+        if (!sim_guarded(s, GUARD_ELIGIBLE_RESET))
+                r->min_isr = s->n;
+        if (!sim_guarded(s, GUARD_WAIT) && c->leader < 0)
+                r->assigned = r->alive;
+        if (!sim_guarded(s, GUARD_COMPARE))
+                r->report = (struct log_report){.integrity = r->report.integrity, .end_offset = 1};
+}
 
 static void make_input(const struct sim *s, const struct sim_controller *c, struct input *ret)
 {
@@ -101,6 +141,7 @@ static void make_input(const struct sim *s, const struct sim_controller *c, stru
                                                              .draining = c->brokers[id].drains,
                                                              .stopped = c->brokers[id].stopped,
                                                              .bounced = c->brokers[id].bounced};
+                add_recovery_input(s, c, &ret->replicas[i]);
         }
 }
 
@@ -180,6 +221,7 @@ static void decide(struct sim *s, struct sim_controller *c)
         if (!c->alters || !c->has_state)
                 return;
         error = check_alter(s, c, &in, &c->plan, &unchanged);
+        eligibility_update(&in.in, &c->plan);
         c->in_flight = error == KAFKA_NONE && !unchanged;
         if (c->in_flight)
                 return;
@@ -214,6 +256,7 @@ static void write_state(struct sim *s, struct sim_controller *c)
         zk->state_controller_epoch = c->epoch;
         zk->version++;
         zk->written_zxid = ++zk->zxid;
+        zk->eligibility = c->plan.eligibility;
         zk->isr = 0;
         for (int i = 0; i < c->plan.n_isr; i++)
                 zk->isr |= SIM_ID(c->plan.isr[i]);
@@ -224,6 +267,7 @@ static void write_state(struct sim *s, struct sim_controller *c)
         settle(s, c, c->leader >= 0 && c->bounces == c->planned_bounces);
         s->elected += !alter;
         s->joined += alter;
+        s->compared += c->plan.kind == ELECTION_RECOVERY;
         if (alter)
                 answer_alter(s, c, KAFKA_NONE);
         else
@@ -265,8 +309,7 @@ static void finish_drain(struct sim *s, struct sim_controller *c, int id)
         check_that(s, !(s->zk.isr & SIM_ID(id)) || s->zk.isr == SIM_ID(id),
                    "I16: a drain is called done while others count on the broker");
         s->drained++;
-        process_kill(s, b);
-        session_close(s, b);
+        process_stop(s, b);
 }
 
 static void go_on_draining(struct sim *s, struct sim_controller *c, int id)
@@ -303,6 +346,16 @@ void controller_on_stopped(struct sim *s, struct sim_controller *c, const struct
                 c->brokers[m->from].stopped = true;
 }
 
+void controller_on_report(struct sim *s, struct sim_controller *c, const struct message *m)
+{
+        if (!c->active || !c->brokers[m->from].alive || c->brokers[m->from].epoch != m->broker_epoch ||
+            c->leader >= 0 || c->leader_epoch != m->leader_epoch)
+                return;
+        c->brokers[m->from].report = m->report;
+        sim_say(s, "B%d reports integrity %d, epoch %d, end %lld", m->from, m->report.integrity,
+                m->report.last_epoch, (long long)m->report.end_offset);
+}
+
 void controller_on_alter(struct sim *s, struct sim_controller *c, const struct message *m)
 {
         if (!c->active || !c->brokers[m->from].alive || c->brokers[m->from].epoch != m->broker_epoch)
@@ -315,12 +368,15 @@ void controller_on_alter(struct sim *s, struct sim_controller *c, const struct m
         c->alters = true;
 }
 
-/* As loader.c does: who is away, or has registered since the state was written. */
+/* As recovery.c does: who is away, or has registered since the state was written. */
 static void find_bounced(const struct sim *s, struct sim_controller *c)
 {
         for (int i = 0; i < s->n; i++)
-                c->brokers[i].bounced = c->isr & SIM_ID(i) &&
-                                        (!s->zk.registered[i] || s->zk.registered[i] > s->zk.written_zxid);
+                c->brokers[i].bounced =
+                        c->isr & SIM_ID(i) &&
+                        (!s->zk.registered[i] ||
+                         s->zk.registered[i] > (sim_guarded(s, GUARD_RECORDED_EPOCH) ? in_sync_epoch(c, i)
+                                                                                     : s->zk.written_zxid));
 }
 
 /* The next one reads all there is. The old one has not heard. */

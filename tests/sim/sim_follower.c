@@ -42,6 +42,7 @@ static int16_t take_progress(struct sim *s, struct sim_broker *b, const struct m
                                  .now_ms = broker_now(s, b)};
         struct leader_effects e;
 
+        b->fetched_ms[m->from] = s->now_ms;
         b->leader.may_commit = broker_lease(s, b);
         if (leader_on_fetch(&b->leader, &f, &e) < 0)
                 return KAFKA_UNKNOWN_LEADER_EPOCH;
@@ -105,9 +106,20 @@ static struct follower_log log_state(const struct sim_broker *b)
         return (struct follower_log){.start_offset = b->log.start, .end_offset = b->log.end, .hw = b->hw};
 }
 
+static bool refuses(struct sim *s, const struct sim_broker *b, int64_t leader_end)
+{
+        struct follower_log log = log_state(b);
+        bool refused = !follower_may_truncate(&log, leader_end, sim_log_last_epoch(&b->log, b->log.end), 0);
+
+        check_that(s, !refused || b->leader_epoch < s->zk.leader_epoch,
+                   "a follower refuses the history of a complete leader");
+        return refused && sim_guarded(s, GUARD_KEEP);
+}
+
 static void restart(struct sim *s, struct sim_broker *b, int64_t offset)
 {
         sim_say(s, "B%d starts its log afresh at %lld", b->id, (long long)offset);
+        check_truncates(s, b, offset);
         sim_log_restart(&b->log, offset);
         b->hw = offset;
 }
@@ -115,6 +127,7 @@ static void restart(struct sim *s, struct sim_broker *b, int64_t offset)
 static void cut(struct sim *s, struct sim_broker *b, int64_t offset)
 {
         sim_say(s, "B%d cuts its log from %lld to %lld", b->id, (long long)b->log.end, (long long)offset);
+        check_truncates(s, b, offset);
         sim_log_truncate(&b->log, offset);
         b->hw = MIN(b->hw, b->log.end);
 }
@@ -141,6 +154,8 @@ static void find_range(struct sim *s, struct sim_broker *b, const struct message
         int64_t offset;
 
         if (!l->up || l->role != SIM_LEADS || l->leader_epoch != b->leader_epoch || !broker_lease(s, l))
+                return;
+        if (refuses(s, b, l->log.end))
                 return;
         switch (follower_on_range(&log, l->log.start, l->log.end, &offset)) {
         case FOLLOWER_RANGE_TRUNCATE:
@@ -178,6 +193,8 @@ void broker_on_fetched(struct sim *s, struct sim_broker *b, const struct message
                 epoch_cache_end_offset(&b->log.epochs, a.diverging_epoch, b->log.end, &own_epoch, &own_end);
                 offset = follower_truncation_offset(&log, a.diverging_epoch, a.diverging_end_offset,
                                                     own_epoch, own_end);
+                if (refuses(s, b, offset))
+                        return;
                 if (offset < log.start_offset)
                         restart(s, b, offset);
                 else

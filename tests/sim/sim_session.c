@@ -15,10 +15,16 @@ bool broker_lease(const struct sim *s, const struct sim_broker *b)
         return !sim_guarded(s, GUARD_LEASE) || (b->registered && broker_now(s, b) < b->lease_until_ms);
 }
 
+bool broker_serves(const struct sim *s, const struct sim_broker *b)
+{
+        return broker_lease(s, b) || !sim_guarded(s, GUARD_CONFIRM) ||
+               leader_is_confirmed(&b->leader, broker_now(s, b));
+}
+
 /* Sent now and answered at another step, or answered now. */
 void session_ping(struct sim *s, struct sim_broker *b)
 {
-        if (!b->registered)
+        if (!b->registered || s->now_ms < s->zk.unreachable_until_ms)
                 return;
         if (b->ping_sent_ms < 0) {
                 b->ping_sent_ms = broker_now(s, b);
@@ -43,7 +49,7 @@ void session_expire(struct sim *s, struct sim_broker *b)
                 session_close(s, b);
 }
 
-/* Nobody counts on what it had: it is out of the ISR, and known to be away. */
+/* Nobody counts on what it had: it is not eligible, and known to be away. */
 static bool take_new_disk(struct sim *s, struct sim_broker *b)
 {
         const struct sim_controller *c = &s->controllers[s->active];
@@ -51,7 +57,7 @@ static bool take_new_disk(struct sim *s, struct sim_broker *b)
         if (c->brokers[b->id].alive || c->in_flight)
                 return false;
         b->new_disk = false;
-        if (s->zk.isr & SIM_ID(b->id))
+        if (s->zk.isr & SIM_ID(b->id) || eligible_find(&s->zk.eligibility, b->id))
                 return true;
         s->disks_lost = true;
         sim_log_truncate(&b->log, b->log.start + sim_random(s, (uint32_t)(b->log.end - b->log.start) + 1));
@@ -63,7 +69,7 @@ static bool take_new_disk(struct sim *s, struct sim_broker *b)
 /* The broker hears that its session is gone, gives up what it led, and opens another at a later step. */
 void session_open(struct sim *s, struct sim_broker *b)
 {
-        if (b->registered && s->zk.registered[b->id] == b->epoch)
+        if ((b->registered && s->zk.registered[b->id] == b->epoch) || s->now_ms < s->zk.unreachable_until_ms)
                 return;
         if (b->registered) {
                 sim_say(s, "B%d hears that its session is gone", b->id);
@@ -78,6 +84,8 @@ void session_open(struct sim *s, struct sim_broker *b)
                 return;
         b->registered = true;
         b->epoch = s->zk.registered[b->id] = ++s->zk.zxid;
+        epoch_history_add(&b->history, b->epoch);
+        log_continuity_extend(&b->continuity);
         s->zk.heard_ms[b->id] = s->now_ms;
         b->ping_sent_ms = -1;
         b->lease_until_ms = broker_now(s, b) + SIM_SESSION_MS * 2 / 3;
@@ -95,6 +103,8 @@ void process_kill(struct sim *s, struct sim_broker *b)
         b->leader_id = b->leader_epoch = b->partition_epoch = -1;
         b->controller_epoch = b->seen_controller = 0;
         b->fetch_call = 0;
+        if (sim_guarded(s, GUARD_CLEAN_STOP))
+                b->continuity = (struct log_continuity){0};
         memset(b->waiting, 0, sizeof(b->waiting));
         (void)epoch_cache_truncate_from_end(&b->log.epochs, b->log.end);
 }

@@ -13,7 +13,7 @@
 
 #include "sim.h"
 
-#define RUNS  100000
+#define RUNS  200000
 #define STEPS 400
 #define BOUND 1000000 /* schedules in which the lack of a guard must show */
 
@@ -43,9 +43,14 @@ static void no_schedule_breaks_an_invariant(void **state)
                 "%llu schedules: %llu elections, %llu ISR changes, %llu drains, %llu messages acknowledged\n",
                 (unsigned long long)runs, (unsigned long long)s.elected, (unsigned long long)s.joined,
                 (unsigned long long)s.drained, (unsigned long long)s.acked);
+        print_message("%llu data losses, %llu elections by comparing logs, %llu appends without a lease\n",
+                      (unsigned long long)s.losses, (unsigned long long)s.compared,
+                      (unsigned long long)s.unleased);
         /* A simulation in which nothing happens proves nothing. */
         assert_true(runs < 1000 || (s.elected > runs && s.joined > runs / 4 && s.acked > runs));
         assert_true(runs < 1000 || s.drained > runs / 20);
+        assert_true(runs < 1000 ||
+                    (s.losses > runs / 20 && s.compared > runs / 50 && s.unleased > runs / 20));
         sim_done(&s);
 }
 

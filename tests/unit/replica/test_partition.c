@@ -386,6 +386,10 @@ static void the_hw_goes_down_with_the_log(void **state)
         follower_at(f->p, 3, 2, 5);
         assert_int_equal(partition_high_watermark(f->p), 2);
         apply(f->p, 2, 6); /* elected uncleanly: it lacks what was committed */
+        assert_int_equal(partition_follow_answer(f->p, 6, &a, &action), -ECANCELED);
+        assert_int_equal(partition_follow_range(f->p, 6, 0, 1), -ECANCELED);
+        assert_int_equal(partition_high_watermark(f->p), 2);
+        partition_set_unclean_enabled(f->p, true);
         assert_int_equal(partition_follow_answer(f->p, 6, &a, &action), 0);
         assert_int_equal(partition_high_watermark(f->p), 1); /* I7: never beyond the log */
 }
@@ -440,6 +444,7 @@ static void who_parts_from_the_leader_before_his_own_log_begins_starts_afresh(vo
         follower_at(f->p, 3, 3, 5);
         assert_int_equal(partition_delete_records(f->p, 2, &term, &offset), KAFKA_NONE);
         apply(f->p, 2, 6);
+        partition_set_unclean_enabled(f->p, true);
         assert_int_equal(partition_follow_answer(f->p, 6, &a, &action), 0);
         assert_true(partition_follow_position(f->p, 6, &pos));
         assert_int_equal(pos.offset, 1);

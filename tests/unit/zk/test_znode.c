@@ -27,7 +27,7 @@ static void a_broker_is_written_as_version_5_and_read_back(void **state)
                 {name_internal, name_ssl, host_two, 9093},
                 {name_plain, name_plain, host_one, 9092},
         };
-        struct znode_broker b = {endpoints, 2, rack, admin, 1700000000000}, got;
+        struct znode_broker b = {endpoints, 2, rack, admin, 0, 1700000000000}, got;
         struct buf out;
 
         (void)state;
@@ -221,7 +221,7 @@ static void broken_topics_are_refused(void **state)
 
 static void a_partition_state_is_written_as_kafka_does_and_read_back(void **state)
 {
-        struct znode_state st = {5, 1, 3, false, 2, {1, 2}}, got;
+        struct znode_state st = {5, 1, 3, false, 2, {1, 2}, {0}}, got;
         char out[ZNODE_STATE_SIZE];
         size_t n;
 
@@ -234,7 +234,7 @@ static void a_partition_state_is_written_as_kafka_does_and_read_back(void **stat
         assert_true(znode_state_equal(&st, &got));
 
         /* The widest there is fits. */
-        st = (struct znode_state){INT32_MIN, -1, INT32_MIN, true, ZNODE_MAX_REPLICAS, {0}};
+        st = (struct znode_state){INT32_MIN, -1, INT32_MIN, true, ZNODE_MAX_REPLICAS, {0}, {0}};
         for (size_t i = 0; i < ZNODE_MAX_REPLICAS; i++)
                 st.isr[i] = INT32_MAX;
         n = znode_state_encode(&st, out);
@@ -274,7 +274,7 @@ static void broken_states_are_refused_and_leave_the_result_alone(void **state)
 
 static void encoding_a_state_takes_well_under_a_microsecond(void **state)
 {
-        struct znode_state st = {12, 1001, 345, false, 3, {1001, 1002, 1003}};
+        struct znode_state st = {12, 1001, 345, false, 3, {1001, 1002, 1003}, {0}};
         char out[ZNODE_STATE_SIZE];
         int64_t start_us = clock_mono_us(), us;
         size_t sum = 0;

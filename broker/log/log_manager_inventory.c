@@ -1,0 +1,126 @@
+/* The inventory of a log directory: its contents at the last clean shutdown.
+ *
+ *   {"version":1,"broker_epochs":[newest,...],"logs":{"<topic>-<partition>":[end
+ * offset,bytes,epochs,damaged]}}
+ *
+ * It is synced before the clean-shutdown marker and counts only together with it. A missing or unreadable
+ * inventory is no error: the logs are then unverified, as after a crash. */
+#include "log/log_manager_internal.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <limits.h>
+
+#include "base/fs.h"
+#include "base/slog.h"
+
+#define INVENTORY_FILE    ".stepdown_inventory"
+#define INVENTORY_VERSION 1
+
+static void verify_log(struct managed_log *l, json_t *entry)
+{
+        int64_t end = partition_log_end_offset(l->log), bytes = partition_log_size_bytes(l->log);
+        json_int_t saved_end, saved_bytes;
+        int epochs, damaged;
+
+        if (json_unpack(entry, "[IIib]", &saved_end, &saved_bytes, &epochs, &damaged) < 0 || epochs < 0 ||
+            epochs > l->dir->history.n)
+                return;
+        if (end == saved_end && bytes == saved_bytes) {
+                l->continuity = (struct log_continuity){.epochs = epochs, .damaged = damaged};
+        } else if (end <= saved_end && bytes < saved_bytes) {
+                l->continuity.damaged = true;
+                slog_warning("log-shrank", "a log is smaller than at the last clean shutdown",
+                             SL_STR("log", l->name), SL_INT("end_offset", end),
+                             SL_INT("expected_end_offset", saved_end), SL_INT("bytes", bytes),
+                             SL_INT("expected_bytes", saved_bytes));
+        }
+}
+
+void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
+{
+        cleanup_with(json_decrefp) json_t *inventory = NULL;
+        json_t *epochs, *logs;
+        char path[PATH_MAX];
+        size_t cursor = 0;
+        void *value;
+        int version;
+
+        if (!d->clean || manager_path(d, INVENTORY_FILE, NULL, path) < 0)
+                return;
+        inventory = json_load_file(path, 0, NULL);
+        if (json_unpack(inventory, "{s:i, s:o, s:o}", "version", &version, "broker_epochs", &epochs, "logs",
+                        &logs) < 0 ||
+            version != INVENTORY_VERSION)
+                return;
+        for (size_t i = json_array_size(epochs); i > 0; i--)
+                epoch_history_add(&d->history, json_integer_value(json_array_get(epochs, i - 1)));
+        while (map_next(m->logs, &cursor, NULL, NULL, &value)) {
+                struct managed_log *l = value;
+
+                if (l->dir == d)
+                        verify_log(l, json_object_get(logs, l->name));
+        }
+}
+
+/* Topic names need no JSON escapes. */
+static int put_logs(const struct log_manager *m, const struct managed_dir *d, struct buf *out)
+{
+        const char *separator = "";
+        size_t cursor = 0;
+        void *value;
+        int r = 0;
+
+        while (r == 0 && map_next(m->logs, &cursor, NULL, NULL, &value)) {
+                const struct managed_log *l = value;
+
+                if (l->dir != d)
+                        continue;
+                r = buf_printf(out, "%s\n\"%s\":[%" PRId64 ",%" PRId64 ",%d,%s]", separator, l->name,
+                               partition_log_end_offset(l->log), partition_log_size_bytes(l->log),
+                               l->continuity.epochs, l->continuity.damaged ? "true" : "false");
+                separator = ",";
+        }
+        return r;
+}
+
+int manager_write_inventory(const struct log_manager *m, const struct managed_dir *d)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        char path[PATH_MAX];
+        int r = manager_path(d, INVENTORY_FILE, NULL, path);
+
+        buf_init(&text, 0);
+        if (r == 0)
+                r = buf_printf(&text, "{\"version\":%d,\"broker_epochs\":[", INVENTORY_VERSION);
+        for (int i = 0; r == 0 && i < d->history.n; i++)
+                r = buf_printf(&text, "%s%" PRId64, i > 0 ? "," : "", d->history.epochs[i]);
+        if (r == 0)
+                r = buf_append_str(&text, "],\"logs\":{");
+        if (r == 0)
+                r = put_logs(m, d, &text);
+        if (r == 0)
+                r = buf_append_str(&text, "}}\n");
+        return r < 0 ? r : fs_write_atomic(path, text.data, text.len);
+}
+
+void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch)
+{
+        size_t cursor = 0;
+        void *value;
+
+        for (size_t i = 0; i < m->n_dirs; i++)
+                epoch_history_add(&m->dirs[i].history, broker_epoch);
+        while (map_next(m->logs, &cursor, NULL, NULL, &value))
+                log_continuity_extend(&((struct managed_log *)value)->continuity);
+}
+
+void log_manager_distrust_all(struct log_manager *m)
+{
+        size_t cursor = 0;
+        void *value;
+
+        while (map_next(m->logs, &cursor, NULL, NULL, &value))
+                ((struct managed_log *)value)->continuity = (struct log_continuity){.damaged = true};
+}

@@ -1,0 +1,162 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "controller/recovery_core.h"
+
+/* Brokers 0 to 2 are offline. Broker 0 is the ISR, broker 1 is eligible, broker 2 is not. */
+struct fixture {
+        struct election_replica replicas[3];
+        int32_t isr[3];
+        struct election_input in;
+        struct election_result out;
+};
+
+static void given(struct fixture *f)
+{
+        *f = (struct fixture){.isr = {0, 1, 2}};
+        for (int i = 0; i < 3; i++)
+                f->replicas[i] = (struct election_replica){.id = i,
+                                                           .assigned = true,
+                                                           .bounced = true,
+                                                           .eligible = i < 2,
+                                                           .min_isr = 2,
+                                                           .broker_epoch = 20,
+                                                           .in_sync_epoch = 10};
+        f->in = (struct election_input){.has_state = true,
+                                        .leader = -1,
+                                        .leader_epoch = 9,
+                                        .isr = f->isr,
+                                        .n_isr = 1,
+                                        .replicas = f->replicas,
+                                        .n_replicas = 3};
+}
+
+static void reports(struct fixture *f, int id, int8_t integrity, int32_t epoch, int64_t end, int64_t hw)
+{
+        f->replicas[id].alive = f->replicas[id].reports = true;
+        f->replicas[id].report = (struct log_report){integrity, epoch, end, hw};
+}
+
+static int32_t elected(struct fixture *f)
+{
+        election_decide(&f->in, &f->out);
+        return f->out.leader;
+}
+
+static void only_the_new_leader_gets_its_current_broker_epoch_recorded(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 0, LOG_UNVERIFIED, 3, 60, 0);
+        reports(&f, 1, LOG_INTACT, 3, 50, 50);
+        assert_int_equal(elected(&f), 1);
+        assert_int_equal(f.out.eligibility.n, 2);
+        assert_int_equal(f.out.eligibility.replicas[0].broker_epoch, 10);
+        assert_int_equal(f.out.eligibility.replicas[1].broker_epoch, 20);
+}
+
+static void an_online_isr_member_reports_before_another_replica_is_elected(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 0, LOG_UNREPORTED, 0, 0, 0);
+        reports(&f, 1, LOG_INTACT, 3, 50, 50);
+        assert_int_equal(elected(&f), -1);
+        assert_true(f.out.reports_due);
+        reports(&f, 0, LOG_INTACT, 3, 60, 50);
+        assert_int_equal(elected(&f), 0);
+}
+
+static void a_later_epoch_beats_a_longer_log_only_among_eligible_replicas(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 0, LOG_UNVERIFIED, 3, 60, 40);
+        reports(&f, 1, LOG_UNVERIFIED, 4, 50, 40);
+        reports(&f, 2, LOG_UNVERIFIED, 5, 70, 40);
+        assert_int_equal(elected(&f), 1);
+        assert_false(f.out.new_history);
+}
+
+static void a_higher_watermark_outside_the_eligible_replicas_proves_their_loss(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 0, LOG_UNVERIFIED, 3, 30, 0);
+        reports(&f, 1, LOG_UNVERIFIED, 3, 20, 0);
+        reports(&f, 2, LOG_UNVERIFIED, 5, 70, 40);
+        assert_int_equal(elected(&f), 2);
+        assert_int_equal(f.out.eligibility.n, 1);
+        assert_int_equal(f.out.eligibility.unclean_epoch, 0);
+}
+
+static void a_draining_replica_with_the_best_log_is_awaited(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 0, LOG_UNVERIFIED, 3, 30, 0);
+        reports(&f, 1, LOG_INTACT, 3, 50, 0);
+        f.replicas[1].draining = true;
+        assert_int_equal(elected(&f), -1);
+        f.in.unclean = true;
+        assert_int_equal(elected(&f), 0);
+        assert_int_equal(f.out.eligibility.unclean_epoch, 10);
+}
+
+static void a_state_older_than_a_log_is_not_trusted(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given(&f);
+        reports(&f, 0, LOG_INTACT, 3, 30, 0);
+        reports(&f, 1, LOG_INTACT, 15, 50, 0);
+        assert_int_equal(elected(&f), -1);
+        reports(&f, 2, LOG_UNVERIFIED, 16, 60, 0);
+        assert_int_equal(elected(&f), 2);
+        assert_int_equal(f.out.leader_epoch, 17);
+}
+
+static void the_minimum_of_the_leader_decides_which_replicas_stay_eligible(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        for (int32_t min_isr = 0; min_isr <= 2; min_isr++) {
+                given(&f);
+                f.in.leader = 0;
+                f.in.n_isr = 3;
+                f.replicas[0] =
+                        (struct election_replica){.assigned = true, .alive = true, .min_isr = min_isr};
+                assert_int_equal(elected(&f), 0);
+                assert_int_equal(f.out.eligibility.n, min_isr == 2 ? 3 : 1);
+        }
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_the_new_leader_gets_its_current_broker_epoch_recorded),
+                cmocka_unit_test(an_online_isr_member_reports_before_another_replica_is_elected),
+                cmocka_unit_test(a_later_epoch_beats_a_longer_log_only_among_eligible_replicas),
+                cmocka_unit_test(a_higher_watermark_outside_the_eligible_replicas_proves_their_loss),
+                cmocka_unit_test(a_draining_replica_with_the_best_log_is_awaited),
+                cmocka_unit_test(a_state_older_than_a_log_is_not_trusted),
+                cmocka_unit_test(the_minimum_of_the_leader_decides_which_replicas_stay_eligible),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
