@@ -47,11 +47,17 @@ int manager_lock_dir(struct managed_dir *d, char **ret_error)
         d->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
         if (d->lock_fd < 0)
                 return manager_error(ret_error, -errno, "%s: %s", path, strerror(errno));
-        if (flock(d->lock_fd, LOCK_EX | LOCK_NB) == 0)
+        /* Apache Kafka takes a record lock and older Stepdown brokers take flock(). Neither sees the other.
+         */
+        if (flock(d->lock_fd, LOCK_EX | LOCK_NB) == 0 &&
+            fcntl(d->lock_fd, F_OFD_SETLK, &(struct flock){.l_type = F_WRLCK}) == 0)
                 return 0;
-        if (errno != EWOULDBLOCK)
+        if (errno != EWOULDBLOCK && errno != EACCES)
                 return manager_error(ret_error, -errno, "%s: %s", path, strerror(errno));
-        return manager_error(ret_error, -EBUSY, "%s is locked: another broker runs on this directory", path);
+        return manager_error(ret_error, -EBUSY,
+                             "%s is locked: another broker runs on this directory; stop that Stepdown or "
+                             "Kafka process, or change log.dirs",
+                             path);
 }
 
 /* --- meta.properties --- */

@@ -168,16 +168,15 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         int r = manager_path(l->dir, l->name, NULL, path);
 
         if (r == 0)
-                r = partition_log_open(path, &m->defaults, saved ? saved->at[CHECKPOINT_RECOVERY] : 0,
-                                       l->dir->clean, &l->log);
+                r = partition_log_open_compacted(
+                        path, &m->defaults, saved ? saved->at[CHECKPOINT_RECOVERY] : 0,
+                        saved ? saved->at[CHECKPOINT_CLEANER] : 0, l->dir->clean, &l->log);
         if (r < 0)
                 return r;
         if (saved && saved->at[CHECKPOINT_START] > 0)
                 r = partition_log_restore_start(l->log, saved->at[CHECKPOINT_START]);
         if (r < 0)
                 return r;
-        if (saved)
-                partition_log_restore_clean(l->log, saved->at[CHECKPOINT_CLEANER]);
         l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
         l->continuity.damaged = saved && saved->at[CHECKPOINT_HW] > l->hw;
         return 0;

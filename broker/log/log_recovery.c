@@ -27,6 +27,7 @@ struct scan {
         int64_t position; /* where to begin in the first segment */
         uint8_t *window;
         int64_t end;             /* next offset */
+        int64_t gaps_end;        /* gaps between segments up to this offset come from compaction */
         int64_t cut_bytes;       /* of the segment that was cut */
         int32_t last_epoch;      /* of the batches seen so far */
         struct epoch_cache said; /* by the checkpoint */
@@ -104,8 +105,7 @@ static int check_batch(struct scan *sc, struct segment *s, struct batch_cursor *
         return batch_cursor_check_crc(c, b);
 }
 
-/* @b begins an epoch; but where compaction has left a gap before it, an epoch may have begun in there. */
-static int enter_epochs(struct scan *sc, const struct batch_meta *b)
+static int enter_gap_epochs(struct scan *sc, int64_t next, int32_t max_epoch)
 {
         struct epoch_cache *c = &sc->l->epochs;
         int r = 0;
@@ -113,10 +113,19 @@ static int enter_epochs(struct scan *sc, const struct batch_meta *b)
         for (size_t i = 0; r >= 0 && i < sc->said.n; i++) {
                 const struct epoch_entry *e = &sc->said.entries[i];
 
-                if (e->epoch > epoch_cache_latest(c) && e->epoch <= b->leader_epoch &&
-                    e->start_offset >= sc->end && e->start_offset < b->base_offset)
+                if (e->epoch > epoch_cache_latest(c) && e->epoch <= max_epoch && e->start_offset >= sc->end &&
+                    e->start_offset < next)
                         r = epoch_cache_assign(c, e->epoch, e->start_offset);
         }
+        return r;
+}
+
+/* @b begins an epoch; but where compaction has left a gap before it, an epoch may have begun in there. */
+static int enter_epochs(struct scan *sc, const struct batch_meta *b)
+{
+        struct epoch_cache *c = &sc->l->epochs;
+        int r = enter_gap_epochs(sc, b->base_offset, b->leader_epoch);
+
         if (r >= 0 && b->leader_epoch > epoch_cache_latest(c))
                 r = epoch_cache_assign(c, b->leader_epoch, b->base_offset);
         return r;
@@ -205,6 +214,15 @@ static int seal(struct partition_log *l, struct segment *s)
         return r < 0 ? r : segment_seal(s);
 }
 
+/* Only the checkpoint knows the leader epochs that began in a gap between segments. */
+static int skip_gap(struct scan *sc, int64_t next)
+{
+        int r = enter_gap_epochs(sc, next, INT32_MAX);
+
+        sc->end = next;
+        return MIN(r, 0);
+}
+
 static int scan_segments(struct scan *sc, size_t first)
 {
         struct partition_log *l = sc->l;
@@ -214,6 +232,10 @@ static int scan_segments(struct scan *sc, size_t first)
         for (i = first; i < l->segments.n && !sc->cut; i++) {
                 struct segment *s = l->segments.items[i];
 
+                if (s->base_offset > sc->end && s->base_offset <= sc->gaps_end)
+                        r = skip_gap(sc, s->base_offset);
+                if (r < 0)
+                        return r;
                 if (i > first && s->base_offset != sc->end)
                         break; /* what stood between is lost */
                 if (i > first)
@@ -272,10 +294,10 @@ static int32_t epoch_before(struct partition_log *l, int64_t offset)
         return offset > s->base_offset && segment_locate(s, offset - 1, &b) == 0 ? b.leader_epoch : -1;
 }
 
-static int recover(struct partition_log *l, int64_t recovery_point, int64_t *ret_end)
+static int recover(struct partition_log *l, int64_t recovery_point, int64_t gaps_end, int64_t *ret_end)
 {
         size_t first = segment_list_floor(&l->segments, recovery_point);
-        struct scan sc = {.l = l};
+        struct scan sc = {.l = l, .gaps_end = gaps_end};
         int r = skip_synced(l->segments.items[first], recovery_point, &sc.position, &sc.end);
 
         if (r == 0)
@@ -433,7 +455,7 @@ static int settle_epochs(struct partition_log *l, const struct epoch_cache *stor
 /* --- all together --- */
 
 static int load_segments(struct partition_log *l, const struct log_dir_listing *files, int64_t recovery_point,
-                         bool clean)
+                         int64_t gaps_end, bool clean)
 {
         size_t last = l->segments.n - 1;
         int64_t end = 0;
@@ -456,7 +478,7 @@ static int load_segments(struct partition_log *l, const struct log_dir_listing *
                 r = restore_indexes(l, files, segment_list_floor(&l->segments, recovery_point));
         }
         if (!clean && (r == 0 || r == -EBADMSG || r == -ENODATA))
-                r = recover(l, recovery_point, &end);
+                r = recover(l, recovery_point, gaps_end, &end);
         if (r < 0)
                 return r;
         atomic_store(&l->end_offset, end);
@@ -473,16 +495,16 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
 {
         cleanup_with(log_dir_listing_donep) struct log_dir_listing files = {0};
         cleanup_with(epoch_cache_donep) struct epoch_cache stored = {0};
+        int64_t swapped = -1, gaps_end = 0;
         int r = log_dir_list(l->dir, &files);
 
         if (r == 0 && files.n_swaps > 0) {
+                swapped = files.swaps[files.n_swaps - 1];
                 r = log_finish_swaps(l, &files);
                 log_dir_listing_done(&files);
                 if (r == 0)
                         r = log_dir_list(l->dir, &files);
         }
-        if (r == 0 && files.n_leftovers > 0)
-                r = log_dir_clean(l->dir);
         for (size_t i = 0; r == 0 && i < files.n_segments; i++)
                 r = add_segment(l, &files.segments[i]);
         if (r == 0 && files.n_segments == 0)
@@ -491,10 +513,14 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
                 return r;
         atomic_store(&l->start_offset, l->segments.items[0]->base_offset);
         r = load_epochs(l);
+        if (r == 0 && !clean)
+                r = log_accept_gaps(l, recovery_point, swapped, &gaps_end);
+        if (r == 0 && files.n_leftovers > 0)
+                r = log_dir_clean(l->dir);
         if (r == 0)
                 r = epoch_cache_copy(&l->epochs, &stored);
         if (r == 0 && files.n_segments > 0)
-                r = load_segments(l, &files, recovery_point, clean);
+                r = load_segments(l, &files, recovery_point, gaps_end, clean);
         if (r == 0 && files.n_segments == 0 && files.n_snapshots > 0)
                 log_producers_reset(l);
         if (r == 0 && files.n_snapshots > l->segments.n + 1)

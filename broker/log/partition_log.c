@@ -282,12 +282,19 @@ DEFINE_FREEP(struct partition_log, partition_log_unref)
 int partition_log_open(const char *dir, const struct log_config *config, int64_t recovery_point, bool clean,
                        struct partition_log **ret)
 {
+        return partition_log_open_compacted(dir, config, recovery_point, 0, clean, ret);
+}
+
+int partition_log_open_compacted(const char *dir, const struct log_config *config, int64_t recovery_point,
+                                 int64_t cleaner_offset, bool clean, struct partition_log **ret)
+{
         cleanup_with(partition_log_unrefp) struct partition_log *l = NULL;
         int r;
 
         r = log_new(dir, config, &l);
         if (r < 0)
                 return r;
+        atomic_store(&l->clean_offset, cleaner_offset);
         if (mkdir(dir, 0755) == 0) {
                 atomic_store(&l->dir_dirty, true);
                 r = log_load_new(l);
@@ -298,6 +305,7 @@ int partition_log_open(const char *dir, const struct log_config *config, int64_t
         }
         if (r < 0)
                 return r;
+        partition_log_restore_clean(l, cleaner_offset);
         *ret = TAKE_PTR(l);
         return 0;
 }

@@ -51,6 +51,10 @@ void log_config_default(struct log_config *ret);
  * they are. -errno. */
 int partition_log_open(const char *dir, const struct log_config *config, int64_t recovery_point, bool clean,
                        struct partition_log **ret) must_check;
+/* The same with the log's entry in cleaner-offset-checkpoint. Below @cleaner_offset, recovery accepts the
+ * gaps that Apache Kafka's cleaner leaves between segments. */
+int partition_log_open_compacted(const char *dir, const struct log_config *config, int64_t recovery_point,
+                                 int64_t cleaner_offset, bool clean, struct partition_log **ret) must_check;
 /* Write out what a start needs so as to find everything without a scan: indexes and a producer snapshot.
  * Syncs nothing: partition_log_flush() first. No appends after it. */
 int partition_log_close(struct partition_log *l) must_check;

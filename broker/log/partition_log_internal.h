@@ -137,6 +137,10 @@ int log_write_topic_id(struct partition_log *l) must_check;
 
 /* log_recovery.c: fill in segments, offsets, epochs and producers from the directory. */
 int log_load(struct partition_log *l, int64_t recovery_point, bool clean) must_check;
+/* log_gaps.c: recovery may skip gaps between segments up to *ret_offset. Call it before leftover files are
+ * removed, with l->clean_offset set. @swapped: base offset of the last swap just completed, or -1. */
+int log_accept_gaps(struct partition_log *l, int64_t recovery_point, int64_t swapped, int64_t *ret_offset)
+        must_check;
 /* log_compaction.c: complete what a crash interrupted in the exchange of segments. */
 int log_finish_swaps(struct partition_log *l, const struct log_dir_listing *files) must_check;
 int log_load_new(struct partition_log *l) must_check; /* the directory was just made */

@@ -1,8 +1,10 @@
 #include "log_testing.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -114,6 +116,22 @@ static void a_directory_in_use_is_refused(void **state)
         check_refused(state, 1, 1, NULL, -EBUSY, "d0/.lock");
         log_manager_free(m);
         log_manager_free(open_manager(state, 1));
+}
+
+static void the_lock_conflicts_with_record_locks_and_flock(void **state)
+{
+        struct log_manager *m = open_manager(state, 1);
+        cleanup_with(closep) int fd = open(tmpdir_path(state, "d0/.lock"), O_RDWR | O_CLOEXEC);
+
+        assert_int_equal(lockf(fd, F_TLOCK, 0), -1);
+        assert_int_equal(flock(fd, LOCK_EX | LOCK_NB), -1);
+        log_manager_free(m);
+
+        assert_int_equal(flock(fd, LOCK_EX | LOCK_NB), 0);
+        check_refused(state, 1, 1, NULL, -EBUSY, "d0/.lock");
+        assert_int_equal(flock(fd, LOCK_UN), 0);
+        assert_int_equal(lockf(fd, F_TLOCK, 0), 0);
+        check_refused(state, 1, 1, NULL, -EBUSY, "d0/.lock");
 }
 
 /* Not "another broker runs on this directory": it is this one. */
@@ -529,6 +547,7 @@ int main(void)
                 T(logs_are_created_where_the_fewest_are_and_found_again),
                 T(names_that_no_topic_has_are_refused),
                 T(a_directory_in_use_is_refused),
+                T(the_lock_conflicts_with_record_locks_and_flock),
                 T(a_directory_that_is_named_twice_is_refused),
                 T(a_directory_of_another_broker_or_cluster_is_refused_with_both_ids),
                 T(the_clean_marker_is_there_after_a_clean_close_and_only_until_the_next_start),
