@@ -10,6 +10,7 @@
 #include "cli/cluster.h"
 #include "cli/json_out.h"
 #include "cli/placement.h"
+#include "cli/topic_change.h"
 #include "cli/topic_report.h"
 #include "cli/verbs.h"
 #include "cli/zk_cluster.h"
@@ -172,6 +173,14 @@ static int by_kafka(struct cluster *c, const struct partitions_options *o, const
         struct create_partitions_request_topic topic = {0};
         const struct create_partitions_response *res;
         struct create_partitions_request req;
+        struct topic_change change = {
+                .topic = o->topic,
+                .api = api,
+                .max_version = MAX_VERSION,
+                .request = &req,
+                .is_moved = moved,
+                .assignment = added,
+        };
         void *response;
         int r;
 
@@ -180,13 +189,17 @@ static int by_kafka(struct cluster *c, const struct partitions_options *o, const
         req.topics.items = &topic;
         req.topics.n = 1;
         r = fill_topic(&c->arena, o, added, &topic);
+        change.partitions = topic.count;
         if (r == 0)
-                r = kafka_admin_ask_controller(&c->kafka, api, MAX_VERSION, &req, moved, &response);
+                r = topic_change_send(c, &change, &response);
         if (r < 0)
                 return cluster_fail(c, r);
         res = response;
         if (res->results.n != 1)
                 return cluster_fail(c, -EBADMSG);
+        if (res->results.items[0].error_code == KAFKA_INVALID_PARTITIONS &&
+            topic_change_was_applied(c, &change))
+                return succeeded(o, added);
         if (res->results.items[0].error_code != KAFKA_NONE)
                 return failed(o, res->results.items[0].error_code, res->results.items[0].error_message);
         return succeeded(o, added);

@@ -5,6 +5,7 @@
 
 #include "cli/cluster.h"
 #include "cli/placement.h"
+#include "cli/topic_change.h"
 #include "cli/topic_report.h"
 #include "cli/topics_list.h"
 #include "cli/verbs.h"
@@ -181,6 +182,16 @@ static int create_by_kafka(struct cluster *c, const struct topics_options *o, co
         const struct wire_api *api = wire_api_find(KEY_CREATE_TOPICS);
         const struct create_topics_response *res;
         struct create_topics_request req;
+        struct topic_change change = {
+                .topic = o->topic,
+                .api = api,
+                .max_version = 7,
+                .request = &req,
+                .is_moved = create_moved,
+                .partitions = o->assignment ? (int32_t)w->assignment.n_partitions : o->partitions,
+                .replication_factor = o->replication_factor,
+                .assignment = &w->assignment,
+        };
         void *response;
         int r;
 
@@ -190,12 +201,15 @@ static int create_by_kafka(struct cluster *c, const struct topics_options *o, co
         req.topics.n = 1;
         r = fill_topic(&c->arena, o, w, &topic);
         if (r == 0)
-                r = kafka_admin_ask_controller(&c->kafka, api, 7, &req, create_moved, &response);
+                r = topic_change_send(c, &change, &response);
         if (r < 0)
                 return cluster_fail(c, r);
         res = response;
         if (res->topics.n != 1)
                 return cluster_fail(c, -EBADMSG);
+        if (res->topics.items[0].error_code == KAFKA_TOPIC_ALREADY_EXISTS &&
+            topic_change_was_applied(c, &change))
+                return report(o, "creation", KAFKA_NONE, WIRE_NULL_STR);
         return report(o, "creation", res->topics.items[0].error_code, res->topics.items[0].error_message);
 }
 
@@ -293,6 +307,14 @@ static int delete_by_kafka(struct cluster *c, const struct topics_options *o)
         const struct wire_api *api = wire_api_find(KEY_DELETE_TOPICS);
         const struct delete_topics_response *res;
         struct delete_topics_request req;
+        struct topic_change change = {
+                .topic = o->topic,
+                .api = api,
+                .max_version = 5,
+                .request = &req,
+                .is_moved = delete_moved,
+                .deleted = true,
+        };
         void *response;
         int r;
 
@@ -300,12 +322,15 @@ static int delete_by_kafka(struct cluster *c, const struct topics_options *o)
         req.timeout_ms = (int32_t)MIN(o->where.timeout_ms, (int64_t)INT32_MAX);
         req.topic_names.items = &name;
         req.topic_names.n = 1;
-        r = kafka_admin_ask_controller(&c->kafka, api, 5, &req, delete_moved, &response);
+        r = topic_change_send(c, &change, &response);
         if (r < 0)
                 return cluster_fail(c, r);
         res = response;
         if (res->responses.n != 1)
                 return cluster_fail(c, -EBADMSG);
+        if (res->responses.items[0].error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
+            topic_change_was_applied(c, &change))
+                return report(o, "deletion", KAFKA_NONE, WIRE_NULL_STR);
         return report(o, "deletion", res->responses.items[0].error_code,
                       res->responses.items[0].error_message);
 }

@@ -141,9 +141,12 @@ int kafka_admin_controller(struct kafka_admin *k, int32_t *ret_id, char host[256
         struct metadata_response *m;
         int r;
 
-        r = kafka_admin_metadata(k, "", &m); /* no such topic: only brokers and controller matter here */
+        /* No topic is named "": that response has only the brokers and the controller. */
+        r = kafka_admin_metadata(k, k->attempts ? k->attempts->topic : "", &m);
         if (r < 0)
                 return r;
+        if (k->attempts && k->attempts->sent == 0)
+                k->attempts->before = m;
         b = controller_of(m);
         if (!b) {
                 (void)snprintf(k->error, sizeof(k->error), "the cluster has no active controller now");
@@ -200,6 +203,8 @@ static int ask_once(struct kafka_admin *k, const struct wire_api *api, int16_t m
                 return r;
         r = is_there(k, host, port);
         there = r == 0;
+        if (there && k->attempts)
+                k->attempts->sent++;
         if (there)
                 r = kclient_call_negotiated(host, port, CLIENT_ID, api, max_version, body, k->timeout_ms,
                                             &k->arena, &version, response);

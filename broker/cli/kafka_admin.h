@@ -5,7 +5,16 @@
 #include "wire/codec.h"
 #include "wire/metadata.h"
 
+/* What kafka_admin_ask_controller() records for a request that is not idempotent. */
+struct kafka_admin_attempts {
+        const char *topic;
+        const struct metadata_response *before; /* of that topic, just before the first attempt */
+        int sent;
+};
+
 struct kafka_admin {
+        struct kafka_admin_attempts *attempts; /* NULL: not recorded */
+
         const char *bootstrap; /* "h:p,h:p": tried in order */
         bool guessed;          /* nobody said where */
         int64_t timeout_ms;    /* a request */

@@ -388,13 +388,15 @@ void deletion_progress(struct controller *c)
         }
 }
 
+/* A deletion that is in ZooKeeper is reported as a success: the next controller completes it, and a retry
+ * might no longer find the topic. */
 void deletion_forget(struct controller *c)
 {
         while (!list_empty(&c->deletions)) {
                 struct delete_request *q = list_entry(c->deletions.next, struct delete_request, w.node);
 
                 for (int32_t i = 0; i < q->n_items; i++)
-                        if (!q->items[i].done)
+                        if (!q->items[i].done && q->items[i].writing)
                                 q->items[i].out->error_code = KAFKA_NOT_CONTROLLER;
                 requests_answer(&q->w);
         }
@@ -411,8 +413,8 @@ static void on_requested(struct controller *c, const struct zk_result *res, void
         struct delete_item *it = arg;
         struct ctx_topic *t = ctx_topic(&c->ctx, it->name);
 
-        it->writing = false;
-        if (res->r != 0 && ctl_multi_failed_at(res) == 0)
+        it->writing = res->r != 0 && ctl_multi_failed_at(res) == 0; /* fenced: never stored */
+        if (it->writing)
                 ctl_resign_soon(c, "the deletion of a topic was fenced: another controller was elected");
         else if (res->r == 0 || res->r == -EEXIST) {
                 if (t)

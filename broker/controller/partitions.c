@@ -328,13 +328,14 @@ void growths_progress(struct controller *c)
         }
 }
 
+/* Partitions that are in ZooKeeper are reported as added: the next controller would reject a retry. */
 void growths_forget(struct controller *c)
 {
         while (!list_empty(&c->growths)) {
                 struct grow_request *q = list_entry(c->growths.next, struct grow_request, w.node);
 
                 for (int32_t i = 0; i < q->n_items; i++)
-                        if (q->items[i].state != GROW_DONE)
+                        if (q->items[i].state == GROW_TO_WRITE || q->items[i].state == GROW_WRITING)
                                 q->items[i].out->error_code = KAFKA_NOT_CONTROLLER;
                 requests_answer(&q->w);
         }

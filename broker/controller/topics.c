@@ -244,13 +244,15 @@ void topics_progress(struct controller *c)
         }
 }
 
+/* A topic that is in ZooKeeper is reported as created: the next controller elects its leaders, and would
+ * reject a retry with TOPIC_ALREADY_EXISTS. */
 void topics_forget(struct controller *c)
 {
         while (!list_empty(&c->creations)) {
                 struct create_request *q = list_entry(c->creations.next, struct create_request, w.node);
 
                 for (int32_t i = 0; i < q->n_items; i++)
-                        if (q->items[i].state != ITEM_DONE)
+                        if (q->items[i].state == ITEM_WRITING)
                                 set_error(&q->items[i], KAFKA_NOT_CONTROLLER, NULL);
                 requests_answer(&q->w);
         }

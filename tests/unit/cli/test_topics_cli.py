@@ -11,6 +11,38 @@ from tools import FAILED, INCOMPLETE, METADATA, OK, TOPICS, USAGE, ClusterCase, 
 from zk_client import READ_ONLY
 
 
+class RetriedChanges(ClusterCase):
+    """The fake controller responds NOT_CONTROLLER, and the retry finds that the change already exists."""
+
+    NOT_CONTROLLER, UNKNOWN_TOPIC, EXISTS, INVALID_PARTITIONS = 41, 3, 36, 37
+
+    def check(self, api, member, command, cases):
+        """A case: the errors in the responses, the partition count in each Metadata response, the exit status."""
+        for errors, counts, status in cases:
+            with self.subTest(errors=errors, counts=counts):
+                states = [topic("t", *(partition(i, 1, [1], [1]) for i in range(n)), error=0 if n else self.UNKNOWN_TOPIC)
+                          for n in counts]
+                responses = [{member: [{"name": "t", "error_code": e}]} for e in errors]
+                self.broker.script(Metadata=[metadata(t) for t in states], **{api: responses})
+                self.expect(self.kafka(*command), status)
+
+    def test_create_succeeds_only_for_its_own_topic(self):
+        retried, command = (self.NOT_CONTROLLER, self.EXISTS), ("topics", "create", "t")
+        self.check("CreateTopics", "topics", (*command, "--partitions", 2), [
+            (retried, (0, 0, 0, 2), OK), (retried, (2,), FAILED), (retried, (0, 5), FAILED), ((self.EXISTS,), (0, 2), FAILED)])
+        for other in (("--replica-assignment-list", "2"), ("--replication-factor", 2)):
+            self.check("CreateTopics", "topics", (*command, *other), [(retried, (0, 1), FAILED)])
+
+    def test_delete_succeeds_only_if_the_topic_existed(self):
+        retried = (self.NOT_CONTROLLER, self.UNKNOWN_TOPIC)
+        self.check("DeleteTopics", "responses", ("topics", "delete", "t"), [(retried, (2, 0), OK), (retried, (0,), FAILED)])
+
+    def test_add_succeeds_only_for_its_own_partitions(self):
+        retried = (self.NOT_CONTROLLER, self.INVALID_PARTITIONS)
+        self.check("CreatePartitions", "results", ("partitions", "add", "t", "--partition", 1), [
+            (retried, (2, 2, 3), OK), (retried, (2, 3), FAILED), (retried, (2, 2, 5), FAILED)])
+
+
 class Topics(ClusterCase):
     LINES = ("topic: a\tpartition: 0\tleader: 1\treplicas: 1,2\tisr: 1,2\n",
              "topic: a\tpartition: 1\tleader: 2\treplicas: 2,3\tisr: 2\n",
