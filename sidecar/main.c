@@ -118,7 +118,6 @@ static int run(struct sidecar_config *config, const struct sidecar_source *from)
         cleanup_with(sidecar_freep) struct sidecar *s = NULL;
         int r;
 
-        slog_init("stepdown-sidecar");
         process_metrics_register();
         (void)signal(SIGPIPE, SIG_IGN); /* a reader of our standard error may go away */
         r = sidecar_new(config, from, &s);
@@ -150,6 +149,7 @@ int main(int argc, char **argv)
                         printf("stepdown-sidecar " STEPDOWN_VERSION "\n");
                 return 0;
         }
+        slog_init("stepdown-sidecar");
         /* Without a file where nobody named one, defaults and environment do. */
         if (!o.config_given && access(o.config, F_OK) < 0)
                 o.config = NULL;

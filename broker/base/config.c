@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/fs.h"
 #include "base/parse.h"
+#include "base/slog.h"
 
 #define LINE_FORM      "write lines of the form 'key: value', with a blank after the colon"
 #define FILE_MAX_BYTES ((size_t)1024 * 1024) /* a thousand times what there is to say */
@@ -46,41 +47,6 @@ static int fail(struct loader *l, const char *fmt, ...)
 }
 
 /* --- finding rows --- */
-
-/* Edit distance (Levenshtein) with one row of memory. Keys longer than the row are never near. */
-static size_t edit_distance(const char *a, const char *b)
-{
-        size_t row[128], n = strlen(b);
-
-        if (n >= ARRAY_SIZE(row))
-                return SIZE_MAX;
-        for (size_t j = 0; j <= n; j++)
-                row[j] = j;
-        for (size_t i = 1; a[i - 1]; i++) {
-                size_t diagonal = row[0];
-
-                row[0] = i;
-                for (size_t j = 1; j <= n; j++) {
-                        size_t above = row[j], cost = a[i - 1] == b[j - 1] ? 0 : 1;
-
-                        row[j] = MIN(MIN(above, row[j - 1]) + 1, diagonal + cost);
-                        diagonal = above;
-                }
-        }
-        return row[n];
-}
-
-void config_nearer(const char *key, const char *candidate, size_t *best, const char **found)
-{
-        size_t d = edit_distance(key, candidate);
-
-        if (*best == SIZE_MAX)
-                *best = MAX(strlen(key) / 3, (size_t)2) + 1; /* farther than this is no slip of the finger */
-        if (d >= *best)
-                return;
-        *best = d;
-        *found = candidate;
-}
 
 static const char *nearest_key(const struct loader *l, const char *key)
 {
@@ -407,6 +373,21 @@ static int store_int(struct loader *l, const struct config_row *row, const char 
         return 0;
 }
 
+/* A bare number is milliseconds here but seconds on the command line, so its author may have meant either. */
+static void warn_without_unit(const struct config_row *row, const char *origin, const char *text)
+{
+        char message[256];
+        int64_t ms;
+
+        if (parse_int64(text, 1, INT64_MAX, &ms) < 0 || config_key_has_unit(row->key))
+                return;
+        (void)snprintf(message, sizeof(message),
+                       "%s has no unit and is read as %" PRId64 " milliseconds; write %" PRId64
+                       "ms, or %" PRId64 "s for seconds",
+                       row->key, ms, ms, ms);
+        slog_warning("duration-without-unit", message, SL_STR("key", row->key), SL_STR("origin", origin));
+}
+
 /* Kafka writes "no limit" as -1: a bare negative number is taken where the row's range includes it. */
 static int store_duration(struct loader *l, const struct config_row *row, const char *origin,
                           const char *text, void *to)
@@ -423,6 +404,7 @@ static int store_duration(struct loader *l, const struct config_row *row, const 
                             "%s: '%s' is '%s', but must be a duration such as 250ms, 30s, 25min or 1h, from "
                             "%" PRId64 " to %" PRId64 " milliseconds",
                             origin, row->key, text, min, max);
+        warn_without_unit(row, origin, text);
         *(int64_t *)to = v;
         return 0;
 }

@@ -45,5 +45,7 @@ void config_print_help(const struct config_row *rows, size_t n_rows);
  * (cut off at @size). */
 size_t config_row_text(const struct config_row *row, const void *target, char *out, size_t size);
 /* Is @candidate likelier than what was found so far to be what the author of @key meant? Then *found becomes
- * it. *best: SIZE_MAX at first. */
+ * it. *best: SIZE_MAX at first. A candidate with a different unit is never chosen. */
 void config_nearer(const char *key, const char *candidate, size_t *best, const char **found);
+/* Whether the name of @key includes a unit, such as "ms" or "bytes". */
+bool config_key_has_unit(const char *key);

@@ -242,6 +242,42 @@ static void the_manual_lists_each_key_with_type_range_and_default(void **state)
         assert_non_null(strstr(buf_cstr(&text), "broker.rack (text, default empty)\n"));
 }
 
+static void a_hint_never_changes_the_unit(void **state)
+{
+        static const struct {
+                const char *key, *candidate;
+                bool suggested;
+        } cases[] = {
+                {"log.retention.hours", "log.retention.ms", false},
+                {"log.retention.hours", "log.retention.bytes", false},
+                {"log.retention.huors", "log.retention.ms", false},
+                {"log.retention.minutes", "log.retention.ms", false},
+                {"log.retention.weeks", "log.retention.ms", false},
+                {"log.retention", "log.retention.ms", false},
+                {"segment.mb", "segment.ms", false},
+                {"segment.mbytes", "segment.bytes", false},
+                {"drain.deadline.min", "drain.deadline", false},
+                {"drain_deadline_S", "drain.deadline", false},
+                {"check.every.interval.ms", "check.every.interval.seconds", false},
+                {"io.max.mb.per.second", "io.max.bytes.per.second", false},
+                {"log.retension.ms", "log.retention.ms", true},
+                {"log.segment.bytse", "log.segment.bytes", true},
+                {"retry.bakoff.min", "retry.backoff.min", true},
+                {"retry.backoff.mim", "retry.backoff.min", true},
+                {"mn.insync.replicas", "min.insync.replicas", true},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                const char *found = NULL;
+                size_t best = SIZE_MAX;
+
+                config_nearer(cases[i].key, cases[i].candidate, &best, &found);
+                if ((found != NULL) != cases[i].suggested)
+                        fail_msg("wrong hint for %s: %s", cases[i].key, found ? found : "none");
+        }
+}
+
 #define CONFIG_TEST(f) cmocka_unit_test_setup_teardown(f, tmpdir_setup, tmpdir_teardown)
 
 int main(void)
@@ -252,6 +288,7 @@ int main(void)
                 CONFIG_TEST(environment_beats_file_and_override_beats_both),
                 CONFIG_TEST(an_override_may_hold_equals_signs_or_nothing),
                 CONFIG_TEST(an_unknown_key_names_file_line_and_the_nearest_key),
+                CONFIG_TEST(a_hint_never_changes_the_unit),
                 CONFIG_TEST(values_out_of_range_name_the_range_and_the_line),
                 CONFIG_TEST(a_missing_required_key_says_how_to_give_it),
                 CONFIG_TEST(other_shapes_of_yaml_are_refused_with_their_line),
