@@ -6,5 +6,5 @@ if yamllint.found()
     test('manifests/yamllint', yamllint, args: ['--strict', '-c', files('.yamllint'), meson.current_source_dir()], suite: 'lint')
 endif
 if shellcheck.found()
-    test('manifests/shellcheck', shellcheck, args: ['--severity=style', files('render', 'gate-certificate')], suite: 'lint')
+    test('manifests/shellcheck', shellcheck, args: ['--severity=style', files('render', 'roll', 'gate-certificate')], suite: 'lint')
 endif

@@ -8,9 +8,11 @@
 #include "base/fs.h"
 #include "http_client.h"
 
-#define IN_POD     "/var/run/secrets/kubernetes.io/serviceaccount/"
-#define BODY_BYTES ((size_t)16 << 20)
-#define TOKEN_MAX  16384
+#define STALE_POLLS   120
+#define STALE_POLL_US 250000
+#define IN_POD        "/var/run/secrets/kubernetes.io/serviceaccount/"
+#define BODY_BYTES    ((size_t)16 << 20)
+#define TOKEN_MAX     16384
 
 /* --- where --- */
 
@@ -126,6 +128,8 @@ int kube_parse_set(const json_t *o, struct kube_set *ret)
         text_copy(s.uid, sizeof(s.uid), text_at(o, "metadata", "uid"));
         text_copy(s.revision, sizeof(s.revision), text_at(o, "status", "updateRevision"));
         s.on_delete = strcmp(text_at(json_object_get(o, "spec"), "updateStrategy", "type"), "OnDelete") == 0;
+        s.stale = json_integer_value(json_object_get(json_object_get(o, "status"), "observedGeneration")) <
+                  json_integer_value(json_object_get(json_object_get(o, "metadata"), "generation"));
         json_object_foreach(labels, key, v)
         {
                 if (r == 0 && s.selector[0])
@@ -139,7 +143,7 @@ int kube_parse_set(const json_t *o, struct kube_set *ret)
                                     ? add_encoded(s.selector, sizeof(s.selector), json_string_value(v))
                                     : -EBADMSG;
         }
-        if (r < 0 || !s.uid[0] || !s.revision[0] || !s.selector[0])
+        if (r < 0 || !s.uid[0] || (!s.revision[0] && !s.stale) || !s.selector[0])
                 return -EBADMSG;
         *ret = s;
         return 0;
@@ -193,6 +197,8 @@ int kube_parse_pod(const json_t *o, struct kube_pod *ret)
         size_t i;
 
         text_copy(p.name, sizeof(p.name), text_at(o, "metadata", "name"));
+        text_copy(p.namespace, sizeof(p.namespace), text_at(o, "metadata", "namespace"));
+        text_copy(p.subdomain, sizeof(p.subdomain), text_at(o, "spec", "subdomain"));
         text_copy(p.uid, sizeof(p.uid), text_at(o, "metadata", "uid"));
         text_copy(p.revision, sizeof(p.revision), text_at(metadata, "labels", "controller-revision-hash"));
         text_copy(p.address, sizeof(p.address), text_at(o, "status", "podIP"));
@@ -212,13 +218,25 @@ int kube_parse_pod(const json_t *o, struct kube_pod *ret)
         return 0;
 }
 
+/* Cluster DNS names are POD.SERVICE.NAMESPACE, optionally followed by .svc and the cluster's domain. */
+bool kube_pod_is_foreign_host(const struct kube_pod *p, const char *host)
+{
+        char service[64], space[64], zone[64];
+        int n = sscanf(host, "%*[^.].%63[^.].%63[^.].%63[^.]", service, space, zone);
+        bool in_cluster =
+                (n == 3 && strcmp(zone, "svc") == 0) || (n == 2 && strcmp(service, p->subdomain) == 0);
+
+        return in_cluster && p->namespace[0] && strcmp(space, p->namespace) != 0;
+}
+
 bool kube_pod_is_at(const struct kube_pod *p, const char *host)
 {
         size_t len = strlen(p->name);
 
         if (p->address[0] && strcmp(p->address, host) == 0)
                 return true;
-        return strncmp(host, p->name, len) == 0 && (host[len] == '\0' || host[len] == '.');
+        return strncmp(host, p->name, len) == 0 && (host[len] == '\0' || host[len] == '.') &&
+               !kube_pod_is_foreign_host(p, host);
 }
 
 /* --- requests --- */
@@ -356,6 +374,28 @@ static int take_pods(const json_t *body, const struct kube_set *set, struct kube
         return json_is_array(items) ? 0 : -EBADMSG;
 }
 
+/* -EIO with a message in @error, or -EBADMSG. */
+static int get_current_set(const struct kube_target *t, struct kube_set *ret, char error[400])
+{
+        char path[400];
+
+        (void)snprintf(path, sizeof(path), "/apis/apps/v1/namespaces/%s/statefulsets/%s", t->namespace,
+                       t->set);
+        for (int i = 0; i < STALE_POLLS; i++) {
+                cleanup_with(json_decrefp) json_t *body = get(t, path, error);
+                int r = body ? kube_parse_set(body, ret) : -EIO;
+
+                if (r < 0 || !ret->stale)
+                        return r;
+                (void)usleep(STALE_POLL_US);
+        }
+        (void)snprintf(error, 400,
+                       "Kubernetes has not processed the last change of StatefulSet %s: check "
+                       "kube-controller-manager and retry",
+                       t->set);
+        return -EIO;
+}
+
 int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct kube_pod *ret_pods,
                    int32_t *ret_n, char error[400])
 {
@@ -363,13 +403,9 @@ int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct
         json_t *body;
         int r;
 
-        (void)snprintf(path, sizeof(path), "/apis/apps/v1/namespaces/%s/statefulsets/%s", t->namespace,
-                       t->set);
-        body = get(t, path, error);
-        if (!body)
-                return -EIO;
-        r = kube_parse_set(body, ret_set);
-        json_decref(body);
+        r = get_current_set(t, ret_set, error);
+        if (r == -EIO)
+                return r;
         if (r == 0) {
                 (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods?labelSelector=%s",
                                t->namespace, ret_set->selector);

@@ -20,10 +20,12 @@ struct kube_set {                    /* a StatefulSet */
         char uid[64], revision[254]; /* revision: that new pods get */
         char selector[1000];         /* as a labelSelector of a query */
         bool on_delete;
+        bool stale; /* its controller has not seen the latest spec, so the revision may be an old one */
 };
 
 struct kube_pod {
         char name[254], uid[64], owner[64], revision[254], address[64];
+        char namespace[64], subdomain[64];
         bool leaving, running;
         char stuck[200]; /* why it will not run by itself, e.g. "ImagePullBackOff: …"; "" */
 };
@@ -37,6 +39,8 @@ int kube_parse_set(const json_t *o, struct kube_set *ret) must_check;
 int kube_parse_pod(const json_t *o, struct kube_pod *ret) must_check;
 /* Is @host, by which a broker is registered, this pod: its address, or its name in a headless service? */
 bool kube_pod_is_at(const struct kube_pod *p, const char *host);
+/* Whether @host is a cluster DNS name in a namespace other than this pod's. */
+bool kube_pod_is_foreign_host(const struct kube_pod *p, const char *host);
 
 struct kube_reply {
         int error;          /* no reply: -errno */
@@ -52,6 +56,7 @@ int kube_call_new(struct loop *loop, const struct kube_target *t, const char *me
                   json_t *body, kube_reply_fn fn, void *userdata, struct kube_call **ret) must_check;
 struct kube_call *kube_call_free(struct kube_call *c); /* not inside its @fn */
 
-/* Blocks: the set and its pods. CLI use before there is a loop. -errno and a sentence in @error. */
+/* Blocks: the set, once its status is current, and its pods. CLI use before there is a loop. -errno and a
+ * sentence in @error. */
 int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct kube_pod *ret_pods,
                    int32_t *ret_n, char error[400]) must_check;

@@ -98,6 +98,11 @@ static void on_set(struct pod_job *j, const struct kube_reply *r)
                 again(j, ASK_SET, POLL_MS);
                 return;
         }
+        if (set.stale) {
+                say(j, "waiting for Kubernetes to process the last change of the StatefulSet");
+                again(j, ASK_SET, POLL_MS);
+                return;
+        }
         memcpy(j->revision, set.revision, sizeof(j->revision));
         again(j, ASK_POD, 0);
 }

@@ -176,6 +176,43 @@ static int read_brokers(struct planning *p)
         return p->n > 0 ? CLI_OK : refuse(CLI_USAGE, "--brokers names none");
 }
 
+/* A pod that needs a restart but is not part of the roll; NULL: none. */
+static const struct kube_pod *find_skipped_pod(const struct planning *p, const struct kube_set *set,
+                                               const struct kube_pod *pods, int32_t n_pods)
+{
+        for (int32_t k = 0; k < n_pods; k++) {
+                bool skipped = p->o->all_pods || strcmp(pods[k].revision, set->revision) != 0;
+
+                for (int32_t i = 0; skipped && i < p->n; i++)
+                        skipped = strcmp(p->pods[i], pods[k].uid) != 0;
+                if (skipped)
+                        return &pods[k];
+        }
+        return NULL;
+}
+
+static int check_coverage(const struct planning *p, const struct kube_set *set, const struct kube_pod *pods,
+                          int32_t n_pods)
+{
+        const struct kube_pod *skipped = find_skipped_pod(p, set, pods, n_pods);
+
+        if (skipped && !p->o->brokers && !p->o->hosts)
+                return refuse(CLI_FAILED,
+                              "pod %s/%s needs a restart, but no registered broker matches it. If its broker "
+                              "is down, repair or delete the pod. Otherwise check --endpoints and "
+                              "--namespace, or list \"ID POD\" lines in a --hosts file",
+                              skipped->namespace, skipped->name);
+        if (skipped)
+                return refuse(CLI_OK,
+                              "%" PRId32
+                              " selected pod(s) need a restart; pod %s needs one but is not selected",
+                              p->n, skipped->name);
+        if (p->n > 0)
+                return CLI_OK;
+        return refuse(CLI_OK, "all pods have revision %s already; --all-pods restarts them all the same",
+                      set->revision);
+}
+
 /* Keep of those chosen the ones whose pod is to be replaced, and name it. */
 static int match_pods(struct planning *p, const struct kube_set *set, const struct kube_pod *pods,
                       int32_t n_pods)
@@ -196,6 +233,12 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                                       " is at '%s', which is no pod of %s: say which one in a file for "
                                       "--hosts, \"ID POD\"",
                                       p->ids[i], host, p->o->statefulset);
+                host = roll_watch_host(p->watch, p->ids[i]);
+                if (kube_pod_is_foreign_host(&pods[k], host))
+                        return refuse(CLI_FAILED,
+                                      "broker %" PRId32
+                                      " is at '%s', outside namespace %s: check --endpoints and --namespace",
+                                      p->ids[i], host, pods[k].namespace);
                 if (!p->o->all_pods && strcmp(pods[k].revision, set->revision) == 0)
                         continue;
                 p->ids[n] = p->ids[i];
@@ -203,10 +246,7 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                 text_copy(p->hosts[n++], sizeof(p->hosts[0]), pods[k].name);
         }
         p->n = n;
-        if (n > 0)
-                return CLI_OK;
-        return refuse(CLI_OK, "all pods have revision %s already; --all-pods restarts them all the same",
-                      set->revision);
+        return check_coverage(p, set, pods, n_pods);
 }
 
 /* CLI_OK, and *ret_pods to free(). */

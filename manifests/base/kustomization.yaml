@@ -6,6 +6,6 @@ resources:
   - statefulset.yaml
   - disruption.yaml
   - network.yaml
-configMapGenerator:  # its name has a hash of the content: a changed setting rolls the brokers
+configMapGenerator:  # its name has a hash of the content: a changed setting makes a new revision for `stepdown roll`
   - name: stepdown
     files: [broker.yaml, sidecar.yaml]

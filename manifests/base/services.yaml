@@ -18,12 +18,14 @@ spec:
       port: 9644
       targetPort: admin
 ---
-# Where clients begin: any broker that is ready.
+# The bootstrap address for clients. It includes unready pods: a broker with a lagging replica still serves, and all
+# brokers can be in that state together.
 apiVersion: v1
 kind: Service
 metadata:
   name: stepdown-bootstrap
 spec:
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: stepdown
     app.kubernetes.io/component: broker

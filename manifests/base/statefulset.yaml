@@ -7,10 +7,11 @@ metadata:
 spec:
   serviceName: stepdown-brokers
   replicas: 3
-  podManagementPolicy: Parallel  # of start and scaling; updates go one by one all the same
+  podManagementPolicy: Parallel  # after a cluster shutdown, a broker may need the others to become ready
   minReadySeconds: 10
   updateStrategy:
-    type: RollingUpdate
+    # `stepdown roll` replaces the pods. RollingUpdate would delete one while another is down, ignoring the disruption budget.
+    type: OnDelete
   selector:
     matchLabels:
       app.kubernetes.io/name: stepdown
@@ -21,6 +22,7 @@ spec:
         app.kubernetes.io/name: stepdown
         app.kubernetes.io/component: broker
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: control,sidecar-state
         stepdown/stop-timeout: 0s  # written by manifests/budget
     spec:
       terminationGracePeriodSeconds: 960
@@ -127,7 +129,7 @@ spec:
               path: /livez
             periodSeconds: 2
             failureThreshold: 900
-          readinessProbe:  # registered, not fenced, and every replica here in sync: what updates and the budget wait for
+          readinessProbe:  # serving, with its replicas in sync: the disruption budget counts ready pods
             httpGet:
               port: admin
               path: /readyz

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/dev: change it there.
-# sources: 569d13918d8aca1d
+# sources: 3d3b7c259c9f43a3
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -33,6 +33,7 @@ spec:
   - name: kafka
     port: 9092
     targetPort: kafka
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: broker
     app.kubernetes.io/name: stepdown
@@ -133,6 +134,7 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: control,sidecar-state
         stepdown/stop-timeout: 90s
       labels:
         app.kubernetes.io/component: broker

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/eviction-gate: change it there.
-# sources: 569d13918d8aca1d
+# sources: 3d3b7c259c9f43a3
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -62,6 +62,7 @@ spec:
   - name: kafka
     port: 9092
     targetPort: kafka
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: broker
     app.kubernetes.io/name: stepdown
@@ -114,6 +115,7 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: control,sidecar-state
         stepdown/stop-timeout: 960s
       labels:
         app.kubernetes.io/component: broker
@@ -317,7 +319,7 @@ spec:
           sizeLimit: 16Mi
         name: sidecar-state
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
   volumeClaimTemplates:
   - metadata:
       name: data
@@ -382,7 +384,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
-  name: stepdown-eviction-gate
+  name: stepdown-eviction-gate-default
 webhooks:
 - admissionReviewVersions:
   - v1
@@ -397,6 +399,7 @@ webhooks:
   name: eviction-gate.stepdown.internal
   namespaceSelector:
     matchLabels:
+      kubernetes.io/metadata.name: default
       stepdown/eviction-gate: enabled
   rules:
   - apiGroups:

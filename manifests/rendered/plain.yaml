@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/plain: change it there.
-# sources: 569d13918d8aca1d
+# sources: 3d3b7c259c9f43a3
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -38,6 +38,7 @@ spec:
   - name: kafka
     port: 9092
     targetPort: kafka
+  publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/component: broker
     app.kubernetes.io/name: stepdown
@@ -76,6 +77,7 @@ spec:
   template:
     metadata:
       annotations:
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: control,sidecar-state
         stepdown/stop-timeout: 960s
       labels:
         app.kubernetes.io/component: broker
@@ -235,7 +237,7 @@ spec:
           sizeLimit: 16Mi
         name: sidecar-state
   updateStrategy:
-    type: RollingUpdate
+    type: OnDelete
   volumeClaimTemplates:
   - metadata:
       name: data

@@ -284,6 +284,19 @@ class Roll(ClusterCase):
         self.assertEqual(sorted(name for name, status in kube.evictions if status == 201), [f"broker-{i}" for i in sorted(before)])
         self.assertIn("disruption budget", text)
 
+    def test_an_outdated_pod_without_a_broker_is_an_error(self):
+        kube, args = self.kube()
+        kube.revision = "broker-2"
+        r = self.roll(*args[: args.index("--hosts")])
+        self.assertEqual((r.returncode, kube.evictions), (1, []))
+        self.assertIn("pod ns/broker-1 needs a restart, but no registered broker", r.stderr)
+
+    def test_outdated_pods_are_found_despite_a_stale_status(self):
+        kube, args = self.kube()
+        kube.revision, kube.stale_reads = "broker-2", 2
+        r = self.roll(*args, "--dry-run", "--json")
+        self.assertEqual(len(json.loads(r.stdout)["brokers"]), 3, r.stderr)
+
     def test_a_set_that_replaces_its_pods_itself_is_left_alone(self):
         kube, args = self.kube(strategy="RollingUpdate")
         kube.revision = "broker-2"

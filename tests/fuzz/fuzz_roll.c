@@ -24,7 +24,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
                 (void)!roll_forecast_parse(o, true, &forecast);
                 (void)!kube_parse_set(o, &set);
                 if (kube_parse_pod(o, &pod) == 0)
-                        (void)kube_pod_is_at(&pod, "broker-1.x");
+                        (void)(kube_pod_is_at(&pod, "broker-1.x") ||
+                               kube_pod_is_foreign_host(&pod, pod.revision));
         }
         json_decref(o);
         if (roll_record_parse((const char *)data, len, &record) == 0) {

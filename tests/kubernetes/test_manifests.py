@@ -4,6 +4,7 @@ import base64
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -162,6 +163,33 @@ class Contents(unittest.TestCase):
             with self.subTest(overlay=name):
                 self.assertEqual((wanted | allowed) - ports, set())
                 self.assertEqual(allowed, {p for p in ports if isinstance(p, int)})
+
+    def test_services_keep_unready_brokers_reachable(self):
+        for name, documents in self.overlays.items():
+            for service in ("stepdown-brokers", "stepdown-bootstrap"):
+                self.assertTrue(find(documents, "Service", service)["spec"]["publishNotReadyAddresses"], (name, service))
+
+    def test_a_new_template_deletes_no_pod_of_a_replicated_cluster(self):
+        for name, documents in self.overlays.items():
+            spec = find(documents, "StatefulSet", "stepdown")["spec"]
+            self.assertEqual(spec["updateStrategy"]["type"], "OnDelete" if spec["replicas"] > 1 else "RollingUpdate", name)
+
+    def test_no_scratch_volume_blocks_the_cluster_autoscaler(self):
+        for name, documents in self.overlays.items():
+            pod = self.pod(documents)
+            listed = pod["metadata"]["annotations"]["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"]
+            self.assertEqual(set(listed.split(",")), {v["name"] for v in pod["spec"]["volumes"] if "emptyDir" in v}, name)
+
+    @unittest.skipUnless(shutil.which("kubectl"), "needs kubectl")
+    def test_each_namespace_gets_its_own_eviction_gate(self):
+        for namespace in ("blue", "green"):
+            with tempfile.TemporaryDirectory() as directory:
+                overlay = os.path.relpath(c.ROOT / "manifests/overlays/eviction-gate", directory)
+                (Path(directory) / "kustomization.yaml").write_text(f"namespace: {namespace}\nresources: [{overlay}]\n")
+                text = subprocess.run(["kubectl", "kustomize", directory], capture_output=True, text=True, check=True).stdout
+            (hook,) = find(list(yaml.safe_load_all(text)), "ValidatingWebhookConfiguration", f"stepdown-eviction-gate-{namespace}")["webhooks"]
+            self.assertEqual(hook["namespaceSelector"]["matchLabels"]["kubernetes.io/metadata.name"], namespace)
+            self.assertEqual(hook["clientConfig"]["service"]["namespace"], namespace)
 
     def test_a_renewed_certificate_of_the_gate_is_believed_beside_the_one_before(self):
         """For the sidecars go on showing that one for a while."""

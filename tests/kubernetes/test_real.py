@@ -92,8 +92,12 @@ class Real(unittest.TestCase):
             folder.chmod(0o755)
         cls.plane.kubectl("label", "namespace", "default", "stepdown/eviction-gate=enabled")
         cls.plane.kubectl("apply", "-f", cls.dir / "stepdown.yaml")
-        tools = f"{cls.plane.bin}:{os.environ['PATH']}"
-        cls.plane.run(MANIFESTS / "gate-certificate", "default", env={**os.environ, "PATH": tools, "KUBECONFIG": str(cls.plane.dir / "admin.conf")})
+        cls.script("gate-certificate", "default")
+
+    @classmethod
+    def script(cls, name, *args):
+        env = {**os.environ, "PATH": f"{cls.plane.bin}:{os.environ['PATH']}", "KUBECONFIG": str(cls.plane.dir / "admin.conf")}
+        cls.plane.run(MANIFESTS / name, *args, env=env)
 
     @classmethod
     def apply_text(cls, text):
@@ -156,7 +160,7 @@ class Real(unittest.TestCase):
         with Load(self.pods, "orders", 12) as load:
             before = {name: p["metadata"]["uid"] for name, p in self.brokers().items()}
             self.plane.kubectl("rollout", "restart", "statefulset/stepdown")
-            self.plane.kubectl("rollout", "status", "statefulset/stepdown", "--timeout=240s")
+            self.script("roll", "default")
             after = {name: p["metadata"]["uid"] for name, p in self.brokers().items()}
             self.assertFalse(set(before.values()) & set(after.values()))
             load.wait_acked(500)

@@ -75,7 +75,6 @@ class Roll(ClusterCase):
 
         image = {"spec": {"template": {"spec": {"containers": [{"name": "broker", "image": "stepdown:2"}]}}}}
         self.kube.must("PATCH", statefulset, image)
-        wait_for("there is a new revision", lambda: (s := self.kube.must("GET", statefulset)["status"])["updateRevision"] != s["currentRevision"], interval=0.1)
         before = {p["metadata"]["uid"] for p in self.kube.must("GET", pods)["items"]}
         with Load(self.cluster, "roll") as load:
             r = self.roll()

@@ -24,6 +24,7 @@ class FakeKube(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", 0), Handler)
         self.cluster, self.token, self.strategy = cluster, token, strategy
         self.revision = "broker-1"
+        self.stale_reads = 0  # this many reads of the StatefulSet still return its first status
         self.lock = threading.Lock()
         self.uids = itertools.count(1)
         self.evictions = []  # (pod, status)
@@ -68,6 +69,7 @@ class FakeKube(http.server.ThreadingHTTPServer):
             status["containerStatuses"] = [{"state": {"waiting": {"reason": pod["broken"], "message": "as the test wants it"}}}]
         metadata = {
             "name": name,
+            "namespace": "ns",
             "uid": pod["uid"],
             "labels": {"app": "broker", "controller-revision-hash": pod["revision"]},
             "ownerReferences": [{"kind": "StatefulSet", "name": "broker", "uid": "set-1", "controller": True}],
@@ -77,11 +79,13 @@ class FakeKube(http.server.ThreadingHTTPServer):
         return {"kind": "Pod", "metadata": metadata, "status": status}
 
     def set_json(self):
+        generation, revision = (1, "broker-1") if self.stale_reads else (2, self.revision)
+        self.stale_reads -= self.stale_reads > 0
         return {
             "kind": "StatefulSet",
-            "metadata": {"name": "broker", "uid": "set-1"},
+            "metadata": {"name": "broker", "uid": "set-1", "generation": 2},
             "spec": {"updateStrategy": {"type": self.strategy}, "selector": {"matchLabels": {"app": "broker"}}},
-            "status": {"updateRevision": self.revision},
+            "status": {"updateRevision": revision, "observedGeneration": generation},
         }
 
     # --- what happens to a pod ---

@@ -15,7 +15,7 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
-  name: stepdown-eviction-gate
+  name: stepdown-eviction-gate-$(STEPDOWN_GATE_NAMESPACE)  # cluster-wide, so unique per installation
 webhooks:
   - name: eviction-gate.stepdown.internal
     admissionReviewVersions: [v1]
@@ -26,6 +26,7 @@ webhooks:
     matchPolicy: Equivalent
     namespaceSelector:
       matchLabels:
+        kubernetes.io/metadata.name: $(STEPDOWN_GATE_NAMESPACE)
         stepdown/eviction-gate: enabled
     rules:
       - apiGroups: [""]

@@ -3,6 +3,16 @@
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources: [gate.yaml]
+# A var is resolved last, after the user's overlay has set the namespace. A replacement would run before that.
+vars:
+  - name: STEPDOWN_GATE_NAMESPACE
+    objref:
+      apiVersion: admissionregistration.k8s.io/v1
+      kind: ValidatingWebhookConfiguration
+      name: stepdown-eviction-gate-$(STEPDOWN_GATE_NAMESPACE)
+    fieldref:
+      fieldPath: webhooks[0].clientConfig.service.namespace
+configurations: [vars.yaml]
 patches:
   - target:
       kind: StatefulSet

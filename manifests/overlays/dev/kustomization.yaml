@@ -15,6 +15,9 @@ patches:
         path: /spec/replicas
         value: 1
       - op: replace
+        path: /spec/updateStrategy/type
+        value: RollingUpdate
+      - op: replace
         path: /spec/template/spec/terminationGracePeriodSeconds
         value: 90
       - op: remove

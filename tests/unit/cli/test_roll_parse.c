@@ -172,6 +172,23 @@ static void a_pod_says_who_owns_it_and_why_it_does_not_start(void **state)
         json_decref(o);
 }
 
+static void a_host_in_another_namespace_does_not_match(void **state)
+{
+        json_t *o = parse("{\"metadata\":{\"name\":\"b-0\",\"uid\":\"u\",\"namespace\":\"prod\"},"
+                          "\"spec\":{\"subdomain\":\"brokers\"}}");
+        struct kube_pod p;
+
+        (void)state;
+        assert_int_equal(kube_parse_pod(o, &p), 0);
+        assert_true(kube_pod_is_at(&p, "b-0.brokers.prod.svc"));
+        assert_true(kube_pod_is_at(&p, "b-0.brokers"));
+        assert_true(kube_pod_is_at(&p, "b-0.example.com"));
+        assert_false(kube_pod_is_at(&p, "b-0.brokers.test"));
+        assert_false(kube_pod_is_at(&p, "b-0.brokers.prod2.svc"));
+        assert_false(kube_pod_is_at(&p, "b-0.other.test.svc.cluster.local"));
+        json_decref(o);
+}
+
 /* Kubernetes has native sidecars among the init containers; the broker's waits behind it. */
 static void a_pod_whose_sidecar_cannot_start_is_stuck(void **state)
 {
@@ -213,6 +230,7 @@ int main(void)
                 cmocka_unit_test(what_is_no_answer_is_refused),
                 cmocka_unit_test(a_life_is_told_by_its_start_and_only_by_the_broker_itself),
                 cmocka_unit_test(a_record_comes_back_as_it_was_written),
+                cmocka_unit_test(a_host_in_another_namespace_does_not_match),
                 cmocka_unit_test(a_pod_says_who_owns_it_and_why_it_does_not_start),
                 cmocka_unit_test(a_pod_whose_sidecar_cannot_start_is_stuck),
                 cmocka_unit_test(a_stateful_set_says_which_pods_are_its_own),

@@ -1,0 +1,33 @@
+# The permissions that `stepdown roll --statefulset stepdown` needs. Apply this in the brokers' namespace.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: stepdown-roll
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: stepdown-roll
+rules:
+  - apiGroups: [apps]
+    resources: [statefulsets]
+    resourceNames: [stepdown]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list]
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: stepdown-roll
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: stepdown-roll
+subjects:
+  - kind: ServiceAccount
+    name: stepdown-roll
