@@ -260,14 +260,11 @@ static bool sets_something(const struct describe_configs_response *res)
         return false;
 }
 
-static int set_by_kafka(struct cluster *c, const char *const *topics, size_t n, const char *const keys[2],
-                        bool *ret)
+static int describe(struct cluster *c, const char *const *topics, size_t n, struct wire_str *names,
+                    int32_t n_names, void **ret)
 {
-        struct wire_str names[2] = {wire_str(keys[0]), wire_str(keys[1])};
         const struct wire_api *api = wire_api_find(KEY_DESCRIBE_CONFIGS);
         struct describe_configs_request req;
-        void *response;
-        int r;
 
         wire_init(api->request, &req);
         req.resources.n = (int32_t)n;
@@ -278,8 +275,45 @@ static int set_by_kafka(struct cluster *c, const char *const *topics, size_t n, 
                 req.resources.items[i] =
                         (struct describe_configs_request_resource){.resource_type = CONFIG_ENTITY_TOPIC,
                                                                    .resource_name = wire_str(topics[i]),
-                                                                   .configuration_keys = {names, 2}};
-        r = kafka_admin_ask_controller(&c->kafka, api, DESCRIBE_MAX, &req, NULL, &response);
+                                                                   .configuration_keys = {names, n_names}};
+        return kafka_admin_ask_controller(&c->kafka, api, DESCRIBE_MAX, &req, NULL, ret);
+}
+
+static void take_value(const struct describe_configs_response_result *res, const char *const *topics,
+                       size_t n, struct wire_str *values)
+{
+        for (size_t i = 0; res->configs.n > 0 && i < n; i++)
+                if (wire_str_equal(res->resource_name, topics[i]))
+                        values[i] = res->configs.items[0].value;
+}
+
+int config_topics_get(struct cluster *c, const char *const *topics, size_t n, const char *key,
+                      struct wire_str *values)
+{
+        struct wire_str name = wire_str(key);
+
+        for (size_t i = 0; i < n; i += AT_ONCE) {
+                const struct describe_configs_response *res;
+                size_t count = MIN(n - i, (size_t)AT_ONCE);
+                void *response;
+                int r = describe(c, &topics[i], count, &name, 1, &response);
+
+                if (r < 0)
+                        return r;
+                res = response;
+                for (int32_t k = 0; k < res->results.n; k++)
+                        take_value(&res->results.items[k], &topics[i], count, &values[i]);
+        }
+        return 0;
+}
+
+static int set_by_kafka(struct cluster *c, const char *const *topics, size_t n, const char *const keys[2],
+                        bool *ret)
+{
+        struct wire_str names[2] = {wire_str(keys[0]), wire_str(keys[1])};
+        void *response;
+        int r = describe(c, topics, n, names, 2, &response);
+
         if (r == 0)
                 *ret = *ret || sets_something(response);
         return r == -EPROTONOSUPPORT ? 0 : r;

@@ -24,3 +24,7 @@ int config_change(struct cluster *c, const struct config_edit *edits, size_t n) 
  * cannot tell, set nothing. */
 int config_topics_set(struct cluster *c, const char *const *topics, size_t n, const char *const keys[2],
                       bool *ret) must_check;
+/* Sets @values[i] to the value of @key for @topics[i], and leaves it unchanged if there is none. Kafka's
+ * protocol only. */
+int config_topics_get(struct cluster *c, const char *const *topics, size_t n, const char *key,
+                      struct wire_str *values) must_check;

@@ -86,8 +86,8 @@ static int take_results(struct cluster *c, const struct znode_partition_list *l,
         return r;
 }
 
-int reassign_kafka_alter(struct cluster *c, const struct znode_partition_list *l, bool cancel,
-                         struct reassign_result *ret)
+static int alter(struct cluster *c, const struct znode_partition_list *l, bool cancel, bool keep_factor,
+                 struct reassign_result *ret)
 {
         const struct wire_api *api = wire_api_find(KEY_ALTER_PARTITION_REASSIGNMENTS);
         struct alter_partition_reassignments_request req;
@@ -96,6 +96,7 @@ int reassign_kafka_alter(struct cluster *c, const struct znode_partition_list *l
 
         wire_init(api->request, &req);
         req.timeout_ms = (int32_t)MIN(c->o->timeout_ms, (int64_t)INT32_MAX);
+        req.allow_replication_factor_change = !keep_factor;
         req.topics.items = arena_alloc(&c->arena, l->n + 1, sizeof(*req.topics.items));
         if (!req.topics.items)
                 return -ENOMEM;
@@ -107,6 +108,19 @@ int reassign_kafka_alter(struct cluster *c, const struct znode_partition_list *l
                 r = kafka_admin_ask_controller(&c->kafka, api, ALTER_MAX_VERSION, &req, alter_moved,
                                                &response);
         return r < 0 ? r : take_results(c, l, response, ret);
+}
+
+int reassign_kafka_alter(struct cluster *c, const struct znode_partition_list *l, bool cancel,
+                         struct reassign_result *ret)
+{
+        return alter(c, l, cancel, false, ret);
+}
+
+int reassign_kafka_move(struct cluster *c, const struct znode_partition_list *l, struct reassign_result *ret)
+{
+        int r = alter(c, l, false, true, ret);
+
+        return r == -EINVAL ? alter(c, l, false, false, ret) : r; /* version 0 cannot encode the flag */
 }
 
 /* --- list --- */
@@ -219,10 +233,20 @@ int reassign_kafka_moving(struct cluster *c, struct reassign_moving **ret, size_
                                 .adding = t->partitions.items[k].adding_replicas.items,
                                 .n_replicas = (size_t)MAX(t->partitions.items[k].replicas.n, 0),
                                 .n_adding = (size_t)MAX(t->partitions.items[k].adding_replicas.n, 0),
+                                .removing = t->partitions.items[k].removing_replicas.items,
+                                .n_removing = (size_t)MAX(t->partitions.items[k].removing_replicas.n, 0),
                         };
         }
         qsort(all, n, sizeof(*all), by_topic);
         *ret = all;
         *ret_n = n;
         return 0;
+}
+
+const struct reassign_moving *reassign_moving_find(const struct reassign_moving *all, size_t n,
+                                                   const char *topic, int32_t partition)
+{
+        const struct reassign_moving key = {.topic = topic, .partition = partition};
+
+        return n > 0 ? bsearch(&key, all, n, sizeof(*all), by_topic) : NULL;
 }

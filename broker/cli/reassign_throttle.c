@@ -57,6 +57,7 @@ static int by_id(const void *a, const void *b)
 
 struct plan {
         struct cluster *c;
+        const struct metadata_response *online; /* if set, only its brokers are configured */
         struct ids brokers;
         const char *topic; /* whose lists are being made */
         struct buf leaders, followers;
@@ -204,6 +205,8 @@ static int put_brokers(struct plan *p, const char *rate)
         for (size_t i = 0; r == 0 && i < p->brokers.n; i++) {
                 char name[16];
 
+                if (p->online && !cluster_is_live(p->online, p->brokers.items[i]))
+                        continue;
                 (void)snprintf(name, sizeof(name), "%d", p->brokers.items[i]);
                 r = put_edit(p, CONFIG_ENTITY_BROKER, arena_strndup(&p->c->arena, name, strlen(name)),
                              settings);
@@ -218,10 +221,11 @@ static void plan_done(struct plan *p)
         free(p->edits);
 }
 
-int reassign_throttle_set(struct cluster *c, const struct znode_partition_list *wanted,
-                          const struct znode_partition_list *before, int64_t rate, bool *ret_set)
+static int set(struct cluster *c, const struct metadata_response *online,
+               const struct znode_partition_list *wanted, const struct znode_partition_list *before,
+               int64_t rate, bool *ret_set)
 {
-        struct plan p = {.c = c};
+        struct plan p = {.c = c, .online = online};
         struct reassign_moving *moving = NULL;
         size_t n_moving = 0, n_topics;
         int r = 0;
@@ -243,6 +247,21 @@ int reassign_throttle_set(struct cluster *c, const struct znode_partition_list *
         *ret_set = p.n_edits > 0;
         plan_done(&p);
         return r;
+}
+
+int reassign_throttle_set(struct cluster *c, const struct znode_partition_list *wanted,
+                          const struct znode_partition_list *before, int64_t rate, bool *ret_set)
+{
+        return set(c, NULL, wanted, before, rate, ret_set);
+}
+
+int reassign_throttle_set_online(struct cluster *c, const struct znode_partition_list *wanted,
+                                 const struct znode_partition_list *before, int64_t rate,
+                                 const struct metadata_response *m)
+{
+        bool unused;
+
+        return set(c, m, wanted, before, rate, &unused);
 }
 
 /* --- taking it away --- */
@@ -308,22 +327,14 @@ static void say_cleared(const struct plan *p, const char *const *topics, size_t 
         putchar('\n');
 }
 
-int reassign_throttle_clear(struct cluster *c, const struct znode_partition_list *l,
-                            const struct metadata_response *m, bool *ret_was)
+static int clear(struct cluster *c, const char *const *topics, size_t n, const struct metadata_response *m,
+                 bool online_only)
 {
         static const struct config_edit_setting replicas[2] = {{LEADER_REPLICAS, NULL},
                                                                {FOLLOWER_REPLICAS, NULL}};
-        struct plan p = {.c = c};
-        const char **topics = NULL;
-        size_t n = 0;
+        struct plan p = {.c = c, .online = online_only ? m : NULL};
         int r;
 
-        *ret_was = false;
-        r = topics_of(c, l, &topics, &n);
-        if (r == 0)
-                r = find(c, topics, n, ret_was);
-        if (r < 0 || !*ret_was)
-                return r;
         r = concerned_brokers(&p, topics, n, m);
         if (r == 0)
                 r = put_brokers(&p, NULL);
@@ -339,4 +350,88 @@ int reassign_throttle_clear(struct cluster *c, const struct znode_partition_list
                 r = config_change(c, p.edits, p.n_edits);
         plan_done(&p);
         return r;
+}
+
+int reassign_throttle_clear(struct cluster *c, const struct znode_partition_list *l,
+                            const struct metadata_response *m, bool *ret_was)
+{
+        const char **topics = NULL;
+        size_t n = 0;
+        int r;
+
+        *ret_was = false;
+        r = topics_of(c, l, &topics, &n);
+        if (r == 0)
+                r = find(c, topics, n, ret_was);
+        if (r < 0 || !*ret_was)
+                return r;
+        return clear(c, topics, n, m, false);
+}
+
+/* Whether a move away from @broker may have written @list. "*" counts only for a topic so large that
+ * finish_list() may have written it: elsewhere it is the operator's own setting. */
+static bool names_source(struct wire_str list, const struct metadata_response_topic *t, int32_t broker)
+{
+        char entry[32];
+        int n;
+
+        if (wire_str_equal(list, "*") && t->partitions.n > 0) {
+                n = snprintf(entry, sizeof(entry), "%d:%d,", t->partitions.n, broker);
+                return (int64_t)(n + 1) * t->partitions.n * t->partitions.items[0].replica_nodes.n >
+                       MAX_LIST_BYTES;
+        }
+        n = snprintf(entry, sizeof(entry), ":%d,", broker);
+        return list.len >= n && (memmem(list.data, (size_t)list.len, entry, (size_t)n) ||
+                                 memcmp(list.data + list.len - (n - 1), entry, (size_t)n - 1) == 0);
+}
+
+/* A source may have stopped since its rate was set. Only a Stepdown controller can remove that rate. */
+static int clear_offline(struct cluster *c, const int32_t *sources, int32_t n_sources,
+                         const struct metadata_response *m)
+{
+        struct plan p = {.c = c};
+        int r = 0;
+
+        for (int32_t i = 0; r == 0 && i < n_sources; i++)
+                if (!cluster_is_live(m, sources[i]))
+                        r = add(&c->arena, &p.brokers, sources[i]);
+        if (r == 0)
+                r = put_brokers(&p, NULL);
+        if (r == 0)
+                r = config_change(c, p.edits, p.n_edits);
+        plan_done(&p);
+        c->error[0] = '\0';
+        return r == -EPROTO ? 0 : r;
+}
+
+int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int32_t n_sources,
+                                 const struct metadata_response *m, bool *ret_was)
+{
+        size_t total = (size_t)MAX(m->topics.n, 0), n = 0;
+        const char **topics = arena_alloc(&c->arena, total + 1, sizeof(*topics));
+        struct wire_str *lists = arena_alloc(&c->arena, total + 1, sizeof(*lists));
+        int r;
+
+        if (!topics || !lists)
+                return -ENOMEM;
+        for (size_t i = 0; i < total; i++) {
+                topics[i] = arena_strndup(&c->arena, m->topics.items[i].name.data,
+                                          (size_t)m->topics.items[i].name.len);
+                if (!topics[i])
+                        return -ENOMEM;
+        }
+        r = config_topics_get(c, topics, total, LEADER_REPLICAS, lists);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < total; i++)
+                for (int32_t k = 0; k < n_sources; k++)
+                        if (names_source(lists[i], &m->topics.items[i], sources[k])) {
+                                topics[n++] = topics[i];
+                                break;
+                        }
+        *ret_was = n > 0;
+        if (n == 0)
+                return 0;
+        r = clear_offline(c, sources, n_sources, m);
+        return r < 0 ? r : clear(c, topics, n, m, true);
 }

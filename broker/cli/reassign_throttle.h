@@ -15,3 +15,12 @@ int reassign_throttle_clear(struct cluster *c, const struct znode_partition_list
                             const struct metadata_response *m, bool *ret_was) must_check;
 /* Does one of these topics have it? */
 int reassign_throttle_find(struct cluster *c, const struct znode_partition_list *l, bool *ret) must_check;
+
+/* Like reassign_throttle_set(), but skips brokers that are offline in @m: Kafka cannot configure those. */
+int reassign_throttle_set_online(struct cluster *c, const struct znode_partition_list *wanted,
+                                 const struct znode_partition_list *before, int64_t rate,
+                                 const struct metadata_response *m) must_check;
+/* Removes the throttle of completed moves away from the brokers @sources. The throttled replica lists
+ * identify the topics; other topics keep theirs. *ret_was: there was such a throttle. */
+int reassign_throttle_clear_from(struct cluster *c, const int32_t *sources, int32_t n_sources,
+                                 const struct metadata_response *m, bool *ret_was) must_check;
