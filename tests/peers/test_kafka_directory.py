@@ -11,6 +11,8 @@ from harness import PATIENT, ClusterCase
 class KafkaDirectory(ClusterCase):
     brokers = 1
     sidecars = False
+    unwritten = ("recovery-point", "replication")
+    delete_delay_ms = 0
 
     def kcat(self, broker, *args, text=""):
         command = ["kcat", "-b", broker.address, "-t", "compacted", *args]
@@ -27,7 +29,7 @@ class KafkaDirectory(ClusterCase):
         kafka = kafka_peer.KafkaBroker(self.cluster, 2)
         self.cluster.brokers.append(kafka)
         cleaner = {"log.cleaner.enable": "true", "log.cleaner.backoff.ms": 100, "log.cleaner.dedupe.buffer.size": 1 << 21}
-        kafka.configure({**PATIENT, **cleaner, "file.delete.delay.ms": 0})
+        kafka.configure({**PATIENT, **cleaner, "file.delete.delay.ms": self.delete_delay_ms})
         kafka.start()
         self.cluster.wait_brokers(2)
         return kafka
@@ -56,11 +58,19 @@ class KafkaDirectory(ClusterCase):
         self.assertIn(".lock is locked", r.stderr)
 
         kafka.kill(missed=True)
-        (data / "recovery-point-offset-checkpoint").unlink(missing_ok=True)
+        for name in self.unwritten:
+            (data / f"{name}-offset-checkpoint").unlink()
         self.cluster.brokers[-1] = stepdown
         stepdown.start()
         self.cluster.wait_in_sync()
         self.assertEqual(self.records(stepdown), before)
+
+
+class UnfinishedCleanerPass(KafkaDirectory):
+    """The state just before Kafka's cleaner writes its first checkpoint."""
+
+    unwritten = (*KafkaDirectory.unwritten, "cleaner")
+    delete_delay_ms = 600000
 
 
 if __name__ == "__main__":

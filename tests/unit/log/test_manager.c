@@ -308,6 +308,19 @@ static void a_malformed_checkpoint_stops_the_start(void **state)
         }
 }
 
+static void checkpoints_that_kafka_left_empty_are_accepted(void **state)
+{
+        struct log_manager *m = open_manager(state, 1);
+
+        append_many(get(m, "t", 0), 5, (struct made){0}, 1);
+        log_manager_free(m);
+        file_write(tmpdir_path(state, "d0/cleaner-offset-checkpoint"), "", 0);
+        file_write(tmpdir_path(state, "d0/log-start-offset-checkpoint"), "", 0);
+        m = open_manager(state, 1);
+        assert_int_equal(partition_log_end_offset(get(m, "t", 0)), 5);
+        log_manager_free(m);
+}
+
 static void a_deleted_log_is_gone_and_an_interrupted_deletion_is_finished(void **state)
 {
         struct log_manager *m = open_manager(state, 1);
@@ -556,6 +569,7 @@ int main(void)
                 T(what_retention_deleted_is_unlinked_with_the_recovery_points),
                 T(high_watermarks_come_back_for_every_partition),
                 T(a_malformed_checkpoint_stops_the_start),
+                T(checkpoints_that_kafka_left_empty_are_accepted),
                 T(a_deleted_log_is_gone_and_an_interrupted_deletion_is_finished),
                 T(a_deleted_log_stays_readable_for_who_holds_it),
                 T(a_topics_id_stays_with_its_partitions),
