@@ -66,8 +66,8 @@ static bool can_complete(struct planner *p, const struct znode_partition *a, int
 
         if (!cluster_is_live(p->in->metadata, leader)) {
                 (void)snprintf(problem, size,
-                               "partition %.249s-%d has no leader to copy from: start a broker that has its "
-                               "data, or delete the topic",
+                               "partition %.249s-%d has no leader to copy from: if that persists, start a "
+                               "broker that has its data",
                                a->topic, a->partition);
                 return false;
         }

@@ -22,20 +22,29 @@ class DecommissionCase(ClusterCase):
         self.cluster.wait_in_sync()
 
     def decommission(self, *args, status=0, bootstrap=None):
-        r = self.cluster.client("decommission", *args, "--json", "--bootstrap", bootstrap or self.cluster.bootstrap, timeout=180)
+        r = self.cluster.client(
+            "decommission", *args, "--json", "--bootstrap", bootstrap or self.cluster.bootstrap, timeout=180
+        )
         self.assertEqual(r.returncode, status, r.stdout + r.stderr)
         return json.loads(r.stdout)
 
     def begin_slowly(self, broker):
         """Starts a decommission whose throttle is too low for it to finish."""
-        subprocess.run(["kcat", "-b", self.cluster.bootstrap, "-P", "-t", "bulk"], input=(b"x" * 9999 + b"\n") * 800, check=True, timeout=120)
+        subprocess.run(
+            ["kcat", "-b", self.cluster.bootstrap, "-P", "-t", "bulk"],
+            input=(b"x" * 9999 + b"\n") * 800,
+            check=True,
+            timeout=120,
+        )
         output = self.dir / "decommission.log"
         command = [self.cluster.build / "broker/cli/stepdown", "decommission", str(broker), "--throttle", "1000"]
         with output.open("w") as out:
             process = subprocess.Popen([*command, "--bootstrap", self.cluster.bootstrap], stdout=out)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
-        c.wait_for("progress is printed", lambda: (text := output.read_text()).count("moving)") > text.count("(0 moving)"))
+        c.wait_for(
+            "progress is printed", lambda: (text := output.read_text()).count("moving)") > text.count("(0 moving)")
+        )
         return process
 
     def partitions(self, topic=None):
@@ -47,7 +56,9 @@ class DecommissionCase(ClusterCase):
     def throttled(self):
         with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
             parents = ("/config/brokers", "/config/topics")
-            return {name for parent in parents for name in zk.children(parent) if b"throttled" in zk.get(f"{parent}/{name}")}
+            return {
+                name for parent in parents for name in zk.children(parent) if b"throttled" in zk.get(f"{parent}/{name}")
+            }
 
     def kill(self, broker):
         self.cluster[broker].kill(missed=True)
@@ -77,9 +88,12 @@ class RunningBroker(DecommissionCase):
             self.assertEqual(result, {"brokers": [broker.id], "result": "empty", "started": 9, "remaining": 0})
             self.assertEqual((self.replicas(), self.throttled()), (dict.fromkeys(others, 12), set()))
             self.assertEqual(Counter(p["leader"] for p in self.partitions()), dict.fromkeys(others, 4))
-            self.assertIn("status 3", self.decommission(broker.id, "--stop-command", "exit 3", status=FAILED)["message"])
+            self.assertIn(
+                "status 3", self.decommission(broker.id, "--stop-command", "exit 3", status=FAILED)["message"]
+            )
 
-            create = f"{self.cluster.build}/broker/cli/stepdown topics create late --partitions 4 --replication-factor 3"
+            cli = self.cluster.build / "broker/cli/stepdown"
+            create = f"{cli} topics create late --partitions 4 --replication-factor 3"
             stop = f"{create} --bootstrap {broker.address} && kill {broker.pid()}"
             result = self.decommission(broker.id, "--stop-command", stop, bootstrap=broker.address)
             self.assertEqual((result["result"], self.replicas()), ("retired", dict.fromkeys(others, 16)))

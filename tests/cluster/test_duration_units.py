@@ -31,7 +31,9 @@ class DurationUnits(unittest.TestCase):
         self.assertEqual(r.returncode, 0, r.stderr)
         found = warnings(r)
         self.assertRegex(found.pop("drain.deadline"), r"\.yaml:1$")
-        self.assertEqual(found, {"poll.interval": "--set", "drain.reserve": "environment variable STEPDOWN_SIDECAR_DRAIN_RESERVE"})
+        self.assertEqual(
+            found, {"poll.interval": "--set", "drain.reserve": "environment variable STEPDOWN_SIDECAR_DRAIN_RESERVE"}
+        )
 
     def test_every_duration_of_the_sidecar_warns(self):
         keys = re.findall(r"(?m)^(\S+) \(duration", run(*SIDECAR, "--help").stdout)
@@ -40,11 +42,24 @@ class DurationUnits(unittest.TestCase):
 
     def test_the_command_line_warns(self):
         unused = f"http://127.0.0.1:{c.free_port()}"
-        r = run("broker/cli/stepdown", "check", "1", "--endpoints", unused, "--timeout", "100ms", text="drain.deadline: 20\n")
+        r = run(
+            "broker/cli/stepdown",
+            "check",
+            "1",
+            "--endpoints",
+            unused,
+            "--timeout",
+            "100ms",
+            text="drain.deadline: 20\n",
+        )
         self.assertEqual(list(warnings(r)), ["drain.deadline"])
 
     def test_a_unit_in_the_key_is_enough(self):
-        r = run("broker/stepdown-broker", "--check-config", text="broker.id: 1\nzookeeper.connect: zk:2181\nlog.roll.ms: 20\n")
+        r = run(
+            "broker/stepdown-broker",
+            "--check-config",
+            text="broker.id: 1\nzookeeper.connect: zk:2181\nlog.roll.ms: 20\n",
+        )
         self.assertEqual((r.returncode, warnings(r)), (0, {}), r.stderr)
 
 

@@ -28,7 +28,11 @@ class KafkaDirectory(ClusterCase):
             self.skipTest(str(e))
         kafka = kafka_peer.KafkaBroker(self.cluster, 2)
         self.cluster.brokers.append(kafka)
-        cleaner = {"log.cleaner.enable": "true", "log.cleaner.backoff.ms": 100, "log.cleaner.dedupe.buffer.size": 1 << 21}
+        cleaner = {
+            "log.cleaner.enable": "true",
+            "log.cleaner.backoff.ms": 100,
+            "log.cleaner.dedupe.buffer.size": 1 << 21,
+        }
         kafka.configure({**PATIENT, **cleaner, "file.delete.delay.ms": self.delete_delay_ms})
         kafka.start()
         self.cluster.wait_brokers(2)
