@@ -7,8 +7,8 @@
 
 #include "base/clock.h"
 #include "base/parse.h"
+#include "cli/elect_leaders.h"
 #include "cli/reassign_throttle.h"
-#include "wire/elect_leaders.h"
 #include "wire/error.h"
 
 #define POLL_US   500000
@@ -157,29 +157,11 @@ static int advance(struct run *run)
         return start_moves(d);
 }
 
-static bool election_moved(const void *response)
-{
-        return ((const struct elect_leaders_response *)response)->error_code == KAFKA_NOT_CONTROLLER;
-}
-
-/* A reassignment keeps a leader that stays, even if it is no longer the preferred replica. Partitions whose
- * preferred replica cannot lead are no reason to fail. */
-static int elect_preferred(struct cluster *c)
-{
-        const struct wire_api *api = wire_api_find(KEY_ELECT_LEADERS);
-        struct elect_leaders_request req;
-        void *response;
-
-        wire_init(api->request, &req);
-        req.topic_partitions.n = -1;
-        req.timeout_ms = (int32_t)MIN(c->o->timeout_ms, (int64_t)INT32_MAX);
-        return kafka_admin_ask_controller(&c->kafka, api, 2, &req, election_moved, &response);
-}
-
 /* 1: finished. 0: in progress. -EBUSY: nothing can progress. Other errors are those of the requests. */
 static int act(struct run *run)
 {
         struct decommission *d = run->d;
+        const struct elect_leaders_response *elected;
         bool throttled = false;
         int r;
 
@@ -196,7 +178,10 @@ static int act(struct run *run)
                                                        "registered: check that it stops");
                 return -EBUSY;
         }
-        r = run->saw_replicas || decommission_is_online(d) ? elect_preferred(d->c) : 0;
+        /* A reassignment keeps a leader that stays, even if it is no longer the preferred replica. A
+         * preferred replica that cannot lead is no reason to fail. */
+        if (run->saw_replicas || decommission_is_online(d))
+                r = elect_leaders(d->c, ELECT_PREFERRED, NULL, &elected);
         return r < 0 ? r : 1;
 }
 
