@@ -36,7 +36,15 @@ class Waiting(OutputCase):
     def test_wait_prints_progress_without_a_terminal(self):
         self.stop_broker_3()
         self.addCleanup(self.cli_drain, 2, "--undo")
-        command = [self.cluster.build / "broker/cli/stepdown", "drain", "--wait", "--deadline", "60s", "--config", self.cluster[2].dir / "sidecar.yaml"]
+        command = [
+            self.cluster.build / "broker/cli/stepdown",
+            "drain",
+            "--wait",
+            "--deadline",
+            "60s",
+            "--config",
+            self.cluster[2].dir / "sidecar.yaml",
+        ]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as p:
             line = next((x for x in p.stderr if "drain slot" in x), "")
             p.terminate()
@@ -65,7 +73,10 @@ class AffectedTopics(OutputCase):
         for args in ([], ["--socket", ""]):
             r = self.cli_drain(2, "--wait", "--result-file", record, *args)
             self.assertRegex(r.stdout, "unavailable .*: big lonely\n.*acks=all .*: couple\n")
-            self.assertEqual(json.loads(record.read_text())["affected_topics"], {"unavailable": ["big", "lonely"], "unwritable": ["couple"], "omitted": 0})
+            self.assertEqual(
+                json.loads(record.read_text())["affected_topics"],
+                {"unavailable": ["big", "lonely"], "unwritable": ["couple"], "omitted": 0},
+            )
         self.assertIn("big lonely", self.cli_drain(2, "--status").stdout)
         self.assertNotIn("lonely", self.cli_drain(2, "--undo").stdout)
         restart = f"{c.SUPPORT}/service --dir {self.cluster.dir} restart {{broker}}"

@@ -27,8 +27,12 @@ class ScaleDown(DrainCase):
         self.cluster[3].stop()
         c.wait_for("the holder is down", lambda: (h := self.holder()) and h["state"] == "down")
         plan = self.dir / "plan.json"
-        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": "moved", "partition": 0, "replicas": [1, 2]}]}))
-        r = self.cluster.client("reassign", "--manual-assignment-json-file", plan, "--execute", "--bootstrap", self.cluster.bootstrap)
+        plan.write_text(
+            json.dumps({"version": 1, "partitions": [{"topic": "moved", "partition": 0, "replicas": [1, 2]}]})
+        )
+        r = self.cluster.client(
+            "reassign", "--manual-assignment-json-file", plan, "--execute", "--bootstrap", self.cluster.bootstrap
+        )
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
         self.assert_next_drain_starts()
 

@@ -27,7 +27,11 @@ class RestartAll(HostsCase):
         for i in self.cluster.ids:
             self.rewrite(i, "sidecar.yaml", lambda before: before + "shutdown.delay: true\n")
             self.systemctl(i, "restart", "systemd-logind", SIDECAR)
-            c.wait_for("the sidecar holds the lock", lambda i=i: "Stepdown" in self.sh(i, "systemd-inhibit --list").stdout, interval=0.1)
+            c.wait_for(
+                "the sidecar holds the lock",
+                lambda i=i: "Stepdown" in self.sh(i, "systemd-inhibit --list").stdout,
+                interval=0.1,
+            )
 
     def tearDown(self):
         """Sidecars that booted with this test's configuration must not keep it."""
@@ -38,7 +42,11 @@ class RestartAll(HostsCase):
     def assert_all_drained(self):
         for i in self.cluster.ids:
             last = self.result(i)
-            self.assertEqual((last["verdict"], last["intent"], last["remaining"], last["service_result"]), ("drained", "restart", 0, "success"), last)
+            self.assertEqual(
+                (last["verdict"], last["intent"], last["remaining"], last["service_result"]),
+                ("drained", "restart", 0, "success"),
+                last,
+            )
 
     def reboot_all(self):
         self.shut_down_hosts("reboot")
@@ -64,7 +72,10 @@ class RestartAll(HostsCase):
             self.join(restart)
         for i in self.cluster.ids:
             self.assertEqual(self.journal(i, BROKER, "EVENT=cluster-stop"), "")
-            self.assertIn('"remaining": 0,', (self.cluster.root(i) / "var/lib/stepdown-broker/data/last-handover.json").read_text())
+            self.assertIn(
+                '"remaining": 0,',
+                (self.cluster.root(i) / "var/lib/stepdown-broker/data/last-handover.json").read_text(),
+            )
 
     def test_concurrent_reboots_drain_one_at_a_time(self):
         self.reboot_all()
