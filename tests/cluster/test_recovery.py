@@ -7,9 +7,10 @@ import shlex
 import shutil
 import subprocess
 
+from kafka.admin import ConfigResource, KafkaAdminClient
+
 import cluster as c
 from harness import ClusterCase
-from kafka.admin import ConfigResource, KafkaAdminClient
 from zk_client import ZooKeeperClient
 
 TOPIC_NUMBERS = itertools.count()

@@ -229,7 +229,8 @@ class Reconnects(SessionCase):
         for b in self.cluster.brokers:
             c.wait_for("its session is gone", lambda b=b: self.registration(b) == 0, 30)
             self.assertTrue(b.running())
-            self.assertEqual(b.request("GET", "/readyz")[0], 503)
+            self.assertFalse(b.try_get("/v1/broker")["lease_valid"])
+        self.load.wait_acked(500)
         for p in self.proxies.values():
             p.set(PASS)
         for b, epoch in old.items():

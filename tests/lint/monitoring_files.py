@@ -35,7 +35,7 @@ class Files(unittest.TestCase):
         self.assertEqual([name for name, _ in m.wanted() if not m.is_exported(name, metrics)], [])
 
     def test_an_alert_says_how_bad_it_is_and_what_to_do(self):
-        rules, known = m.rules(), anchors(OPERATIONS)
+        rules = m.rules()
         self.assertEqual([n for n, k in collections.Counter(r["alert"] for r in rules).items() if k > 1], [])
         for r in rules:
             with self.subTest(alert=r["alert"]):

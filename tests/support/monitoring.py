@@ -62,12 +62,16 @@ def is_exported(name, metrics):
     return metrics.get(name) is False or (base != name and metrics.get(base) is True)
 
 
+# These have series only while a fault lasts; the test of that fault checks them.
+ONLY_IN_FAULTS = {"stepdown_controller_partition_waiting"}
+
+
 def missing(program, text):
     """What the two files ask of this program and its /metrics does not have."""
     lines, metrics = text.splitlines(), exported_by(program)
     return sorted({
         f"{name} {label}={value}"
-        for name, labels in wanted() if is_exported(name, metrics)
+        for name, labels in wanted() if is_exported(name, metrics) and name not in ONLY_IN_FAULTS
         for label, values in (labels or {"": [""]}).items()
         for value in values
         if not any(re.match(name + r"[ {]", line) and (not label or f'{label}="{value}"' in line) for line in lines)

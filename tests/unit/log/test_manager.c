@@ -68,6 +68,60 @@ static struct partition_log *get(struct log_manager *m, const char *topic, int32
         return l;
 }
 
+/* Closes cleanly after a run in broker epoch 10. */
+static void run_with_one_log(void **state)
+{
+        struct log_manager *m = open_manager(state, 1);
+
+        log_manager_add_broker_epoch(m, 10);
+        append_many(get(m, "t", 0), 100, (struct made){0}, 1);
+        assert_int_equal(log_manager_close_clean(m), 0);
+}
+
+static enum log_integrity integrity_after_restart(void **state, int64_t epoch, int64_t in_sync_epoch)
+{
+        struct log_manager *m = open_manager(state, 1);
+        enum log_integrity integrity;
+
+        log_manager_add_broker_epoch(m, epoch);
+        integrity = log_manager_integrity(m, "t", 0, in_sync_epoch);
+        assert_int_equal(log_manager_close_clean(m), 0);
+        return integrity;
+}
+
+static void a_log_is_intact_across_clean_restarts_until_a_crash(void **state)
+{
+        run_with_one_log(state);
+        assert_int_equal(integrity_after_restart(state, 20, 10), LOG_INTACT);
+        assert_int_equal(integrity_after_restart(state, 30, 10), LOG_INTACT);
+        assert_int_equal(integrity_after_restart(state, 40, 35), LOG_DAMAGED); /* a run on other files */
+        log_manager_free(open_manager(state, 1));
+        assert_int_equal(integrity_after_restart(state, 50, 40), LOG_UNVERIFIED);
+        assert_int_equal(integrity_after_restart(state, 60, 40), LOG_UNVERIFIED);
+        assert_int_equal(integrity_after_restart(state, 70, 50), LOG_INTACT);
+}
+
+static void a_log_without_its_oldest_segment_is_damaged(void **state)
+{
+        run_with_one_log(state);
+        assert_int_equal(unlink(tmpdir_path(state, "d0/t-0/00000000000000000000.log")), 0);
+        assert_int_equal(integrity_after_restart(state, 20, 10), LOG_DAMAGED);
+        assert_int_equal(integrity_after_restart(state, 30, 10), LOG_DAMAGED);
+}
+
+static void a_malformed_inventory_leaves_logs_unverified(void **state)
+{
+        static const char *const texts[] = {
+                "", "[]", "{\"version\":1,\"broker_epochs\":7,\"logs\":null}",
+                "{\"version\":1,\"broker_epochs\":[10],\"logs\":{\"t-0\":[100,1,99,false]}}"};
+
+        run_with_one_log(state);
+        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+                file_write(tmpdir_path(state, "d0/.stepdown_inventory"), texts[i], strlen(texts[i]));
+                assert_int_equal(integrity_after_restart(state, 20, 10), LOG_UNVERIFIED);
+        }
+}
+
 static void logs_are_created_where_the_fewest_are_and_found_again(void **state)
 {
         struct log_manager *m = open_manager(state, 2);
@@ -557,6 +611,9 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, quiet_setup, tmpdir_teardown)
+                T(a_log_is_intact_across_clean_restarts_until_a_crash),
+                T(a_log_without_its_oldest_segment_is_damaged),
+                T(a_malformed_inventory_leaves_logs_unverified),
                 T(logs_are_created_where_the_fewest_are_and_found_again),
                 T(names_that_no_topic_has_are_refused),
                 T(a_directory_in_use_is_refused),

@@ -7,18 +7,29 @@
 
 #define MANY 3
 
-static int setup(void **state)
+static int start(void **state, int64_t confirmation_ms)
 {
         struct node *n = calloc(1, sizeof(*n));
 
         assert_non_null(n);
         node_init(n, 1);
         n->options.fetch_session_slots = 2;
+        n->options.confirmation_ms = confirmation_ms;
         node_start(n);
         for (int32_t p = 0; p < MANY; p++)
                 assert_int_equal(lai(n, &(struct lai){.partition = p, .leader = 1, .epoch = 5}), KAFKA_NONE);
         *state = n;
         return 0;
+}
+
+static int setup(void **state)
+{
+        return start(state, 0);
+}
+
+static int setup_serving_outages(void **state)
+{
+        return start(state, 60000);
 }
 
 /* --- words --- */
@@ -603,6 +614,30 @@ static void a_consumer_at_a_leader_without_lease_is_told_so(void **state)
         outcome_done(&o);
 }
 
+static void a_consumer_keeps_its_session_while_the_isr_confirms_the_leader(void **state)
+{
+        struct node *n = *state;
+        struct outcome o;
+        int32_t id;
+
+        write_to(n, 0);
+        id = begin(n, 0);
+        atomic_store(&n->lease, false);
+        for (int32_t follower = 2; follower <= 3; follower++) {
+                struct wish w = {.epoch = -1, .replica_id = follower, .n_asked = 1};
+
+                w.asked[0].offset = 1;
+                ask(n, &w, &o);
+                assert_int_equal(said(answer(&o), 0)->error_code, KAFKA_NONE);
+                outcome_done(&o);
+        }
+        ask(n, &(struct wish){.id = id, .epoch = 1}, &o);
+        assert_int_equal(said(answer(&o), 0)->high_watermark, 1);
+        assert_int_equal(said(answer(&o), 1)->error_code,
+                         KAFKA_NOT_LEADER_OR_FOLLOWER); /* idle and unconfirmed */
+        outcome_done(&o);
+}
+
 /* --- many threads --- */
 
 struct crowd {
@@ -787,6 +822,9 @@ int main(void)
                 TEST(a_topic_by_name_works_as_well),
                 TEST(a_partition_that_goes_is_an_error_and_one_that_comes_is_found),
                 TEST(a_consumer_at_a_leader_without_lease_is_told_so),
+                cmocka_unit_test_setup_teardown(
+                        a_consumer_keeps_its_session_while_the_isr_confirms_the_leader, setup_serving_outages,
+                        node_teardown),
                 TEST(nothing_is_missed_while_others_write),
                 TEST(strangers_in_a_session_do_no_harm),
         };
