@@ -88,6 +88,9 @@ static bool is_at_rest(const struct partition *p, const struct partition_fetch *
         if (f->replica_id < 0)
                 return true;
         r = leader_find_replica(&p->leader, f->replica_id);
+        /* A follower whose removal from the ISR is pending rejoins only if its later fetches are counted. */
+        if (r && p->leader.isr_state != ISR_STEADY && !r->in_proposal)
+                return false;
         return r && r->in_isr && r->leo == f->offset && p->hw == f->offset;
 }
 

@@ -404,6 +404,39 @@ static void who_is_out_of_sync_has_not_long_to_wait(void **state)
         answer_proposal(n, KAFKA_NONE, 2);
 }
 
+/* The partition is idle, so no append makes the session check the follower again. */
+static void a_follower_that_catches_up_during_its_removal_rejoins_the_isr(void **state)
+{
+        struct node *n = *state;
+        struct wish w = {.replica_id = 2, .n_asked = 1};
+        int64_t deadline_ms;
+        struct replica_info i;
+        struct outcome o;
+
+        node_stop(n);
+        n->options.replica_lag_time_max_ms = 200;
+        node_start(n);
+        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5}), KAFKA_NONE);
+        assert_true(proposal_arrived(n));
+        assert_int_equal(n->n_isr, 1);
+        ask(n, &w, &o);
+        w = (struct wish){.id = answer(&o)->session_id, .replica_id = 2, .wait_ms = 20};
+        outcome_done(&o);
+        answer_proposal(n, KAFKA_NONE, 1);
+        deadline_ms = clock_mono_ms() + DEADLINE_MS;
+        do {
+                assert_true(clock_mono_ms() < deadline_ms);
+                w.epoch++;
+                ask(n, &w, &o);
+                assert_int_equal(answer(&o)->error_code, KAFKA_NONE);
+                outcome_done(&o);
+                info(n, 0, &i);
+        } while (i.n_isr > 1 || !i.isr_change_pending);
+        assert_true(proposal_arrived(n));
+        assert_int_equal(n->n_isr, 2);
+        answer_proposal(n, KAFKA_NONE, 2);
+}
+
 static void without_room_everything_is_said_each_time(void **state)
 {
         struct node *n = *state;
@@ -816,6 +849,7 @@ int main(void)
                 TEST(an_append_is_seen_by_requests_that_overtake_each_other),
                 TEST(who_was_left_out_has_the_next_answer),
                 TEST(what_another_session_said_last_stands),
+                TEST(a_follower_that_catches_up_during_its_removal_rejoins_the_isr),
                 TEST(session_ids_select_kafkas_first_cache_shard),
                 TEST(who_has_gone_leaves_no_session),
                 TEST(a_name_that_no_topic_can_have_is_not_kept),
