@@ -104,12 +104,12 @@ static json_t *budget_json(const struct broker_check *c, int64_t budget_ms)
 static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
 {
         enum stop_risk worst = stop_check_worst(&c->sum);
-        json_t *o =
-                json_pack("{s:i, s:I, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s}", "broker", (int)c->broker_id,
-                          "epoch", (json_int_t)c->broker_epoch, "safe", (int)(worst <= STOP_ONE_COPY),
-                          "worst", stop_risk_name(worst), "partitions", (int)c->sum.partitions, "replicas",
-                          (int)c->replicas, "leaders", (int)c->sum.leaders, "stuck", (int)c->stuck, "delays",
-                          (int)c->sum.delays, "drain_state", drain_state_name(c->drain));
+        json_t *o = json_pack("{s:i, s:I, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s}", "broker",
+                              (int)c->broker_id, "epoch", (json_int_t)c->broker_epoch, "safe",
+                              (int)(worst <= STOP_ONE_COPY && c->zookeeper_available), "worst",
+                              stop_risk_name(worst), "partitions", (int)c->sum.partitions, "replicas",
+                              (int)c->replicas, "leaders", (int)c->sum.leaders, "stuck", (int)c->stuck,
+                              "delays", (int)c->sum.delays, "drain_state", drain_state_name(c->drain));
         json_t *risks = json_object(), *draining = json_array();
 
         for (int i = N_STOP_RISKS - 1; i > STOP_SAFE; i--)

@@ -257,6 +257,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (r != CLI_OK)
                 return r;
         r = judge(&o, v);
+        if (r == CLI_OK && !admin_flag(v, "zookeeper_available"))
+                r = CLI_INCOMPLETE; /* no leader can move, and no ISR can shrink */
         print_check(v, r);
         json_decref(v);
         return r;

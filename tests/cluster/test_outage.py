@@ -39,6 +39,7 @@ class Serve(OutageCase):
                 load.wait_acked(50)
                 self.assertEqual(link.fetch("idle", 0)["error"], NONE)
             self.assertEqual(self.readiness(), [200] * 3)
+            self.assertEqual(self.cluster.client("check", 2, "--endpoints", self.cluster.endpoints()).returncode, 75)
             self.assert_complete()  # a new idempotent producer and a new consumer
             self.assertEqual(link.produce("idle", k.batch(), acks=1)["error"], NONE)
             self.assertEqual(link.fetch("idle", 0)["hw"], 1)
