@@ -71,6 +71,7 @@ class LoadedCluster:
         for broker in self.cluster.brokers:
             require(broker.running(), f"broker {broker.id} exited with status {broker.process.returncode}")
             require(broker.pid("sidecar"), f"the sidecar of broker {broker.id} exited")
+        c.wait_for("every broker has a ZooKeeper lease", self.leases_are_valid, 60, POLL_S)
         self.cluster.wait_in_sync(interval=POLL_S)
         c.wait_for("the drain slot is free", self.slot_is_free, 60, POLL_S)
         self.expect_progress()
@@ -78,6 +79,10 @@ class LoadedCluster:
         self.cluster.wait_in_sync(interval=POLL_S)
         for workload in self.workloads:
             workload.on_healthy()
+
+    def leases_are_valid(self):
+        """Without ZooKeeper, brokers keep serving and report the last known state, which may look healthy."""
+        return all((b.try_get("/v1/broker") or {}).get("lease_valid") for b in self.cluster.brokers)
 
     def slot_is_free(self):
         status = self.cluster.get("/v1/brokers/1/drain")
