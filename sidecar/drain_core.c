@@ -453,6 +453,19 @@ static bool refuses_single(const struct drain *d, int32_t led)
         return d->params.single == DRAIN_SINGLE_REFUSE && d->initial == DRAIN_UNKNOWN && led > 0;
 }
 
+/* A broker epoch also ends when the ZooKeeper session expires. The process then registers again and still has
+ * to be drained, so as long as it responds, its own response decides (on_broker_epoch()). */
+static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
+{
+        if (d->process_ms == 0 || d->broker_silent) {
+                end(d, verdict, DRAIN_WHY_NONE, now_ms, fx);
+                return;
+        }
+        d->failures++;
+        d->backoff_ms = d->params.poll_ms;
+        d->why = DRAIN_WHY_DISAGREE;
+}
+
 static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
         enum controller_drain_state state = ev->controller.state;
@@ -467,7 +480,7 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
                         end(d, DRAIN_ABORTED, d->why, now_ms, fx);
         } else if (state == CONTROLLER_STALE ||
                    (d->epoch != DRAIN_UNKNOWN && ev->controller.epoch > d->epoch)) {
-                end(d, DRAIN_STALE, DRAIN_WHY_NONE, now_ms, fx);
+                on_epoch_over(d, DRAIN_STALE, now_ms, fx);
         } else if (state == CONTROLLER_CLUSTER_STOP) {
                 end(d, DRAIN_CLUSTER_STOP, DRAIN_WHY_NONE, now_ms, fx);
         } else if (was_cancelled(d, call, ev)) {
@@ -492,7 +505,7 @@ static void on_unknown_broker(struct drain *d, enum drain_call call, uint32_t ra
         /* L3: done. But a broker that says it leads partitions is not done, whatever this controller knows;
          * what it said before it fell silent does not count. */
         if (d->leaders <= 0 || d->broker_silent) {
-                end(d, DRAIN_UNKNOWN_BROKER, DRAIN_WHY_NONE, now_ms, fx);
+                on_epoch_over(d, DRAIN_UNKNOWN_BROKER, now_ms, fx);
                 return;
         }
         retry_elsewhere(d, call, random, fx);
@@ -568,7 +581,7 @@ static void on_refusal(struct drain *d, const struct drain_event *ev, int64_t no
         } else if (meaning == MEANS_UNKNOWN_BROKER) {
                 on_unknown_broker(d, call, ev->random, now_ms, fx);
         } else if (meaning == MEANS_STALE) {
-                end(d, DRAIN_STALE, DRAIN_WHY_NONE, now_ms, fx);
+                on_epoch_over(d, DRAIN_STALE, now_ms, fx);
         } else {
                 d->contact_ms = now_ms; /* 409, 429: a controller said this, so there is one */
                 retry_elsewhere(d, call, ev->random, fx);
@@ -588,6 +601,25 @@ static void on_failure(struct drain *d, const struct drain_event *ev, int64_t no
         set_trouble(d, d->zookeeper_down ? DRAIN_WHY_ZOOKEEPER : DRAIN_WHY_NO_CONTROLLER);
 }
 
+static void on_broker_epoch(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+                            struct drain_effects *fx)
+{
+        if (d->epoch == DRAIN_UNKNOWN)
+                d->epoch = ev->broker.epoch;
+        if (d->epoch != DRAIN_UNKNOWN && ev->broker.epoch == d->epoch)
+                d->process_ms = ev->broker.process_ms;
+        if (ev->broker.epoch <= d->epoch || d->state == DRAIN_UNDOING)
+                return;
+        if (d->process_ms == 0 || ev->broker.process_ms != d->process_ms) {
+                end(d, DRAIN_STALE, DRAIN_WHY_NONE, now_ms, fx); /* D2: the drain was its predecessor's */
+                return;
+        }
+        d->epoch = ev->broker.epoch;
+        d->failures = d->tried = 0;
+        drop_calls(d, fx);
+        request_again(d, DRAIN_CALL_NONE, ev->random, fx);
+}
+
 static void on_broker_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                              struct drain_effects *fx)
 {
@@ -599,10 +631,7 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
         /* Who has no controller to ask takes the broker's word on what is missing (L5). */
         if (d->failures > 0)
                 d->zookeeper_down = ev->broker.zookeeper_down;
-        if (d->epoch == DRAIN_UNKNOWN)
-                d->epoch = ev->broker.epoch;
-        else if (ev->broker.epoch > d->epoch && d->state != DRAIN_UNDOING)
-                end(d, DRAIN_STALE, DRAIN_WHY_NONE, now_ms, fx); /* D2: the drain was its predecessor's */
+        on_broker_epoch(d, ev, now_ms, fx);
         if (d->state == DRAIN_REQUESTING && refuses_single(d, ev->broker.single))
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_SINGLE, now_ms, fx);
 }

@@ -156,6 +156,7 @@ struct drain_event {
         } controller;
         struct { /* the broker's own view */
                 int64_t epoch;
+                int64_t process_ms;      /* when its process started; 0: not reported */
                 int32_t leaders, single; /* single: led with one replica, not among the others */
                 bool zookeeper_down;
         } broker;
@@ -193,6 +194,7 @@ struct drain {
         int failures;         /* controller calls that failed since the last answer */
 
         int64_t epoch;
+        int64_t process_ms; /* start time of the process that was seen in that epoch; 0: unknown */
         int64_t generation; /* of the controller that accepted the drain */
         int64_t zero_ms; /* since when it leads nothing while the controller is still at work; or DRAIN_NEVER
                           */

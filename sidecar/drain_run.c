@@ -288,6 +288,7 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 run->broker_message[0] = '\0';
                 ev.type = DRAIN_EV_BROKER_ANSWER;
                 ev.broker.epoch = a->epoch;
+                ev.broker.process_ms = a->started_real_ms;
                 ev.broker.leaders = a->leaders;
                 ev.broker.single = a->leaders_rf1;
                 ev.broker.zookeeper_down = a->zookeeper_down;
