@@ -83,6 +83,8 @@ struct server {
         struct loop_timer *watchdog_timer;
 
         /* the hand-over (shutdown.c) */
+        int32_t led_at_stop;
+        bool lingering; /* the transfer is complete; connections stay open briefly to redirect clients */
         int32_t attempts_left;
         bool attempt_in_flight;
         int64_t lease_seen_ms; /* there was a lease then */

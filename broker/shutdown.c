@@ -27,7 +27,8 @@
 #define SLOT_WAIT_MS       1000 /* a request that waits for the slot is answered by then */
 #define SLOT_PAUSE_MS      100
 #define TURN_PAUSE_MS      1000
-#define LEAVING_MS         5000  /* less than the 10 s that Docker gives a process */
+#define LEAVING_MS         5000 /* less than the 10 s that Docker gives a process */
+#define LINGER_MS          500
 #define MANAGED_WAIT_MS    60000 /* under systemd, whose timer we extend: TimeoutStopSec= is 90 s */
 
 struct shutdown_call {
@@ -109,7 +110,13 @@ static void finish_handover(struct server *s, bool complete)
                              "elects one",
                              SL_MESSAGE_ID("ddc06089e63d4789ac928918c2474fdd"), SL_INT("leaders_left", left));
         record(s, complete ? "drained" : "incomplete", left);
-        server_take_down(s);
+        /* Clients request metadata about 100 ms after an error. If their only connection is closed by then,
+         * librdkafka stalls for up to two seconds. */
+        s->lingering = complete && s->led_at_stop > left;
+        if (s->lingering)
+                loop_timer_arm(s->handover_timer, LINGER_MS, 0);
+        else
+                server_take_down(s);
 }
 
 static void try_handover(struct server *s);
@@ -269,6 +276,10 @@ static int on_handover_timer(struct loop *l, void *userdata)
 
         if (s->state != SERVER_HANDING_OVER)
                 return 0;
+        if (s->lingering) {
+                server_take_down(s);
+                return 0;
+        }
         if (no_quorum(s)) {
                 slog_warning("handover-no-quorum", "ZooKeeper does not answer: nothing can be handed over");
                 finish_handover(s, false);
@@ -297,6 +308,8 @@ int server_init_shutdown(struct server *s)
 
 void server_on_handover_session_lost(struct server *s)
 {
+        if (s->lingering)
+                return;
         slog_warning("handover-session-lost",
                      "the ZooKeeper session was lost during the hand-over: nothing is led any more, and the "
                      "controller elects new leaders by itself");
@@ -315,7 +328,7 @@ static void leave_while_loading(struct server *s)
 
 void server_stop(struct server *s, const char *why)
 {
-        if (s->state >= SERVER_STOPPING)
+        if (s->state >= SERVER_STOPPING || s->lingering)
                 return;
         slog_notice("server-stop", "the broker was told to stop", SL_STR("why", why));
         if (s->loading)
@@ -337,7 +350,8 @@ void server_stop(struct server *s, const char *why)
         server_set_state(s, SERVER_HANDING_OVER);
         /* What is moved away now is not fetched any more, so that this broker stays out of the ISR (R9). */
         replica_manager_begin_shutdown(s->replicas);
-        handover_record_begin(&s->handover, why, leaders_left(s));
+        s->led_at_stop = leaders_left(s);
+        handover_record_begin(&s->handover, why, s->led_at_stop);
         s->attempts_left = s->config->controlled_shutdown_max_retries;
         s->moves_left = CONTROLLERS_MAX;
         s->lease_seen_ms = loop_now_ms(s->control_loop);
