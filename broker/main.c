@@ -9,8 +9,8 @@
 #include "base/process_metrics.h"
 #include "base/signals.h"
 #include "base/slog.h"
-#include "config.h"
-#include "server.h"
+#include "config/config.h"
+#include "server/server.h"
 
 #define MAX_OVERRIDES     64
 #define EXIT_SESSION_LOST 75 /* EX_TEMPFAIL: another start may do */

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/config.h"
-#include "config.h"
+#include "config/config.h"
 #include "kit.h"
 #include "sidecar_config.h"
 

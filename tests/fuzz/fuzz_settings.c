@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/throttled_list.h"
-#include "settings.h"
+#include "config/settings.h"
 
 static void check_setting(const char *name, const char *value)
 {

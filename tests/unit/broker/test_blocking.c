@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "blocking.h"
+#include "server/blocking.h"
 
 struct fixture {
         struct loop *loop;

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 #include <errno.h>
 
-#include "controller_link.h"
+#include "server/controller_link.h"
 #include "wire/codec.h"
 #include "wire/create_topics.h"
 

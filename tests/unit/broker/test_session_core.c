@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "session_core.h"
+#include "server/session_core.h"
 
 static const struct session_policy reconnect = {
         .policy = SESSION_POLICY_RECONNECT, .max_attempts = 3, .backoff_ms = 500};

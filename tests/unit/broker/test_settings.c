@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "settings.h"
+#include "config/settings.h"
 
 static void assert_says(enum settings_scope scope, const char *name, const char *value, const char *sentence)
 {

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "topic_configs.h"
+#include "config/topic_configs.h"
 
 /* The calls that wait for an answer, oldest first. */
 static struct call {

@@ -3,7 +3,7 @@
  * over from ZooKeeper, and what DescribeConfigs and CreateTopics tell are all read from them. Pure. */
 #pragma once
 
-#include "config.h"
+#include "config/config.h"
 #include "log/partition_log.h"
 
 enum settings_scope { SETTINGS_TOPIC, SETTINGS_BROKER, N_SETTINGS_SCOPES };

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "base/loop.h"
-#include "settings.h"
+#include "config/settings.h"
 #include "zk/zk.h"
 
 struct broker_configs;

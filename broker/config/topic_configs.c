@@ -1,5 +1,5 @@
 /* A map of the topics whose configuration has been read, and one ZooKeeper read a topic that has not. */
-#include "topic_configs.h"
+#include "config/topic_configs.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* One thread, and a timer on the loop that looks at it. */
-#include "blocking.h"
+#include "server/blocking.h"
 
 #include <errno.h>
 #include <pthread.h>

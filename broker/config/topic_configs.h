@@ -5,7 +5,7 @@
 
 #include "api/api.h"
 #include "base/loop.h"
-#include "settings.h"
+#include "config/settings.h"
 #include "zk/zk.h"
 
 struct topic_configs;

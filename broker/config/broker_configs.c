@@ -1,6 +1,6 @@
 /* Both znodes are read one after the other whenever one of them may have changed; a change during a reading
  * makes another one. */
-#include "broker_configs.h"
+#include "config/broker_configs.h"
 
 #include <errno.h>
 #include <stdio.h>

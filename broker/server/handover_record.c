@@ -1,5 +1,5 @@
 /* One JSON object with the members that the sidecar's record has (docs/events.md); see the header. */
-#include "handover_record.h"
+#include "server/handover_record.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -5,7 +5,7 @@
  * before a new one is opened, and is led again only when LeaderAndIsr says so (zk-fencing §2.5 rule 4;
  * docs/decisions/0003): the controller sees the new epoch as a bounce and elects anew. Under the policy
  * `shutdown`, or when every attempt at a new session has failed, the broker stops instead, logs closed. */
-#include "server_internal.h"
+#include "server/server_internal.h"
 
 #include <errno.h>
 #include <stdatomic.h>

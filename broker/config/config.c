@@ -1,6 +1,6 @@
 /* The table of configuration keys. A row carries its help text: --help-config and the manual page print it.
  */
-#include "config.h"
+#include "config/config.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "session_core.h"
+#include "server/session_core.h"
 
 #define AT(member) offsetof(struct broker_config, member)
 #define MINUTE_MS  (INT64_C(60) * 1000)

@@ -4,7 +4,7 @@
  * order they were posted, so whatever other threads posted while a step ended them (requests of the
  * controller, completions of ZooKeeper) has run before the next step frees what it needs. Each step goes on
  * when an earlier one failed: a broken part must not keep the others from closing well. */
-#include "server_internal.h"
+#include "server/server_internal.h"
 
 #include <stdatomic.h>
 #include <systemd/sd-daemon.h>

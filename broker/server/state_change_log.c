@@ -1,5 +1,5 @@
 /* One mutex, one append a call; the size is counted, not asked for. */
-#include "state_change_log.h"
+#include "server/state_change_log.h"
 
 #include <errno.h>
 #include <fcntl.h>

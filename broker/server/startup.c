@@ -1,5 +1,5 @@
 /* Bring the modules up, bottom first: logs, replicas, controller, listeners, ZooKeeper. */
-#include "server_internal.h"
+#include "server/server_internal.h"
 
 #include <errno.h>
 #include <stdio.h>

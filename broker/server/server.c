@@ -1,5 +1,5 @@
 /* States of the broker as a whole, and what other modules ask of the composition root. */
-#include "server_internal.h"
+#include "server/server_internal.h"
 
 #include <errno.h>
 #include <stdatomic.h>
@@ -7,10 +7,10 @@
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
-#include "ask_controller.h"
+#include "server/ask_controller.h"
 #include "base/clock.h"
 #include "base/slog.h"
-#include "config_describe.h"
+#include "server/config_describe.h"
 #include "wire/create_topics.h"
 #include "wire/error.h"
 

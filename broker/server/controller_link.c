@@ -1,6 +1,6 @@
 /* A request crosses threads as its own encoding: it is decoded again on the link's loop, where the client
  * lives. */
-#include "controller_link.h"
+#include "server/controller_link.h"
 
 #include <errno.h>
 #include <pthread.h>

@@ -1,7 +1,7 @@
 /* DescribeConfigs: settings as they are in ZooKeeper now, over this broker's file, over the defaults. */
 #pragma once
 
-#include "server_internal.h"
+#include "server/server_internal.h"
 
 /* See struct api_env. */
 void server_describe_configs(const struct describe_configs_request *req, struct arena *a,

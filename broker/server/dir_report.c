@@ -1,4 +1,4 @@
-#include "dir_report.h"
+#include "server/dir_report.h"
 
 #include <errno.h>
 #include <stdatomic.h>

@@ -1,5 +1,5 @@
 /* A second ZooKeeper session that tells a restored server from an unreachable one; see the header. */
-#include "restore_probe.h"
+#include "server/restore_probe.h"
 
 #include <errno.h>
 

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "base/loop.h"
-#include "config.h"
+#include "config/config.h"
 
 struct server;
 

@@ -1,6 +1,6 @@
 /* A request reads the znodes of all its resources at once and is answered when all have been read. Control
  * loop. */
-#include "config_describe.h"
+#include "server/config_describe.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Policy, attempts and pauses of a broker without a session. Pure. */
-#include "session_core.h"
+#include "server/session_core.h"
 
 #define BACKOFF_CAP 20 /* times backoff_ms: the longest pause */
 

@@ -1,4 +1,4 @@
-#include "ask_controller.h"
+#include "server/ask_controller.h"
 
 #include <errno.h>
 
