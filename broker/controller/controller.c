@@ -7,10 +7,10 @@
 #include <time.h>
 
 #include "base/slog.h"
-#include "controller/controller_internal.h"
-#include "controller/recovery.h"
-#include "controller/drain_history.h"
-#include "controller/leader_return.h"
+#include "controller/engine/controller_internal.h"
+#include "controller/engine/recovery.h"
+#include "controller/drain/drain_history.h"
+#include "controller/drain/leader_return.h"
 
 #define TICK_MS     100
 #define IDLE_MS     2000 /* the same while nothing happens: time alone changes little */

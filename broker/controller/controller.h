@@ -20,7 +20,7 @@
 
 #include "base/util.h"
 #include "base/uuid.h"
-#include "controller/stop_check_core.h"
+#include "controller/model/stop_check_core.h"
 #include "zk/zk.h"
 #include "zk/znode_slot.h"
 

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "controller/controller.h"
-#include "controller/estimate_core.h"
-#include "controller/stop_check_core.h"
+#include "controller/model/estimate_core.h"
+#include "controller/model/stop_check_core.h"
 #include "zk/znode_drains.h"
 
 #define INSPECT_LISTED 100 /* partitions in a list; counts are always whole */

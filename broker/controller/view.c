@@ -2,8 +2,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "controller/controller_internal.h"
-#include "controller/recovery.h"
+#include "controller/engine/controller_internal.h"
+#include "controller/engine/recovery.h"
 #include "wire/error.h"
 
 struct view_call {

@@ -5,9 +5,9 @@
 
 #include "base/replica_assignment.h"
 #include "base/slog.h"
-#include "controller/controller_internal.h"
-#include "controller/drain_history.h"
-#include "controller/leader_return.h"
+#include "controller/engine/controller_internal.h"
+#include "controller/drain/drain_history.h"
+#include "controller/drain/leader_return.h"
 
 static void on_topics(struct controller *c, const struct zk_result *res, void *arg);
 static void on_deletions(struct controller *c, const struct zk_result *res, void *arg);

@@ -4,7 +4,7 @@
  * version.
  *
  * The core is built anew when an input may have changed it, so that each can be repeated alone. */
-#include "controller/controller_internal.h"
+#include "controller/engine/controller_internal.h"
 #include "fuzz.h"
 
 #include <netdb.h>

@@ -12,7 +12,7 @@
  * then a schedule must be found that breaks an invariant. */
 #pragma once
 
-#include "controller/election_core.h"
+#include "controller/model/election_core.h"
 #include "log/epoch_cache_core.h"
 #include "log/integrity_core.h"
 #include "replica/leader_core.h"

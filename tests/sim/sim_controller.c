@@ -3,9 +3,9 @@
  * another. */
 #include <string.h>
 
-#include "controller/drain_core.h"
-#include "controller/isr_core.h"
-#include "controller/recovery_core.h"
+#include "controller/model/drain_core.h"
+#include "controller/model/isr_core.h"
+#include "controller/model/recovery_core.h"
 #include "sim.h"
 #include "wire/error.h"
 

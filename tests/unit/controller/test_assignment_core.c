@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "controller/assignment_core.h"
+#include "controller/model/assignment_core.h"
 
 /* Notation: ids with '+' adding, '-' removing; lists are separated by blanks. */
 static size_t parse(const char *s, struct ctx_assigned *ret)

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "controller/config_core.h"
+#include "controller/model/config_core.h"
 #include "wire/error.h"
 
 static int check(enum config_scope scope, const char *name, const char *value, char error[256],

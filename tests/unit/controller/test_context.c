@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "base/clock.h"
-#include "controller/context.h"
+#include "controller/model/context.h"
 
 static struct ctx ctx;
 

@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-#include "controller/context.h"
+#include "controller/model/context.h"
 #include "tests/support/alloc_torture.h"
 
 static int add(struct ctx *c, const char *name, int32_t n, const int32_t *replicas)

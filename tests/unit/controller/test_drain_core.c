@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "controller/drain_core.h"
+#include "controller/model/drain_core.h"
 
 /* Broker 1 drains. Replicas 1, 2, 3 by default alive, ISR as given. */
 static struct election_replica replicas[3];

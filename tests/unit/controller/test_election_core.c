@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/util.h"
-#include "controller/election_core.h"
+#include "controller/model/election_core.h"
 
 /* Notation of the table: a replica is its id and letters: '-' dead, 'd' draining, 's' stopped, 'b' bounced,
  * 'l' leaving, 'm' mute, 'p' (of the first) to be preferred,

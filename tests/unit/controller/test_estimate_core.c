@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "controller/estimate_core.h"
+#include "controller/model/estimate_core.h"
 
 static void without_a_measured_drain_the_default_is_used_and_said(void **state)
 {

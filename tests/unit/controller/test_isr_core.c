@@ -5,7 +5,7 @@
 #include <cmocka.h>
 
 #include "base/util.h"
-#include "controller/isr_core.h"
+#include "controller/model/isr_core.h"
 #include "wire/error.h"
 
 /* Partition of 1, 2, 3, 4: led by 1 in epoch 5, ISR 1 2, version 9. 3 lives; 4 drains; 5 is dead and

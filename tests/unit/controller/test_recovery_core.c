@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "controller/recovery_core.h"
+#include "controller/model/recovery_core.h"
 
 /* Brokers 0 to 2 are offline. Broker 0 is the ISR, broker 1 is eligible, broker 2 is not. */
 struct fixture {

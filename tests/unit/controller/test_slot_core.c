@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "controller/slot_core.h"
+#include "controller/model/slot_core.h"
 
 static struct znode_slot *s;
 static struct slot_peer peers[3];

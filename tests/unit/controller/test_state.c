@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <cmocka.h>
 
-#include "controller/controller_internal.h"
+#include "controller/engine/controller_internal.h"
 
 static void partitions_go_the_ways_the_table_allows(void **state)
 {

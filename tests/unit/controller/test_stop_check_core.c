@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controller/stop_check_core.h"
+#include "controller/model/stop_check_core.h"
 
 /* A partition as a line of text: every replica in the assignment's order, a letter and its broker. Broker 1
  * is the one that would stop.

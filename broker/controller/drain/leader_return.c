@@ -1,0 +1,218 @@
+/* The write that grants the drain slot also lists the broker as due, so the list survives controller
+ * failovers and cluster shutdowns. A broker leaves the list once it leads all its preferred partitions. */
+#include "controller/drain/leader_return.h"
+
+#include "base/slog.h"
+#include "controller/drain/drain_history.h"
+#include "controller/drain/drain_internal.h"
+
+#define BATCH     100
+#define STEP_MS   250  /* from one batch to the next, at least */
+#define LOOK_MS   500  /* while nothing can be handed back */
+#define SETTLE_MS 3000 /* in sync for so long: a rolling upgrade goes on with the next broker first */
+
+METRIC_COUNTER(returned, "stepdown_controller_leaders_returned_total",
+               "Leaderships handed back to brokers that had been drained");
+
+void leader_return_metrics_register(void)
+{
+        metrics_register(&returned);
+}
+
+void leader_return_metrics_unregister(void)
+{
+        metrics_unregister(&returned);
+}
+
+static void look_in(struct controller *c, int64_t ms)
+{
+        if (!c->o.no_leadership_return && !loop_timer_armed(c->return_timer))
+                loop_timer_arm(c->return_timer, ms, 0);
+}
+
+/* Catching up comes first. What nobody leads, or lies on a disk that failed here, holds nothing up. */
+static bool in_sync(const struct controller *c, const struct ctx_broker *b)
+{
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+                const struct ctx_slot *s = &p->slots[b->hosted[i].slot];
+
+                if (p->has_state && !p->topic->deleting && !p->reassigning && !s->dir_offline &&
+                    ctx_partition_online(&c->ctx, p) && !ctx_in_isr(p, b->id))
+                        return false;
+        }
+        return true;
+}
+
+static bool settled(const struct controller *c, struct ctx_broker *b, bool hold)
+{
+        int64_t now_ms = loop_now_ms(c->loop);
+
+        if (hold || !in_sync(c, b))
+                b->in_sync_since_ms = 0;
+        else if (b->in_sync_since_ms == 0)
+                b->in_sync_since_ms = now_ms;
+        return b->in_sync_since_ms > 0 && now_ms - b->in_sync_since_ms >= SETTLE_MS;
+}
+
+/* Is it still to go back? */
+static bool owed(const struct ctx_broker *b, const struct ctx_partition *p)
+{
+        return p->has_state && !p->topic->deleting && p->leader != b->id && p->replicas[0] == b->id;
+}
+
+static bool fits(const struct controller *c, const struct ctx_broker *b, const struct ctx_partition *p)
+{
+        struct election_replica replicas[ZNODE_MAX_REPLICAS];
+        const struct election_replica *r;
+        struct election_input in;
+
+        if (p->reassigning || p->in_flight || p->prefer || !ctx_partition_online(&c->ctx, p))
+                return false;
+        ctx_election_input(&c->ctx, p, false, replicas, &in);
+        r = election_preferred(&in);
+        return r && r->id == b->id;
+}
+
+/* Hand back up to @room; *ret_left: how many are still owed, those included. */
+static int hand_back(struct controller *c, struct ctx_broker *b, int room, int32_t *ret_left)
+{
+        int n = 0;
+
+        *ret_left = 0;
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+                struct ctx_slot *s = &p->slots[b->hosted[i].slot];
+
+                b->returned += s->taken && p->leader == b->id;
+                s->taken = owed(b, p);
+                if (!s->taken)
+                        continue;
+                (*ret_left)++;
+                if (n >= room || !fits(c, b, p))
+                        continue;
+                p->prefer = true;
+                writer_mark(c, p, WRITER_NORMAL);
+                n++;
+        }
+        return n;
+}
+
+static bool is_stopping(struct znode_slot *s, int32_t broker)
+{
+        const struct slot_holder *h = slot_holder_of(s, broker);
+
+        return h && h->state != SLOT_RETURNING;
+}
+
+struct clear_due {
+        struct slot_op op;
+        int32_t broker;
+};
+
+static bool clear_due_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
+{
+        int32_t broker = container_of(op, struct clear_due, op)->broker;
+
+        (void)c;
+        /* A new drain may have been granted while this operation was queued. */
+        return !is_stopping(next, broker) && znode_slot_remove_due(next, broker);
+}
+
+static void clear_due_done(struct controller *c, struct slot_op *op, int r)
+{
+        (void)c;
+        (void)r; /* after a failure the broker is still due, and a later step retries */
+        free(container_of(op, struct clear_due, op));
+}
+
+static void done(struct controller *c, struct ctx_broker *b)
+{
+        struct clear_due *clear = malloc(sizeof(*clear));
+
+        if (!clear)
+                return;
+        *clear =
+                (struct clear_due){.op = {.apply = clear_due_apply, .done = clear_due_done}, .broker = b->id};
+        slot_submit(c, &clear->op);
+        b->in_sync_since_ms = 0;
+        if (b->returned > 0) {
+                slog_notice("leaders-returned", "leadership that a drain took is back",
+                            SL_INT("broker", b->id), SL_INT("partitions", b->returned));
+                ctl_log_change(c, "Broker %d leads again the %d partitions that its drain took", (int)b->id,
+                               (int)b->returned);
+                metric_add(&returned, b->returned);
+        }
+        b->returned = 0;
+        drain_history_returned(c, b);
+}
+
+/* Returns when to look again, 0: nobody is owed anything. */
+static int64_t step(struct controller *c)
+{
+        bool hold = atomic_load(&c->n_drains) > 0 || c->slot.cur->cluster_stop || !ctl_lease(c);
+        int room = BATCH;
+        int64_t next = 0;
+
+        for (size_t i = 0; i < c->slot.cur->n_due; i++) {
+                struct ctx_broker *b = ctx_broker(&c->ctx, c->slot.cur->due[i]);
+                int32_t left;
+                int n;
+
+                if (!b || !b->alive || b->drain)
+                        continue;
+                next = next ? next : LOOK_MS;
+                if (!settled(c, b, hold || is_stopping(c->slot.cur, b->id)))
+                        continue;
+                if (c->writer.multis > 0) { /* the last batch, or something more urgent */
+                        next = STEP_MS;
+                        continue;
+                }
+                n = hand_back(c, b, room, &left);
+                room -= n;
+                if (left == 0)
+                        done(c, b);
+                else if (n > 0)
+                        next = STEP_MS;
+        }
+        return next;
+}
+
+static int on_timer(struct loop *l, void *userdata)
+{
+        struct controller *c = userdata;
+        int64_t next = ctl_is_active(c) ? step(c) : 0;
+
+        (void)l;
+        if (next > 0)
+                loop_timer_arm(c->return_timer, next, 0);
+        return 0;
+}
+
+int leader_return_init(struct controller *c)
+{
+        return loop_add_timer(c->loop, on_timer, c, &c->return_timer);
+}
+
+void leader_return_on_dead(struct controller *c, struct ctx_broker *b)
+{
+        int32_t left;
+
+        if (b->in_sync_since_ms == 0 || is_stopping(c->slot.cur, b->id))
+                return;
+        b->in_sync_since_ms = 0;
+        (void)hand_back(c, b, 0, &left); /* only counts */
+        if (left == 0)
+                done(c, b);
+}
+
+void leader_return_on_back(struct controller *c, struct ctx_broker *b)
+{
+        b->in_sync_since_ms = 0;
+        look_in(c, STEP_MS);
+}
+
+void leader_return_active(struct controller *c)
+{
+        look_in(c, STEP_MS);
+}

@@ -1,0 +1,10 @@
+/* The time by which the drain slot is judged; in a file of its own, so that tests can move it for all who
+ * ask. */
+#include "base/clock.h"
+#include "controller/engine/controller_internal.h"
+
+struct slot_now slot_clock(const struct controller *c)
+{
+        return (struct slot_now){
+                .mono_ms = loop_now_ms(c->loop), .wall_ms = clock_real_ms(), .lease_ms = c->o.slot_lease_ms};
+}

@@ -1,0 +1,87 @@
+/* The shell around stop_check_core.c; see the header. */
+#include "controller/drain/stop_check.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+static void add(const struct controller *c, const struct ctx_broker *b, const struct ctx_partition *p,
+                struct stop_check *sum)
+{
+        struct election_replica replicas[ZNODE_MAX_REPLICAS];
+        struct stop_check_partition view = {
+                .broker_id = b->id, .min_isr = p->topic->min_isr, .deleting = p->topic->deleting};
+        struct stop_check_item item = {.topic = p->topic->name,
+                                       .partition = p->number,
+                                       .leader = p->leader,
+                                       .min_isr = p->topic->min_isr,
+                                       .isr = p->isr,
+                                       .replicas = p->replicas,
+                                       .n_isr = p->n_isr,
+                                       .n_replicas = p->n_slots};
+
+        if (p->topic->deleting)
+                return;
+        ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &view.state);
+        stop_check_judge(&view, &item.verdict);
+        stop_check_add(sum, &item);
+}
+
+int stop_check_broker(const struct controller *c, const struct ctx_broker *b, size_t max, struct arena *a,
+                      struct stop_check *ret)
+{
+        struct stop_check sum = {.max = max};
+
+        for (int i = STOP_SAFE + 1; max > 0 && i < N_STOP_RISKS; i++) {
+                sum.listed[i] = arena_alloc(a, MIN(max, b->n_hosted + 1), sizeof(*sum.listed[i]));
+                if (!sum.listed[i])
+                        return -ENOMEM;
+        }
+        sum.max = MIN(max, b->n_hosted + 1);
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+
+                if (p)
+                        add(c, b, p, &sum);
+        }
+        *ret = sum;
+        return 0;
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+        const struct stopped_topic *x = a, *y = b;
+        int r = strcmp(x->name, y->name);
+
+        return r ? r : y->unavailable - x->unavailable;
+}
+
+const struct stopped_topic *stop_check_topics(const struct controller *c, const struct ctx_broker *b,
+                                              struct arena *a, size_t *ret_n)
+{
+        struct stopped_topic *topics = arena_alloc(a, b->n_hosted + 1, sizeof(*topics));
+        size_t n = 0, unique = 0;
+
+        if (!topics)
+                return NULL;
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+                struct stop_check one = {0};
+                enum stop_risk risk;
+
+                if (!p || p->topic->deleting)
+                        continue;
+                add(c, b, p, &one);
+                /* In a cluster shutdown the other replicas stop too. */
+                risk = b->stopping ? STOP_UNAVAILABLE : stop_check_worst(&one);
+                if (risk >= STOP_BELOW_MIN_ISR)
+                        topics[n++] = (struct stopped_topic){p->topic->name, risk > STOP_BELOW_MIN_ISR};
+        }
+        /* Each topic's worst entry sorts first and is the one kept. */
+        qsort(topics, n, sizeof(*topics), compare_topics);
+        for (size_t i = 0; i < n; i++)
+                if (unique == 0 || topics[unique - 1].name != topics[i].name)
+                        topics[unique++] = topics[i];
+        *ret_n = unique;
+        return topics;
+}

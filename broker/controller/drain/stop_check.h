@@ -1,0 +1,15 @@
+/* What stopping a broker would mean (D4, D10), over the partitions in the controller's memory. Controller
+ * thread; changes nothing. Internal to controller/. */
+#pragma once
+
+#include "controller/engine/controller_internal.h"
+#include "controller/model/stop_check_core.h"
+
+/* Judge every partition that @b hosts. Up to @max partitions a risk are listed, in no order; lists and all
+ * they refer to live in @a and in the context: use them before anything changes. 0: counts only. -ENOMEM. */
+int stop_check_broker(const struct controller *c, const struct ctx_broker *b, size_t max, struct arena *a,
+                      struct stop_check *ret) must_check;
+/* The topics that are unavailable or unwritable once @b has stopped, sorted by name; same lifetime as above.
+ * NULL: out of memory. */
+const struct stopped_topic *stop_check_topics(const struct controller *c, const struct ctx_broker *b,
+                                              struct arena *a, size_t *ret_n);

@@ -1,0 +1,157 @@
+/* The controller's side of leader recovery; see the header. */
+#include "controller/engine/recovery.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/slog.h"
+#include "controller/engine/controller_internal.h"
+#include "wire/leader_and_isr.h"
+
+#define SERIES_MAX 100 /* bounds the metric's cardinality when a whole cluster waits */
+
+struct recovery_metrics {
+        struct {
+                struct metric metric;
+                char labels[ZNODE_PATH_SIZE];
+        } series[SERIES_MAX];
+        size_t n;
+};
+
+static void take_eligibility(struct ctx_partition *p, const struct znode_eligibility *e)
+{
+        p->unclean_epoch = e->unclean_epoch;
+        for (uint16_t i = 0; i < p->n_slots; i++) {
+                p->slots[i].eligible = false;
+                p->slots[i].in_sync_epoch = 0;
+        }
+        for (size_t i = 0; i < e->n; i++) {
+                struct ctx_slot *s = ctx_slot(p, e->replicas[i].id);
+
+                if (!s)
+                        continue;
+                s->eligible = true;
+                s->in_sync_epoch = e->replicas[i].broker_epoch;
+        }
+}
+
+/* An ISR member that has restarted may have lost the end of its log. Other controllers record no broker
+ * epochs, but they rewrite the state after each restart that they see, so a registration that is newer than
+ * the state reveals one that they missed. */
+void recovery_on_state_read(struct ctx_partition *p, const struct znode_state *state, int64_t mzxid)
+{
+        take_eligibility(p, &state->eligibility);
+        for (uint16_t i = 0; i < p->n_slots; i++) {
+                struct ctx_slot *s = &p->slots[i];
+
+                if (!ctx_in_isr(p, s->broker_id))
+                        continue;
+                if (!s->broker->alive ||
+                    (s->eligible ? s->broker->epoch != s->in_sync_epoch : s->broker->epoch > mzxid))
+                        s->bounced = true;
+                if (!s->bounced)
+                        s->in_sync_epoch = s->broker->epoch;
+        }
+}
+
+void recovery_on_state_written(struct ctx_partition *p, const struct election_result *result)
+{
+        take_eligibility(p, &result->eligibility);
+        if (result->new_history && p->n_slots > 1)
+                slog_warning("partition-recovered-unclean",
+                             "elected the most complete replica; acknowledged records may be lost",
+                             SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                             SL_INT("leader", p->leader), SL_STR("kind", election_kind_name(result->kind)));
+}
+
+void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
+                        const struct leader_and_isr_response_partition_error *response)
+{
+        const struct log_report *log = &response->log;
+
+        if (log->integrity <= LOG_UNREPORTED || log->integrity >= N_LOG_INTEGRITIES ||
+            log->last_epoch >= ZNODE_MAX_EPOCH || p->leader >= 0 ||
+            response->log_leader_epoch != p->leader_epoch)
+                return;
+        slot->report = *log;
+        writer_mark(c, p, WRITER_URGENT);
+}
+
+static bool is_leaderless(const struct ctx_partition *p)
+{
+        return p->has_state && p->leader < 0 && !p->unreadable && !p->topic->deleting && !p->topic->forgotten;
+}
+
+int recovery_awaited(const struct controller *c, const struct ctx_partition *p,
+                     int32_t ret[ZNODE_MAX_REPLICAS])
+{
+        struct election_replica replicas[ZNODE_MAX_REPLICAS];
+        struct election_input in;
+        struct recovery recovery;
+
+        if (!is_leaderless(p))
+                return 0;
+        ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &in);
+        recovery_decide(&in, &recovery);
+        memcpy(ret, recovery.awaited, (size_t)recovery.n_awaited * sizeof(*ret));
+        return recovery.n_awaited;
+}
+
+/* --- metrics --- */
+
+/* An unchanged series stays registered, so that no scrape misses it and resets an alert's timer. */
+static void set_series(struct recovery_metrics *m, size_t i, const struct ctx_partition *p, int32_t broker)
+{
+        char labels[sizeof(m->series[i].labels)];
+
+        (void)snprintf(labels, sizeof(labels), "topic=\"%s\",partition=\"%d\",awaited_broker=\"%d\"",
+                       p->topic->name, (int)p->number, (int)broker);
+        if (i < m->n && strcmp(labels, m->series[i].labels) == 0)
+                return;
+        while (m->n > i)
+                metrics_unregister(&m->series[--m->n].metric);
+        memcpy(m->series[i].labels, labels, sizeof(labels));
+        m->series[i].metric = (struct metric){.type = METRIC_T_GAUGE,
+                                              .name = "stepdown_controller_partition_waiting",
+                                              .help = "1 while an offline partition waits for a broker; "
+                                                      "stepdown unclean-election overrides the wait",
+                                              .labels = m->series[i].labels,
+                                              .value = 1};
+        metrics_register(&m->series[m->n++].metric);
+}
+
+void recovery_tick(struct controller *c)
+{
+        int32_t awaited[ZNODE_MAX_REPLICAS];
+        size_t n_series = 0;
+
+        if (atomic_load(&c->offline_partitions) == 0) {
+                recovery_forget(c);
+                return;
+        }
+        if (!c->recovery)
+                c->recovery = calloc(1, sizeof(*c->recovery));
+        if (!c->recovery)
+                return; /* retried at the next tick */
+        for (size_t i = 0; i < c->ctx.n_indexes; i++) {
+                struct ctx_partition *p = c->ctx.partitions[i];
+                int n;
+
+                if (!p || !is_leaderless(p))
+                        continue;
+                n = recovery_awaited(c, p, awaited);
+                if (n == 0) /* the wait can end without an event for this partition: a cancelled drain */
+                        writer_mark(c, p, WRITER_URGENT);
+                for (int k = 0; k < n && n_series < SERIES_MAX; k++)
+                        set_series(c->recovery, n_series++, p, awaited[k]);
+        }
+        while (c->recovery->n > n_series)
+                metrics_unregister(&c->recovery->series[--c->recovery->n].metric);
+}
+
+void recovery_forget(struct controller *c)
+{
+        for (size_t i = 0; c->recovery && i < c->recovery->n; i++)
+                metrics_unregister(&c->recovery->series[i].metric);
+        free(TAKE_PTR(c->recovery));
+}

@@ -1,0 +1,24 @@
+/* Connects recovery_core.h to the controller: stored eligibility, log reports, and what operators see of
+ * partitions that wait for a broker. Controller thread only. */
+#pragma once
+
+#include "controller/model/context.h"
+#include "controller/model/recovery_core.h"
+
+struct controller;
+struct leader_and_isr_response_partition_error;
+
+/* @p has just taken a state that was read from ZooKeeper, last modified at @mzxid. */
+void recovery_on_state_read(struct ctx_partition *p, const struct znode_state *state, int64_t mzxid);
+/* @p has just taken a state that this controller wrote. */
+void recovery_on_state_written(struct ctx_partition *p, const struct election_result *result);
+/* Take the log report of a LeaderAndIsr response, unless it is missing, invalid or outdated. */
+void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
+                        const struct leader_and_isr_response_partition_error *response);
+/* Store the brokers that @p waits for in @ret and return their number; 0 if it does not wait. */
+int recovery_awaited(const struct controller *c, const struct ctx_partition *p,
+                     int32_t ret[ZNODE_MAX_REPLICAS]);
+/* Refresh the metrics of waiting partitions. Call periodically while active. */
+void recovery_tick(struct controller *c);
+/* Remove those metrics, at resignation. */
+void recovery_forget(struct controller *c);

@@ -1,0 +1,158 @@
+/* What elections and drains need of a topic's settings: min.insync.replicas (D4) and
+ * unclean.leader.election.enable.
+ *
+ * They come with the topic, and are read again when the composition root says that somebody has changed them:
+ * a gate that judged by the value of last year would let brokers go that are needed now. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/parse.h"
+#include "base/slog.h"
+#include "controller/engine/controller_internal.h"
+
+#define MAX_READS 100
+
+static void say_ignored(const struct ctx_topic *t, const struct znode_config_entry *e)
+{
+        slog_warning("topic-config-malformed", "a topic's setting has no valid value; the default holds",
+                     SL_STR("topic", t->name), SL_STR("setting", e->key), SL_STR("value", e->value));
+}
+
+static void take_one(struct ctx_topic *t, const struct znode_config_entry *e)
+{
+        bool is_true = strcmp(e->value, "true") == 0;
+
+        if (strcmp(e->key, "min.insync.replicas") == 0) {
+                if (parse_int32(e->value, 1, INT32_MAX, &t->min_isr) < 0)
+                        say_ignored(t, e);
+                else
+                        t->own_min_isr = true;
+        } else if (strcmp(e->key, "unclean.leader.election.enable") == 0) {
+                if (is_true || strcmp(e->value, "false") == 0)
+                        t->unclean = is_true;
+                else
+                        say_ignored(t, e);
+        }
+}
+
+void topic_settings_take(const struct controller *c, struct ctx_topic *t, const struct znode_config *config)
+{
+        t->min_isr = c->o.default_min_insync_replicas;
+        t->own_min_isr = false;
+        t->unclean = c->o.unclean_leader_election;
+        for (size_t i = 0; i < config->n; i++)
+                take_one(t, &config->entries[i]);
+}
+
+/* No settings, or none that can be read: the defaults hold. */
+void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, const struct zk_result *res)
+{
+        struct znode_config config = {0};
+
+        if (res->r == 0 && res->data && znode_config_decode(res->data, res->data_len, &config) < 0)
+                slog_warning("topic-config-malformed",
+                             "a topic's configuration cannot be read; the defaults hold",
+                             SL_STR("topic", t->name));
+        topic_settings_take(c, t, &config);
+        znode_config_done(&config);
+}
+
+/* --- changes --- */
+
+static void pump(struct controller *c);
+
+/* Both settings change which replicas may be elected, and whether drains are safe. */
+static void look_again(struct controller *c, struct ctx_topic *t)
+{
+        for (int32_t i = 0; i < t->n_partitions; i++)
+                if (t->partitions[i])
+                        writer_mark(c, t->partitions[i], WRITER_URGENT);
+        ctl_progress(c);
+}
+
+static int read_settings(struct controller *c, const char *topic);
+
+static void on_settings(struct controller *c, const struct zk_result *res, void *arg)
+{
+        cleanup_with(freep) char *topic = arg;
+        struct ctx_topic *t = ctx_topic(&c->ctx, topic);
+
+        c->settings.reading--;
+        if (ctl_outcome_unknown(res->r)) {
+                (void)!read_settings(c, topic); /* it says what happens without memory */
+        } else if (t && (res->r == 0 || res->r == -ENOENT)) {
+                topic_settings_on_read(c, t, res);
+                look_again(c, t);
+        }
+        pump(c);
+}
+
+static int read_settings(struct controller *c, const char *topic)
+{
+        char path[ZNODE_PATH_SIZE], *name = strdup(topic);
+
+        znode_path_topic_config(topic, path);
+        if (name && ctl_zk_get(c, path, on_settings, name, free) == 0) {
+                c->settings.reading++;
+                return 0;
+        }
+        free(name);
+        ctl_resign_soon(c, "out of memory for a topic's settings");
+        return -ENOMEM;
+}
+
+/* After a change that nobody can name: all of them, some at a time. */
+static void pump(struct controller *c)
+{
+        while (c->settings.reading < MAX_READS && c->settings.left > 0) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, (uint32_t)--c->settings.left);
+
+                if (p && p->number == 0 && !p->topic->forgotten && !p->topic->deleting &&
+                    read_settings(c, p->topic->name) < 0)
+                        return;
+        }
+}
+
+void topic_settings_forget(struct controller *c)
+{
+        c->settings = (struct topic_settings){0};
+}
+
+struct settings_call {
+        struct loop_task task;
+        struct controller *c;
+        bool all;
+        char topic[];
+};
+
+static void on_call(void *userdata)
+{
+        cleanup_with(freep) struct settings_call *call = userdata;
+        struct controller *c = call->c;
+
+        if (c->state != CTL_LOADING && c->state != CTL_ACTIVE)
+                return; /* read when it is elected */
+        if (call->all)
+                c->settings.left = c->ctx.n_indexes;
+        else if (ctx_topic(&c->ctx, call->topic))
+                (void)!read_settings(c, call->topic); /* it says what happens without memory */
+        pump(c);
+}
+
+void controller_on_topic_settings(struct controller *c, const char *topic)
+{
+        size_t len = topic ? strlen(topic) : 0;
+        struct settings_call *call = calloc(1, sizeof(*call) + len + 1);
+
+        if (!call) {
+                slog_warning("topic-config-unread",
+                             "not enough memory to tell the controller that a topic's settings have changed",
+                             SL_STR("topic", topic ? topic : ""));
+                return;
+        }
+        *call = (struct settings_call){.c = c, .all = !topic};
+        if (topic)
+                memcpy(call->topic, topic, len);
+        call->task = (struct loop_task){.fn = on_call, .userdata = call};
+        loop_post_task(c->loop, &call->task);
+}

@@ -1,0 +1,62 @@
+/* Which brokers answer. ZooKeeper knows a broker as long as its session lasts, which is many seconds after
+ * its process has died or stands still; to hand leadership to such a one would take partitions away from
+ * their clients. So before a drain hands anything over it asks all others for a sign of life, and whoever
+ * stops answering on the way gets nothing more. */
+#include "base/slog.h"
+#include "controller/engine/controller_internal.h"
+
+#define ASKED_MS  400  /* for a small request; the drain waits meanwhile */
+#define SILENT_MS 1000 /* for any other; a big LeaderAndIsr on a busy host takes some hundred */
+
+void voice_ask_all(struct controller *c, const struct ctx_broker *except)
+{
+        size_t cursor = 0;
+        void *v;
+
+        while (map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
+                struct ctx_broker *b = v;
+
+                if (b == except || !b->alive || !b->sender || b->voice == VOICE_SILENT)
+                        continue;
+                b->voice = VOICE_ASKED;
+                b->asked_ms = loop_now_ms(c->loop);
+                sender_brokers_changed(b->sender); /* a small request that changes nothing */
+                sender_kick(b->sender);
+        }
+}
+
+void voice_heard(struct controller *c, struct ctx_broker *b)
+{
+        enum broker_voice was = b->voice;
+
+        if (was == VOICE_HEARD)
+                return;
+        b->voice = VOICE_HEARD;
+        if (was == VOICE_SILENT)
+                slog_notice("broker-answers", "a broker answers again, and may take over leadership",
+                            SL_INT("broker", b->id));
+        drain_schedule(c);
+}
+
+void voice_check(struct controller *c)
+{
+        int64_t now_ms = loop_now_ms(c->loop);
+        size_t cursor = 0;
+        void *v;
+
+        while (map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
+                struct ctx_broker *b = v;
+                bool asked = b->voice == VOICE_ASKED;
+                int64_t since_ms = asked                   ? b->asked_ms
+                                   : b->alive && b->sender ? sender_waits_since_ms(b->sender)
+                                                           : 0;
+
+                if (since_ms == 0 || b->voice == VOICE_SILENT ||
+                    now_ms - since_ms < (asked ? ASKED_MS : SILENT_MS))
+                        continue;
+                b->voice = VOICE_SILENT;
+                slog_warning("broker-silent",
+                             "a registered broker does not answer: a drain hands nothing over to it",
+                             SL_INT("broker", b->id), SL_INT("silent_ms", now_ms - since_ms));
+        }
+}

@@ -1,0 +1,271 @@
+/* Elections; see the header. Pure. */
+#include "controller/model/election_core.h"
+
+#include "controller/model/recovery_core.h"
+
+static const char *const kind_names[N_ELECTION_KINDS] = {
+        [ELECTION_NONE] = "none",         [ELECTION_NEW] = "new",
+        [ELECTION_OFFLINE] = "offline",   [ELECTION_LEADERLESS] = "leaderless",
+        [ELECTION_DRAIN] = "drain",       [ELECTION_SHRINK] = "shrink",
+        [ELECTION_REASSIGN] = "reassign", [ELECTION_PREFERRED] = "preferred",
+        [ELECTION_RENEW] = "renew",       [ELECTION_UNCLEAN] = "unclean",
+        [ELECTION_RECOVERY] = "recovery",
+};
+
+const char *election_kind_name(enum election_kind k)
+{
+        return kind_names[k];
+}
+
+static const struct election_replica *find(const struct election_input *in, int32_t id)
+{
+        for (int i = 0; i < in->n_replicas; i++)
+                if (in->replicas[i].id == id)
+                        return &in->replicas[i];
+        return NULL;
+}
+
+static bool in_isr(const struct election_input *in, int32_t id)
+{
+        for (int i = 0; i < in->n_isr; i++)
+                if (in->isr[i] == id)
+                        return true;
+        return false;
+}
+
+static bool serves(const struct election_replica *r)
+{
+        return r && r->alive && !r->bounced;
+}
+
+static void keep_isr(const struct election_input *in, struct election_result *ret)
+{
+        ret->n_isr = 0;
+        for (int i = 0; i < in->n_isr && i < ZNODE_MAX_REPLICAS; i++)
+                ret->isr[ret->n_isr++] = in->isr[i];
+}
+
+/* What a reassignment takes out goes only together with its leadership: as long as one of it leads, for want
+ * of anybody else, all stay. */
+static bool leaves(const struct election_input *in, const struct election_replica *r, int32_t leader)
+{
+        const struct election_replica *l = find(in, leader);
+
+        return r->leaving && !(l && l->leaving);
+}
+
+bool election_needs_draining(const struct election_input *in)
+{
+        int32_t replicas = 0, with = 0, without = 0;
+
+        if (in->min_isr <= 1)
+                return false;
+        for (int i = 0; i < in->n_replicas; i++) {
+                const struct election_replica *r = &in->replicas[i];
+
+                if (!r->assigned || r->leaving)
+                        continue;
+                replicas++;
+                if (!serves(r) || !in_isr(in, r->id))
+                        continue;
+                with += !r->draining || !r->mute;
+                without += !r->draining;
+        }
+        return without < in->min_isr && with >= in->min_isr && replicas > in->min_isr;
+}
+
+/* Does @id stay in the ISR under @leader? A draining follower leaves when it has stopped fetching (R11), or
+ * at once when a new leader is written anyway (R15); but not one that is @needed. */
+static bool stays(const struct election_input *in, int32_t id, int32_t leader, bool new_leader, bool needed)
+{
+        const struct election_replica *r = find(in, id);
+
+        if (id == leader)
+                return true;
+        if (!serves(r) || leaves(in, r, leader))
+                return false;
+        return !r->draining || (needed && r->assigned && !r->mute) || !(new_leader || r->stopped);
+}
+
+/* The leader itself is always kept: the ISR never gets empty (R22, KAFKA-5083). */
+static void shrink_isr(const struct election_input *in, int32_t leader, bool new_leader,
+                       struct election_result *ret)
+{
+        bool needed = election_needs_draining(in);
+
+        ret->n_isr = 0;
+        for (int i = 0; i < in->n_isr && i < ZNODE_MAX_REPLICAS; i++)
+                if (stays(in, in->isr[i], leader, new_leader, needed))
+                        ret->isr[ret->n_isr++] = in->isr[i];
+}
+
+/* A new partition starts with every live replica in sync (all are empty). A draining broker is used only when
+ * there is nobody else. */
+static void decide_new(const struct election_input *in, struct election_result *ret)
+{
+        for (int with_draining = 0; with_draining < 2 && ret->n_isr == 0; with_draining++)
+                for (int i = 0; i < in->n_replicas && ret->n_isr < ZNODE_MAX_REPLICAS; i++) {
+                        const struct election_replica *r = &in->replicas[i];
+
+                        if (r->assigned && r->alive && (with_draining || !r->draining))
+                                ret->isr[ret->n_isr++] = r->id;
+                }
+        if (ret->n_isr == 0)
+                return; /* stays new until a replica's broker comes */
+        ret->kind = ELECTION_NEW;
+        ret->leader = ret->isr[0];
+        ret->leader_epoch = 0;
+}
+
+/* Assignment order, so that leaders return where they were placed (KAFKA-3670). A bounced replica may have
+ * lost its tail, and is left to recovery. */
+static const struct election_replica *offline_candidate(const struct election_input *in)
+{
+        for (int with_leaving = 0; with_leaving < 2; with_leaving++)
+                for (int i = 0; i < in->n_replicas; i++) {
+                        const struct election_replica *r = &in->replicas[i];
+
+                        if (r->assigned && serves(r) && !r->draining && in_isr(in, r->id) &&
+                            (with_leaving || !r->leaving))
+                                return r;
+                }
+        return NULL;
+}
+
+static bool recover(const struct election_input *in, struct election_result *ret)
+{
+        static const enum election_kind kinds[] = {
+                [RECOVERY_TRUSTED] = ELECTION_OFFLINE,
+                [RECOVERY_COMPARED] = ELECTION_RECOVERY,
+                [RECOVERY_SALVAGED] = ELECTION_RECOVERY,
+                [RECOVERY_FORCED] = ELECTION_UNCLEAN,
+        };
+        struct recovery recovery;
+
+        recovery_decide(in, &recovery);
+        ret->reports_due = recovery.verdict == RECOVERY_REPORTS_DUE;
+        if (!recovery.leader)
+                return false;
+        ret->kind = kinds[recovery.verdict];
+        ret->new_history = recovery.verdict == RECOVERY_SALVAGED || recovery.verdict == RECOVERY_FORCED;
+        ret->leader = recovery.leader->id;
+        ret->leader_epoch = recovery.highest_epoch;
+        if (recovery.verdict == RECOVERY_TRUSTED && in_isr(in, ret->leader)) {
+                shrink_isr(in, ret->leader, true, ret);
+        } else {
+                ret->isr[0] = ret->leader;
+                ret->n_isr = 1;
+        }
+        return true;
+}
+
+static void decide_offline(const struct election_input *in, struct election_result *ret)
+{
+        const struct election_replica *r = offline_candidate(in);
+
+        if (r) {
+                ret->kind = ELECTION_OFFLINE;
+                ret->leader = r->id;
+                shrink_isr(in, r->id, true, ret);
+                return;
+        }
+        if (recover(in, ret))
+                return;
+        /* The ISR stays as it is: every member has received all that was committed, and none of them
+         * could have committed anything since (KAFKA-708, KAFKA-5083). */
+        if (in->leader != -1) {
+                ret->kind = ELECTION_LEADERLESS;
+                ret->leader = -1;
+        }
+}
+
+const struct election_replica *election_drain_candidate(const struct election_input *in,
+                                                        const struct election_replica **ret_silent)
+{
+        const struct election_replica *best = NULL, *silent = NULL;
+
+        for (int i = 0; i < in->n_replicas; i++) {
+                const struct election_replica *r = &in->replicas[i];
+
+                if (!r->assigned || !serves(r) || r->draining || r->leaving || r->id == in->leader ||
+                    !in_isr(in, r->id))
+                        continue;
+                if (r->voice != VOICE_HEARD) {
+                        if (!silent || r->voice < silent->voice)
+                                silent = r;
+                } else if (!best || r->leaders < best->leaders) {
+                        best = r;
+                }
+        }
+        /* One that may answer in a moment is waited for, or the first to answer would get everything (D6). */
+        if (silent && silent->voice == VOICE_ASKED)
+                best = NULL;
+        if (ret_silent)
+                *ret_silent = best ? NULL : silent;
+        return best;
+}
+
+const struct election_replica *election_preferred(const struct election_input *in)
+{
+        const struct election_replica *r = in->n_replicas > 0 ? &in->replicas[0] : NULL;
+
+        return r && r->assigned && serves(r) && !r->draining && !r->leaving && in_isr(in, r->id) ? r : NULL;
+}
+
+/* Who takes over from a leader that serves; NULL: it stays. The order is the order of importance. */
+static const struct election_replica *successor(const struct election_input *in,
+                                                const struct election_replica *leader,
+                                                enum election_kind *ret_kind)
+{
+        const struct election_replica *r;
+
+        if (leader->draining || leader->leaving) {
+                *ret_kind = leader->draining ? ELECTION_DRAIN : ELECTION_REASSIGN;
+                r = election_drain_candidate(in, NULL);
+                if (r)
+                        return r;
+        }
+        *ret_kind = ELECTION_PREFERRED;
+        r = in->prefer ? election_preferred(in) : NULL;
+        return r != leader ? r : NULL;
+}
+
+static void decide_alive(const struct election_input *in, const struct election_replica *leader,
+                         struct election_result *ret)
+{
+        enum election_kind kind;
+        const struct election_replica *target = successor(in, leader, &kind);
+
+        if (target) {
+                ret->kind = kind;
+                ret->leader = target->id;
+                shrink_isr(in, target->id, true, ret);
+                return;
+        }
+        shrink_isr(in, in->leader, false, ret);
+        if (ret->n_isr != in->n_isr)
+                ret->kind = ELECTION_SHRINK;
+        else if (in->renew || eligibility_outdated(in))
+                ret->kind = ELECTION_RENEW;
+}
+
+void election_decide(const struct election_input *in, struct election_result *ret)
+{
+        const struct election_replica *leader = find(in, in->leader);
+
+        *ret = (struct election_result){
+                .kind = ELECTION_NONE, .leader = in->leader, .leader_epoch = in->leader_epoch};
+        if (!in->has_state) {
+                decide_new(in, ret);
+                eligibility_update(in, ret);
+                return;
+        }
+        keep_isr(in, ret);
+        if (in->leader >= 0 && serves(leader))
+                decide_alive(in, leader, ret);
+        else
+                decide_offline(in, ret);
+        if (ret->kind != ELECTION_NONE)
+                ret->leader_epoch++;
+        eligibility_update(in, ret);
+}
