@@ -9,7 +9,7 @@
 
 #include "base/list.h"
 #include "base/slog.h"
-#include "json_lines.h"
+#include "io/json_lines.h"
 
 #define PEERS_MAX     32
 #define LINE_BYTES    8192         /* of a request */

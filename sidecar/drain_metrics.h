@@ -2,7 +2,7 @@
  * it is not 0 (L1). On the thread that owns the drain. */
 #pragma once
 
-#include "drain_status.h"
+#include "drain/drain_status.h"
 
 void drain_metrics_init(void); /* once a process */
 /* After each change; @from: the state before. */

@@ -6,7 +6,7 @@
 
 #include "base/process_metrics.h"
 #include "base/slog.h"
-#include "gate.h"
+#include "kube/gate.h"
 #include "platform.h"
 #include "probes.h"
 #include "sidecar.h"

@@ -2,7 +2,7 @@
  * two. */
 #pragma once
 
-#include "sidecar_config.h"
+#include "drain/sidecar_config.h"
 
 /* Does drain.deadline fit into what systemd grants the broker's unit (broker.unit)? 0 also where there is no
  * systemd to ask; -EINVAL and a sentence with both numbers in *ret_error (the caller's). */

@@ -7,7 +7,7 @@
 
 #include "base/parse.h"
 #include "http/http_server.h"
-#include "renewal.h"
+#include "kube/renewal.h"
 
 #define READY_MS 800  /* a probe's own limit is one second by default */
 #define WAIT_MAX 1024 /* more than there are connections */

@@ -11,8 +11,8 @@
 #pragma once
 
 #include "base/loop.h"
-#include "drain_run.h"
-#include "sidecar_config.h"
+#include "drain/drain_run.h"
+#include "drain/sidecar_config.h"
 
 struct probes;
 

@@ -2,7 +2,7 @@
  * exit put off while a drain is active. One thread, one loop. */
 #pragma once
 
-#include "sidecar_config.h"
+#include "drain/sidecar_config.h"
 
 struct sidecar;
 

@@ -7,14 +7,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 #include "base/clock.h"
 #include "base/loop.h"
 #include "cli/json_out.h"
-#include "drain_status.h"
-#include "endpoints.h"
-#include "http_client.h"
-#include "sidecar_config.h"
+#include "drain/drain_status.h"
+#include "driver/endpoints.h"
+#include "io/http_client.h"
+#include "drain/sidecar_config.h"
 
 #define DEFAULT_ENDPOINT "http://127.0.0.1:9644"
 #define BODY_BYTES       ((size_t)16 << 20)

@@ -6,7 +6,7 @@
 
 #include "cli/admin_ask.h"
 #include "cli/verbs.h"
-#include "sidecar_config.h"
+#include "drain/sidecar_config.h"
 
 #define LISTED 10 /* partitions a risk; --json has up to 100 */
 

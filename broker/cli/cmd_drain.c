@@ -14,9 +14,9 @@
 #include "cli/json_out.h"
 #include "cli/terminal.h"
 #include "cli/verbs.h"
-#include "drain_record.h"
-#include "notify.h"
-#include "sidecar_config.h"
+#include "drain/drain_record.h"
+#include "drain/notify.h"
+#include "drain/sidecar_config.h"
 
 struct options {
         int32_t broker;

@@ -6,7 +6,7 @@
 #include "base/parse.h"
 #include "cli/admin_ask.h"
 #include "cli/verbs.h"
-#include "drain_status.h"
+#include "drain/drain_status.h"
 
 struct options {
         struct admin_options where;

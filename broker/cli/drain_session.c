@@ -12,15 +12,15 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 #include "base/clock.h"
 #include "base/signals.h"
 #include "base/slog.h"
 #include "cli/terminal.h"
-#include "drain_record.h"
-#include "drain_run.h"
-#include "json_lines.h"
-#include "notify.h"
+#include "drain/drain_record.h"
+#include "drain/drain_run.h"
+#include "io/json_lines.h"
+#include "drain/notify.h"
 
 #define SILENCE_MS    3500 /* the sidecar speaks every second */
 #define ASK_AGAIN_MS  200

@@ -5,8 +5,8 @@
  * thread. */
 #pragma once
 
-#include "drain_status.h"
-#include "sidecar_config.h"
+#include "drain/drain_status.h"
+#include "drain/sidecar_config.h"
 
 struct drain_session_options {
         int32_t broker; /* -1: the configured one */

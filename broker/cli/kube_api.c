@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 #include "base/fs.h"
-#include "http_client.h"
+#include "io/http_client.h"
 
 #define STALE_POLLS   120
 #define STALE_POLL_US 250000

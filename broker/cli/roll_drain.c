@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/list.h"
-#include "drain_run.h"
+#include "drain/drain_run.h"
 
 struct roll_drains {
         struct loop *loop;

@@ -6,8 +6,8 @@
 #pragma once
 
 #include "cli/roll_backend.h"
-#include "drain_status.h"
-#include "sidecar_config.h"
+#include "drain/drain_status.h"
+#include "drain/sidecar_config.h"
 
 struct roll_drains;
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 #include "base/list.h"
 #include "cli/roll_backend.h"
 

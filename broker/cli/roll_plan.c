@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/parse.h"

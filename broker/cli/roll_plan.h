@@ -4,7 +4,7 @@
 
 #include "cli/roll_options.h"
 #include "cli/roll_record.h"
-#include "sidecar_config.h"
+#include "drain/sidecar_config.h"
 
 /* Look at the cluster and begin @record, whose options are set. CLI_OK, or an exit status after a line on
  * stderr that says what is in the way.

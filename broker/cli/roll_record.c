@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 
 #define VERSION 1
 

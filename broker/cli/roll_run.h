@@ -5,7 +5,7 @@
 #include "cli/roll_options.h"
 #include "cli/roll_record.h"
 #include "cli/roll_show.h"
-#include "sidecar_config.h"
+#include "drain/sidecar_config.h"
 
 struct roll_setup {
         const struct roll_options *options;

@@ -10,7 +10,7 @@
 #include "cli/admin_ask.h"
 #include "cli/json_out.h"
 #include "cli/terminal.h"
-#include "drain_status.h"
+#include "drain/drain_status.h"
 
 #define ROWS_BESIDE 6 /* lines of a terminal that the table leaves free */
 

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api_json.h"
-#include "endpoints.h"
+#include "driver/api_json.h"
+#include "driver/endpoints.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
 

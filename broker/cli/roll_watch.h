@@ -8,8 +8,8 @@
 
 #include "base/loop.h"
 #include "cli/roll_core.h"
-#include "http_client.h"
-#include "sidecar_config.h"
+#include "io/http_client.h"
+#include "drain/sidecar_config.h"
 
 struct roll_watch;
 

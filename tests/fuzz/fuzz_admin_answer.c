@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 #include "platform.h"
 
 static void check_drain(const char *text, size_t size)

@@ -5,7 +5,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "gate_core.h"
+#include "kube/gate_core.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -9,7 +9,7 @@
 #include "base/config.h"
 #include "config/config.h"
 #include "kit.h"
-#include "sidecar_config.h"
+#include "drain/sidecar_config.h"
 
 struct target {
         char *text, *list;

@@ -2,7 +2,7 @@
  */
 #pragma once
 
-#include "drain_core.h"
+#include "core/drain_core.h"
 
 #define EPOCH 77
 

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "api_json.h"
+#include "driver/api_json.h"
 
 static struct blocked_partition blocked[BLOCKED_MAX];
 

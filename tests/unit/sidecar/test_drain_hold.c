@@ -5,9 +5,9 @@
 
 #include <cmocka.h>
 
-#include "active_drain.h"
+#include "drain/active_drain.h"
 #include "base/clock.h"
-#include "drain_hold.h"
+#include "drain/drain_hold.h"
 
 #define HOUR_MS 3600000
 

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "drain_fixture.h"
-#include "drain_hold.h"
-#include "sidecar_config.h"
+#include "drain/drain_hold.h"
+#include "drain/sidecar_config.h"
 
 static void controller_waits(struct fixture *f, bool slot_held, int32_t remaining)
 {

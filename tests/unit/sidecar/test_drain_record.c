@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "active_drain.h"
+#include "drain/active_drain.h"
 #include "base/fs.h"
-#include "drain_record.h"
+#include "drain/drain_record.h"
 
 static char dir[] = "/tmp/stepdown-record-XXXXXX";
 static char path[64];

@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
-#include "drain_run.h"
+#include "drain/drain_run.h"
 #include "fake.h"
 
 struct fixture {

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "drain_status.h"
+#include "drain/drain_status.h"
 
 static struct drain_status sample(void)
 {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "gate_core.h"
+#include "kube/gate_core.h"
 
 #define REVIEW(members)                                                                                      \
         "{\"kind\":\"AdmissionReview\",\"apiVersion\":\"admission.k8s.io/v1\",\"request\":{\"uid\":\"u-1\"," \

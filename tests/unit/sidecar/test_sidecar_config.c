@@ -8,7 +8,7 @@
 
 #include "base/fs.h"
 #include "platform.h"
-#include "sidecar_config.h"
+#include "drain/sidecar_config.h"
 
 static int load(struct sidecar_config *c, char **error, const char *a, const char *b)
 {

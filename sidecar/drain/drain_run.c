@@ -1,0 +1,673 @@
+/* Effects become calls and timers, results become events. Calls that cannot even be started are results too:
+ * they are fed to the core by the same loop that performs the effects, so nothing recurses. */
+#include "drain/drain_run.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/random.h>
+
+#include "driver/api_json.h"
+#include "base/clock.h"
+#include "base/slog.h"
+#include "base/uuid.h"
+#include "driver/endpoints.h"
+#include "drain/main_process.h"
+
+#define REFRESH_MS 1000 /* at least, between two looks for the broker's own listener */
+
+struct drain_run {
+        struct loop *loop;
+        struct loop_timer *timer;
+        const struct sidecar_config *config;
+        struct controller_client *client;
+        struct drain core;
+        struct endpoints endpoints;
+        struct controller_call *controller_call, *broker_call, *refresh_call;
+        int refresh_tried;
+        int64_t refresh_ms; /* when the cluster was asked last */
+
+        int32_t broker;    /* -1: not known yet */
+        int broker_at;     /* endpoint of the broker itself */
+        bool broker_known; /* `answered` is set */
+        bool broker_mute;  /* it is registered without an admin listener */
+        struct broker_answer answered;
+
+        bool replace, cluster_stop, force;
+        int64_t main_pid; /* 0: no service is being stopped */
+        int64_t started_real_ms, ended_real_ms;
+        int64_t before_ms; /* how long it had gone on when this process took it up */
+        struct drain_status status;
+        char broker_message[256]; /* why the broker itself does not answer */
+
+        drain_query_fn query;
+        void *query_userdata;
+        int query_tried;
+        bool no_broker;       /* by the last query */
+        const char *query_id; /* as who drains under it; NULL: as somebody else */
+
+        drain_run_fn on_change;
+        void *userdata;
+};
+
+static void feed(struct drain_run *run, const struct drain_event *ev);
+
+/* --- what the core asks for --- */
+
+static void on_controller(const struct controller_result *res, void *userdata);
+static void on_broker(const struct controller_result *res, void *userdata);
+
+static uint32_t fresh_random(void)
+{
+        uint32_t n = 0;
+
+        if (getrandom(&n, sizeof(n), GRND_NONBLOCK) != (ssize_t)sizeof(n))
+                n = (uint32_t)clock_mono_us() * UINT32_C(2654435761); /* only spreads retries */
+        return n;
+}
+
+static int start_controller_call(struct drain_run *run, enum drain_call call)
+{
+        bool force = run->force || drain_must_force(&run->core, clock_mono_ms());
+        struct drain_ask ask = {
+                .drain_id = run->status.drain_id,
+                .reason = run->status.reason,
+                .requested_by = run->status.requested_by,
+                .epoch = run->core.epoch,
+                .deadline_ms = drain_limit_ms(&run->core) - clock_mono_ms(),
+                .replace = run->replace && run->core.state == DRAIN_WAITING,
+                .cluster_stop = run->cluster_stop,
+                .force = force,
+                .intent = run->status.intent,
+        };
+        char reason[DRAIN_TEXT_MAX];
+
+        if (force && !run->force) { /* recorded; nobody gave a reason for this */
+                (void)snprintf(reason, sizeof(reason), "%.150s%s%s", run->status.reason,
+                               run->status.reason[0] ? "; " : "",
+                               run->core.params.unsafe == DRAIN_UNSAFE_FORCE
+                                       ? "unsafe.policy is force"
+                                       : "the deadline is near: whatever can move");
+                ask.reason = reason;
+        }
+
+        if (run->broker < 0) {
+                (void)snprintf(run->status.message, sizeof(run->status.message),
+                               "which broker this is, nobody said: set broker.id; %s", run->broker_message);
+                return -EDESTADDRREQ;
+        }
+        return controller_call_drain(run->client, call, endpoints_get(&run->endpoints, run->core.endpoint),
+                                     run->broker, &ask, on_controller, run, &run->controller_call);
+}
+
+static void cancel_calls(struct drain_run *run)
+{
+        run->controller_call = controller_call_cancel(run->controller_call);
+        run->broker_call = controller_call_cancel(run->broker_call);
+}
+
+/* Perform the effects. Returns true when a call could not be started: *ret_event is then what to feed next.
+ */
+static bool perform(struct drain_run *run, const struct drain_effects *fx, struct drain_event *ret_event)
+{
+        bool failed = false;
+
+        if (fx->cancel_calls)
+                cancel_calls(run);
+        if (fx->call != DRAIN_CALL_NONE && start_controller_call(run, fx->call) < 0) {
+                *ret_event = (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
+                failed = true;
+        }
+        if (fx->ask_broker &&
+            controller_call_broker(run->client, endpoints_get(&run->endpoints, run->broker_at), on_broker,
+                                   run, &run->broker_call) < 0) {
+                run->broker_call = NULL; /* its failure is found by the timer below */
+        }
+        if (fx->wake_ms == DRAIN_NEVER)
+                loop_timer_disarm(run->timer);
+        else
+                loop_timer_arm(run->timer, MAX(fx->wake_ms - clock_mono_ms(), INT64_C(0)), 0);
+        if (!failed && run->core.broker_asked && !run->broker_call) {
+                *ret_event = (struct drain_event){.type = DRAIN_EV_BROKER_FAILED};
+                failed = true;
+        }
+        return failed;
+}
+
+static void note_end(struct drain_run *run, enum drain_phase from)
+{
+        if (drain_phase_is_ended(run->core.state) && from != run->core.state)
+                run->ended_real_ms = clock_real_ms();
+}
+
+static void feed(struct drain_run *run, const struct drain_event *event)
+{
+        struct drain_event ev = *event;
+        enum drain_phase from = run->core.state;
+        struct drain_effects fx;
+        bool again;
+
+        do {
+                ev.random = fresh_random();
+                drain_handle(&run->core, &ev, clock_mono_ms(), &fx);
+                note_end(run, fx.from);
+                again = perform(run, &fx, &ev);
+        } while (again);
+        if (run->on_change)
+                run->on_change(run, from, run->userdata);
+}
+
+/* --- what comes back --- */
+
+static void set_message(struct drain_run *run, const char *message)
+{
+        text_copy(run->status.message, sizeof(run->status.message), message);
+}
+
+static void note_drain_answer(struct drain_run *run, const struct drain_answer *a, struct drain_event *ev)
+{
+        bool exists = a->state != CONTROLLER_NONE && a->state != CONTROLLER_STALE && a->drain_id[0] != '\0';
+
+        ev->type = DRAIN_EV_CONTROLLER_ANSWER;
+        ev->zookeeper_down = a->zookeeper_down;
+        ev->controller.state = a->state;
+        ev->controller.ours = strcmp(a->drain_id, run->status.drain_id) == 0;
+        ev->controller.epoch = a->epoch;
+        ev->controller.generation = a->generation;
+        ev->controller.remaining = a->remaining;
+        ev->controller.moved = a->moved;
+        ev->controller.rf1_led = a->rf1_led;
+        ev->controller.blocked = a->blocked_total;
+        ev->controller.needed = run->force ? 0 : a->isr_needed;
+        /* D1: the drain that is in progress is the one we wait for, whoever began it. */
+        if (exists && a->state != CONTROLLER_CANCELLED)
+                text_copy(run->status.drain_id, sizeof(run->status.drain_id), a->drain_id);
+        run->status.controller = a->controller;
+        run->status.slot = a->slot;
+        run->status.n_blocked =
+                a->only_single && run->core.params.single == DRAIN_SINGLE_IGNORE ? 0 : a->n_blocked;
+        if (a->n_blocked > 0)
+                memcpy(run->status.blocked, a->blocked, a->n_blocked * sizeof(a->blocked[0]));
+}
+
+/* Where a redirect led is asked first from now on. */
+static int learn_endpoint(struct drain_run *run, const char *base)
+{
+        int at = endpoints_add(&run->endpoints, base);
+
+        drain_set_endpoints(&run->core, run->endpoints.n);
+        return at;
+}
+
+static void on_controller(const struct controller_result *res, void *userdata)
+{
+        struct drain_event ev = {.endpoint = -1, .http_status = res->http_status};
+        struct drain_run *run = userdata;
+
+        run->controller_call = NULL;
+        set_message(run, res->message);
+        if (res->affected)
+                run->status.affected = *res->affected;
+        if (res->error < 0) {
+                ev.type = DRAIN_EV_CONTROLLER_FAILED;
+        } else if (res->drain) {
+                ev.endpoint = learn_endpoint(run, res->base);
+                note_drain_answer(run, res->drain, &ev);
+        } else {
+                ev.type = DRAIN_EV_CONTROLLER_REFUSAL;
+                ev.zookeeper_down = res->zookeeper_down;
+                ev.slot_held = res->slot_held;
+                ev.unsafe = res->unsafe;
+                ev.controller.remaining = res->slot_held || res->unsafe ? res->remaining : DRAIN_UNKNOWN;
+                if (res->unsafe) {
+                        run->core.blocked = res->blocked_total;
+                        run->status.n_blocked = res->n_blocked;
+                        if (res->n_blocked > 0)
+                                memcpy(run->status.blocked, res->blocked,
+                                       res->n_blocked * sizeof(res->blocked[0]));
+                }
+                ev.drain_ended = res->drain_ended;
+                if (res->slot_held && res->slot)
+                        run->status.slot = *res->slot;
+        }
+        feed(run, &ev);
+}
+
+/* Nobody listens there, or another broker. Who drains from elsewhere may have named any of them first; and
+ * what is configured may be reached where the cluster's name for it is not. So the two take turns. */
+static void look_elsewhere(struct drain_run *run)
+{
+        int at = endpoints_of_broker(&run->endpoints, run->broker);
+
+        if (at >= 0)
+                run->broker_at = run->broker_at != at || run->endpoints.broker[0] >= 0 ? at : 0;
+        else if (run->broker >= 0 && !run->broker_mute && clock_mono_ms() - run->refresh_ms >= REFRESH_MS)
+                drain_run_refresh(run); /* there may have been no controller to ask before */
+}
+
+static void note_wrong_broker(struct drain_run *run, const struct broker_answer *a)
+{
+        (void)snprintf(run->broker_message, sizeof(run->broker_message), "%s is broker %d, not %d",
+                       endpoints_get(&run->endpoints, run->broker_at), a->broker, run->broker);
+        endpoints_set_broker(&run->endpoints, run->broker_at, a->broker);
+        look_elsewhere(run);
+}
+
+/* Apache Kafka has no admin listener (K3), and need not be asked twice: the controller says "drained" only
+ * after the broker itself has acknowledged the LeaderAndIsr that took away its last leadership. That is its
+ * own view of zero (L1); anything less than "drained" is none. */
+static bool acknowledged_zero(const struct drain_run *run)
+{
+        return run->broker_mute && run->core.controller_state == CONTROLLER_DRAINED &&
+               run->core.remaining == 0;
+}
+
+/* The configuration is of another host when the broker that it names is none of our processes, or when ours
+ * says that it is another one. */
+static bool is_wrong_host(const struct drain_run *run, const struct broker_answer *a)
+{
+        enum main_process whose = main_process_is(run->main_pid, a->pid, a->started_real_ms);
+
+        return whose == (a->broker == run->broker ? MAIN_PROCESS_OTHER : MAIN_PROCESS_OWN);
+}
+
+static void on_broker(const struct controller_result *res, void *userdata)
+{
+        struct drain_event ev = {.type = DRAIN_EV_BROKER_FAILED};
+        struct drain_run *run = userdata;
+        const struct broker_answer *a = res->broker;
+
+        run->broker_call = NULL;
+        if (a && run->broker < 0)
+                run->broker = a->broker;
+        if (a && is_wrong_host(run, a)) {
+                ev.type = DRAIN_EV_WRONG_HOST;
+        } else if (a && a->broker == run->broker) {
+                run->answered = *a;
+                run->broker_known = true;
+                run->broker_message[0] = '\0';
+                ev.type = DRAIN_EV_BROKER_ANSWER;
+                ev.broker.epoch = a->epoch;
+                ev.broker.process_ms = a->started_real_ms;
+                ev.broker.leaders = a->leaders;
+                ev.broker.single = a->leaders_rf1;
+                ev.broker.zookeeper_down = a->zookeeper_down;
+        } else if (acknowledged_zero(run)) {
+                run->broker_message[0] = '\0';
+                ev.type = DRAIN_EV_BROKER_ANSWER;
+                ev.broker.epoch = run->core.epoch;
+        } else if (a) {
+                note_wrong_broker(run, a);
+        } else {
+                text_copy(run->broker_message, sizeof(run->broker_message), res->message);
+                look_elsewhere(run);
+        }
+        feed(run, &ev);
+}
+
+static int on_timer(struct loop *l, void *userdata)
+{
+        (void)l;
+        feed(userdata, &(struct drain_event){.type = DRAIN_EV_TICK});
+        return 0;
+}
+
+/* --- endpoints of the cluster --- */
+
+static void ask_for_cluster(struct drain_run *run);
+
+/* There may be more brokers than endpoints are kept: the one that is drained comes first. */
+static void learn_members(struct drain_run *run, const struct cluster_answer *a, bool own)
+{
+        for (int32_t i = 0; i < a->n_brokers; i++) {
+                const struct cluster_member *m = &a->brokers[i];
+
+                if ((m->id == run->broker) != own)
+                        continue;
+                run->broker_mute = run->broker_mute || (m->mute && own);
+                if (m->admin[0] != '\0')
+                        endpoints_set_broker(&run->endpoints, endpoints_add(&run->endpoints, m->admin),
+                                             m->id);
+        }
+}
+
+static void on_cluster(const struct controller_result *res, void *userdata)
+{
+        struct drain_run *run = userdata;
+        int controller;
+
+        run->refresh_call = NULL;
+        if (!res->cluster) {
+                if (++run->refresh_tried < run->endpoints.n)
+                        ask_for_cluster(run);
+                return;
+        }
+        run->broker_mute = false;
+        learn_members(run, res->cluster, true);
+        learn_members(run, res->cluster, false);
+        drain_set_endpoints(&run->core, run->endpoints.n);
+        /* Not by way of this host's own broker, which may hang by the time it is to be drained. */
+        controller = endpoints_of_broker(&run->endpoints, res->cluster->controller);
+        if (controller >= 0 && !drain_phase_is_active(run->core.state))
+                drain_prefer_endpoint(&run->core, controller);
+}
+
+static void ask_for_cluster(struct drain_run *run)
+{
+        const char *base = endpoints_get(&run->endpoints, run->refresh_tried);
+
+        if (controller_call_cluster(run->client, base, on_cluster, run, &run->refresh_call) < 0)
+                run->refresh_call = NULL; /* out of memory: the configured endpoints remain */
+}
+
+void drain_run_refresh(struct drain_run *run)
+{
+        if (run->refresh_call)
+                return;
+        run->refresh_tried = 0;
+        run->refresh_ms = clock_mono_ms();
+        ask_for_cluster(run);
+}
+
+/* --- one question without a drain --- */
+
+static int ask_query(struct drain_run *run);
+
+static void answer_query(struct drain_run *run, const struct drain_answer *a, const char *message)
+{
+        drain_query_fn fn = TAKE_PTR(run->query);
+
+        fn(a, message, run->query_userdata);
+}
+
+static void on_query(const struct controller_result *res, void *userdata)
+{
+        struct drain_run *run = userdata;
+
+        run->controller_call = NULL;
+        run->no_broker = res->http_status == 404 && res->error == 0;
+        if (res->drain)
+                answer_query(run, res->drain, "");
+        else if (res->http_status == 404 || ++run->query_tried >= run->endpoints.n || ask_query(run) < 0)
+                answer_query(run, NULL, res->message);
+}
+
+static void on_query_broker(const struct controller_result *res, void *userdata)
+{
+        struct drain_run *run = userdata;
+
+        run->controller_call = NULL;
+        if (res->broker)
+                run->broker = res->broker->broker;
+        if (!res->broker || ask_query(run) < 0)
+                answer_query(run, NULL, res->message);
+}
+
+static int ask_query(struct drain_run *run)
+{
+        const char *base = endpoints_get(&run->endpoints, run->query_tried % run->endpoints.n);
+        struct drain_ask ask = {.drain_id = run->query_id};
+
+        if (run->broker < 0)
+                return controller_call_broker(run->client, base, on_query_broker, run, &run->controller_call);
+        return controller_call_drain(run->client, DRAIN_CALL_GET, base, run->broker,
+                                     run->query_id ? &ask : NULL, on_query, run, &run->controller_call);
+}
+
+/* What is asked for now matters more; the question was about the state before. */
+static void drop_query(struct drain_run *run)
+{
+        if (!run->query)
+                return;
+        run->controller_call = controller_call_cancel(run->controller_call);
+        answer_query(run, NULL, "a drain was asked for meanwhile");
+}
+
+int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn, void *userdata)
+{
+        int r;
+
+        if (run->query || drain_phase_is_active(run->core.state))
+                return -EBUSY;
+        run->query = fn;
+        run->query_userdata = userdata;
+        run->query_tried = 0;
+        run->query_id = renew;
+        r = ask_query(run);
+        if (r < 0)
+                run->query = NULL;
+        return r;
+}
+
+bool drain_run_found_no_broker(const struct drain_run *run)
+{
+        return run->no_broker;
+}
+
+/* --- verbs --- */
+
+static int name_drain(struct drain_run *run, const struct drain_job *job)
+{
+        struct uuid id;
+        int r;
+
+        memset(&run->status, 0, sizeof(run->status));
+        text_copy(run->status.reason, sizeof(run->status.reason), job->reason ? job->reason : "");
+        text_copy(run->status.requested_by, sizeof(run->status.requested_by),
+                  job->requested_by ? job->requested_by : "");
+        if (job->drain_id && job->drain_id[0] != '\0') {
+                text_copy(run->status.drain_id, sizeof(run->status.drain_id), job->drain_id);
+                return 0;
+        }
+        r = uuid_random(&id);
+        if (r == 0)
+                uuid_format(&id, run->status.drain_id);
+        return r;
+}
+
+static void set_params(struct drain_run *run, int64_t deadline_ms, struct drain_params *ret)
+{
+        sidecar_config_params(run->config, deadline_ms, ret);
+        if (run->force)
+                ret->single = DRAIN_SINGLE_IGNORE;
+}
+
+/* D1: the drain in progress is the one that is asked for; but it may be asked for with more force now, or
+ * with more time: who waits for it may have longer than who began it. */
+static int join(struct drain_run *run, const struct drain_job *job)
+{
+        struct drain_params params;
+
+        if ((job->cluster_stop && !run->cluster_stop) || job->intent > run->status.intent)
+                run->core.ask_anew = true;
+        if (job->replace && job->reason && job->reason[0] != '\0')
+                text_copy(run->status.reason, sizeof(run->status.reason), job->reason);
+        run->replace |= job->replace;
+        run->force |= job->force;
+        run->status.intent = MAX(run->status.intent, job->intent);
+        run->cluster_stop |= job->cluster_stop;
+        run->main_pid = job->main_pid > 0 ? job->main_pid : run->main_pid;
+        set_params(run, job->deadline_ms, &params);
+        drain_prolong(&run->core, &params, clock_mono_ms());
+        run->core.params.single = run->force ? DRAIN_SINGLE_IGNORE : run->core.params.single;
+        return 0;
+}
+
+int drain_run_start(struct drain_run *run, const struct drain_job *job)
+{
+        struct drain_event ev = {.type = DRAIN_EV_START, .epoch = job->epoch};
+        int r;
+
+        drop_query(run);
+        if (drain_phase_is_active(run->core.state) && run->core.state != DRAIN_UNDOING)
+                return join(run, job);
+        if (run->core.state == DRAIN_UNDOING) {
+                drain_hurry_undo(&run->core, clock_mono_ms());
+                feed(run, &(struct drain_event){.type = DRAIN_EV_TICK});
+                return -EBUSY; /* its DELETE is on its way: what was asked for last must not overtake it */
+        }
+        r = name_drain(run, job);
+        if (r < 0)
+                return r;
+        run->replace = job->replace;
+        run->force = job->force;
+        run->status.intent = job->intent;
+        run->cluster_stop = job->cluster_stop;
+        run->main_pid = job->main_pid;
+        run->status.controller = -1;
+        run->ended_real_ms = 0;
+        run->started_real_ms = job->started_real_ms > 0 ? job->started_real_ms : clock_real_ms();
+        run->before_ms = MAX(clock_real_ms() - run->started_real_ms, INT64_C(0));
+        set_params(run, job->deadline_ms, &run->core.params);
+        drain_run_refresh(run);
+        feed(run, &ev);
+        return 0;
+}
+
+struct drain_job drain_run_force(const struct drain_run *run)
+{
+        return (struct drain_job){
+                .replace = run->replace, .force = run->force, .cluster_stop = run->cluster_stop};
+}
+
+void drain_run_undo(struct drain_run *run)
+{
+        drop_query(run);
+        if (run->started_real_ms == 0)
+                run->started_real_ms = clock_real_ms();
+        if (!drain_phase_is_active(run->core.state))
+                run->before_ms = 0;
+        run->ended_real_ms = 0;
+        feed(run, &(struct drain_event){.type = DRAIN_EV_UNDO});
+}
+
+void drain_run_lost(struct drain_run *run)
+{
+        feed(run, &(struct drain_event){.type = DRAIN_EV_LOST});
+}
+
+void drain_run_skip(struct drain_run *run)
+{
+        feed(run, &(struct drain_event){.type = DRAIN_EV_SKIP});
+}
+
+void drain_run_broker_gone(struct drain_run *run)
+{
+        feed(run, &(struct drain_event){.type = DRAIN_EV_BROKER_GONE});
+}
+
+int drain_run_identify(struct drain_run *run, const struct http_identity *who)
+{
+        return controller_client_identify(run->client, who);
+}
+
+void drain_run_set_broker(struct drain_run *run, int32_t broker)
+{
+        run->broker = broker;
+}
+
+/* --- the snapshot --- */
+
+/* The words of the last refusal say more than the reason's own; but they are stale once all is well. */
+static void describe(struct drain_run *run, struct drain_status *s)
+{
+        if (s->why == DRAIN_WHY_BROKER_SILENT)
+                (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
+                               run->broker_message);
+        else if (s->why == DRAIN_WHY_NONE || s->state == DRAIN_WAITING || s->state == DRAIN_WAITING_SAFE)
+                s->message[0] = '\0';
+        else if (s->message[0] == '\0' ||
+                 (drain_phase_is_ended(s->state) && s->why != DRAIN_WHY_REFUSED &&
+                  s->why != DRAIN_WHY_NO_CONTROLLER && s->why != DRAIN_WHY_UNDO_FAILED))
+                text_copy(s->message, sizeof(s->message), drain_why_text(s->why));
+}
+
+const struct drain_status *drain_run_status(struct drain_run *run)
+{
+        const struct drain *d = &run->core;
+        int64_t now_ms = clock_mono_ms();
+        struct drain_status *s = &run->status;
+
+        s->broker = run->broker;
+        s->state = d->state;
+        s->why = d->why;
+        s->epoch = d->epoch;
+        s->remaining = d->remaining;
+        s->initial = d->initial;
+        s->leaders = d->leaders;
+        s->moved = d->moved;
+        s->rf1_led = d->rf1_led;
+        s->blocked_total = d->blocked;
+        s->failures = d->failures;
+        s->rate_milli = drain_rate_milli(d, now_ms);
+        s->stalled = drain_is_stalled(d, now_ms);
+        s->may_extend = drain_may_extend(d, now_ms);
+        s->started_real_ms = run->started_real_ms;
+        s->ended_real_ms = run->ended_real_ms;
+        s->elapsed_ms = 0; /* by the clock that nobody sets */
+        if (d->state != DRAIN_IDLE)
+                s->elapsed_ms = run->before_ms + (drain_phase_is_ended(d->state) ? d->ended_ms : now_ms) -
+                                d->started_ms;
+        s->deadline_in_ms = drain_phase_is_active(d->state) ? drain_limit_ms(d) - now_ms : 0;
+        describe(run, s);
+        return s;
+}
+
+const struct broker_answer *drain_run_broker(const struct drain_run *run)
+{
+        return run->broker_known ? &run->answered : NULL;
+}
+
+const char *drain_run_broker_base(const struct drain_run *run)
+{
+        return endpoints_get(&run->endpoints, run->broker_at);
+}
+
+/* --- life --- */
+
+int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_run_fn on_change,
+                  void *userdata, struct drain_run **ret)
+{
+        cleanup_with(drain_run_freep) struct drain_run *run = calloc(1, sizeof(*run));
+        struct drain_params params;
+        struct http_identity who = sidecar_config_identity(config);
+        struct http_limits limits;
+        int r;
+
+        if (!run)
+                return -ENOMEM;
+        run->loop = loop;
+        run->config = config;
+        run->on_change = on_change;
+        run->userdata = userdata;
+        run->broker = config->broker_id;
+        run->status.controller = -1;
+        r = endpoints_parse(&run->endpoints, config->admin_endpoints);
+        if (r < 0)
+                return r;
+        sidecar_config_params(config, 0, &params);
+        sidecar_config_limits(config, &limits);
+        drain_init(&run->core, &params, run->endpoints.n);
+        r = controller_client_new(loop, &limits, &who, &run->client);
+        if (r == 0)
+                controller_client_speak(run->client, (enum broker_kind)config->broker_kind);
+        if (r < 0)
+                return r;
+        r = loop_add_timer(loop, on_timer, run, &run->timer);
+        if (r < 0)
+                return r;
+        *ret = TAKE_PTR(run);
+        return 0;
+}
+
+struct drain_run *drain_run_free(struct drain_run *run)
+{
+        if (!run)
+                return NULL;
+        cancel_calls(run);
+        (void)controller_call_cancel(run->refresh_call);
+        (void)controller_client_free(run->client);
+        (void)loop_timer_remove(run->timer);
+        free(run);
+        return NULL;
+}

@@ -1,0 +1,57 @@
+/* Configuration shared by the daemon and the one-shot client: one table, one check. */
+#pragma once
+
+#include <stdint.h>
+
+#include "base/config.h"
+#include "driver/controller_client.h"
+#include "core/drain_core.h"
+
+#define SIDECAR_CONFIG_DEFAULT "/etc/stepdown/sidecar.yaml"
+#define SIDECAR_ENV_PREFIX     "STEPDOWN_SIDECAR_"
+
+struct sidecar_config {
+        int broker_kind;   /* enum broker_kind */
+        int32_t broker_id; /* -1: ask the broker at the first endpoint */
+        char *broker_name; /* "": broker_id was given, or nobody says */
+        char *admin_endpoints, *admin_token_file, *control_socket, *state_dir, *result_file, *broker_unit;
+        char *admin_ca_file, *admin_cert_file, *admin_key_file;
+        char *http_listener, *http_cert_file, *http_key_file; /* http_listener "": none */
+        int64_t drain_deadline_ms, drain_reserve_ms, stop_timeout_ms;
+        int deadline_policy; /* enum drain_policy */
+        int unsafe_policy;   /* enum drain_unsafe */
+        int single_policy;   /* enum drain_single */
+        int64_t short_deadline_ms, drained_hold_ms;
+        bool shutdown_delay; /* hold logind's delay lock */
+        int64_t exit_delay_ms;
+        char *gate_listener, *gate_statefulset; /* gate_listener "": no eviction gate */
+        char *gate_cert_file, *gate_key_file, *gate_client_ca_file;
+        int64_t gate_lease_ms;
+        char *kubernetes_pod, *kubernetes_api, *kubernetes_credentials; /* kubernetes_pod "": no events */
+        int64_t no_controller_ms, broker_silent_ms, settle_ms, stall_ms, poll_ms, refresh_ms;
+        int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
+        char *token; /* read from admin_token_file by sidecar_config_load(), or NULL */
+};
+
+extern const struct config_row sidecar_config_rows[];
+extern const size_t sidecar_config_n_rows;
+
+/* Load @path (NULL: defaults and environment alone), read the token, check everything (L2: both numbers are
+ * named when the deadline does not fit). 0, or -errno and a sentence in *ret_error (owned by the caller). @c
+ * must be zeroed before and be given to sidecar_config_done() afterwards either way. */
+int sidecar_config_load(const char *path, const char *const *overrides, struct sidecar_config *c,
+                        char **ret_error) must_check;
+void sidecar_config_done(struct sidecar_config *c);
+static inline void sidecar_config_donep(struct sidecar_config *c)
+{
+        sidecar_config_done(c);
+}
+
+/* The drain's budgets for a deadline asked for, 0: the configured one. It is cut to what stop.timeout leaves.
+ */
+void sidecar_config_params(const struct sidecar_config *c, int64_t deadline_ms, struct drain_params *ret);
+/* "host:port", ":port" or "*:port" (every address). -EINVAL, -ERANGE. */
+int sidecar_config_listener(const char *text, char host[256], uint16_t *ret_port) must_check;
+void sidecar_config_limits(const struct sidecar_config *c, struct http_limits *ret);
+/* Its strings are @c's. */
+struct http_identity sidecar_config_identity(const struct sidecar_config *c);

@@ -1,0 +1,273 @@
+/* A question goes to one admin listener after the other until a controller answers; see the header. */
+#include "kube/gate.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/list.h"
+#include "base/slog.h"
+#include "driver/endpoints.h"
+#include "kube/gate_core.h"
+#include "http/http_server.h"
+#include "kube/renewal.h"
+
+/* The API server gives a webhook ten seconds (manifests/components/eviction-gate), and then evicts. The last
+ * call may begin when TOTAL_MS are nearly over. */
+#define CALL_MS  2000
+#define TOTAL_MS 6500
+
+struct gate {
+        const struct sidecar_config *config;
+        struct http_server *server;
+        struct renewal renewal;
+        struct controller_client *client;
+        struct endpoints endpoints;
+        int first; /* endpoint to ask first: the one that answered, or that has not been asked for longest */
+        struct list questions;
+        struct gate_silence silence;
+};
+
+struct question {
+        struct list node;
+        struct gate *gate;
+        struct http_request *request;
+        struct gate_review review;
+        struct controller_call *call;
+        int32_t broker;
+        int64_t until_ms;
+        int at, tried;       /* endpoints: who is asked, and how many did not answer */
+        enum gate_next step; /* GATE_ANSWER: only looking */
+        char drain_id[DRAIN_TEXT_MAX];
+};
+
+static void ask(struct question *q);
+
+static struct question *question_free(struct question *q)
+{
+        (void)controller_call_cancel(q->call);
+        list_remove(&q->node);
+        free(q);
+        return NULL;
+}
+
+static void answer(struct question *q, const struct controller_result *result)
+{
+        struct gate *g = q->gate;
+        struct gate_heard heard = {.broker = q->broker, .result = result};
+        struct gate_verdict v;
+
+        heard.patience_over =
+                gate_silence_note(&g->silence, result != NULL, g->config->no_controller_ms, clock_mono_ms());
+        if (q->review.dry_run)
+                gate_decide_dry(&heard, &v);
+        else
+                gate_decide(&heard, &v);
+        slog_info("eviction-asked", v.allow ? "the pod may go" : "the pod has to wait",
+                  SL_STR("pod", q->review.pod), SL_INT("broker", q->broker), SL_STR("user", q->review.user),
+                  SL_STR("why", v.message), SL_STR("dry_run", q->review.dry_run ? "yes" : "no"));
+        http_reply_json(q->request, MHD_HTTP_OK, gate_answer(&q->review, &v));
+        (void)question_free(q);
+}
+
+static void on_controller(const struct controller_result *r, void *userdata)
+{
+        struct question *q = userdata;
+        bool silent = r->error < 0 || r->http_status >= 500 || r->zookeeper_down;
+
+        q->call = NULL;
+        if (silent)
+                q->at = (q->at + 1) % q->gate->endpoints.n;
+        q->gate->first = q->at;
+        if (silent) {
+                q->step = GATE_ANSWER;
+                if (++q->tried < q->gate->endpoints.n && clock_mono_ms() + CALL_MS <= q->until_ms)
+                        ask(q);
+                else
+                        answer(q, NULL);
+                return;
+        }
+        if (q->step != GATE_ANSWER || q->review.dry_run || gate_next(r) == GATE_ANSWER) {
+                answer(q, r);
+                return;
+        }
+        q->step = gate_next(r);
+        if (r->drain)
+                memcpy(q->drain_id, r->drain->drain_id, sizeof(q->drain_id));
+        ask(q);
+}
+
+/* First it is looked at; then the drain that there is is renewed, whoever began it, or a new one begins. */
+static void ask(struct question *q)
+{
+        struct gate *g = q->gate;
+        char reason[DRAIN_TEXT_MAX];
+        struct drain_ask a = {
+                .drain_id = q->step == GATE_RENEW ? q->drain_id : "",
+                .reason = reason,
+                .requested_by = q->review.user[0] ? q->review.user : "eviction gate",
+                .epoch = DRAIN_UNKNOWN,
+                .deadline_ms = g->config->drain_deadline_ms > 0 ? g->config->drain_deadline_ms
+                                                                : g->config->stop_timeout_ms,
+                .lease_ms = g->config->gate_lease_ms,
+                .intent = STOP_INTENT_RESTART, /* the StatefulSet replaces an evicted pod */
+        };
+
+        (void)snprintf(reason, sizeof(reason), "eviction of pod %.200s", q->review.pod);
+        if (controller_call_drain(g->client, q->step == GATE_START ? DRAIN_CALL_PUT : DRAIN_CALL_GET,
+                                  endpoints_get(&g->endpoints, q->at), q->broker, &a, on_controller, q,
+                                  &q->call) < 0) {
+                q->call = NULL;
+                answer(q, NULL);
+        }
+}
+
+static void post_eviction(struct http_request *r)
+{
+        struct gate *g = r->owner;
+        struct gate_review review;
+        struct question *q;
+        char error[128];
+        int32_t broker;
+
+        if (gate_review_parse(r->body.data, r->body.len, &review, error) < 0) {
+                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_review", error);
+                return;
+        }
+        broker = gate_broker(&review, g->config->gate_statefulset);
+        if (broker < 0) { /* somebody else's pod */
+                http_reply_json(r, MHD_HTTP_OK, gate_answer(&review, &(struct gate_verdict){.allow = true}));
+                return;
+        }
+        q = calloc(1, sizeof(*q));
+        if (!q) {
+                http_reply_error(r, MHD_HTTP_INTERNAL_SERVER_ERROR, "out_of_memory", "out of memory");
+                return;
+        }
+        *q = (struct question){.gate = g,
+                               .request = r,
+                               .review = review,
+                               .broker = broker,
+                               .until_ms = clock_mono_ms() + TOTAL_MS,
+                               .at = g->first,
+                               .step = GATE_ANSWER};
+        list_push_back(&g->questions, &q->node);
+        http_wait_begin(r);
+        ask(q);
+}
+
+static const struct http_route routes[] = {
+        {"POST", "/v1/evictions", true, post_eviction},
+};
+
+/* --- life --- */
+
+static struct http_files files_of(const struct sidecar_config *c)
+{
+        return (struct http_files){.prefix = "gate",
+                                   .cert = c->gate_cert_file,
+                                   .key = c->gate_key_file,
+                                   .client_ca = c->gate_client_ca_file};
+}
+
+static int fail(char **ret_error, const char *sentence)
+{
+        *ret_error = strdup(sentence);
+        return *ret_error ? -EINVAL : -ENOMEM;
+}
+
+int gate_check(const struct sidecar_config *config, char **ret_error)
+{
+        struct http_files files = files_of(config);
+        const char *slash = strchr(config->gate_statefulset, '/');
+        char host[256];
+        uint16_t port;
+
+        *ret_error = NULL;
+        if (config->gate_listener[0] == '\0')
+                return 0;
+        if (sidecar_config_listener(config->gate_listener, host, &port) < 0)
+                return fail(ret_error, "gate.listener is not of the form host:port");
+        if (!slash || slash == config->gate_statefulset || slash[1] == '\0')
+                return fail(ret_error, "gate.statefulset is not of the form namespace/name");
+        if (files.cert[0] == '\0' || files.key[0] == '\0')
+                return fail(ret_error, "gate.tls.cert.file and gate.tls.key.file are missing: the API server "
+                                       "speaks TLS only");
+        return http_files_check(&files, ret_error);
+}
+
+int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate **ret, char **ret_error)
+{
+        cleanup_with(gate_freep) struct gate *g = calloc(1, sizeof(*g));
+        struct http_server_options o = {
+                .loop = loop,
+                .owner = g,
+                .routes = routes,
+                .n_routes = ARRAY_SIZE(routes),
+                .files = files_of(config),
+        };
+        struct http_identity who = sidecar_config_identity(config);
+        struct http_limits limits;
+        char host[256];
+        int r;
+
+        *ret_error = NULL;
+        if (!g)
+                return -ENOMEM;
+        g->config = config;
+        list_init(&g->questions);
+        r = gate_check(config, ret_error);
+        if (r == 0)
+                r = sidecar_config_listener(config->gate_listener, host, &o.port);
+        if (r == 0)
+                r = endpoints_parse(&g->endpoints, config->admin_endpoints);
+        if (r < 0)
+                return r;
+        o.host = host;
+        sidecar_config_limits(config, &limits);
+        limits.total_ms = MIN(limits.total_ms, (int64_t)CALL_MS);
+        limits.connect_ms = MIN(limits.connect_ms, (int64_t)CALL_MS / 2);
+        r = controller_client_new(loop, &limits, &who, &g->client);
+        renewal_begin(&g->renewal, &o.files);
+        if (r == 0)
+                r = http_server_new(&o, &g->server, ret_error);
+        if (r < 0)
+                return r;
+        *ret = TAKE_PTR(g);
+        return 0;
+}
+
+struct gate *gate_free(struct gate *g)
+{
+        if (!g)
+                return NULL;
+        while (g->questions.next && !list_empty(&g->questions)) {
+                struct question *q = list_entry(g->questions.next, struct question, node);
+
+                http_reply_error(q->request, MHD_HTTP_SERVICE_UNAVAILABLE, "stopping",
+                                 "the sidecar is stopping");
+                (void)question_free(q);
+        }
+        (void)http_server_free(g->server);
+        (void)controller_client_free(g->client);
+        free(g);
+        return NULL;
+}
+
+int gate_identify(struct gate *g, const struct http_identity *who)
+{
+        return controller_client_identify(g->client, who);
+}
+
+int gate_reload(struct gate *g, char **ret_error)
+{
+        return http_server_reload(g->server, ret_error);
+}
+
+void gate_renew(struct gate *g)
+{
+        struct http_files files = files_of(g->config);
+
+        renewal_check(&g->renewal, &files, g->server);
+}

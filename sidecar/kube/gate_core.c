@@ -1,0 +1,255 @@
+/* The eviction gate's rules; see the header. Pure. */
+#include "kube/gate_core.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "driver/api_json.h"
+#include "base/parse.h"
+
+#define TOO_MANY_REQUESTS 429
+#define RETRY_GAP_MS      60000 /* who asks again later than this has not been asking all the time */
+
+/* --- the question --- */
+
+static int fail(char error[128], const char *sentence)
+{
+        (void)snprintf(error, 128, "%s", sentence);
+        return -EBADMSG;
+}
+
+/* False: it is there, and too long or no text. Missing texts are "". */
+static bool take_text(const json_t *o, const char *key, char *out, size_t size)
+{
+        const json_t *v = json_object_get(o, key);
+
+        out[0] = '\0';
+        if (!v || json_is_null(v))
+                return true;
+        if (!json_is_string(v) || json_string_length(v) >= size ||
+            strlen(json_string_value(v)) != json_string_length(v))
+                return false;
+        memcpy(out, json_string_value(v), json_string_length(v) + 1);
+        return true;
+}
+
+static bool text_is(const json_t *o, const char *key, const char *wanted)
+{
+        const char *text = json_string_value(json_object_get(o, key));
+
+        return text && strcmp(text, wanted) == 0;
+}
+
+/* `kubectl drain --dry-run=server` says so in the Eviction alone; the API server takes either for both. */
+static bool is_dry_run(const json_t *request)
+{
+        const json_t *options = json_object_get(json_object_get(request, "object"), "deleteOptions");
+
+        return json_is_true(json_object_get(request, "dryRun")) ||
+               json_array_size(json_object_get(options, "dryRun")) > 0;
+}
+
+/* Some clients send the Eviction without a name of its own: the request's counts. */
+static int take_request(const json_t *o, struct gate_review *ret, char error[128])
+{
+        const json_t *resource = json_object_get(o, "resource");
+        const json_t *meta = json_object_get(json_object_get(o, "object"), "metadata");
+
+        if (!take_text(o, "uid", ret->uid, sizeof(ret->uid)) || ret->uid[0] == '\0')
+                return fail(error, "request.uid is missing or too long");
+        if (!take_text(o, "namespace", ret->namespace, sizeof(ret->namespace)) ||
+            !take_text(o, "name", ret->pod, sizeof(ret->pod)))
+                return fail(error, "request.namespace and request.name are names of Kubernetes objects");
+        if (ret->pod[0] == '\0' && !take_text(meta, "name", ret->pod, sizeof(ret->pod)))
+                return fail(error, "the Eviction's name is no name of a Kubernetes object");
+        text_copy(ret->user, sizeof(ret->user), "");
+        if (json_is_string(json_object_get(json_object_get(o, "userInfo"), "username")))
+                text_copy(ret->user, sizeof(ret->user),
+                          json_string_value(json_object_get(json_object_get(o, "userInfo"), "username")));
+        ret->dry_run = is_dry_run(o);
+        ret->eviction = text_is(o, "operation", "CREATE") && text_is(o, "subResource", "eviction") &&
+                        text_is(resource, "resource", "pods");
+        return 0;
+}
+
+int gate_review_parse(const void *data, size_t len, struct gate_review *ret, char error[128])
+{
+        cleanup_with(json_decrefp) json_t *o = NULL;
+        struct gate_review r = {0};
+        int e;
+
+        o = json_loadb(data ? data : "", len, JSON_REJECT_DUPLICATES, NULL);
+        if (!o)
+                return fail(error, "the body is not JSON");
+        if (!text_is(o, "kind", "AdmissionReview") || !text_is(o, "apiVersion", "admission.k8s.io/v1"))
+                return fail(error, "the body is no AdmissionReview of admission.k8s.io/v1");
+        if (!json_is_object(json_object_get(o, "request")))
+                return fail(error, "the AdmissionReview has no request");
+        e = take_request(json_object_get(o, "request"), &r, error);
+        if (e == 0)
+                *ret = r;
+        return e;
+}
+
+int32_t gate_broker(const struct gate_review *r, const char *set)
+{
+        size_t ns = strcspn(set, "/"), name = set[ns] ? strlen(set + ns + 1) : 0;
+        int32_t id;
+
+        if (!r->eviction || name == 0 || strlen(r->namespace) != ns || strncmp(r->namespace, set, ns) != 0 ||
+            strncmp(r->pod, set + ns + 1, name) != 0 || r->pod[name] != '-')
+                return -1;
+        return parse_int32(r->pod + name + 1, 0, INT32_MAX, &id) == 0 ? id : -1;
+}
+
+/* --- the verdict --- */
+
+static void let_go(struct gate_verdict *v, const char *warning)
+{
+        v->allow = true;
+        (void)snprintf(v->message, sizeof(v->message), "%s", warning);
+}
+
+static void nobody_answers(const struct gate_heard *h, struct gate_verdict *v)
+{
+        if (h->patience_over)
+                let_go(v, "no controller answers: evicted without a hand-over by the gate; the pod's preStop "
+                          "hook tries it again");
+        else
+                (void)snprintf(v->message, sizeof(v->message),
+                               "no controller answers, so nobody knows what broker %" PRId32 " leads",
+                               h->broker);
+}
+
+static void refused(const struct gate_heard *h, struct gate_verdict *v)
+{
+        const struct controller_result *r = h->result;
+
+        if (r->http_status == 404) {
+                let_go(v, "");
+        } else if (r->slot_held && r->slot && r->slot->broker == h->broker) { /* two have asked at once */
+                (void)snprintf(v->message, sizeof(v->message), "the drain of broker %" PRId32 " has begun",
+                               h->broker);
+        } else if (r->slot_held && r->slot) {
+                (void)snprintf(v->message, sizeof(v->message),
+                               "broker %" PRId32 " goes first (%s); brokers go one at a time",
+                               r->slot->broker, r->slot->state[0] ? r->slot->state : "draining");
+        } else if (r->unsafe) {
+                (void)snprintf(v->message, sizeof(v->message),
+                               "without broker %" PRId32 " %" PRId32
+                               " partitions would be unavailable or below min.insync.replicas; waiting for "
+                               "other replicas",
+                               h->broker, r->blocked_total);
+        } else if (r->http_status >= 400 && r->http_status < 500 && r->http_status != 409 &&
+                   r->http_status != 410 && r->http_status != TOO_MANY_REQUESTS) {
+                v->code = r->http_status; /* waiting does not change it (L3) */
+                (void)snprintf(v->message, sizeof(v->message),
+                               "the brokers refuse the drain: %.300s; see admin.token.file of the sidecar",
+                               r->message);
+        } else {
+                (void)snprintf(v->message, sizeof(v->message), "the drain cannot begin yet: %.400s",
+                               r->message);
+        }
+}
+
+static void still_draining(const struct gate_heard *h, const struct drain_answer *a, struct gate_verdict *v)
+{
+        int n;
+
+        if (a->remaining == 0) {
+                (void)snprintf(v->message, sizeof(v->message),
+                               "broker %" PRId32 " leads nothing any more and leaves the in-sync sets",
+                               h->broker);
+                return;
+        }
+        n = snprintf(v->message, sizeof(v->message), "%" PRId32 " leader partition%s remain%s", a->remaining,
+                     a->remaining == 1 ? "" : "s", a->remaining == 1 ? "s" : "");
+        if (a->n_blocked > 0 && strcmp(a->blocked[0].reason, "queued") != 0)
+                (void)snprintf(v->message + n, sizeof(v->message) - (size_t)n, "; [%s,%" PRId32 "] %s",
+                               a->blocked[0].topic, a->blocked[0].partition, a->blocked[0].reason);
+}
+
+enum gate_next gate_next(const struct controller_result *r)
+{
+        if (!r->drain)
+                return GATE_ANSWER;
+        switch (r->drain->state) {
+        case CONTROLLER_DRAINING:
+        case CONTROLLER_DRAINED:
+        case CONTROLLER_INCOMPLETE:
+                return r->drain->drain_id[0] ? GATE_RENEW : GATE_START;
+        case CONTROLLER_CLUSTER_STOP:
+                return GATE_ANSWER;
+        default:
+                return GATE_START;
+        }
+}
+
+void gate_decide(const struct gate_heard *h, struct gate_verdict *ret)
+{
+        const struct controller_result *r = h->result;
+
+        *ret = (struct gate_verdict){.code = TOO_MANY_REQUESTS};
+        if (!r || r->error < 0 || r->http_status >= 500 || r->zookeeper_down)
+                nobody_answers(h, ret);
+        else if (!r->drain)
+                refused(h, ret);
+        else if (r->drain->zookeeper_down)
+                nobody_answers(h, ret);
+        else if (r->drain->state == CONTROLLER_CLUSTER_STOP ||
+                 (r->drain->state == CONTROLLER_DRAINED && r->drain->remaining == 0))
+                let_go(ret, "");
+        else
+                still_draining(h, r->drain, ret);
+}
+
+void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret)
+{
+        const struct drain_answer *a = h->result ? h->result->drain : NULL;
+
+        *ret = (struct gate_verdict){.allow = true};
+        if (a && a->state == CONTROLLER_DRAINED)
+                return;
+        (void)snprintf(ret->message, sizeof(ret->message),
+                       "the eviction would wait until broker %" PRId32 " leads nothing", h->broker);
+}
+
+/* Without details.retryAfterSeconds: the API server would make Retry-After of it, and kubectl then repeats
+ * the request by itself, ten times, without showing anybody why. */
+static json_t *status_of(const struct gate_verdict *v)
+{
+        return json_pack("{s:s, s:i, s:s, s:s}", "status", "Failure", "code", v->code, "reason",
+                         v->code == TOO_MANY_REQUESTS ? "TooManyRequests" : "Forbidden", "message",
+                         v->message);
+}
+
+json_t *gate_answer(const struct gate_review *r, const struct gate_verdict *v)
+{
+        json_t *response = json_pack("{s:s, s:b}", "uid", r->uid, "allowed", (int)v->allow);
+        int e = 0;
+
+        if (response && !v->allow)
+                e = json_object_set_new(response, "status", status_of(v));
+        else if (response && v->message[0] != '\0')
+                e = json_object_set_new(response, "warnings", json_pack("[s]", v->message));
+        if (!response || e < 0) {
+                json_decref(response);
+                return NULL;
+        }
+        return json_pack("{s:s, s:s, s:o}", "apiVersion", "admission.k8s.io/v1", "kind", "AdmissionReview",
+                         "response", response);
+}
+
+bool gate_silence_note(struct gate_silence *s, bool answered, int64_t budget_ms, int64_t now_ms)
+{
+        if (answered) {
+                *s = (struct gate_silence){0};
+                return false;
+        }
+        if (s->last_ms == 0 || now_ms - s->last_ms > RETRY_GAP_MS)
+                s->since_ms = now_ms;
+        s->last_ms = now_ms;
+        return now_ms - s->since_ms >= budget_ms;
+}

@@ -1,0 +1,58 @@
+/* The eviction gate's rules (L8). Kubernetes asks about every eviction of a pod (an AdmissionReview); the
+ * answer lets it go, or says 429 with a sentence: then `kubectl drain` shows it, waits, and asks again. Any
+ * other refusal would end the drain of the host. Pure; nothing is kept between two questions but struct
+ * gate_silence.
+ */
+#pragma once
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "driver/controller_client.h"
+
+#define GATE_NAME_MAX 254 /* a pod's name, with the NUL */
+
+struct gate_review {
+        char uid[129]; /* of the request; the answer carries it */
+        char namespace[64], pod[GATE_NAME_MAX], user[DRAIN_TEXT_MAX];
+        bool eviction; /* of a pod; anything else is none of our business */
+        bool dry_run;
+};
+
+/* -EBADMSG and a sentence in @error: it is no AdmissionReview that can be answered. */
+int gate_review_parse(const void *data, size_t len, struct gate_review *ret, char error[128]) must_check;
+/* The broker of an evicted pod of @set ("namespace/statefulset"): the number behind its name; -1: no broker
+ * of ours. */
+int32_t gate_broker(const struct gate_review *r, const char *set);
+
+/* What was heard of the broker's drain. */
+struct gate_heard {
+        int32_t broker;
+        const struct controller_result *result; /* NULL: nobody answered */
+        bool patience_over;                     /* and for so long that it is not waited for any more (L5) */
+};
+
+struct gate_verdict {
+        bool allow;
+        int code;          /* of a refusal: 429 asks to come again */
+        char message[512]; /* why not, or a warning */
+};
+
+enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START };
+
+/* What to do about what the controller said of a drain that nobody has been asked for: it goes on as long as
+ * somebody renews it. */
+enum gate_next gate_next(const struct controller_result *r);
+/* L1: only a drain that has reached zero lets a pod go, or that there is nothing to drain. */
+void gate_decide(const struct gate_heard *h, struct gate_verdict *ret);
+/* A dry run is let go with what would be waited for. */
+void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret);
+/* The AdmissionReview that answers @r; NULL: out of memory. */
+json_t *gate_answer(const struct gate_review *r, const struct gate_verdict *v);
+
+/* How long no controller has answered those who asked (L5). */
+struct gate_silence {
+        int64_t since_ms, last_ms; /* of questions without an answer; 0: there is none */
+};
+/* Note an answer, or the lack of one. True: none has come for @budget_ms, however often it was asked. */
+bool gate_silence_note(struct gate_silence *s, bool answered, int64_t budget_ms, int64_t now_ms);

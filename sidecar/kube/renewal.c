@@ -1,0 +1,43 @@
+/* A file is another one when its inode or its time is: a Secret's volume exchanges a symbolic link in the
+ * path. */
+#include "kube/renewal.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/slog.h"
+
+static struct renewal_mark look_at(const char *path)
+{
+        struct stat st;
+
+        if (!path || path[0] == '\0' || stat(path, &st) < 0)
+                return (struct renewal_mark){0};
+        return (struct renewal_mark){.inode = st.st_ino,
+                                     .modified_ns =
+                                             st.st_mtim.tv_sec * INT64_C(1000000000) + st.st_mtim.tv_nsec};
+}
+
+void renewal_begin(struct renewal *r, const struct http_files *files)
+{
+        r->marks[0] = look_at(files->cert);
+        r->marks[1] = look_at(files->key);
+        r->marks[2] = look_at(files->client_ca);
+}
+
+void renewal_check(struct renewal *r, const struct http_files *files, struct http_server *server)
+{
+        cleanup_with(freep) char *error = NULL;
+        struct renewal before = *r;
+
+        /* Noted first: what changes while the files are read is seen the next time. */
+        renewal_begin(r, files);
+        if (memcmp(&before, r, sizeof(before)) == 0)
+                return;
+        if (http_server_reload(server, &error) < 0)
+                slog_error("certificate-refused", error ? error : "out of memory",
+                           SL_STR("listener", files->prefix));
+        else
+                slog_notice("certificate-renewed", "new connections see the certificate that is on disk now",
+                            SL_STR("listener", files->prefix));
+}
