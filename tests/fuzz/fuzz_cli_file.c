@@ -6,8 +6,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "cli/json_file.h"
-#include "cli/state_log.h"
+#include "cli/kafka/json_file.h"
+#include "cli/topics/state_log.h"
 #include "kit.h"
 
 static void check_partitions(const char *path, bool replicas)

@@ -1,8 +1,8 @@
 /* What `stepdown roll` reads: brokers' and controllers' answers, the API server's, its own state file. */
-#include "cli/kube_api.h"
-#include "cli/roll_check.h"
-#include "cli/roll_record.h"
-#include "cli/roll_watch.h"
+#include "cli/roll/kube_api.h"
+#include "cli/roll/roll_check.h"
+#include "cli/roll/roll_record.h"
+#include "cli/roll/roll_watch.h"
 #include "fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)

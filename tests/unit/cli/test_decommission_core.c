@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "cli/decommission_core.h"
+#include "cli/reassign/decommission_core.h"
 
 #define BROKERS_MAX    9
 #define PARTITIONS_MAX 90

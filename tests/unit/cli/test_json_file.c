@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "cli/json_file.h"
+#include "cli/kafka/json_file.h"
 
 static char path[] = "/tmp/stepdown-json-XXXXXX";
 

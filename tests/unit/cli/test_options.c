@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cli/cli.h"
+#include "cli/common/cli.h"
 
 struct values {
         bool flag, json;

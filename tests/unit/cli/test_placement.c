@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "cli/placement.h"
+#include "cli/kafka/placement.h"
 
 static int setup(void **state)
 {

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "cli/roll_command.h"
+#include "cli/roll/roll_command.h"
 
 static const struct command_place place = {
         .host = "h1.example", .broker = 7, .command = "systemctl stop 'a b'"};

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cli/roll_core.h"
+#include "cli/roll/roll_core.h"
 
 #define N    3
 #define STEP 1000

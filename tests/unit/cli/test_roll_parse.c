@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
-#include "cli/kube_api.h"
-#include "cli/roll_check.h"
-#include "cli/roll_record.h"
-#include "cli/roll_watch.h"
+#include "cli/roll/kube_api.h"
+#include "cli/roll/roll_check.h"
+#include "cli/roll/roll_record.h"
+#include "cli/roll/roll_watch.h"
 
 static json_t *parse(const char *text)
 {

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "cli/state_log.h"
+#include "cli/topics/state_log.h"
 
 #define TIME "2013-04-01 10:00:00,123"
 

@@ -1,0 +1,267 @@
+/* Parsing and printing of a verb's option table. */
+#include "cli/common/cli.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/parse.h"
+
+#define HELP_COLUMN 26
+
+const struct cli_exit_meaning cli_exits[] = {
+        {CLI_OK, "ok", "done"},
+        {CLI_FAILED, "failed", "refused or failed, all of it or a part; standard error says which and why"},
+        {CLI_USAGE, "usage", "the command line, or a file that it names, is wrong; nothing was done"},
+        {CLI_UNAVAILABLE, "unavailable", "no broker, no controller, or no ZooKeeper answered"},
+        {CLI_INCOMPLETE, "incomplete", "not complete; trying again later may succeed"},
+        {CLI_BROKER_GONE, "broker-gone", "the broker ended meanwhile"},
+        {CLI_RISK, "risk", "it does harm that does not go away by itself"},
+        {0, NULL, NULL},
+};
+
+const struct cli_exit_meaning *cli_exit_find(int status)
+{
+        for (const struct cli_exit_meaning *e = cli_exits; e->name; e++)
+                if (e->status == status)
+                        return e;
+        return NULL;
+}
+
+static bool is_name(const char *name, const char *given, size_t len)
+{
+        for (size_t i = 0; i < len; i++)
+                if (name[i] == '\0' || name[i] != (given[i] == '.' ? '-' : given[i]))
+                        return false;
+        return name[len] == '\0';
+}
+
+static const struct cli_option *find_option(const struct cli_verb *verb, const char *name, size_t len)
+{
+        for (size_t i = 0; i < verb->n_options; i++)
+                if (is_name(verb->options[i].name, name, len))
+                        return &verb->options[i];
+        return NULL;
+}
+
+static int complain(const struct cli_verb *verb, const char *what, const char *argument)
+{
+        (void)fprintf(stderr, "stepdown %s: %s '%s'; see stepdown %s --help\n", verb->name, what, argument,
+                      verb->name);
+        return -EINVAL;
+}
+
+int cli_usage(const struct cli_verb *verb, const char *sentence, ...)
+{
+        va_list args;
+
+        (void)fprintf(stderr, "stepdown %s: ", verb->name);
+        va_start(args, sentence);
+        (void)vfprintf(stderr, sentence, args);
+        va_end(args);
+        (void)fprintf(stderr, "; see stepdown %s --help\n", verb->name);
+        return CLI_USAGE;
+}
+
+static bool is_bounded(const struct cli_option *o)
+{
+        return o->min != 0 || o->max != 0;
+}
+
+static int complain_of_value(const struct cli_verb *verb, const struct cli_option *o, const char *value)
+{
+        (void)fprintf(stderr, "stepdown %s: --%s cannot be '%s': it takes ", verb->name, o->name, value);
+        if (o->type == CLI_DURATION_MS)
+                (void)fprintf(stderr, "a time such as 500ms, 30s or 25min");
+        else if (o->type == CLI_LIST)
+                (void)fprintf(stderr, "at most %d values", CLI_LIST_MAX);
+        else if (!is_bounded(o))
+                (void)fprintf(stderr, "a number");
+        else if (o->max == INT32_MAX)
+                (void)fprintf(stderr, "a number from %" PRId64 " on", o->min);
+        else
+                (void)fprintf(stderr, "a number from %" PRId64 " to %" PRId64, o->min, o->max);
+        (void)fprintf(stderr, "; see stepdown %s --help\n", verb->name);
+        return -EINVAL;
+}
+
+static int store_int32(const struct cli_option *o, const char *value, void *at)
+{
+        return parse_int32(value, is_bounded(o) ? (int32_t)o->min : INT32_MIN,
+                           is_bounded(o) ? (int32_t)o->max : INT32_MAX, at);
+}
+
+static int add_to_list(struct cli_list *l, const char *value)
+{
+        if (l->n == CLI_LIST_MAX)
+                return -E2BIG;
+        l->items[l->n++] = value;
+        return 0;
+}
+
+static int store(const struct cli_option *o, const char *value, void *target)
+{
+        void *at = (char *)target + o->offset;
+
+        switch (o->type) {
+        case CLI_FLAG:
+                *(bool *)at = true;
+                return 0;
+        case CLI_STRING:
+        case CLI_MAYBE:
+                *(const char **)at = value;
+                return 0;
+        case CLI_LIST:
+                return add_to_list(at, value);
+        case CLI_INT32:
+                return store_int32(o, value, at);
+        case CLI_DURATION_MS:
+                return parse_duration_ms(value, 1000, at);
+        }
+        return -EINVAL;
+}
+
+/* In `--topic --json` the value is missing: an option is none. Who means it says --topic=--json. */
+static bool is_value(const struct cli_verb *verb, const char *word)
+{
+        return strncmp(word, "--", 2) != 0 || !find_option(verb, word + 2, strcspn(word + 2, "="));
+}
+
+/* argv[*at] begins with "--". Moves *at past a value of its own. */
+static int parse_one(const struct cli_verb *verb, int argc, char **argv, int *at, void *target)
+{
+        const char *arg = argv[*at], *name = arg + 2;
+        size_t len = strcspn(name, "=");
+        const char *value = name[len] == '=' ? name + len + 1 : NULL;
+        const struct cli_option *o = find_option(verb, name, len);
+
+        if (!o)
+                return complain(verb, "unknown option", arg);
+        if (o->type == CLI_FLAG && value)
+                return complain(verb, "this option takes no value:", arg);
+        if (o->type == CLI_MAYBE && !value)
+                value = *at + 1 < argc && argv[*at + 1][0] != '-' ? argv[++*at] : "";
+        if (o->type != CLI_FLAG && !value) {
+                if (*at + 1 >= argc || !is_value(verb, argv[*at + 1]))
+                        return complain(verb, "a value is missing for", arg);
+                value = argv[++*at];
+        }
+        return store(o, value, target) < 0 ? complain_of_value(verb, o, value) : 0;
+}
+
+int cli_parse(const struct cli_verb *verb, int argc, char **argv, void *target, int *ret_n_args)
+{
+        bool options_end = false;
+        int n = 0;
+
+        for (int i = 1; i < argc; i++) {
+                if (!options_end && strcmp(argv[i], "--") == 0) {
+                        options_end = true;
+                } else if (!options_end && (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)) {
+                        cli_print_verb_help(verb, stdout);
+                        return 1;
+                } else if (!options_end && strncmp(argv[i], "--", 2) == 0) {
+                        if (parse_one(verb, argc, argv, &i, target) < 0)
+                                return -EINVAL;
+                } else if (!options_end && argv[i][0] == '-' && argv[i][1] != '\0') {
+                        return complain(verb, "unknown option", argv[i]);
+                } else {
+                        argv[++n] = argv[i];
+                }
+        }
+        *ret_n_args = n;
+        return 0;
+}
+
+bool cli_begin(const struct cli_verb *verb, int argc, char **argv, void *target, int *ret_n_args,
+               int *ret_status)
+{
+        int n = 0, r = cli_parse(verb, argc, argv, target, &n);
+
+        if (r == 0 && !ret_n_args && n > 0) {
+                *ret_status = cli_usage(verb, "no argument is expected");
+                return false;
+        }
+        if (r == 0 && ret_n_args)
+                *ret_n_args = n;
+        if (r != 0)
+                *ret_status = r > 0 ? CLI_OK : CLI_USAGE;
+        return r == 0;
+}
+
+bool cli_begin_broker(const struct cli_verb *verb, int argc, char **argv, void *target, int32_t *broker,
+                      int *ret_status)
+{
+        int n = 0;
+
+        if (!cli_begin(verb, argc, argv, target, &n, ret_status))
+                return false;
+        if (*broker >= 0 ? n == 0 : n == 1 && parse_int32(argv[1], 0, INT32_MAX, broker) == 0)
+                return true;
+        *ret_status = cli_usage(verb, "say which broker, once and by its id");
+        return false;
+}
+
+/* Is the word behind argv[at], an option, its value? */
+static bool takes_next(const struct cli_verb *verb, const struct cli_option *o, int argc, char **argv, int at)
+{
+        if (!o || o->type == CLI_FLAG || strchr(argv[at], '=') || at + 1 >= argc)
+                return false;
+        return o->type == CLI_MAYBE ? argv[at + 1][0] != '-' : is_value(verb, argv[at + 1]);
+}
+
+bool cli_wants_json(const struct cli_verb *verb, int argc, char **argv)
+{
+        bool wants = false;
+
+        for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
+                const struct cli_option *o;
+
+                if (strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0)
+                        return false; /* that is text */
+                if (strncmp(argv[i], "--", 2) != 0)
+                        continue;
+                o = find_option(verb, argv[i] + 2, strcspn(argv[i] + 2, "="));
+                wants = wants || (o && o->type == CLI_FLAG && strcmp(o->name, "json") == 0);
+                i += takes_next(verb, o, argc, argv, i);
+        }
+        return wants;
+}
+
+/* Columns of UTF-8 text: every byte but the continuation ones. */
+static int columns(const char *s)
+{
+        int n = 0;
+
+        for (; *s; s++)
+                n += ((unsigned char)*s & 0xc0) != 0x80;
+        return n;
+}
+
+static void print_option(FILE *to, const char *name, const char *arg, const char *help)
+{
+        int used = 4 + columns(name) + (arg ? 1 + columns(arg) : 0);
+
+        (void)fprintf(to, "  --%s%s%s", name, arg ? " " : "", arg ? arg : "");
+        if (used >= HELP_COLUMN)
+                (void)fprintf(to, "\n%*s%s\n", HELP_COLUMN, "", help);
+        else
+                (void)fprintf(to, "%*s%s\n", HELP_COLUMN - used, "", help);
+}
+
+void cli_print_verb_help(const struct cli_verb *verb, FILE *to)
+{
+        (void)fprintf(to, "usage: stepdown %s %s\n\n%s\n", verb->name, verb->synopsis, verb->summary);
+        if (verb->details)
+                (void)fprintf(to, "\n%s\n", verb->details);
+        (void)fprintf(to, "\noptions:\n");
+        for (size_t i = 0; i < verb->n_options; i++)
+                if (verb->options[i].help)
+                        print_option(to, verb->options[i].name, verb->options[i].arg, verb->options[i].help);
+        print_option(to, "help", NULL, "print this help");
+        for (const struct cli_exit_row *e = verb->exits; e && e->help; e++)
+                (void)fprintf(to, "%s  %3d  %s\n", e == verb->exits ? "\nexit status:\n" : "", e->status,
+                              e->help[0] ? e->help : cli_exit_find(e->status)->help);
+}

@@ -1,0 +1,426 @@
+/* `stepdown drain`: for people, and what ExecStop= and preStop run. */
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/parse.h"
+#include "base/slog.h"
+#include "base/systemd_jobs.h"
+#include "cli/common/admin_ask.h"
+#include "cli/drain/drain_session.h"
+#include "cli/common/json_out.h"
+#include "cli/common/terminal.h"
+#include "cli/common/verbs.h"
+#include "drain/drain_record.h"
+#include "drain/notify.h"
+#include "drain/sidecar_config.h"
+
+struct options {
+        int32_t broker;
+        bool wait, status, json, undo, clear_stale, record_exit, force, cluster_shutdown, restart;
+        int64_t deadline_ms;
+        const char *config, *socket, *endpoints, *reason, *result_file;
+};
+
+#define AT(member) offsetof(struct options, member)
+
+static const struct cli_option options[] = {
+        {"broker", CLI_INT32, AT(broker), "N", "the broker (default: the configured one, else this host's)",
+         0, INT32_MAX},
+        {"wait", CLI_FLAG, AT(wait), NULL, "wait until the broker leads nothing, or the deadline", 0, 0},
+        {"deadline", CLI_DURATION_MS, AT(deadline_ms), "TIME", "limit, e.g. 25min (default: drain.deadline)",
+         0, 0},
+        {"status", CLI_FLAG, AT(status), NULL, "print how the drain stands, change nothing", 0, 0},
+        {"undo", CLI_FLAG, AT(undo), NULL, "undo the drain: the broker may lead again", 0, 0},
+        {"clear-stale", CLI_FLAG, AT(clear_stale), NULL,
+         "for ExecStartPost=: undo a drain that an earlier life of the broker left behind", 0, 0},
+        {"reason", CLI_STRING, AT(reason), "TEXT", "why; kept in the record", 0, 0},
+        {"force", CLI_FLAG, AT(force), NULL,
+         "do not wait: neither for the drain slot, whose holder's drain is undone, nor until stopping is "
+         "safe; needs --reason",
+         0, 0},
+        {"cluster-shutdown", CLI_FLAG, AT(cluster_shutdown), NULL,
+         "all of the cluster is being stopped: nothing is moved, and no broker waits for another", 0, 0},
+        {"restart", CLI_FLAG, AT(restart), NULL,
+         "the broker will start again: never count this drain toward a cluster shutdown", 0, 0},
+        {"json", CLI_FLAG, AT(json), NULL, "print the status as JSON", 0, 0},
+        {"config", CLI_STRING, AT(config), "FILE",
+         "where endpoints, token and deadline come from (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
+        {"socket", CLI_STRING, AT(socket), "PATH", "the sidecar's socket; '': do not ask it", 0, 0},
+        {"endpoints", CLI_STRING, AT(endpoints), "LIST",
+         "admin listeners, http://host:port,… (default: $STEPDOWN_ENDPOINTS, then the configuration's)", 0,
+         0},
+        {"result-file", CLI_STRING, AT(result_file), "FILE",
+         "with --wait: write the record there (default under ExecStop=: result.file)", 0, 0},
+        {"record-exit", CLI_FLAG, AT(record_exit), NULL,
+         "for ExecStopPost=: add the service's result to the record", 0, 0},
+};
+
+static const struct cli_exit_row exits[] = {
+        {CLI_OK, "drained, or nothing to drain, or the whole cluster stops; --status and --undo: done"},
+        {CLI_FAILED, ""},
+        {CLI_USAGE, ""},
+        {CLI_UNAVAILABLE, ""},
+        {CLI_INCOMPLETE, "incomplete: the deadline came, the drain was cancelled, or the wait was cut short; "
+                         "without --wait: the drain cannot start yet"},
+        {CLI_BROKER_GONE, "the broker ended before it was drained, or none is up that has the id given"},
+        {0, NULL},
+};
+
+/* How systemd runs us. In ExecStop= and ExecStopPost= it sets SERVICE_RESULT; MAINPID is missing once the
+ * main process has exited. */
+static bool under_exec_stop(void)
+{
+        return getenv("SERVICE_RESULT") != NULL;
+}
+
+/* Neither the command line nor a file says whom to ask: then it was this host. */
+static const char *hint(const struct options *o)
+{
+        return o->endpoints || getenv("STEPDOWN_ENDPOINTS") || o->config ||
+                               access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0
+                       ? ""
+                       : ADMIN_HINT;
+}
+
+static void print_affected(const struct drain_status *st)
+{
+        const struct affected_topics *t = &st->affected;
+
+        if (!drain_status_affects_topics(st))
+                return;
+        if (t->unavailable[0])
+                printf("Topics with unavailable partitions while the broker is stopped: %s\n",
+                       t->unavailable);
+        if (t->unwritable[0])
+                printf("Topics that reject acks=all writes while the broker is stopped: %s\n", t->unwritable);
+        if (t->omitted > 0)
+                printf("Affected topics not listed: %" PRId32 "\n", t->omitted);
+}
+
+static void print_not_started(const struct drain_status *st, bool by_sidecar)
+{
+        if (by_sidecar)
+                printf("The drain has not started; the sidecar keeps retrying. Follow it with --wait, or "
+                       "cancel it with: stepdown drain --undo --broker %" PRId32 "\n",
+                       st->broker);
+        else
+                printf("The drain has not started and is not queued. Retry later, or use --wait.\n");
+}
+
+static void print_status(const struct options *o, const struct drain_status *st)
+{
+        char line[512];
+
+        if (o->json) {
+                json_out_print(drain_status_to_json(st));
+                return;
+        }
+        drain_status_line(st, line, sizeof(line));
+        printf("%s\n", line);
+}
+
+static void print_blocked(const struct drain_status *st)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+
+        buf_init(&text, 0);
+        if (drain_status_print_blocked(st, &text) == 0 && text.len > 0)
+                printf("%s", buf_cstr(&text));
+}
+
+static void print_details(const struct drain_status *st, bool by_sidecar)
+{
+        if (st->state == DRAIN_INCOMPLETE)
+                print_blocked(st);
+        print_affected(st);
+        if (drain_phase_is_waiting(st->state))
+                print_not_started(st, by_sidecar);
+}
+
+static void write_result(const struct options *o, const struct sidecar_config *config, bool by_systemd,
+                         const struct drain_status *st)
+{
+        const char *path = o->result_file ? o->result_file : config->result_file;
+        int r;
+
+        if (!o->result_file && !by_systemd)
+                return;
+        r = drain_record_write(path, st);
+        if (r < 0)
+                slog_warning("result-not-written", "cannot write the record of this stop",
+                             SL_STR("path", path), SL_ERR(r));
+}
+
+static void record_none(const char *path, const char *why)
+{
+        int r = drain_record_none(path, why);
+
+        if (r < 0)
+                slog_warning("result-not-written", "cannot write the record of this stop",
+                             SL_STR("path", path), SL_ERR(r));
+}
+
+static int64_t main_pid(void)
+{
+        const char *text = getenv("MAINPID");
+        int64_t pid = 0;
+
+        return text && parse_int64(text, 1, INT32_MAX, &pid) == 0 ? pid : 0;
+}
+
+/* A list for all of the cluster does not say who is meant, and its first must not be drained for that. */
+static bool names_several(const struct options *o)
+{
+        const char *list = o->endpoints ? o->endpoints : getenv("STEPDOWN_ENDPOINTS");
+
+        return list && strpbrk(list, ", ");
+}
+
+static void fill_session(const struct options *o, const struct sidecar_config *config,
+                         struct drain_session_options *ret)
+{
+        bool by_systemd = under_exec_stop();
+
+        *ret = (struct drain_session_options){
+                .broker = o->broker,
+                .named = !by_systemd && names_several(o),
+                .socket = o->socket ? o->socket : config->control_socket,
+                .reason = o->reason    ? o->reason
+                          : by_systemd ? "systemd stop"
+                                       : "",
+                .requested_by = by_systemd ? "systemd" : "stepdown drain",
+                .deadline_ms = o->deadline_ms,
+                .main_pid = by_systemd ? main_pid() : 0,
+                .undo = o->undo,
+                .force = o->force,
+                .cluster_stop = o->cluster_shutdown,
+                .wait = o->wait,
+                .under_systemd = by_systemd,
+                .live = !by_systemd && !o->json && terminal_is_live(STDERR_FILENO),
+                .progress_lines = !by_systemd && !o->json,
+        };
+}
+
+static int do_status(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
+{
+        struct drain_session_options session;
+        int r;
+
+        fill_session(o, config, &session);
+        r = drain_session_status(&session, config, st);
+        if (r < 0) {
+                (void)fprintf(stderr, "stepdown drain: nobody answers: %s%s\n",
+                              st->message[0] ? st->message : strerrordesc_np(-r), hint(o));
+                return CLI_UNAVAILABLE;
+        }
+        print_status(o, st);
+        if (!o->json) {
+                print_blocked(st);
+                print_affected(st);
+        }
+        return st->state == DRAIN_UNKNOWN_BROKER && o->broker >= 0 ? CLI_BROKER_GONE : CLI_OK;
+}
+
+static int undo_exit_status(const struct options *o, const struct drain_status *st)
+{
+        if (st->state == DRAIN_UNKNOWN_BROKER)
+                return o->broker >= 0 ? CLI_BROKER_GONE : CLI_OK;
+        return st->state == DRAIN_ABORTED && st->why == DRAIN_WHY_UNDONE ? CLI_OK : CLI_UNAVAILABLE;
+}
+
+static int exit_status(const struct options *o, const struct drain_status *st)
+{
+        if (o->undo)
+                return undo_exit_status(o, st);
+        if (!drain_phase_is_ended(st->state))
+                return o->wait || drain_phase_is_waiting(st->state)
+                               ? CLI_INCOMPLETE
+                               : CLI_OK; /* without --wait: accepted is all that was asked for */
+        /* Who stops with its broker is done. Who named one may have mistyped it, and go on to stop another.
+         */
+        if (st->state == DRAIN_UNKNOWN_BROKER && o->broker >= 0 && !under_exec_stop())
+                return CLI_BROKER_GONE;
+        /* 400, 401, 403: trying again changes nothing (L3). */
+        if (st->why == DRAIN_WHY_REFUSED && !under_exec_stop())
+                return CLI_FAILED;
+        return drain_phase_exit_status(st->state);
+}
+
+/* Is the broker still out of duty, or about to be, though nobody waits any more? What the controller refused
+ * has not begun. */
+static bool goes_on(const struct drain_status *st)
+{
+        return st->state == DRAIN_SKIPPED || (st->state == DRAIN_INCOMPLETE && st->initial != DRAIN_UNKNOWN);
+}
+
+static enum stop_intent intent_of(const struct options *o)
+{
+        if (o->restart || (under_exec_stop() && systemd_restart_pending()))
+                return STOP_INTENT_RESTART;
+        /* Without --wait no stop follows directly, and a loop over all brokers is not a cluster shutdown. */
+        return o->wait || o->cluster_shutdown ? STOP_INTENT_STOP : STOP_INTENT_UNDECIDED;
+}
+
+static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
+{
+        struct drain_session_options session;
+        bool by_sidecar;
+        int r;
+
+        fill_session(o, config, &session);
+        if (session.under_systemd)
+                notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
+        session.intent = intent_of(o);
+        if (!session.under_systemd)
+                slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
+        r = drain_session_run(&session, config, st, &by_sidecar);
+        if (r == -EDESTADDRREQ) {
+                (void)fprintf(stderr, "stepdown drain: say which broker: --broker N\n");
+                return CLI_USAGE;
+        }
+        if (r < 0) {
+                (void)fprintf(stderr, "stepdown drain: %s\n", strerrordesc_np(-r));
+                if (session.under_systemd && o->wait)
+                        record_none(o->result_file ? o->result_file : config->result_file, "failed");
+                return CLI_FAILED;
+        }
+        if (o->wait && !o->undo)
+                write_result(o, config, session.under_systemd, st);
+        /* Under systemd the journal has it as an event, and the unit's status shows it. */
+        if (!session.under_systemd || o->json)
+                print_status(o, st);
+        if (!session.under_systemd && !o->json)
+                print_details(st, by_sidecar);
+        if (!session.under_systemd && exit_status(o, st) == CLI_UNAVAILABLE && hint(o)[0])
+                (void)fprintf(stderr, "stepdown drain: nobody answers%s\n", hint(o));
+        if (session.live && goes_on(st) && st->broker >= 0)
+                (void)fprintf(stderr,
+                              "What has begun goes on. To have broker %" PRId32
+                              " lead again: stepdown drain --undo --broker %" PRId32 "\n",
+                              st->broker, st->broker);
+        return exit_status(o, st);
+}
+
+/* Is the broker still out of duty, by a drain that goes on or has reached its end? */
+static bool is_out_of_duty(enum drain_phase state)
+{
+        return drain_phase_is_active(state) || state == DRAIN_DRAINED || state == DRAIN_INCOMPLETE;
+}
+
+/* A broker that has just started was not asked to hand over in this life: what is there is from the one
+ * before. Nobody to ask is no failure; there may be no controller yet. */
+static int do_clear_stale(struct options *o, const struct sidecar_config *config, struct drain_status *st)
+{
+        struct drain_session_options session;
+
+        fill_session(o, config, &session);
+        if (drain_session_status(&session, config, st) < 0 || !is_out_of_duty(st->state))
+                return CLI_OK;
+        slog_notice("drain-stale", "an earlier life of the broker left its drain behind: undoing it",
+                    SL_INT("broker", st->broker), SL_STR("drain_id", st->drain_id));
+        o->undo = true;
+        return do_drain(o, config, st);
+}
+
+static int check_usage(const struct options *o, int n_args)
+{
+        int modes = o->status + o->undo + o->clear_stale + o->record_exit;
+
+        if (o->force && (!o->reason || o->reason[0] == '\0')) {
+                (void)fprintf(stderr, "stepdown drain: --force needs --reason TEXT, which is recorded\n");
+                return -EINVAL;
+        }
+        if (o->restart && o->cluster_shutdown) {
+                (void)fprintf(stderr, "stepdown drain: use either --restart or --cluster-shutdown\n");
+                return -EINVAL;
+        }
+        if (n_args == 0 && modes <= 1 && !(modes == 1 && o->wait && !o->undo))
+                return 0;
+        (void)fprintf(stderr, "stepdown drain: %s; see stepdown drain --help\n",
+                      n_args > 0 ? "no argument is expected (the broker is given with --broker N)"
+                                 : "only one of --wait, --status, --undo, --clear-stale, --record-exit");
+        return -EINVAL;
+}
+
+static int do_record_exit(const struct options *o, const struct sidecar_config *config)
+{
+        const char *path = o->result_file ? o->result_file : config->result_file;
+        int r = drain_record_exit(path);
+
+        if (r < 0)
+                (void)fprintf(stderr, "stepdown drain: %s: %s\n", path, strerrordesc_np(-r));
+        return r < 0 ? CLI_FAILED : CLI_OK;
+}
+
+static int run_with_config(struct options *o, const struct sidecar_config *config)
+{
+        cleanup_with(freep) struct drain_status *st = calloc(1, sizeof(*st));
+        int status;
+
+        (void)signal(SIGPIPE, SIG_IGN); /* a reader of what we say may go away; the drain goes on */
+        if (!st)
+                return CLI_FAILED;
+        status = o->status        ? do_status(o, config, st)
+                 : o->clear_stale ? do_clear_stale(o, config, st)
+                                  : do_drain(o, config, st);
+        return status;
+}
+
+/* A stop whose drain did not even begin, for the configuration is wrong: the record says so, and the one of
+ * an earlier stop must not stand for it (L6). Where the record belongs is in that configuration; what is left
+ * is the default. */
+static void record_no_config(const struct options *o)
+{
+        const char *path = o->result_file ? o->result_file : "/var/lib/stepdown-broker/last-stop.json";
+
+        if (!under_exec_stop() || o->status || o->undo)
+                return;
+        record_none(path, "configuration");
+        if (o->record_exit)
+                (void)!drain_record_exit(path); /* a failure was told of just now */
+}
+
+static int run(const struct cli_verb *self, int argc, char **argv)
+{
+        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        struct options o = {.broker = -1};
+        int n_args, r;
+
+        if (!cli_begin(self, argc, argv, &o, &n_args, &r))
+                return r;
+        if (check_usage(&o, n_args) < 0)
+                return CLI_USAGE;
+        /* ExecStop= of a service whose main process has exited by itself: there is nothing to drain, and
+         * waiting would only delay the restart. */
+        if (!o.record_exit && !o.status && !o.undo && under_exec_stop() && main_pid() == 0) {
+                slog_info("drain-nothing", "the main process has exited already: nothing to drain");
+                return CLI_OK;
+        }
+        if (admin_load_config(self->name, o.config, o.endpoints, &config) < 0) {
+                record_no_config(&o);
+                return CLI_USAGE;
+        }
+        return o.record_exit ? do_record_exit(&o, &config) : run_with_config(&o, &config);
+}
+
+const struct cli_verb cli_verb_drain = {
+        .name = "drain",
+        .synopsis = "[--wait] [--deadline TIME] [--broker N] [--status | --undo | --clear-stale | "
+                    "--record-exit] [OPTIONS]",
+        .summary = "hand a broker's partition leadership over to in-sync replicas",
+        .details = "Starts the drain, or joins the one in progress. The sidecar does the work; where it does "
+                   "not\n"
+                   "answer, this process does. As ExecStop= of a systemd unit with NotifyAccess=exec it "
+                   "keeps the\n"
+                   "unit's status line current, extends the stop timer while the drain makes progress, and "
+                   "leaves\n"
+                   "at once when the main process ends or on SIGTERM.",
+        .options = options,
+        .n_options = ARRAY_SIZE(options),
+        .exits = exits,
+        .run = run,
+};

@@ -1,0 +1,281 @@
+/* One request a connection: a command line asks rarely and must not leave anything behind. */
+#include "cli/kafka/kafka_admin.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/parse.h"
+#include "client/kclient.h"
+#include "client/resolve.h"
+#include "wire/api_versions.h"
+
+#define CLIENT_ID     "stepdown-cli"
+#define RETRY_WAIT_MS 200
+#define THERE_MS      5000
+
+void kafka_admin_init(struct kafka_admin *k, const char *bootstrap, int64_t timeout_ms)
+{
+        memset(k, 0, sizeof(*k));
+        if (!bootstrap)
+                bootstrap = getenv("STEPDOWN_BOOTSTRAP");
+        k->guessed = !bootstrap;
+        k->bootstrap = bootstrap ? bootstrap : "127.0.0.1:9092";
+        k->timeout_ms = timeout_ms;
+        arena_init(&k->arena, 0);
+}
+
+void kafka_admin_done(struct kafka_admin *k)
+{
+        arena_done(&k->arena);
+}
+
+/* The @i-th address of the list. -ENOENT past its end, -EINVAL when it is not host:port. */
+static int bootstrap_address(struct kafka_admin *k, size_t i, char host[256], uint16_t *ret_port)
+{
+        const char *p = k->bootstrap;
+        char one[300];
+        size_t n;
+
+        for (; i > 0 && p; i--) {
+                p = strchr(p, ',');
+                p = p ? p + 1 : NULL;
+        }
+        if (!p || *p == '\0')
+                return -ENOENT;
+        n = strcspn(p, ",");
+        (void)snprintf(one, sizeof(one), "%.*s", (int)n, p);
+        if (n < sizeof(one) && parse_host_port(one, host, ret_port) == 0)
+                return 0;
+        (void)snprintf(k->error, sizeof(k->error), "'%s' in --bootstrap is not host:port", one);
+        return -EINVAL;
+}
+
+static size_t count_addresses(const char *list)
+{
+        size_t n = 1;
+
+        for (; *list; list++)
+                n += *list == ',';
+        return n;
+}
+
+/* What a look-up that found nothing leaves is no word about routes. */
+static const char *why_not(const char *host, uint16_t port, int r)
+{
+        struct addrinfo *literal = NULL;
+
+        if (r != -EHOSTUNREACH)
+                return strerror(-r);
+        if (resolve_literal(host, port, &literal) < 0)
+                return "this host does not know that name, or no route to it";
+        freeaddrinfo(literal);
+        return strerror(-r);
+}
+
+static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *req,
+                         struct metadata_response *res)
+{
+        char host[256], at[HOST_PORT_SIZE], tried[300] = "";
+        size_t left = count_addresses(k->bootstrap);
+        int64_t until_ms = clock_mono_ms() + k->timeout_ms;
+        int16_t version;
+        uint16_t port;
+        int r, last = -ENOENT;
+
+        for (size_t i = 0;; i++, left--) {
+                r = bootstrap_address(k, i, host, &port);
+                if (r == -EINVAL)
+                        return r;
+                if (r < 0)
+                        break;
+                /* One that hangs leaves time for those behind it. */
+                last = kclient_call_negotiated(host, port, CLIENT_ID, wire_api_find(KEY_METADATA), 12, req,
+                                               MAX(until_ms - clock_mono_ms(), INT64_C(1)) / (int64_t)left,
+                                               &k->arena, &version, res);
+                if (last == 0)
+                        return 0;
+                format_host_port(host, port, at);
+                (void)snprintf(tried, sizeof(tried), "%.200s: %s", at, why_not(host, port, last));
+        }
+        (void)snprintf(k->error, sizeof(k->error), "no broker of %.100s answered (last: %.300s)%s",
+                       k->bootstrap, tried[0] ? tried : "the list is empty",
+                       k->guessed ? "; say where one is: --bootstrap or $STEPDOWN_BOOTSTRAP" : "");
+        return last;
+}
+
+int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metadata_response **ret)
+{
+        struct metadata_request_topic one = {.name = wire_str(topic ? topic : "")};
+        const struct wire_api *api = wire_api_find(KEY_METADATA);
+        struct metadata_response *res = arena_alloc(&k->arena, 1, sizeof(*res));
+        struct metadata_request req;
+        int r;
+
+        if (!res)
+                return -ENOMEM;
+        wire_init(api->request, &req);
+        req.allow_auto_topic_creation = false;
+        req.topics.items = topic ? &one : NULL;
+        req.topics.n = topic ? 1 : -1;
+        r = ask_bootstrap(k, &req, res);
+        if (r == 0)
+                *ret = res;
+        return r;
+}
+
+static const struct metadata_response_broker *controller_of(const struct metadata_response *m)
+{
+        for (int32_t i = 0; i < m->brokers.n; i++)
+                if (m->brokers.items[i].node_id == m->controller_id)
+                        return &m->brokers.items[i];
+        return NULL;
+}
+
+int kafka_admin_controller(struct kafka_admin *k, int32_t *ret_id, char host[256], uint16_t *ret_port)
+{
+        const struct metadata_response_broker *b;
+        struct metadata_response *m;
+        int r;
+
+        /* No topic is named "": that response has only the brokers and the controller. */
+        r = kafka_admin_metadata(k, k->attempts ? k->attempts->topic : "", &m);
+        if (r < 0)
+                return r;
+        if (k->attempts && k->attempts->sent == 0)
+                k->attempts->before = m;
+        b = controller_of(m);
+        if (!b) {
+                (void)snprintf(k->error, sizeof(k->error), "the cluster has no active controller now");
+                return -EAGAIN;
+        }
+        (void)snprintf(host, 256, "%.*s", (int)b->host.len, b->host.data);
+        *ret_id = b->node_id;
+        *ret_port = (uint16_t)b->port;
+        return 0;
+}
+
+static void did_not_answer(struct kafka_admin *k, const struct wire_api *api, const char *who,
+                           const char *host, uint16_t port, int r)
+{
+        char at[HOST_PORT_SIZE];
+
+        format_host_port(host, port, at);
+        if (r == -EPROTONOSUPPORT)
+                (void)snprintf(k->error, sizeof(k->error), "%s at %.200s does not serve %s", who, at,
+                               api->name);
+        else
+                (void)snprintf(k->error, sizeof(k->error), "%s at %.200s did not answer: %s", who, at,
+                               why_not(host, port, r));
+}
+
+/* Brokers name a controller that was killed, hangs, or has lost its power until its session has expired. So
+ * it is asked something harmless first: what it has not been asked yet can be asked of the next one. */
+static int is_there(struct kafka_admin *k, const char *host, uint16_t port)
+{
+        const struct wire_api *api = wire_api_find(KEY_API_VERSIONS);
+        void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
+        struct api_versions_request req;
+
+        if (!response)
+                return -ENOMEM;
+        wire_init(api->request, &req);
+        return kclient_call(host, port, CLIENT_ID, api, 0, &req, MIN(k->timeout_ms, (int64_t)THERE_MS),
+                            &k->arena, response);
+}
+
+/* 0; -EAGAIN: no controller yet, it moved, or it is not there; else -errno. */
+static int ask_once(struct kafka_admin *k, const struct wire_api *api, int16_t max_version, const void *body,
+                    bool (*is_moved)(const void *response), void *response)
+{
+        char host[256], who[64];
+        bool there;
+        int16_t version;
+        uint16_t port;
+        int32_t id;
+        int r;
+
+        r = kafka_admin_controller(k, &id, host, &port);
+        if (r < 0)
+                return r;
+        r = is_there(k, host, port);
+        there = r == 0;
+        if (there && k->attempts)
+                k->attempts->sent++;
+        if (there)
+                r = kclient_call_negotiated(host, port, CLIENT_ID, api, max_version, body, k->timeout_ms,
+                                            &k->arena, &version, response);
+        if (r < 0) {
+                (void)snprintf(who, sizeof(who), "the controller, broker %d,", id);
+                did_not_answer(k, api, who, host, port, r);
+                return !there && (r == -ECONNREFUSED || r == -ETIMEDOUT || r == -ECONNRESET) ? -EAGAIN : r;
+        }
+        if (is_moved && is_moved(response)) {
+                (void)snprintf(k->error, sizeof(k->error), "the controller moved away from broker %d", id);
+                return -EAGAIN;
+        }
+        return 0;
+}
+
+int kafka_admin_ask_broker(struct kafka_admin *k, const struct metadata_response_broker *b,
+                           const struct wire_api *api, int16_t max_version, const void *body,
+                           void **ret_response)
+{
+        void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
+        char host[256], who[32];
+        int16_t version;
+        int r;
+
+        if (!response)
+                return -ENOMEM;
+        (void)snprintf(host, sizeof(host), "%.*s", (int)MAX(b->host.len, 0),
+                       b->host.len > 0 ? b->host.data : "");
+        (void)snprintf(who, sizeof(who), "broker %d", b->node_id);
+        r = kclient_call_negotiated(host, (uint16_t)b->port, CLIENT_ID, api, max_version, body, k->timeout_ms,
+                                    &k->arena, &version, response);
+        if (r < 0)
+                did_not_answer(k, api, who, host, (uint16_t)b->port, r);
+        else
+                *ret_response = response;
+        return r;
+}
+
+int kafka_admin_ask_at(struct kafka_admin *k, const char *host, uint16_t port, const struct wire_api *api,
+                       int16_t version, const void *body, void **ret_response)
+{
+        void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
+        int r;
+
+        if (!response)
+                return -ENOMEM;
+        r = kclient_call(host, port, CLIENT_ID, api, version, body, k->timeout_ms, &k->arena, response);
+        if (r < 0)
+                did_not_answer(k, api, "the controller", host, port, r);
+        else
+                *ret_response = response;
+        return r;
+}
+
+int kafka_admin_ask_controller(struct kafka_admin *k, const struct wire_api *api, int16_t max_version,
+                               const void *body, bool (*is_moved)(const void *response), void **ret_response)
+{
+        void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
+        const struct timespec pause = {.tv_nsec = RETRY_WAIT_MS * 1000L * 1000L};
+        int64_t until = clock_mono_ms() + k->timeout_ms;
+        int r;
+
+        if (!response)
+                return -ENOMEM;
+        for (;;) {
+                r = ask_once(k, api, max_version, body, is_moved, response);
+                if (r != -EAGAIN || clock_mono_ms() >= until)
+                        break;
+                (void)nanosleep(&pause, NULL);
+        }
+        if (r == 0)
+                *ret_response = response;
+        return r;
+}

@@ -1,0 +1,208 @@
+/* stepdown decommission: move all replicas off some brokers, then retire them. */
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "base/parse.h"
+#include "cli/reassign/decommission_run.h"
+#include "cli/common/json_out.h"
+#include "cli/reassign/reassign_plan.h"
+#include "cli/reassign/reassign_size.h"
+#include "cli/common/verbs.h"
+
+struct options {
+        struct cluster_options where;
+        const char *throttle, *stop_command;
+        bool dry_run;
+};
+
+#define AT(m) offsetof(struct options, m)
+
+static const struct cli_option options[] = {
+        {"dry-run", CLI_FLAG, AT(dry_run), NULL, "print the plan and its size; change nothing", 0, 0},
+        {"throttle", CLI_STRING, AT(throttle), "BYTES",
+         "limit copying to this many bytes per second to and from each broker", 0, 0},
+        {"stop-command", CLI_STRING, AT(stop_command), "COMMAND",
+         "shell command that stops the brokers once they have no replicas (default: leave them running)", 0,
+         0},
+        {"bootstrap", CLI_STRING, AT(where.bootstrap), "HOST:PORT,…",
+         "brokers to connect to (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)", 0, 0},
+        {"timeout", CLI_DURATION_MS, AT(where.timeout_ms), "TIME",
+         "how long to wait for a response and to retry errors; copying has no limit (default 30s)", 0, 0},
+        {"json", CLI_FLAG, AT(where.json), NULL, "print one JSON document; progress goes to standard error",
+         0, 0},
+};
+
+static const struct cli_exit_row exits[] = {
+        {CLI_OK, "the brokers have no replicas; dry run: every replica can move"},
+        {CLI_FAILED, "too few brokers would remain, a reassignment was rejected, or the stop command failed"},
+        {CLI_USAGE, ""},
+        {CLI_UNAVAILABLE, ""},
+        {CLI_INCOMPLETE, "a partition needs an offline broker, or a stopped broker is still registered"},
+        {0, NULL},
+};
+
+static json_t *result_json(const struct decommission *d, const char *result)
+{
+        return json_pack("{s:o, s:s, s:I, s:I}", "brokers", json_out_ids(d->in.leaving, d->in.n_leaving),
+                         "result", result, "started", (json_int_t)d->started, "remaining",
+                         (json_int_t)d->plan.remaining);
+}
+
+static void print_replicas(const char *label, const struct znode_partition *p)
+{
+        for (size_t i = 0; i < p->n_replicas; i++)
+                printf("%s%d", i > 0 ? "," : label, p->replicas[i]);
+}
+
+static void print_plan(const struct decommission *d)
+{
+        for (size_t i = 0; i < d->plan.moves.n; i++) {
+                printf("%s-%d", d->plan.moves.items[i].topic, d->plan.moves.items[i].partition);
+                print_replicas(": ", &d->plan.before.items[i]);
+                print_replicas(" -> ", &d->plan.moves.items[i]);
+                putchar('\n');
+        }
+        printf("Dry run: %zu partition(s) to move, %zu blocked, %zu reassignment(s) in progress.\n",
+               d->plan.moves.n, d->plan.blocked, d->in.n_moving);
+}
+
+static json_t *plan_json(const struct decommission *d, const struct reassign_size *size)
+{
+        json_t *j = result_json(d, "planned"), *list = json_array();
+
+        for (size_t i = 0; i < d->plan.moves.n; i++) {
+                const struct znode_partition *p = &d->plan.moves.items[i];
+                int32_t n = (int32_t)p->n_replicas;
+
+                (void)json_array_append_new(list, json_pack("{s:s, s:i, s:o, s:o}", "topic", p->topic,
+                                                            "partition", p->partition, "before",
+                                                            json_out_ids(d->plan.before.items[i].replicas, n),
+                                                            "replicas", json_out_ids(p->replicas, n)));
+        }
+        (void)json_object_set_new(j, "partitions", list);
+        (void)json_object_set_new(j, "copies", reassign_size_json(size, d->rate));
+        return j;
+}
+
+static int reject(const struct decommission *d)
+{
+        (void)fprintf(stderr, "stepdown decommission: %s\n", d->plan.problem);
+        return d->plan.too_few_brokers ? CLI_FAILED : CLI_INCOMPLETE;
+}
+
+static int show_plan(struct decommission *d, const struct options *o)
+{
+        struct reassign_size size;
+        int r = decommission_poll(d);
+
+        if (r == 0)
+                r = reassign_size_ask(d->c, &d->plan.moves, &d->plan.before, d->in.metadata, &size);
+        if (r != 0)
+                return cluster_fail(d->c, r);
+        /* With reassignments in progress this is a resume, which must still remove their throttle. */
+        if (d->plan.too_few_brokers && d->in.n_moving == d->plan.unrelated)
+                return reject(d);
+        if (d->plan.remaining == 0 && !decommission_is_online(d))
+                decommission_print(
+                        d, "No such broker is in the cluster: it is already retired, or the ID is wrong.");
+        if (o->dry_run)
+                print_plan(d);
+        if (d->plan.moves.n > 0)
+                reassign_size_print(&size, d->rate, stdout);
+        if (o->dry_run && d->plan.blocked > 0)
+                return reject(d);
+        if (o->dry_run && o->where.json)
+                json_out_print(plan_json(d, &size));
+        return CLI_OK;
+}
+
+/* The command's output goes to stderr, so that stdout stays one JSON document. */
+static int stop_brokers(const char *command)
+{
+        const char *argv[] = {"sh", "-c", "eval \"$1\" >&2", "sh", command, NULL};
+        int status = 0;
+        pid_t pid;
+        int error = posix_spawn(&pid, "/bin/sh", NULL, NULL, (char **)argv, environ);
+
+        if (error == 0 && waitpid(pid, &status, 0) == pid && status == 0)
+                return CLI_OK;
+        if (error != 0)
+                (void)fprintf(stderr, "stepdown decommission: cannot run /bin/sh: %s\n", strerror(error));
+        else
+                (void)fprintf(stderr,
+                              "stepdown decommission: the replicas have moved, but the stop command failed "
+                              "with %s %d: correct it and retry\n",
+                              WIFEXITED(status) ? "status" : "signal",
+                              WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+        return CLI_FAILED;
+}
+
+static int execute(struct decommission *d, const struct options *o)
+{
+        int status;
+
+        if (d->plan.remaining > 0)
+                decommission_print(d,
+                                   "Moving replicas. After an interruption, run the same command to resume.");
+        status = decommission_run(d, false);
+        /* A mistyped ID looks like an offline broker, and must not stop one that still has replicas. */
+        if (status == CLI_OK && o->stop_command && decommission_is_online(d)) {
+                decommission_print(d, "Running: %s", o->stop_command);
+                status = stop_brokers(o->stop_command);
+                if (status == CLI_OK) /* a topic may have been created just before the stop */
+                        status = decommission_run(d, true);
+        }
+        if (status != CLI_OK)
+                return status;
+        for (int32_t i = 0; i < d->in.n_leaving; i++)
+                if (cluster_is_live(d->in.metadata, d->in.leaving[i]))
+                        printf("Broker %d has no replicas. Stop it now, before a new topic uses it: run "
+                               "'systemctl disable --now stepdown-broker' on its host, or scale down the "
+                               "StatefulSet.\n",
+                               d->in.leaving[i]);
+                else
+                        printf("Broker %d is retired: it is offline and has no replicas.\n",
+                               d->in.leaving[i]);
+        if (o->where.json)
+                json_out_print(result_json(d, decommission_is_online(d) ? "empty" : "retired"));
+        return CLI_OK;
+}
+
+static int run(const struct cli_verb *self, int argc, char **argv)
+{
+        struct options o = {.where = CLUSTER_DEFAULTS};
+        cleanup_with(cluster_closep) struct cluster c = {0};
+        cleanup_with(arena_donep) struct arena arena = {0};
+        struct decommission d = {.c = &c};
+        int32_t *leaving = NULL;
+        int n = 0, status;
+
+        if (!cli_begin(self, argc, argv, &o, &n, &status))
+                return status;
+        if (n != 1 || strchr(argv[1], ' ') ||
+            reassign_parse_brokers(&arena, argv[1], &leaving, &d.in.n_leaving) < 0)
+                return cli_usage(self, "expected a broker ID, or a list of distinct IDs such as 4,5");
+        if (o.throttle && parse_int64(o.throttle, 1, INT64_MAX, &d.rate) < 0)
+                return cli_usage(self, "--throttle '%s' is not a positive number of bytes per second",
+                                 o.throttle);
+        d.in.leaving = leaving;
+        status = cluster_open(&c, self->name, &o.where);
+        if (status == CLI_OK)
+                status = show_plan(&d, &o);
+        return status != CLI_OK || o.dry_run ? status : execute(&d, &o);
+}
+
+const struct cli_verb cli_verb_decommission = {
+        .name = "decommission",
+        .synopsis = "BROKER[,BROKER…] [--dry-run] [--throttle BYTES] [--stop-command COMMAND] [OPTIONS]",
+        .summary = "move all replicas off a broker and retire it",
+        .details =
+                "Waits until the replicas have moved, then removes the throttle. The broker may be offline.\n"
+                "After an interruption, run the same command to resume.",
+        .options = options,
+        .n_options = ARRAY_SIZE(options),
+        .exits = exits,
+        .run = run,
+};

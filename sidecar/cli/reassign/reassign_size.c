@@ -1,0 +1,316 @@
+#include "cli/reassign/reassign_size.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/replica_assignment.h"
+#include "cli/common/admin_ask.h"
+#include "cli/kafka/partition_choice.h"
+#include "wire/describe_log_dirs.h"
+#include "wire/error.h"
+
+#define MAX_VERSION 4
+#define WAIT_MS     5000
+
+struct sizing {
+        struct cluster *c;
+        const struct znode_partition_list *wanted, *before;
+        const struct metadata_response *m;
+        int64_t *bytes; /* of each partition; -1: not known */
+        struct reassign_size *out;
+        size_t cap;
+};
+
+static bool is_there(const struct znode_partition *p, int32_t broker)
+{
+        return ids_contain(p->replicas, (int64_t)p->n_replicas, broker);
+}
+
+/* Replicas that are new where they go. */
+static size_t count_new(const struct sizing *s, size_t at)
+{
+        const struct znode_partition *to = &s->wanted->items[at];
+        size_t n = 0;
+
+        for (size_t i = 0; i < to->n_replicas; i++)
+                n += !is_there(&s->before->items[at], to->replicas[i]);
+        return n;
+}
+
+/* --- brokers --- */
+
+static struct reassign_load *load_of(const struct sizing *s, int32_t broker)
+{
+        for (size_t i = 0; i < s->out->n_loads; i++)
+                if (s->out->loads[i].broker == broker)
+                        return &s->out->loads[i];
+        return NULL;
+}
+
+static int add_load(struct sizing *s, int32_t broker)
+{
+        struct reassign_load *loads;
+
+        if (load_of(s, broker))
+                return 0;
+        if (s->out->n_loads == s->cap) {
+                s->cap = MAX(s->cap * 2, (size_t)16);
+                loads = arena_alloc(&s->c->arena, s->cap, sizeof(*loads));
+                if (!loads)
+                        return -ENOMEM;
+                if (s->out->n_loads > 0)
+                        memcpy(loads, s->out->loads, s->out->n_loads * sizeof(*loads));
+                s->out->loads = loads;
+        }
+        s->out->loads[s->out->n_loads++] = (struct reassign_load){.broker = broker, .free_bytes = -1};
+        return 0;
+}
+
+static int by_broker(const void *a, const void *b)
+{
+        const struct reassign_load *x = a, *y = b;
+
+        return (x->broker > y->broker) - (x->broker < y->broker);
+}
+
+static int add_loads(struct sizing *s)
+{
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < s->wanted->n; i++) {
+                const struct znode_partition *from = &s->before->items[i], *to = &s->wanted->items[i];
+
+                if (count_new(s, i) == 0)
+                        continue;
+                for (size_t k = 0; r == 0 && k < from->n_replicas; k++)
+                        r = add_load(s, from->replicas[k]);
+                for (size_t k = 0; r == 0 && k < to->n_replicas; k++)
+                        r = add_load(s, to->replicas[k]);
+        }
+        return r;
+}
+
+/* --- the question --- */
+
+static int fill_request(const struct sizing *s, struct describe_log_dirs_request *req)
+{
+        struct arena *a = &s->c->arena;
+
+        wire_init(&describe_log_dirs_request_wire, req);
+        req->topics.n = 0;
+        req->topics.items = arena_alloc(a, s->wanted->n + 1, sizeof(*req->topics.items));
+        if (!req->topics.items)
+                return -ENOMEM;
+        for (size_t i = 0, run; i < s->wanted->n; i += run) {
+                struct describe_log_dirs_request_topic *t = &req->topics.items[req->topics.n];
+
+                run = partitions_run(s->wanted, i);
+                t->topic = wire_str(s->wanted->items[i].topic);
+                t->partitions.n = 0;
+                t->partitions.items = arena_alloc(a, run, sizeof(int32_t));
+                if (!t->partitions.items)
+                        return -ENOMEM;
+                for (size_t k = i; k < i + run; k++)
+                        if (count_new(s, k) > 0)
+                                t->partitions.items[t->partitions.n++] = s->wanted->items[k].partition;
+                req->topics.n += t->partitions.n > 0;
+        }
+        return 0;
+}
+
+/* --- the answers --- */
+
+static void take_topic(struct sizing *s, const struct describe_log_dirs_response_topic *t)
+{
+        char name[TOPIC_NAME_FOLDED_SIZE];
+
+        if (t->name.len < 0 || t->name.len >= (int32_t)sizeof(name))
+                return;
+        (void)snprintf(name, sizeof(name), "%.*s", (int)t->name.len, t->name.data);
+        for (int32_t i = 0; i < t->partitions.n; i++) {
+                const struct describe_log_dirs_response_partition *p = &t->partitions.items[i];
+                const struct znode_partition *found = partitions_find(s->wanted, name, p->partition_index);
+                size_t at = found ? (size_t)(found - s->wanted->items) : 0;
+
+                /* What lags is smaller: the largest is what the leader has to send. */
+                if (found && !p->is_future_key)
+                        s->bytes[at] = MAX(s->bytes[at], p->partition_size);
+        }
+}
+
+/* Several directories may be on one volume, which then is counted once. */
+static bool is_new_volume(const struct describe_log_dirs_response *res, int32_t at)
+{
+        for (int32_t i = 0; i < at; i++)
+                if (res->results.items[i].total_bytes == res->results.items[at].total_bytes &&
+                    res->results.items[i].usable_bytes == res->results.items[at].usable_bytes)
+                        return false;
+        return res->results.items[at].usable_bytes >= 0;
+}
+
+static void take_answer(struct sizing *s, struct reassign_load *load,
+                        const struct describe_log_dirs_response *res)
+{
+        for (int32_t i = 0; i < res->results.n; i++) {
+                for (int32_t k = 0; k < res->results.items[i].topics.n; k++)
+                        take_topic(s, &res->results.items[i].topics.items[k]);
+                if (is_new_volume(res, i))
+                        load->free_bytes =
+                                MAX(load->free_bytes, INT64_C(0)) + res->results.items[i].usable_bytes;
+        }
+}
+
+static int ask_all(struct sizing *s)
+{
+        struct kafka_admin *k = &s->c->kafka;
+        struct describe_log_dirs_request req;
+        int64_t timeout_ms = k->timeout_ms;
+        int r = fill_request(s, &req);
+
+        k->timeout_ms = MIN(timeout_ms, (int64_t)WAIT_MS);
+        for (int32_t i = 0; r == 0 && i < s->m->brokers.n; i++) {
+                const struct metadata_response_broker *b = &s->m->brokers.items[i];
+                struct reassign_load *load = load_of(s, b->node_id);
+                void *response;
+
+                if (!load)
+                        continue;
+                r = kafka_admin_ask_broker(k, b, wire_api_find(KEY_DESCRIBE_LOG_DIRS), MAX_VERSION, &req,
+                                           &response);
+                if (r == 0)
+                        take_answer(s, load, response);
+                else if (r != -ENOMEM)
+                        (void)snprintf(s->out->why, sizeof(s->out->why), "%.390s", k->error);
+                r = r == -ENOMEM ? r : 0;
+        }
+        k->timeout_ms = timeout_ms;
+        return r;
+}
+
+static void add_up(struct sizing *s)
+{
+        for (size_t i = 0; i < s->wanted->n; i++) {
+                const struct znode_partition *to = &s->wanted->items[i];
+                const struct metadata_response_topic *t = cluster_topic(s->m, to->topic);
+                const struct metadata_response_partition *p = t ? cluster_partition(t, to->partition) : NULL;
+                struct reassign_load *leader = p ? load_of(s, p->leader_id) : NULL;
+                size_t n = count_new(s, i);
+
+                s->out->replicas += n;
+                if (s->bytes[i] < 0) {
+                        s->out->unknown += n;
+                        continue;
+                }
+                s->out->bytes += s->bytes[i] * (int64_t)n;
+                if (leader)
+                        leader->out_bytes += s->bytes[i] * (int64_t)n;
+                for (size_t k = 0; k < to->n_replicas; k++)
+                        if (!is_there(&s->before->items[i], to->replicas[k]))
+                                load_of(s, to->replicas[k])->in_bytes += s->bytes[i];
+        }
+}
+
+int reassign_size_ask(struct cluster *c, const struct znode_partition_list *wanted,
+                      const struct znode_partition_list *before, const struct metadata_response *m,
+                      struct reassign_size *ret)
+{
+        struct sizing s = {.c = c, .wanted = wanted, .before = before, .m = m, .out = ret};
+        int r;
+
+        *ret = (struct reassign_size){0};
+        s.bytes = arena_alloc(&c->arena, wanted->n + 1, sizeof(*s.bytes));
+        if (!s.bytes)
+                return -ENOMEM;
+        for (size_t i = 0; i < wanted->n; i++)
+                s.bytes[i] = -1;
+        r = add_loads(&s);
+        if (ret->n_loads > 0)
+                qsort(ret->loads, ret->n_loads, sizeof(*ret->loads), by_broker);
+        if (r == 0 && ret->n_loads > 0)
+                r = ask_all(&s);
+        if (r == 0)
+                add_up(&s);
+        return r;
+}
+
+/* --- what is said --- */
+
+int64_t reassign_size_ms(const struct reassign_size *s, int64_t rate)
+{
+        int64_t most = 0;
+
+        for (size_t i = 0; i < s->n_loads; i++)
+                most = MAX(most, MAX(s->loads[i].in_bytes, s->loads[i].out_bytes));
+        return (int64_t)((double)most * 1000 / (double)rate);
+}
+
+static void format_bytes(int64_t bytes, char out[32])
+{
+        static const char *const units[] = {"kB", "MB", "GB", "TB", "PB"};
+        double n = (double)bytes / 1000;
+        size_t i = 0;
+
+        for (; n >= 999.95 && i + 1 < ARRAY_SIZE(units); i++)
+                n /= 1000;
+        if (bytes < 1000)
+                (void)snprintf(out, 32, "%" PRId64 " bytes", bytes);
+        else
+                (void)snprintf(out, 32, "%.1f %s", n, units[i]);
+}
+
+void reassign_size_print(const struct reassign_size *s, int64_t rate, FILE *to)
+{
+        char bytes[32], room[32], time[32];
+
+        if (s->replicas == 0) {
+                (void)fprintf(to, "It copies nothing: no broker gets a replica that it does not have.\n");
+                return;
+        }
+        format_bytes(s->bytes, bytes);
+        if (s->unknown == s->replicas)
+                (void)fprintf(to, "It copies %zu replicas; nobody tells how large they are: %s\n",
+                              s->replicas, s->why[0] ? s->why : "no broker knows them");
+        else
+                (void)fprintf(to, "It copies %s%s, %zu replica%s.\n", s->unknown > 0 ? "more than " : "",
+                              bytes, s->replicas, s->replicas == 1 ? "" : "s");
+        if (s->unknown > 0 && s->unknown < s->replicas)
+                (void)fprintf(to, "Nobody tells how large %zu of them are: %s\n", s->unknown,
+                              s->why[0] ? s->why : "no broker knows them");
+        if (rate > 0 && s->unknown < s->replicas) {
+                admin_format_ms(reassign_size_ms(s, rate), time);
+                (void)fprintf(to, "With the throttle that takes at least %s.\n", time);
+        }
+        for (size_t i = 0; i < s->n_loads; i++) {
+                const struct reassign_load *l = &s->loads[i];
+
+                if (l->free_bytes < 0 || l->in_bytes <= l->free_bytes)
+                        continue;
+                format_bytes(l->in_bytes, bytes);
+                format_bytes(l->free_bytes, room);
+                (void)fprintf(to, "Broker %d has no room for it: it gets %s and has %s free.\n", l->broker,
+                              bytes, room);
+        }
+}
+
+json_t *reassign_size_json(const struct reassign_size *s, int64_t rate)
+{
+        json_t *brokers = json_array();
+        json_t *j = json_pack("{s:I, s:I, s:I, s:o}", "bytes", (json_int_t)s->bytes, "replicas",
+                              (json_int_t)s->replicas, "replicas_of_unknown_size", (json_int_t)s->unknown,
+                              "brokers", brokers);
+
+        for (size_t i = 0; i < s->n_loads; i++) {
+                const struct reassign_load *l = &s->loads[i];
+                json_t *o = json_pack("{s:i, s:I, s:I}", "broker", (int)l->broker, "gets_bytes",
+                                      (json_int_t)l->in_bytes, "sends_bytes", (json_int_t)l->out_bytes);
+
+                (void)json_object_set_new(o, "free_bytes",
+                                          l->free_bytes < 0 ? json_null() : json_integer(l->free_bytes));
+                (void)json_array_append_new(brokers, o);
+        }
+        if (rate > 0)
+                (void)json_object_set_new(j, "at_least_ms", json_integer(reassign_size_ms(s, rate)));
+        return j;
+}

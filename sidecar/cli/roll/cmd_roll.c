@@ -1,0 +1,359 @@
+/* stepdown roll: a rolling restart or upgrade of brokers, one after the other (L9). */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "base/slog.h"
+#include "cli/common/admin_ask.h"
+#include "cli/roll/roll_plan.h"
+#include "cli/roll/roll_reach.h"
+#include "cli/roll/roll_run.h"
+#include "cli/common/terminal.h"
+#include "cli/common/verbs.h"
+
+#define STATE_BYTES (1 << 20)
+#define AT(member)  offsetof(struct roll_options, member)
+
+static const struct cli_option options[] = {
+        {"dry-run", CLI_FLAG, AT(dry_run), NULL, "say what would happen, and change nothing", 0, 0},
+        {"resume", CLI_FLAG, AT(resume), NULL, "go on with the roll that was killed, stopped or interrupted",
+         0, 0},
+        {"abort", CLI_FLAG, AT(abort), NULL, "end such a roll: undo its drain, bring back who is down", 0, 0},
+        {"status", CLI_FLAG, AT(status), NULL, "print how far the last roll has come", 0, 0},
+        {"brokers", CLI_STRING, AT(brokers), "ID,…", "these only (default: all that are registered)", 0, 0},
+        {"hosts", CLI_STRING, AT(hosts), "FILE",
+         "lines \"ID HOST\": where brokers run (default: as the cluster knows them)", 0, 0},
+        {"host-command", CLI_STRING, AT(host_command), "TEMPLATE",
+         "reaches a host; {host} and {broker} are replaced, the command is {command} or the last argument "
+         "(default "
+         "'ssh -o BatchMode=yes {host}')",
+         0, 0},
+        {"restart", CLI_STRING, AT(restart), "COMMAND", "(default 'systemctl restart stepdown-broker')", 0,
+         0},
+        {"between", CLI_STRING, AT(between), "COMMAND",
+         "run while the broker is down, e.g. an upgrade: it is then stopped and started; may run twice", 0,
+         0},
+        {"stop", CLI_STRING, AT(stop), "COMMAND", "with --between (default 'systemctl stop stepdown-broker')",
+         0, 0},
+        {"start", CLI_STRING, AT(start), "COMMAND", "(default 'systemctl start stepdown-broker')", 0, 0},
+        {"verdict", CLI_STRING, AT(verdict), "COMMAND",
+         "prints the record of the stop (default 'cat /var/lib/stepdown-broker/last-stop.json'; '': none)", 0,
+         0},
+        {"statefulset", CLI_STRING, AT(statefulset), "NAME",
+         "instead of commands: evict the pods of this StatefulSet (update strategy OnDelete) that are not up "
+         "to date",
+         0, 0},
+        {"namespace", CLI_STRING, AT(namespace), "NAME", "(default: of this pod, or 'default')", 0, 0},
+        {"kube-server", CLI_STRING, AT(kube_server), "URL", "the API server (default: as a pod finds it)", 0,
+         0},
+        {"kube-token-file", CLI_STRING, AT(kube_token_file), "FILE", "bearer token (default: of this pod)", 0,
+         0},
+        {"kube-ca-file", CLI_STRING, AT(kube_ca_file), "FILE",
+         "certificate authority of the API server (default: of this pod)", 0, 0},
+        {"delete", CLI_FLAG, AT(delete), NULL, "delete pods instead: no disruption budget is asked", 0, 0},
+        {"all-pods", CLI_FLAG, AT(all_pods), NULL, "those that are up to date, too", 0, 0},
+        {"max-unavailable", CLI_INT32, AT(max_unavailable), "N",
+         "brokers away at once, where no partition suffers by it (default 1)", 1, ROLL_BROKERS_MAX},
+        {"deadline", CLI_DURATION_MS, AT(deadline_ms), "TIME", "limit of each drain (default 25min)", 0, 0},
+        {"return-timeout", CLI_DURATION_MS, AT(return_ms), "TIME",
+         "until a host is reached again to start its broker, and until that one is registered (default "
+         "15min)",
+         0, 0},
+        {"heal-timeout", CLI_DURATION_MS, AT(heal_ms), "TIME",
+         "without progress, until all is in sync (default 10min)", 0, 0},
+        {"command-timeout", CLI_DURATION_MS, AT(command_ms), "TIME", "limit of each command (default 45min)",
+         0, 0},
+        {"pause", CLI_DURATION_MS, AT(pause_ms), "TIME", "between two brokers (default 0)", 0, 0},
+        {"refuse-rf1", CLI_FLAG, AT(refuse_rf1), NULL,
+         "partitions with one replica, which are away while it restarts, are a reason to stop", 0, 0},
+        {"degraded", CLI_FLAG, AT(degraded), NULL,
+         "partitions that are not in sync when it begins are none, as long as no more come to them", 0, 0},
+        {"reason", CLI_STRING, AT(reason), "TEXT", "why; kept in the record of each drain", 0, 0},
+        {"state", CLI_STRING, AT(state), "FILE", "(default ~/.local/state/stepdown/roll.json)", 0, 0},
+        {"config", CLI_STRING, AT(config), "FILE",
+         "where endpoints and token come from (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
+        {"endpoints", CLI_STRING, AT(endpoints), "URL,…", "admin listeners (default: $STEPDOWN_ENDPOINTS)", 0,
+         0},
+        {"json", CLI_FLAG, AT(json), NULL, "an object a line", 0, 0},
+};
+
+static const char *const not_kept[] = {"dry-run", "resume", "abort", "status", "state", "json", NULL};
+
+static const struct cli_exit_row exits[] = {
+        {CLI_OK, "all brokers were restarted and are in sync; --abort: ended"},
+        {CLI_FAILED, ""},
+        {CLI_USAGE, ""},
+        {CLI_UNAVAILABLE, ""},
+        {CLI_INCOMPLETE, "interrupted; --dry-run: not now, but waiting helps"},
+        {CLI_RISK, "stopped at a sign of harm; --resume goes on"},
+        {0, NULL},
+};
+
+/* --- files --- */
+
+static char *default_state_file(void)
+{
+        const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+        char *path = NULL, *slash;
+        int n;
+
+        if (state && state[0] == '/')
+                n = asprintf(&path, "%s/stepdown/roll.json", state);
+        else
+                n = asprintf(&path, "%s/.local/state/stepdown/roll.json", home && home[0] ? home : "/root");
+        if (n < 0)
+                return NULL;
+        slash = strrchr(path, '/');
+        *slash = '\0';
+        (void)!fs_mkdir_p(path, 0700); /* a failure shows when the file is written */
+        *slash = '/';
+        return path;
+}
+
+/* -ENOENT: there was no roll. */
+static int read_state(const char *path, struct roll_record *ret)
+{
+        cleanup_with(buf_donep) struct buf b = {0};
+        int r;
+
+        buf_init(&b, STATE_BYTES + 1);
+        r = fs_read_file(path, STATE_BYTES, &b);
+        return r < 0 ? r : roll_record_parse((const char *)b.data, b.len, ret);
+}
+
+static const char *why_no_state(int r)
+{
+        return r == -EBADMSG ? "that is no record of a roll; --state names another file"
+                             : strerrordesc_np(-r);
+}
+
+/* --- the command line --- */
+
+static void set_defaults(struct roll_options *o)
+{
+        *o = (struct roll_options){
+                .max_unavailable = 1,
+                .deadline_ms = 1500000,
+                .return_ms = 900000,
+                .heal_ms = 600000,
+                .command_ms = 2700000,
+                .host_command = "ssh -o BatchMode=yes {host}",
+                .restart = "systemctl restart stepdown-broker",
+                .stop = "systemctl stop stepdown-broker",
+                .start = "systemctl start stepdown-broker",
+                .verdict = "cat /var/lib/stepdown-broker/last-stop.json",
+        };
+}
+
+static int check_usage(const struct cli_verb *self, const struct roll_options *o)
+{
+        const struct command_place place = {.host = "host", .broker = 1, .command = "true"};
+        struct command_words words;
+
+        if (o->dry_run + o->resume + o->abort + o->status > 1)
+                return cli_usage(self, "only one of --dry-run, --resume, --abort, --status");
+        if (command_split(o->host_command, &place, &words) < 0)
+                return cli_usage(self, "--host-command '%s': a program and its arguments are wanted",
+                                 o->host_command);
+        command_words_done(&words);
+        return CLI_OK;
+}
+
+/* Who is restarted is settled when a roll begins. */
+static int check_same(const struct cli_verb *self, const json_t *kept, const struct roll_options *o)
+{
+        const struct {
+                const char *name, *now;
+        } settled[] = {{"brokers", o->brokers}, {"statefulset", o->statefulset}};
+
+        for (size_t i = 0; i < ARRAY_SIZE(settled); i++) {
+                const char *then = json_string_value(json_object_get(kept, settled[i].name));
+
+                if (settled[i].now && (!then || strcmp(then, settled[i].now) != 0))
+                        return cli_usage(self,
+                                         "--%s cannot change on the way: end this roll with --abort, and "
+                                         "begin another",
+                                         settled[i].name);
+        }
+        return CLI_OK;
+}
+
+/* What was asked for then, changed by what is asked for now. */
+static int parse_over(const struct cli_verb *self, int argc, char **argv, const json_t *kept,
+                      struct roll_options *o)
+{
+        int n;
+
+        set_defaults(o);
+        roll_options_restore(self, kept, o);
+        return cli_parse(self, argc, argv, o, &n);
+}
+
+/* --- verbs --- */
+
+static int do_status(const struct roll_options *o, const char *path)
+{
+        cleanup_with(freep) struct roll_record *record = calloc(1, sizeof(*record));
+        int r = record ? read_state(path, record) : -ENOMEM;
+
+        if (r < 0) {
+                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
+                              r == -ENOENT ? "there was no roll" : why_no_state(r));
+                return CLI_FAILED;
+        }
+        roll_show_record(record, o->json);
+        roll_record_done(record);
+        return CLI_OK;
+}
+
+static int run_record(const struct roll_options *o, const char *path, struct roll_record *record)
+{
+        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        cleanup_with(freep) struct roll_show *show = calloc(1, sizeof(*show));
+        struct roll_setup setup = {o, &config, record, path, show};
+        int r, reached;
+
+        if (!show)
+                return CLI_FAILED;
+        if (admin_load_config("roll", o->config, o->endpoints, &config) < 0)
+                return CLI_USAGE;
+        show->mode = o->json                           ? ROLL_SHOW_JSON
+                     : terminal_is_live(STDOUT_FILENO) ? ROLL_SHOW_LIVE
+                                                       : ROLL_SHOW_LINES;
+        slog_set_default_level(SLOG_ERROR); /* what happens is told by the roll itself */
+        if (!o->resume && !o->abort) {
+                r = roll_plan(o, &config, record);
+                if (r != CLI_OK || record->roll.n == 0)
+                        return r;
+                reached = o->statefulset ? CLI_OK : roll_reach(o, record);
+                if (o->dry_run)
+                        r = roll_plan_show(o, &config, record);
+                if (o->dry_run || reached != CLI_OK)
+                        return r != CLI_OK ? r : reached;
+        }
+        return roll_run(&setup);
+}
+
+/* A roll that has neither reached its end nor been given up. */
+static bool is_open(const struct roll_record *r)
+{
+        return r->roll.state != ROLL_COMPLETE && r->roll.state != ROLL_ABORTED;
+}
+
+static int do_new(const struct cli_verb *self, const struct roll_options *o, const char *path,
+                  struct roll_record *record)
+{
+        int r = o->dry_run ? -ENOENT : read_state(path, record);
+        bool open = r == 0 && is_open(record);
+
+        if (r == 0)
+                roll_record_done(record);
+        if (open || (r < 0 && r != -ENOENT)) {
+                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
+                              open ? "that roll has not ended: --resume goes on with it, --abort ends it"
+                                   : why_no_state(r));
+                return CLI_FAILED;
+        }
+        memset(record, 0, sizeof(*record));
+        record->options = roll_options_keep(self, o, not_kept);
+        return record->options ? run_record(o, path, record) : CLI_FAILED;
+}
+
+static int do_again(const struct cli_verb *self, int argc, char **argv, struct roll_options *o,
+                    const char *path, struct roll_record *record)
+{
+        cleanup_with(json_decrefp) json_t *kept = NULL; /* @o points into it */
+        int r = read_state(path, record);
+
+        if (r < 0) {
+                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
+                              r == -ENOENT ? "there is no roll to go on with" : why_no_state(r));
+                return CLI_FAILED;
+        }
+        if (record->roll.state == ROLL_COMPLETE) { /* a caller that goes on until it succeeds is done */
+                roll_show_record(record, o->json);
+                return CLI_OK;
+        }
+        kept = TAKE_PTR(record->options);
+        if (parse_over(self, argc, argv, kept, o) != 0 || check_same(self, kept, o) != CLI_OK)
+                return CLI_USAGE;
+        record->options = roll_options_keep(self, o, not_kept);
+        if (!record->options)
+                return CLI_FAILED;
+        if (o->hosts && o->hosts == json_string_value(json_object_get(kept, "hosts")) &&
+            access(o->hosts, R_OK) < 0)
+                o->hosts = NULL; /* what it said then is in the record */
+        r = roll_plan_resume(o, record);
+        if (r != CLI_OK)
+                return r;
+        roll_fill_params(o, &record->roll.params);
+        roll_resume(&record->roll, clock_mono_ms());
+        if (o->abort)
+                roll_end(&record->roll, ROLL_INTERRUPTED, ROLL_UNKNOWN, clock_mono_ms());
+        return run_record(o, path, record);
+}
+
+static int run_locked(const struct cli_verb *self, int argc, char **argv, struct roll_options *o,
+                      const char *path)
+{
+        cleanup_with(freep) struct roll_record *record = calloc(1, sizeof(*record));
+        cleanup_with(closep) int lock = o->dry_run ? -1 : roll_lock(path);
+        int r;
+
+        if (!record || (lock < 0 && !o->dry_run)) {
+                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
+                              !record                ? "out of memory"
+                              : lock == -EWOULDBLOCK ? "another stepdown roll works on it"
+                              : lock == -ENOENT      ? "there is no such folder; --state names another file"
+                                                     : strerrordesc_np(-lock));
+                return CLI_FAILED;
+        }
+        r = o->resume || o->abort ? do_again(self, argc, argv, o, path, record)
+                                  : do_new(self, o, path, record);
+        roll_record_done(record);
+        return r;
+}
+
+static int run(const struct cli_verb *self, int argc, char **argv)
+{
+        cleanup_with(freep) char *path = NULL;
+        struct roll_options o;
+        int r;
+
+        set_defaults(&o);
+        if (!cli_begin(self, argc, argv, &o, NULL, &r))
+                return r;
+        r = check_usage(self, &o);
+        if (r != CLI_OK)
+                return r;
+        path = o.state ? strdup(o.state) : default_state_file();
+        if (!path)
+                return CLI_FAILED;
+        if (o.status)
+                return do_status(&o, path);
+        (void)signal(SIGPIPE, SIG_IGN); /* a reader of what we say may go away; the roll goes on */
+        return run_locked(self, argc, argv, &o, path);
+}
+
+const struct cli_verb cli_verb_roll = {
+        .name = "roll",
+        .synopsis = "[--dry-run | --resume | --abort | --status] [--host-command TEMPLATE] [--between "
+                    "COMMAND] [OPTIONS]",
+        .summary = "restart or upgrade the brokers one after the other, and stop at the first sign of harm",
+        .details = "Each broker is checked, drained, restarted and waited for until all its replicas are in "
+                   "sync; the\n"
+                   "active controller comes last. Where something else goes wrong nobody is taken down until "
+                   "it has\n"
+                   "gone away; if it does not, the roll ends with nobody left down. Killed at any point it "
+                   "goes on with\n"
+                   "--resume. Ctrl-C ends it in good order.",
+        .options = options,
+        .n_options = ARRAY_SIZE(options),
+        .exits = exits,
+        .run = run,
+        .json_lines = true,
+};

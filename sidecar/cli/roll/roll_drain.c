@@ -1,0 +1,237 @@
+#include "cli/roll/roll_drain.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/list.h"
+#include "drain/drain_run.h"
+
+struct roll_drains {
+        struct loop *loop;
+        struct sidecar_config config; /* shares the strings of the one it was made from */
+        const struct roll_options *options;
+        struct roll_record *record;
+        const struct roll_backend_events *events;
+        roll_drain_fn progress;
+        struct list works;
+};
+
+struct work {
+        struct list node;
+        struct roll_drains *drains;
+        struct drain_run *run;
+        struct loop_timer *over; /* the run must not be freed while it calls us */
+        int32_t id;
+        enum roll_job job;
+};
+
+static struct work *work_free(struct work *w)
+{
+        if (!w)
+                return NULL;
+        list_remove(&w->node);
+        (void)drain_run_free(w->run);
+        (void)loop_timer_remove(w->over);
+        free(w);
+        return NULL;
+}
+DEFINE_FREEP(struct work, work_free)
+
+static struct work *find(struct roll_drains *d, int32_t id)
+{
+        list_for_each (it, &d->works)
+                if (list_entry(it, struct work, node)->id == id)
+                        return list_entry(it, struct work, node);
+        return NULL;
+}
+
+static enum roll_result result_of(const struct work *w, const struct drain_status *st)
+{
+        if (w->job == ROLL_JOB_UNDO)
+                return (st->state == DRAIN_ABORTED && st->why == DRAIN_WHY_UNDONE) ||
+                                       st->state == DRAIN_UNKNOWN_BROKER
+                               ? ROLL_OK
+                               : ROLL_FAILED;
+        switch (st->state) {
+        case DRAIN_DRAINED:
+                return ROLL_OK;
+        case DRAIN_STALE:
+        case DRAIN_UNKNOWN_BROKER:
+        case DRAIN_BROKER_GONE:
+                return ROLL_NOT_YET; /* it ended by itself: the next look tells */
+        default:
+                return ROLL_FAILED;
+        }
+}
+
+static void describe(const struct drain_status *st, char *out, size_t size)
+{
+        int n;
+
+        if (!st->message[0]) {
+                drain_status_line(st, out, size);
+                return;
+        }
+        n = snprintf(out, size, "%.300s", st->message);
+        for (size_t i = 0; i < MIN(st->n_blocked, (size_t)3) && n > 0 && (size_t)n < size; i++)
+                n += snprintf(out + n, size - (size_t)n, "; [%.100s,%" PRId32 "] %s", st->blocked[i].topic,
+                              st->blocked[i].partition, st->blocked[i].reason);
+}
+
+static void report_topics(const struct work *w, const char *effect, const char *names)
+{
+        const struct roll_backend_events *ev = w->drains->events;
+        char *text;
+
+        if (!names[0] || asprintf(&text, "topics %s during its restart: %s", effect, names) < 0)
+                return;
+        ev->say(w->id, text, ev->userdata);
+        free(text);
+}
+
+static int on_over(struct loop *l, void *userdata)
+{
+        cleanup_with(work_freep) struct work *w = userdata;
+        const struct roll_backend_events *ev = w->drains->events;
+        const struct drain_status *st = drain_run_status(w->run);
+        struct roll_note *note = roll_record_note(w->drains->record, w->id);
+        enum roll_result result = result_of(w, st);
+        char text[1000] = "";
+
+        (void)l;
+        if (result != ROLL_OK)
+                describe(st, text, sizeof(text));
+        if (w->job == ROLL_JOB_DRAIN && result == ROLL_OK) {
+                note->moved = st->moved;
+                note->drain_ms = st->elapsed_ms;
+                if (drain_status_affects_topics(st)) {
+                        report_topics(w, "with unavailable partitions", st->affected.unavailable);
+                        report_topics(w, "that reject acks=all", st->affected.unwritable);
+                }
+        }
+        list_remove(&w->node); /* done() may begin another one */
+        ev->done(w->id, w->job, result, text, ev->userdata);
+        return 0;
+}
+
+/* The slot (D3) is held by a broker that this very roll has taken down, and that has left: then
+ * --max-unavailable says that this one may go as well, and the controller's gate says whether it is safe
+ * (D4). */
+static bool holds_slot_for_us(const struct work *w, const struct drain_status *st)
+{
+        const struct roll_broker *holder = roll_find(&w->drains->record->roll, st->slot.broker);
+
+        return st->state == DRAIN_WAITING && st->slot.held && strcmp(st->slot.state, "draining") != 0 &&
+               holder && holder->id != w->id && roll_is_away(holder);
+}
+
+static void fill_job(const struct work *w, char reason[DRAIN_TEXT_MAX], struct drain_job *ret)
+{
+        const struct roll_options *o = w->drains->options;
+
+        (void)snprintf(reason, DRAIN_TEXT_MAX, "rolling restart %s%s%.150s", w->drains->record->id,
+                       o->reason ? ": " : "", o->reason ? o->reason : "");
+        *ret = (struct drain_job){.reason = reason,
+                                  .requested_by = "stepdown roll",
+                                  .intent = STOP_INTENT_RESTART,
+                                  .epoch = DRAIN_UNKNOWN,
+                                  .deadline_ms = o->deadline_ms};
+}
+
+static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)
+{
+        struct work *w = userdata;
+        const struct drain_status *st = drain_run_status(run);
+        char reason[DRAIN_TEXT_MAX];
+        struct drain_job job;
+
+        (void)from;
+        w->drains->progress(w->id, st, w->drains->events->userdata);
+        if (drain_phase_is_ended(st->state)) {
+                loop_timer_arm(w->over, 0, 0);
+        } else if (w->job == ROLL_JOB_DRAIN && holds_slot_for_us(w, st)) {
+                fill_job(w, reason, &job);
+                job.replace = true;
+                (void)!drain_run_start(run, &job); /* it joins the one that waits */
+        }
+}
+
+static int begin(struct roll_drains *d, struct work *w)
+{
+        char reason[DRAIN_TEXT_MAX];
+        struct drain_job job;
+        int r;
+
+        r = loop_add_timer(d->loop, on_over, w, &w->over);
+        if (r == 0)
+                r = drain_run_new(d->loop, &d->config, on_change, w, &w->run);
+        if (r < 0)
+                return r;
+        drain_run_set_broker(w->run, w->id);
+        if (w->job == ROLL_JOB_UNDO) {
+                drain_run_undo(w->run);
+                return 0;
+        }
+        fill_job(w, reason, &job);
+        return drain_run_start(w->run, &job);
+}
+
+int roll_drains_begin(struct roll_drains *d, int32_t id, enum roll_job job)
+{
+        cleanup_with(work_freep) struct work *w = find(d, id);
+        int r;
+
+        if (w && job == ROLL_JOB_UNDO) {
+                w->job = job;
+                loop_timer_disarm(w->over);
+                drain_run_undo(w->run);
+                w = NULL; /* it stays in the list */
+                return 0;
+        }
+        w = work_free(w);
+        w = calloc(1, sizeof(*w));
+        if (!w)
+                return -ENOMEM;
+        *w = (struct work){.drains = d, .id = id, .job = job};
+        list_push_back(&d->works, &w->node);
+        r = begin(d, w);
+        if (r == 0)
+                w = NULL;
+        return r;
+}
+
+int roll_drains_new(struct loop *loop, const struct sidecar_config *config,
+                    const struct roll_options *options, struct roll_record *record,
+                    const struct roll_backend_events *events, roll_drain_fn progress,
+                    struct roll_drains **ret)
+{
+        struct roll_drains *d = calloc(1, sizeof(*d));
+
+        if (!d)
+                return -ENOMEM;
+        *d = (struct roll_drains){.loop = loop,
+                                  .config = *config,
+                                  .options = options,
+                                  .record = record,
+                                  .events = events,
+                                  .progress = progress};
+        /* A drain that does not end in time is no reason to stop the broker all the same: nobody has to (L4).
+         */
+        d->config.deadline_policy = DRAIN_ABORT;
+        d->config.unsafe_policy = DRAIN_UNSAFE_WAIT;
+        list_init(&d->works);
+        *ret = d;
+        return 0;
+}
+
+struct roll_drains *roll_drains_free(struct roll_drains *d)
+{
+        if (!d)
+                return NULL;
+        list_for_each_safe (it, tmp, &d->works)
+                (void)work_free(list_entry(it, struct work, node));
+        free(d);
+        return NULL;
+}

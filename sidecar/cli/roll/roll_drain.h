@@ -1,0 +1,27 @@
+/* Drains of a rolling restart: handed over by the controller, watched from here, undone when they do not
+ * succeed.
+ *
+ * The broker's own stop drains too, but a drain from outside can still be undone when something else goes
+ * wrong, and the stop then finds nothing left to do. On its loop's thread only. */
+#pragma once
+
+#include "cli/roll/roll_backend.h"
+#include "drain/drain_status.h"
+#include "drain/sidecar_config.h"
+
+struct roll_drains;
+
+/* How a drain stands; at every change. */
+typedef void (*roll_drain_fn)(int32_t id, const struct drain_status *st, void *userdata);
+
+/* All must outlive it; @events->done tells how a drain or an undo ended, @progress gets the same userdata.
+ * -ENOMEM. */
+int roll_drains_new(struct loop *loop, const struct sidecar_config *config,
+                    const struct roll_options *options, struct roll_record *record,
+                    const struct roll_backend_events *events, roll_drain_fn progress,
+                    struct roll_drains **ret) must_check;
+struct roll_drains *roll_drains_free(struct roll_drains *d);
+DEFINE_FREEP(struct roll_drains, roll_drains_free)
+
+/* ROLL_JOB_DRAIN, or ROLL_JOB_UNDO, which ends a drain that runs. -errno: done() does not come. */
+int roll_drains_begin(struct roll_drains *d, int32_t id, enum roll_job job) must_check;

@@ -1,0 +1,195 @@
+/* Brokers as services of hosts: a command a job, and after a stop one more that reads what the host recorded
+ * of it. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "driver/api_json.h"
+#include "base/list.h"
+#include "cli/roll/roll_backend.h"
+
+struct hosts {
+        struct roll_backend base;
+        struct loop *loop;
+        const struct roll_options *options;
+        struct roll_record *record;
+        struct list jobs;
+};
+
+struct host_job {
+        struct list node;
+        struct hosts *hosts;
+        struct command *command;
+        int32_t id;
+        enum roll_job job;
+        bool reads_verdict; /* the job itself is done */
+};
+
+static struct host_job *job_free(struct host_job *j)
+{
+        if (!j)
+                return NULL;
+        list_remove(&j->node);
+        (void)command_free(j->command);
+        free(j);
+        return NULL;
+}
+DEFINE_FREEP(struct host_job, job_free)
+
+static const char *template_of(const struct roll_options *o, enum roll_job job)
+{
+        switch (job) {
+        case ROLL_JOB_RESTART:
+                return o->restart;
+        case ROLL_JOB_STOP:
+                return o->stop;
+        case ROLL_JOB_CHANGE:
+                return o->between;
+        default:
+                return o->start;
+        }
+}
+
+static void on_end(int status, const char *output, void *userdata);
+
+static int run_command(struct host_job *j, const char *template)
+{
+        struct roll_note *note = roll_record_note(j->hosts->record, j->id);
+        struct command_place place = {.host = note->host, .broker = j->id};
+        const struct roll_backend_events *ev = j->hosts->base.events;
+        struct command_words words = {0};
+        struct command_process p;
+        char *command = command_fill(template, &place);
+        int r = command ? 0 : -ENOMEM;
+
+        place.command = command;
+        if (r == 0)
+                r = command_split(j->hosts->options->host_command, &place, &words);
+        if (r == 0)
+                r = command_new(j->hosts->loop, &words, j->hosts->options->command_ms, on_end, j,
+                                &j->command);
+        command_words_done(&words);
+        free(command);
+        if (r < 0)
+                return r;
+        p = command_process(j->command);
+        r = ev->running(j->id, &p, ev->userdata);
+        if (r == 0)
+                command_go(j->command);
+        else
+                j->command = command_free(j->command);
+        return r;
+}
+
+/* systemd's result and the drain's verdict. "none" is no sign of harm: the broker was drained before. */
+static void read_verdict(const struct host_job *j, const char *output)
+{
+        const struct roll_backend_events *ev = j->hosts->base.events;
+        json_t *o = json_loads(output, JSON_DISABLE_EOF_CHECK, NULL);
+        const char *verdict = json_string_value(json_object_get(o, "verdict"));
+        const char *result = json_string_value(json_object_get(o, "service_result"));
+        const json_t *epoch = json_object_get(o, "epoch");
+        const struct roll_broker *b = roll_find(&j->hosts->record->roll, j->id);
+        bool harm, older = json_is_integer(epoch) && b->epoch >= 0 && json_integer_value(epoch) != b->epoch;
+        char text[64];
+
+        if (verdict && !older) {
+                harm = strcmp(verdict, "incomplete") == 0 || strcmp(verdict, "no-controller") == 0 ||
+                       (result && strcmp(result, "success") != 0 && strcmp(result, "exit-code") != 0);
+                (void)snprintf(text, sizeof(text), "%.40s%s%.20s", verdict, harm && result ? ", " : "",
+                               harm && result ? result : "");
+                ev->verdict(j->id, text, !harm, ev->userdata);
+        }
+        json_decref(o);
+}
+
+/* A stop that was not clean ends the roll (L9). Where nobody can tell, it must be said that this is not so.
+ */
+static void say_no_verdict(const struct host_job *j, int status, const char *output)
+{
+        const struct roll_backend_events *ev = j->hosts->base.events;
+        char why[400], text[500];
+
+        command_describe(status, output, why, sizeof(why));
+        (void)snprintf(text, sizeof(text), "how its stop went is not known, --verdict fails: %s", why);
+        ev->say(j->id, text, ev->userdata);
+}
+
+/* What ssh ends with when it does not get there, or is cut off. */
+#define SSH_FAILED 255
+
+static void on_end(int status, const char *output, void *userdata)
+{
+        cleanup_with(job_freep) struct host_job *j = userdata;
+        const struct roll_backend_events *ev = j->hosts->base.events;
+        const char *verdict = j->hosts->options->verdict;
+        bool stops = j->job == ROLL_JOB_RESTART || j->job == ROLL_JOB_STOP;
+        char text[400] = "";
+
+        (void)ev->running(j->id, &(struct command_process){0},
+                          ev->userdata); /* at worst it is waited for in vain */
+        if (j->reads_verdict) {
+                if (status == 0)
+                        read_verdict(j, output);
+                else
+                        say_no_verdict(j, status, output);
+        } else if (status != 0) {
+                command_describe(status, output, text, sizeof(text));
+        } else if (stops && verdict[0]) {
+                j->reads_verdict = true;
+                j->command = command_free(j->command);
+                if (run_command(j, verdict) == 0) {
+                        j = NULL; /* it goes on */
+                        return;
+                }
+        }
+        if (status == SSH_FAILED && j->job == ROLL_JOB_START) {
+                ev->say(j->id, text, ev->userdata); /* once, however often it is tried */
+                ev->done(j->id, j->job, ROLL_NOT_YET, "", ev->userdata);
+                return;
+        }
+        ev->done(j->id, j->job, text[0] ? ROLL_FAILED : ROLL_OK, text, ev->userdata);
+}
+
+static int begin(struct roll_backend *backend, int32_t id, enum roll_job job)
+{
+        struct hosts *h = container_of(backend, struct hosts, base);
+        cleanup_with(job_freep) struct host_job *j = calloc(1, sizeof(*j));
+        int r;
+
+        if (!j)
+                return -ENOMEM;
+        *j = (struct host_job){.hosts = h, .id = id, .job = job};
+        list_push_back(&h->jobs, &j->node);
+        r = run_command(j, template_of(h->options, job));
+        if (r < 0)
+                return r;
+        j = NULL;
+        return 0;
+}
+
+static struct roll_backend *hosts_free(struct roll_backend *backend)
+{
+        struct hosts *h = container_of(backend, struct hosts, base);
+
+        list_for_each_safe (it, tmp, &h->jobs)
+                (void)job_free(list_entry(it, struct host_job, node));
+        free(h);
+        return NULL;
+}
+
+static const struct roll_backend_ops ops = {begin, hosts_free};
+
+int roll_hosts_new(struct loop *loop, const struct roll_options *options, struct roll_record *record,
+                   const struct roll_backend_events *events, struct roll_backend **ret)
+{
+        struct hosts *h = calloc(1, sizeof(*h));
+
+        if (!h)
+                return -ENOMEM;
+        *h = (struct hosts){
+                .base = {.ops = &ops, .events = events}, .loop = loop, .options = options, .record = record};
+        list_init(&h->jobs);
+        *ret = &h->base;
+        return 0;
+}

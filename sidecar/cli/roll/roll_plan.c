@@ -1,0 +1,600 @@
+#include "cli/roll/roll_plan.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "driver/api_json.h"
+#include "base/clock.h"
+#include "base/fs.h"
+#include "base/parse.h"
+#include "cli/common/admin_ask.h"
+#include "cli/common/json_out.h"
+#include "cli/roll/kube_api.h"
+#include "cli/roll/roll_check.h"
+#include "cli/roll/roll_run.h"
+#include "cli/roll/roll_watch.h"
+
+#define HOSTS_FILE_BYTES (1 << 20)
+
+struct planning {
+        const struct roll_options *o;
+        struct loop *loop;
+        struct roll_watch *watch;
+        struct roll_look look;
+        json_t *body;
+        char message[400];
+        /* asked for by the command line */
+        int32_t ids[ROLL_BROKERS_MAX], n;
+        char hosts[ROLL_BROKERS_MAX][256]; /* "": as the cluster says */
+        char pods[ROLL_BROKERS_MAX][64];   /* their uids */
+};
+
+static int refuse(int status, const char *fmt, ...) printf_like(2, 3);
+
+static int refuse(int status, const char *fmt, ...)
+{
+        va_list ap;
+
+        (void)fprintf(stderr, "stepdown roll: ");
+        va_start(ap, fmt);
+        (void)vfprintf(stderr, fmt, ap);
+        va_end(ap);
+        (void)fprintf(stderr, "\n");
+        return status;
+}
+
+/* --- asking --- */
+
+static void on_look(const struct roll_look *look, void *userdata)
+{
+        struct planning *p = userdata;
+
+        p->look = *look;
+        loop_stop(p->loop);
+}
+
+static void on_body(const json_t *body, const char *message, void *userdata)
+{
+        struct planning *p = userdata;
+
+        p->body = body ? json_incref((json_t *)body) : NULL;
+        text_copy(p->message, sizeof(p->message), message);
+        loop_stop(p->loop);
+}
+
+static json_t *get(struct planning *p, const char *path)
+{
+        p->body = NULL;
+        if (roll_watch_get(p->watch, path, on_body, p) < 0 || loop_run(p->loop) < 0)
+                return NULL;
+        return p->body;
+}
+
+static int look(struct planning *p, const struct sidecar_config *config)
+{
+        int r;
+
+        r = loop_new("roll", &p->loop);
+        if (r == 0)
+                r = roll_watch_new(p->loop, config, &p->watch);
+        if (r == 0)
+                r = roll_watch_look(p->watch, NULL, 0, on_look, p);
+        if (r == 0)
+                r = loop_run(p->loop);
+        if (r < 0)
+                return refuse(CLI_FAILED, "%s", strerrordesc_np(-r));
+        if (!p->look.answered)
+                return refuse(CLI_UNAVAILABLE, "no answer from a controller (last: %s)",
+                              roll_watch_trouble(p->watch));
+        return CLI_OK;
+}
+
+static void planning_done(struct planning *p)
+{
+        (void)roll_watch_free(p->watch);
+        (void)loop_free(p->loop);
+        free(p);
+}
+
+/* --- which brokers --- */
+
+static int add(struct planning *p, const char *id_text, const char *host, const char *where)
+{
+        int32_t id;
+
+        if (parse_int32(id_text, 0, INT32_MAX, &id) < 0)
+                return refuse(CLI_USAGE, "%s: '%s' is not a broker's id", where, id_text);
+        if (ids_contain(p->ids, p->n, id))
+                return refuse(CLI_USAGE, "%s: broker %" PRId32 " is named twice", where, id);
+        if (p->n == ROLL_BROKERS_MAX)
+                return refuse(CLI_USAGE, "%s: more than %d brokers", where, ROLL_BROKERS_MAX);
+        text_copy(p->hosts[p->n], sizeof(p->hosts[0]), host);
+        p->ids[p->n++] = id;
+        return CLI_OK;
+}
+
+/* A line a broker: "ID HOST"; # begins a comment. */
+static int read_hosts(struct planning *p)
+{
+        cleanup_with(buf_donep) struct buf b = {0};
+        char *text, *save = NULL, where[400];
+        int r, number = 0;
+
+        buf_init(&b, HOSTS_FILE_BYTES + 1);
+        r = fs_read_file(p->o->hosts, HOSTS_FILE_BYTES, &b);
+        text = r == 0 ? (char *)buf_cstr(&b) : NULL;
+        if (!text)
+                return refuse(CLI_USAGE, "--hosts %s: %s", p->o->hosts, strerrordesc_np(r < 0 ? -r : ENOMEM));
+        for (char *line = text, *next; line; line = next) {
+                char *id, *host;
+
+                next = strchr(line, '\n');
+                if (next)
+                        *next++ = '\0';
+                number++;
+                line[strcspn(line, "#")] = '\0';
+                (void)snprintf(where, sizeof(where), "%.300s line %d", p->o->hosts, number);
+                id = strtok_r(line, " \t\r", &save);
+                if (!id)
+                        continue;
+                host = strtok_r(NULL, " \t\r", &save);
+                if (!host || strtok_r(NULL, " \t\r", &save))
+                        return refuse(CLI_USAGE, "%s: a broker's id and its host are wanted", where);
+                r = add(p, id, host, where);
+                if (r != CLI_OK)
+                        return r;
+        }
+        return CLI_OK;
+}
+
+/* With --hosts, --brokers chooses among its lines. */
+static int read_brokers(struct planning *p)
+{
+        cleanup_with(freep) char *list = strdup(p->o->brokers);
+        int32_t known[ROLL_BROKERS_MAX], n_known = p->n;
+        cleanup_with(freep) char *hosts = malloc(sizeof(p->hosts));
+        char *save = NULL;
+
+        if (!list || !hosts)
+                return refuse(CLI_FAILED, "out of memory");
+        memcpy(known, p->ids, sizeof(known));
+        memcpy(hosts, p->hosts, sizeof(p->hosts));
+        p->n = 0;
+        for (char *id = strtok_r(list, ", ", &save); id; id = strtok_r(NULL, ", ", &save)) {
+                int r = add(p, id, "", "--brokers");
+
+                if (r != CLI_OK)
+                        return r;
+                for (int32_t i = 0; i < n_known; i++)
+                        if (known[i] == p->ids[p->n - 1])
+                                memcpy(p->hosts[p->n - 1], hosts + (size_t)i * sizeof(p->hosts[0]),
+                                       sizeof(p->hosts[0]));
+        }
+        return p->n > 0 ? CLI_OK : refuse(CLI_USAGE, "--brokers names none");
+}
+
+/* A pod that needs a restart but is not part of the roll; NULL: none. */
+static const struct kube_pod *find_skipped_pod(const struct planning *p, const struct kube_set *set,
+                                               const struct kube_pod *pods, int32_t n_pods)
+{
+        for (int32_t k = 0; k < n_pods; k++) {
+                bool skipped = p->o->all_pods || strcmp(pods[k].revision, set->revision) != 0;
+
+                for (int32_t i = 0; skipped && i < p->n; i++)
+                        skipped = strcmp(p->pods[i], pods[k].uid) != 0;
+                if (skipped)
+                        return &pods[k];
+        }
+        return NULL;
+}
+
+static int check_coverage(const struct planning *p, const struct kube_set *set, const struct kube_pod *pods,
+                          int32_t n_pods)
+{
+        const struct kube_pod *skipped = find_skipped_pod(p, set, pods, n_pods);
+
+        if (skipped && !p->o->brokers && !p->o->hosts)
+                return refuse(CLI_FAILED,
+                              "pod %s/%s needs a restart, but no registered broker matches it. If its broker "
+                              "is down, repair or delete the pod. Otherwise check --endpoints and "
+                              "--namespace, or list \"ID POD\" lines in a --hosts file",
+                              skipped->namespace, skipped->name);
+        if (skipped)
+                return refuse(CLI_OK,
+                              "%" PRId32
+                              " selected pod(s) need a restart; pod %s needs one but is not selected",
+                              p->n, skipped->name);
+        if (p->n > 0)
+                return CLI_OK;
+        return refuse(CLI_OK, "all pods have revision %s already; --all-pods restarts them all the same",
+                      set->revision);
+}
+
+/* Keep of those chosen the ones whose pod is to be replaced, and name it. */
+static int match_pods(struct planning *p, const struct kube_set *set, const struct kube_pod *pods,
+                      int32_t n_pods)
+{
+        int32_t n = 0;
+
+        for (int32_t i = 0; i < p->n; i++) {
+                const char *host = p->hosts[i][0] ? p->hosts[i] : roll_watch_host(p->watch, p->ids[i]);
+                int32_t k = 0;
+
+                while (k < n_pods && !kube_pod_is_at(&pods[k], host))
+                        k++;
+                if (k == n_pods && !p->o->brokers && !p->o->hosts)
+                        continue; /* a broker outside this StatefulSet */
+                if (k == n_pods)
+                        return refuse(CLI_FAILED,
+                                      "broker %" PRId32
+                                      " is at '%s', which is no pod of %s: say which one in a file for "
+                                      "--hosts, \"ID POD\"",
+                                      p->ids[i], host, p->o->statefulset);
+                host = roll_watch_host(p->watch, p->ids[i]);
+                if (kube_pod_is_foreign_host(&pods[k], host))
+                        return refuse(CLI_FAILED,
+                                      "broker %" PRId32
+                                      " is at '%s', outside namespace %s: check --endpoints and --namespace",
+                                      p->ids[i], host, pods[k].namespace);
+                if (!p->o->all_pods && strcmp(pods[k].revision, set->revision) == 0)
+                        continue;
+                p->ids[n] = p->ids[i];
+                memcpy(p->pods[n], pods[k].uid, sizeof(p->pods[0]));
+                text_copy(p->hosts[n++], sizeof(p->hosts[0]), pods[k].name);
+        }
+        p->n = n;
+        return check_coverage(p, set, pods, n_pods);
+}
+
+/* CLI_OK, and *ret_pods to free(). */
+static int find_pods(const struct roll_options *o, struct kube_set *ret_set, struct kube_pod **ret_pods,
+                     int32_t *ret_n)
+{
+        struct kube_pod *pods = calloc(KUBE_PODS_MAX, sizeof(*pods));
+        char error[400] = "out of memory";
+        struct kube_target target;
+        int r = pods ? 0 : -ENOMEM;
+
+        if (r == 0)
+                r = kube_target_init(&target, o->kube_server, o->namespace, o->statefulset,
+                                     o->kube_token_file, o->kube_ca_file, error);
+        if (r == 0)
+                r = kube_find_pods(&target, ret_set, pods, ret_n, error);
+        if (r < 0) {
+                free(pods);
+                return refuse(r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE, "%s", error);
+        }
+        *ret_pods = pods;
+        return CLI_OK;
+}
+
+static int choose_pods(struct planning *p)
+{
+        cleanup_with(freep) struct kube_pod *pods = NULL;
+        struct kube_set set;
+        int32_t n = 0;
+        int r = find_pods(p->o, &set, &pods, &n);
+
+        if (r != CLI_OK)
+                return r;
+        if (!set.on_delete)
+                return refuse(CLI_FAILED,
+                              "the update strategy of %s is not OnDelete: Kubernetes replaces its pods by "
+                              "itself. Change "
+                              "spec.updateStrategy.type first, then the template",
+                              p->o->statefulset);
+        return match_pods(p, &set, pods, n);
+}
+
+/* That a host could not be reached may be why the roll ended, and the file may say another one now. */
+static int move_hosts(const struct roll_options *o, struct roll_record *record)
+{
+        struct planning *p = calloc(1, sizeof(*p));
+        int r;
+
+        if (!p)
+                return refuse(CLI_FAILED, "out of memory");
+        p->o = o;
+        r = read_hosts(p);
+        for (int32_t i = 0; r == CLI_OK && i < p->n; i++) {
+                struct roll_note *note = roll_record_note(record, p->ids[i]);
+
+                if (!command_host_is_sane(p->hosts[i]))
+                        r = refuse(CLI_USAGE, "broker %" PRId32 ": '%s' cannot be the name of a host",
+                                   p->ids[i], p->hosts[i]);
+                else if (note)
+                        memcpy(note->host, p->hosts[i], sizeof(note->host));
+        }
+        planning_done(p);
+        return r;
+}
+
+/* A new process in an old pod is no new pod: what the cluster's look cannot tell, the pods do. */
+static int match_phases(const struct roll_options *o, struct roll_record *record)
+{
+        cleanup_with(freep) struct kube_pod *pods = NULL;
+        struct kube_set set;
+        int32_t n = 0;
+        int r = find_pods(o, &set, &pods, &n);
+
+        for (int32_t i = 0; pods && i < record->roll.n; i++) {
+                struct roll_broker *b = &record->roll.brokers[i];
+                const struct kube_pod *pod = NULL;
+                bool replaced;
+
+                for (int32_t k = 0; k < n; k++)
+                        if (strcmp(pods[k].name, record->notes[i].host) == 0)
+                                pod = &pods[k];
+                replaced = !pod || pod->leaving || strcmp(pod->uid, record->notes[i].pod) != 0;
+                if (b->phase == ROLL_RESTARTING) {
+                        b->phase = replaced ? ROLL_STARTING : ROLL_DRAINING;
+                } else if (b->ours && b->phase == ROLL_WAITING && replaced && pod && !pod->leaving) {
+                        b->phase = ROLL_DONE;
+                        b->elsewhere = true;
+                }
+        }
+        return r;
+}
+
+int roll_plan_resume(const struct roll_options *o, struct roll_record *record)
+{
+        if (o->statefulset)
+                return match_phases(o, record);
+        return o->hosts ? move_hosts(o, record) : CLI_OK;
+}
+
+static int choose(struct planning *p)
+{
+        int r = p->o->hosts ? read_hosts(p) : CLI_OK;
+
+        if (r == CLI_OK && p->o->brokers)
+                r = read_brokers(p);
+        if (r != CLI_OK)
+                return r;
+        for (int32_t i = 0; !p->o->brokers && !p->o->hosts && i < p->look.n; i++)
+                p->ids[p->n++] = p->look.brokers[i].id;
+        if (p->n == 0)
+                return refuse(CLI_FAILED, "there is no broker to restart");
+        return p->o->statefulset ? choose_pods(p) : CLI_OK;
+}
+
+/* --- in what order, and where --- */
+
+static int rank(const struct planning *p, int32_t id)
+{
+        for (int32_t i = 0; i < p->look.n; i++)
+                if (p->look.brokers[i].id == id)
+                        return p->look.brokers[i].controller ? 2 : 1;
+        return 0;
+}
+
+/* As roll_core.h takes them: who is down, the others as they were named, the controller. */
+static void sort(const struct planning *p, int32_t *ret)
+{
+        int32_t n = 0;
+
+        for (int k = 0; k < 3; k++)
+                for (int32_t i = 0; i < p->n; i++)
+                        if (rank(p, p->ids[i]) == k)
+                                ret[n++] = p->ids[i];
+}
+
+static int place(const struct planning *p, struct roll_record *record)
+{
+        for (int32_t i = 0; i < record->roll.n; i++) {
+                struct roll_note *note = &record->notes[i];
+                int32_t id = record->roll.brokers[i].id;
+
+                *note = (struct roll_note){
+                        .drain_ms = ROLL_UNKNOWN, .away_ms = ROLL_UNKNOWN, .behind_ms = ROLL_UNKNOWN};
+                text_copy(note->host, sizeof(note->host), roll_watch_host(p->watch, id));
+                for (int32_t k = 0; k < p->n; k++) {
+                        if (p->ids[k] != id)
+                                continue;
+                        if (p->hosts[k][0])
+                                memcpy(note->host, p->hosts[k], sizeof(note->host));
+                        memcpy(note->pod, p->pods[k], sizeof(note->pod));
+                }
+                if (!record->roll.brokers[i].ours || command_host_is_sane(note->host))
+                        continue;
+                if (note->host[0] == '\0')
+                        return refuse(CLI_FAILED,
+                                      "broker %" PRId32
+                                      " is not registered, so nobody knows its host: name it in a "
+                                      "file for --hosts",
+                                      id);
+                return refuse(CLI_FAILED, "broker %" PRId32 ": '%s' cannot be the name of a host", id,
+                              note->host);
+        }
+        return CLI_OK;
+}
+
+/* Partitions that miss a replica on a broker that is not there: somebody has to bring it back first. It
+ * cannot be told from the list of brokers, which has only those that are registered. */
+static int find_absent(struct planning *p, const struct roll_record *record)
+{
+        json_t *body, *item, *id;
+        int64_t absent = ROLL_UNKNOWN, n = 0;
+        size_t i, k;
+
+        if (p->look.under_replicated == 0 || p->o->degraded)
+                return CLI_OK;
+        body = get(p, "/v1/partitions?filter=under-replicated");
+        if (!body)
+                return refuse(CLI_UNAVAILABLE, "which partitions are not in sync, nobody says: %s",
+                              p->message);
+        json_array_foreach(json_object_get(body, "partition_list"), i, item)
+                json_array_foreach(json_object_get(item, "replicas"), k, id)
+        {
+                int64_t v = json_integer_value(id);
+
+                if (ids_contain(p->ids, p->n, (int32_t)v) || rank(p, (int32_t)v) > 0)
+                        continue;
+                absent = absent == ROLL_UNKNOWN ? v : absent;
+                n += absent == v;
+        }
+        json_decref(body);
+        (void)record;
+        if (absent == ROLL_UNKNOWN)
+                return CLI_OK; /* they catch up: that is waited for */
+        return refuse(CLI_RISK,
+                      "broker %" PRId64 " is down and not part of this roll, and %" PRId64
+                      " partitions have a replica on "
+                      "it: bring it back, name it among --brokers, or say --degraded",
+                      absent, n);
+}
+
+static int begin(struct planning *p, struct roll_record *record)
+{
+        struct roll_params params;
+        int32_t ids[ROLL_BROKERS_MAX];
+        struct uuid id;
+        int r;
+
+        sort(p, ids);
+        roll_fill_params(p->o, &params);
+        r = uuid_random(&id);
+        if (r == 0)
+                r = roll_begin(&record->roll, &params, ids, p->n, &p->look, clock_mono_ms());
+        if (r < 0)
+                return refuse(CLI_FAILED, "%s", strerrordesc_np(-r));
+        uuid_format(&id, record->id);
+        record->started_real_ms = clock_real_ms();
+        r = place(p, record);
+        return r == CLI_OK ? find_absent(p, record) : r;
+}
+
+int roll_plan(const struct roll_options *o, const struct sidecar_config *config, struct roll_record *record)
+{
+        struct planning *p = calloc(1, sizeof(*p));
+        int r;
+
+        if (!p)
+                return refuse(CLI_FAILED, "out of memory");
+        p->o = o;
+        r = look(p, config);
+        if (r == CLI_OK)
+                r = choose(p);
+        if (r == CLI_OK && p->n > 0)
+                r = begin(p, record);
+        planning_done(p);
+        return r;
+}
+
+/* --- the dry run --- */
+
+static void print_forecast(const struct roll_broker *b, const char *host, const struct roll_forecast *f)
+{
+        char time[32];
+
+        admin_format_ms(f->drain_ms, time);
+        printf("  %4" PRId32 "  %-24.60s  ", b->id, host);
+        if (b->was_down)
+                printf("is down: started first\n");
+        else
+                printf("%" PRId32 " leadership%s to move, about %s%s\n", f->leaders,
+                       f->leaders == 1 ? "" : "s", time, b->now.controller ? "; the controller: last" : "");
+        if (f->single > 0 && !b->was_down)
+                printf("        %" PRId32 " partition%s no other replica: away while it restarts\n",
+                       f->single, f->single == 1 ? " has" : "s have");
+        if (f->never > 0)
+                printf("        %" PRId32 " partition%s too few replicas: acks=all is rejected meanwhile\n",
+                       f->never, f->never == 1 ? " has" : "s have");
+        if (f->why[0])
+                printf("        %s: %s\n", f->result == ROLL_HARM ? "harm" : "not now", f->why);
+}
+
+static json_t *forecast_json(const struct roll_broker *b, const char *host, const struct roll_forecast *f)
+{
+        static const char *const results[] = {[ROLL_OK] = "ok",
+                                              [ROLL_FAILED] = "unknown",
+                                              [ROLL_NOT_YET] = "not_yet",
+                                              [ROLL_HARM] = "harm"};
+
+        return json_pack("{s:i, s:s, s:b, s:b, s:s, s:i, s:i, s:i, s:i, s:I, s:s}", "broker", (int)b->id,
+                         "host", host, "down", (int)b->was_down, "controller", (int)b->now.controller,
+                         "result", results[f->result], "leaders", (int)f->leaders, "replicas",
+                         (int)f->replicas, "single_replica", (int)f->single, "below_min_isr_always",
+                         (int)f->never, "drain_ms", (json_int_t)f->drain_ms, "why", f->why);
+}
+
+static int forecast(struct planning *p, const struct roll_broker *b, struct roll_forecast *ret)
+{
+        json_t *body;
+        char path[100];
+        int r;
+
+        *ret = (struct roll_forecast){0};
+        if (b->was_down)
+                return CLI_OK;
+        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32 "/check?budget_ms=%" PRId64, b->id,
+                       p->o->deadline_ms);
+        body = get(p, path);
+        r = body ? roll_forecast_parse(body, p->o->refuse_rf1, ret) : -EIO;
+        json_decref(body);
+        return r < 0 ? refuse(CLI_UNAVAILABLE, "no forecast for broker %" PRId32 ": %s", b->id, p->message)
+                     : CLI_OK;
+}
+
+static int show(struct planning *p, struct roll_record *record)
+{
+        json_t *list = json_array();
+        int status = CLI_OK;
+        int64_t total_ms = 0;
+        char time[32];
+
+        if (!p->o->json)
+                printf("this would restart, one after the other:\n");
+        for (int32_t i = 0; i < record->roll.n; i++) {
+                const struct roll_broker *b = &record->roll.brokers[i];
+                struct roll_forecast f;
+                int r;
+
+                if (!b->ours)
+                        continue;
+                r = forecast(p, b, &f);
+                if (r != CLI_OK) {
+                        json_decref(list);
+                        return r;
+                }
+                total_ms += f.drain_ms;
+                if (f.result != ROLL_OK)
+                        status = MAX(status, f.result == ROLL_HARM ? (int)CLI_RISK : (int)CLI_INCOMPLETE);
+                if (p->o->json)
+                        (void)json_array_append_new(list, forecast_json(b, record->notes[i].host, &f));
+                else
+                        print_forecast(b, record->notes[i].host, &f);
+        }
+        if (p->o->json) {
+                json_out_print(json_pack("{s:o, s:I, s:i}", "brokers", list, "drains_ms",
+                                         (json_int_t)total_ms, "under_replicated",
+                                         (int)p->look.under_replicated));
+                return status;
+        }
+        json_decref(list);
+        admin_format_ms(total_ms, time);
+        printf("all drains together: about %s, and each broker's restart and catching up\n", time);
+        if (p->look.under_replicated > 0)
+                printf("%" PRId32 " partitions are not in sync now: that is waited for\n",
+                       p->look.under_replicated);
+        return status;
+}
+
+int roll_plan_show(const struct roll_options *o, const struct sidecar_config *config,
+                   struct roll_record *record)
+{
+        struct planning *p = calloc(1, sizeof(*p));
+        int r;
+
+        if (!p)
+                return refuse(CLI_FAILED, "out of memory");
+        p->o = o;
+        r = look(p, config);
+        if (r == CLI_OK)
+                r = show(p, record);
+        planning_done(p);
+        return r;
+}

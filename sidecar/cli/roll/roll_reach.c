@@ -1,0 +1,106 @@
+#include "cli/roll/roll_reach.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/loop.h"
+
+#define AT_ONCE  16
+#define LIMIT_MS 20000
+
+struct reaching {
+        const struct roll_options *o;
+        const struct roll_record *record;
+        struct loop *loop;
+        struct
+        try {
+                struct reaching *all;
+                struct command *command;
+                int32_t at; /* among the record's brokers */
+        }
+        tries[AT_ONCE];
+        int32_t next, open;
+        int status;
+};
+
+static void begin_next(struct try *t);
+
+/* What ssh and shells end with when they do not get there. A host that is reached may have no `true`, or
+ * allow nothing but the commands of a roll. */
+static bool is_unreached(int status)
+{
+        return status < 0 || status == 126 || status == 127 || status == 255;
+}
+
+static void on_end(int status, const char *output, void *userdata)
+{
+        struct try *t = userdata;
+        struct reaching *all = t->all;
+        char why[400];
+
+        if (is_unreached(status)) {
+                command_describe(status, output, why, sizeof(why));
+                (void)fprintf(stderr,
+                              "stepdown roll: the host of broker %" PRId32
+                              ", '%s', is not reached by --host-command: %s\n",
+                              all->record->roll.brokers[t->at].id, all->record->notes[t->at].host, why);
+                all->status = CLI_FAILED;
+        }
+        t->command = command_free(t->command);
+        all->open--;
+        begin_next(t);
+        if (all->open == 0)
+                loop_stop(all->loop);
+}
+
+static int run_command(struct try *t)
+{
+        const struct command_place place = {.host = t->all->record->notes[t->at].host,
+                                            .broker = t->all->record->roll.brokers[t->at].id,
+                                            .command = "true"};
+        struct command_words words = {0};
+        int r;
+
+        r = command_split(t->all->o->host_command, &place, &words);
+        if (r == 0)
+                r = command_new(t->all->loop, &words, LIMIT_MS, on_end, t, &t->command);
+        command_words_done(&words);
+        if (r == 0)
+                command_go(t->command);
+        return r;
+}
+
+static void begin_next(struct try *t)
+{
+        struct reaching *all = t->all;
+
+        while (all->next < all->record->roll.n) {
+                t->at = all->next++;
+                if (!all->record->roll.brokers[t->at].ours)
+                        continue;
+                if (run_command(t) == 0) {
+                        all->open++;
+                        return;
+                }
+        }
+}
+
+int roll_reach(const struct roll_options *o, const struct roll_record *record)
+{
+        struct reaching all = {.o = o, .record = record, .status = CLI_OK};
+        int r;
+
+        r = loop_new("reach", &all.loop);
+        for (int i = 0; r == 0 && i < AT_ONCE; i++) {
+                all.tries[i].all = &all;
+                begin_next(&all.tries[i]);
+        }
+        if (r == 0 && all.open > 0)
+                r = loop_run(all.loop);
+        all.loop = loop_free(all.loop);
+        if (r < 0)
+                (void)fprintf(stderr, "stepdown roll: %s\n", strerrordesc_np(-r));
+        return r < 0 ? CLI_FAILED : all.status;
+}

@@ -1,0 +1,493 @@
+/* One circle: a look comes in, roll_next() gives orders until there is none, and the next look is begun after
+ * a moment, or at once when a job has ended. A look that was begun before a job ended is thrown away. */
+#include "cli/roll/roll_run.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+
+#include "driver/api_json.h"
+#include "base/clock.h"
+#include "base/fs.h"
+#include "base/signals.h"
+#include "cli/roll/roll_backend.h"
+#include "cli/roll/roll_check.h"
+#include "cli/roll/roll_drain.h"
+#include "cli/roll/roll_watch.h"
+
+#define LOOK_MS    250
+#define REFRESH_MS 1000
+
+struct run {
+        const struct roll_setup *setup;
+        struct roll_record *record;
+        struct roll_backend_events events;
+        struct loop *loop;
+        struct loop_timer *next_look, *refresh;
+        struct signals *signals;
+        struct roll_watch *watch;
+        struct roll_drains *drains;
+        struct roll_backend *backend;
+        bool looking, stale; /* a look is under way; it was begun before something ended */
+        bool left;           /* told twice to stop */
+        int32_t checked;     /* whose forecast is asked for */
+        char *saved;         /* what the file holds */
+        enum roll_phase told[ROLL_BROKERS_MAX];
+        enum roll_trouble told_trouble;
+        int64_t away_since[ROLL_BROKERS_MAX], back_since[ROLL_BROKERS_MAX];
+};
+
+static void look(struct run *run);
+
+void roll_fill_params(const struct roll_options *o, struct roll_params *ret)
+{
+        *ret = (struct roll_params){
+                .max_away = o->max_unavailable,
+                .split = !o->statefulset && o->between,
+                .any_restart = !o->statefulset && !o->between,
+                .degraded = o->degraded,
+                .return_ms = o->return_ms,
+                .heal_ms = o->heal_ms,
+                .offline_ms = 10000,
+                .pause_ms = o->pause_ms,
+                .retry_ms = 2000,
+                .max_attempts = 3,
+        };
+}
+
+/* --- the file --- */
+
+int roll_lock(const char *state_file)
+{
+        cleanup_with(freep) char *path = NULL;
+        cleanup_with(closep) int fd = -1;
+
+        if (asprintf(&path, "%s.lock", state_file) < 0) {
+                path = NULL;
+                return -ENOMEM;
+        }
+        fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+        if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) < 0)
+                return -errno;
+        return TAKE_FD(fd);
+}
+
+int roll_record_write(const char *state_file, const struct roll_record *r)
+{
+        cleanup_with(freep) char *text = roll_record_format(r);
+
+        return text ? fs_write_atomic(state_file, text, strlen(text)) : -ENOMEM;
+}
+
+static int save(struct run *run)
+{
+        char *text = roll_record_format(run->record);
+        int r = text ? 0 : -ENOMEM;
+
+        if (text && run->saved && strcmp(text, run->saved) == 0) {
+                free(text);
+                return 0;
+        }
+        if (r == 0)
+                r = fs_write_atomic(run->setup->state_file, text, strlen(text));
+        free(run->saved);
+        run->saved = r == 0 ? text : NULL;
+        if (r < 0)
+                free(text);
+        return r;
+}
+
+/* --- what is told --- */
+
+static void tell(struct run *run, int32_t id, const char *text)
+{
+        roll_show_event(run->setup->show, run->record, id, text);
+}
+
+static char *detail_of(struct run *run, int32_t id)
+{
+        for (int32_t i = 0; i < run->record->roll.n; i++)
+                if (run->record->roll.brokers[i].id == id)
+                        return run->setup->show->details[i];
+        return run->setup->show->details[0];
+}
+
+static const char *phase_text(const struct run *run, const struct roll_broker *b, enum roll_phase from)
+{
+        static const char *const texts[N_ROLL_PHASES] = {
+                [ROLL_DRAINING] = "hands over its leadership",
+                [ROLL_RESTARTING] = "drained; restarts",
+                [ROLL_STOPPING] = "drained; stops",
+                [ROLL_CHANGING] = "is down; the command between runs",
+                [ROLL_STARTING] = "starts",
+                [ROLL_RETURNING] = "started; catches up",
+        };
+
+        if (b->phase == ROLL_WAITING && from == ROLL_DRAINING)
+                return b->now.registered ? "goes on serving" : "went away by itself";
+        if (b->phase == ROLL_WAITING)
+                return "is back as it was";
+        if (b->phase == ROLL_DRAINING && run->record->roll.state == ROLL_ENDING)
+                return "was not stopped, and is taken into duty again";
+        return texts[b->phase];
+}
+
+static void tell_phase(struct run *run, int32_t i, enum roll_phase from)
+{
+        const struct roll_broker *b = &run->record->roll.brokers[i];
+        struct roll_note *n = &run->record->notes[i];
+        int64_t now_ms = clock_mono_ms();
+        char text[300];
+
+        run->setup->show->details[i][0] = '\0';
+        if (b->phase == ROLL_RESTARTING || b->phase == ROLL_STOPPING)
+                run->away_since[i] = now_ms;
+        if (b->phase == ROLL_DONE && run->back_since[i] > 0)
+                n->behind_ms = now_ms - run->back_since[i];
+        if (b->phase == ROLL_DONE)
+                roll_describe_broker(b, n, text, sizeof(text));
+        else
+                (void)snprintf(text, sizeof(text), "%s", phase_text(run, b, from));
+        tell(run, b->id, text[0] ? text : "done");
+}
+
+static void tell_trouble(struct run *run)
+{
+        struct roll *roll = &run->record->roll;
+        char text[300], line[600];
+
+        if (roll->trouble == run->told_trouble)
+                return;
+        run->told_trouble = roll->trouble;
+        roll_describe_trouble(roll, text, sizeof(text));
+        if (roll->trouble == ROLL_NO_CONTROLLER)
+                (void)snprintf(line, sizeof(line), "%s (%.200s)", text, roll_watch_trouble(run->watch));
+        else
+                (void)snprintf(line, sizeof(line), "%s%s",
+                               roll->trouble == ROLL_NO_TROUBLE ? "" : "nobody is taken down: ", text);
+        tell(run, ROLL_UNKNOWN, line);
+}
+
+static void tell_changes(struct run *run)
+{
+        struct roll *roll = &run->record->roll;
+
+        for (int32_t i = 0; i < roll->n; i++) {
+                enum roll_phase from = run->told[i];
+                const struct roll_broker *b = &roll->brokers[i];
+
+                if ((b->phase == ROLL_RETURNING || b->phase == ROLL_DONE) && !b->elsewhere &&
+                    b->now.registered && b->now.epoch > b->epoch && run->back_since[i] == 0) {
+                        run->back_since[i] = clock_mono_ms();
+                        if (run->away_since[i] > 0)
+                                run->record->notes[i].away_ms = run->back_since[i] - run->away_since[i];
+                }
+                if (b->phase == from)
+                        continue;
+                run->told[i] = b->phase;
+                tell_phase(run, i, from);
+        }
+        tell_trouble(run);
+}
+
+/* --- jobs --- */
+
+/* Something has changed: what is known of the cluster is old. */
+static void look_anew(struct run *run)
+{
+        run->stale = run->looking;
+        if (!run->looking)
+                loop_timer_arm(run->next_look, 0, 0);
+}
+
+static void on_done(int32_t id, enum roll_job job, enum roll_result result, const char *text, void *userdata)
+{
+        struct run *run = userdata;
+
+        if (result != ROLL_OK && text[0])
+                tell(run, id, text);
+        roll_on_result(&run->record->roll, id, job, result, clock_mono_ms());
+        tell_changes(run);
+        look_anew(run);
+}
+
+/* On a terminal it stands in the table. False: it does already. */
+static bool put_detail(struct run *run, int32_t id, const char *text)
+{
+        char cut[sizeof(run->setup->show->details[0])], *detail = detail_of(run, id);
+
+        text_copy(cut, sizeof(cut), text);
+        if (strcmp(detail, cut) == 0)
+                return false;
+        memcpy(detail, cut, sizeof(cut));
+        return true;
+}
+
+/* Once, however often it is said. */
+static void on_say(int32_t id, const char *text, void *userdata)
+{
+        if (put_detail(userdata, id, text))
+                tell(userdata, id, text);
+}
+
+static void on_verdict(int32_t id, const char *verdict, bool clean, void *userdata)
+{
+        struct run *run = userdata;
+        struct roll_note *n = roll_record_note(run->record, id);
+
+        text_copy(n->verdict, sizeof(n->verdict), verdict);
+        roll_find(&run->record->roll, id)->unclean = !clean;
+}
+
+/* While the roll ends, who is down must come back, written down or not. */
+static int on_running(int32_t id, const struct command_process *p, void *userdata)
+{
+        struct run *run = userdata;
+        int r;
+
+        roll_record_note(run->record, id)->running = *p;
+        r = save(run);
+        return run->record->roll.state == ROLL_GOING ? r : 0;
+}
+
+static void on_drain(int32_t id, const struct drain_status *st, void *userdata)
+{
+        drain_status_line(st, detail_of(userdata, id), sizeof(((struct roll_show *)NULL)->details[0]));
+}
+
+static void on_forecast(const json_t *body, const char *message, void *userdata)
+{
+        struct run *run = userdata;
+        struct roll_forecast f = {.result = ROLL_FAILED};
+        int32_t id = run->checked;
+
+        if (!body || roll_forecast_parse(body, run->setup->options->refuse_rf1, &f) < 0)
+                (void)snprintf(f.why, sizeof(f.why), "%.300s", body ? "the forecast is none" : message);
+        else
+                roll_find(&run->record->roll, id)->single = f.single;
+        if (!put_detail(run, id, f.why))
+                f.why[0] = '\0'; /* said before */
+        on_done(id, ROLL_JOB_CHECK, f.result, f.why, run);
+}
+
+static int check(struct run *run, int32_t id)
+{
+        char path[100];
+
+        run->checked = id;
+        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32 "/check?budget_ms=%" PRId64, id,
+                       run->setup->options->deadline_ms);
+        return roll_watch_get(run->watch, path, on_forecast, run);
+}
+
+static int perform(struct run *run, const struct roll_order *o)
+{
+        switch (o->job) {
+        case ROLL_JOB_CHECK:
+                return check(run, o->id);
+        case ROLL_JOB_DRAIN:
+        case ROLL_JOB_UNDO:
+                return roll_drains_begin(run->drains, o->id, o->job);
+        default:
+                return run->backend->ops->begin(run->backend, o->id, o->job);
+        }
+}
+
+/* --- the circle --- */
+
+static void obey(struct run *run, const struct roll_order *o)
+{
+        int r = save(run);
+
+        if (r < 0 && run->record->roll.state == ROLL_GOING) {
+                tell(run, ROLL_UNKNOWN,
+                     "the state file cannot be written: the roll could not be taken up again");
+                roll_end(&run->record->roll, ROLL_INTERRUPTED, ROLL_UNKNOWN, clock_mono_ms());
+                r = -ECANCELED;
+        } else {
+                r = perform(run, o);
+        }
+        if (r < 0)
+                on_done(o->id, o->job, ROLL_FAILED, strerrordesc_np(-r), run);
+}
+
+static void on_look(const struct roll_look *seen, void *userdata)
+{
+        struct run *run = userdata;
+        struct roll *roll = &run->record->roll;
+        struct roll_order o;
+
+        run->looking = false;
+        if (run->stale) {
+                run->stale = false;
+                loop_timer_arm(run->next_look, 0, 0);
+                return;
+        }
+        while (roll_next(roll, seen, clock_mono_ms(), &o)) {
+                tell_changes(run);
+                obey(run, &o);
+        }
+        tell_changes(run);
+        if (roll_is_over(roll)) {
+                loop_stop(run->loop);
+                return;
+        }
+        (void)!save(run); /* before the next order it must succeed */
+        if (!loop_timer_armed(run->next_look))
+                loop_timer_arm(run->next_look, LOOK_MS, 0);
+}
+
+static int on_next_look(struct loop *l, void *userdata)
+{
+        (void)l;
+        look(userdata);
+        return 0;
+}
+
+static void look(struct run *run)
+{
+        const struct roll *roll = &run->record->roll;
+        int32_t closely[ROLL_BROKERS_MAX], n = 0;
+
+        for (int32_t i = 0; i < roll->n; i++)
+                if (roll_is_away(&roll->brokers[i]))
+                        closely[n++] = roll->brokers[i].id;
+        if (roll_watch_look(run->watch, closely, n, on_look, run) == 0)
+                run->looking = true;
+}
+
+static int on_refresh(struct loop *l, void *userdata)
+{
+        struct run *run = userdata;
+
+        (void)l;
+        roll_show_table(run->setup->show, run->record);
+        return 0;
+}
+
+/* Once: end it in good order. Twice: leave, and let the file say how far it came. */
+static void on_signal(int signo, void *userdata)
+{
+        struct run *run = userdata;
+
+        (void)signo;
+        if (run->record->roll.state != ROLL_GOING) {
+                run->left = true;
+                loop_stop(run->loop);
+                return;
+        }
+        roll_end(&run->record->roll, ROLL_INTERRUPTED, ROLL_UNKNOWN, clock_mono_ms());
+        run->told_trouble = ROLL_INTERRUPTED;
+        tell(run, ROLL_UNKNOWN,
+             "interrupted: no other broker is taken down, and who is down comes back; "
+             "once more to leave at once");
+        look_anew(run);
+}
+
+/* --- set up --- */
+
+/* Commands of a process that was killed go on: what they do must be done before anybody looks. */
+static void wait_for_leftovers(struct run *run)
+{
+        char text[200];
+
+        for (int32_t i = 0; i < run->record->roll.n; i++) {
+                struct roll_note *n = &run->record->notes[i];
+                cleanup_with(closep) int fd = command_process_open(&n->running);
+                struct pollfd p = {.fd = fd, .events = POLLIN};
+
+                if (fd >= 0) {
+                        (void)snprintf(text, sizeof(text),
+                                       "a command of before still runs (process %" PRId64
+                                       "): it is waited for",
+                                       n->running.pid);
+                        tell(run, run->record->roll.brokers[i].id, text);
+                        while (poll(&p, 1, -1) < 0 && errno == EINTR)
+                                ;
+                }
+                n->running = (struct command_process){0};
+        }
+}
+
+static int set_up(struct run *run)
+{
+        const struct roll_setup *s = run->setup;
+        int r;
+
+        r = loop_new("roll", &run->loop);
+        if (r == 0)
+                r = loop_add_timer(run->loop, on_next_look, run, &run->next_look);
+        if (r == 0)
+                r = loop_add_timer(run->loop, on_refresh, run, &run->refresh);
+        if (r == 0)
+                r = roll_watch_new(run->loop, s->config, &run->watch);
+        if (r == 0)
+                r = roll_drains_new(run->loop, s->config, s->options, s->record, &run->events, on_drain,
+                                    &run->drains);
+        if (r == 0)
+                r = (s->options->statefulset ? roll_pods_new : roll_hosts_new)(
+                        run->loop, s->options, s->record, &run->events, &run->backend);
+        return r;
+}
+
+static void done(struct run *run)
+{
+        if (run->backend)
+                run->backend = run->backend->ops->free(run->backend);
+        (void)roll_drains_free(run->drains);
+        (void)roll_watch_free(run->watch);
+        (void)signals_free(run->signals);
+        (void)loop_timer_remove(run->next_look);
+        (void)loop_timer_remove(run->refresh);
+        (void)loop_free(run->loop);
+        free(run->saved);
+}
+
+static int exit_status(const struct run *run)
+{
+        if (run->record->roll.state == ROLL_ABORTED && run->setup->options->abort)
+                return CLI_OK; /* that is what was asked for */
+        if (run->left || run->record->roll.state == ROLL_ABORTED)
+                return CLI_INCOMPLETE;
+        return run->record->roll.state == ROLL_COMPLETE ? CLI_OK : CLI_RISK;
+}
+
+int roll_run(const struct roll_setup *s)
+{
+        cleanup_with(freep) struct run *run = calloc(1, sizeof(*run));
+        int r;
+
+        if (!run)
+                return CLI_FAILED;
+        *run = (struct run){.setup = s,
+                            .record = s->record,
+                            .events = {on_done, on_say, on_verdict, on_running, run},
+                            .told_trouble = s->record->roll.trouble};
+        for (int32_t i = 0; i < s->record->roll.n; i++)
+                run->told[i] = s->record->roll.brokers[i].phase;
+        r = set_up(run);
+        if (r == 0) {
+                wait_for_leftovers(run);
+                r = signals_new(run->loop, 0, on_signal, run, &run->signals);
+        }
+        if (r == 0) {
+                loop_timer_arm(run->refresh, 0, REFRESH_MS);
+                look(run);
+                r = loop_run(run->loop);
+        }
+        if (r == 0 && !run->left) {
+                s->record->ended_real_ms = clock_real_ms();
+                r = save(run);
+                roll_show_end(s->show, s->record);
+        }
+        if (r < 0)
+                (void)fprintf(stderr, "stepdown roll: %s\n", strerrordesc_np(-r));
+        r = r < 0 ? CLI_FAILED : exit_status(run);
+        done(run);
+        return r;
+}

@@ -1,0 +1,377 @@
+/* A look: /v1/cluster from the first endpoint that has it; then, all at once, /v1/brokers/{id} from the same
+ * one and /v1/broker from the brokers themselves. It is over when the last of these has ended, one way or the
+ * other. */
+#include "cli/roll/roll_watch.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "driver/api_json.h"
+#include "driver/endpoints.h"
+
+#define BODY_BYTES ((size_t)16 << 20)
+
+struct known { /* a broker, as it was registered last */
+        int32_t id;
+        int64_t epoch, life;
+        char host[256];
+};
+
+struct detail { /* a call for one broker of the look */
+        struct roll_watch *watch;
+        struct http_call *call;
+        int32_t id;
+};
+
+struct roll_watch {
+        struct loop *loop;
+        struct http_client *client;
+        struct endpoints endpoints;
+        int at, tried; /* endpoint that answered last, and how many were asked since */
+        char trouble[400];
+
+        struct roll_look look;
+        struct http_call *cluster_call;
+        struct detail details[2 * ROLL_BROKERS_MAX];
+        int32_t n_details, n_pending;
+        int32_t closely[ROLL_BROKERS_MAX], n_closely;
+        roll_look_fn fn;
+        void *userdata;
+        struct loop_timer *end; /* so that the user's function is called later in every case */
+
+        struct http_call *get_call;
+        roll_body_fn get_fn;
+        void *get_userdata;
+
+        struct known known[ROLL_BROKERS_MAX];
+        int32_t n_known;
+};
+
+/* --- bodies --- */
+
+static int get_number(const json_t *o, const char *key, int64_t min, int64_t max, int64_t *ret)
+{
+        const json_t *v = json_object_get(o, key);
+
+        if (!json_is_integer(v) || json_integer_value(v) < min || json_integer_value(v) > max)
+                return -EBADMSG;
+        *ret = json_integer_value(v);
+        return 0;
+}
+
+int roll_parse_cluster(const json_t *body, struct roll_look *ret)
+{
+        const json_t *list = json_object_get(body, "brokers"), *item;
+        int64_t controller, under_replicated, offline, id, epoch;
+        size_t i;
+
+        if (!json_is_array(list) || json_array_size(list) > ROLL_BROKERS_MAX ||
+            get_number(body, "controller", -1, INT32_MAX, &controller) < 0 ||
+            get_number(body, "under_replicated", 0, INT32_MAX, &under_replicated) < 0 ||
+            get_number(body, "offline", 0, INT32_MAX, &offline) < 0)
+                return -EBADMSG;
+        json_array_foreach(list, i,
+                           item) if (get_number(item, "id", 0, INT32_MAX, &id) < 0 ||
+                                     get_number(item, "epoch", 0, INT64_MAX, &epoch) < 0) return -EBADMSG;
+        *ret = (struct roll_look){
+                .answered = true, .under_replicated = (int32_t)under_replicated, .offline = (int32_t)offline};
+        json_array_foreach(list, i, item)
+        {
+                id = json_integer_value(json_object_get(item, "id"));
+                ret->brokers[ret->n++] = (struct roll_sight){
+                        .id = (int32_t)id,
+                        .registered = true,
+                        .controller = id == controller,
+                        .draining = json_is_true(json_object_get(item, "draining")),
+                        .behind = ROLL_UNKNOWN,
+                        .epoch = json_integer_value(json_object_get(item, "epoch")),
+                        .life = ROLL_UNKNOWN,
+                };
+        }
+        return 0;
+}
+
+int roll_parse_replicas(const json_t *body, struct roll_sight *ret)
+{
+        int64_t id, behind;
+
+        if (get_number(body, "broker", 0, INT32_MAX, &id) < 0 || id != ret->id ||
+            get_number(body, "catching_up_total", 0, INT32_MAX, &behind) < 0 ||
+            !json_is_boolean(json_object_get(body, "caught_up")))
+                return -EBADMSG;
+        ret->caught_up = json_is_true(json_object_get(body, "caught_up"));
+        ret->behind = (int32_t)behind;
+        return 0;
+}
+
+int roll_parse_life(const json_t *body, int32_t id, int64_t *ret)
+{
+        int64_t who, life;
+
+        if (get_number(body, "broker", 0, INT32_MAX, &who) < 0 || who != id)
+                return -EBADMSG;
+        if (get_number(body, "started_ms", 1, INT64_MAX, &life) < 0 &&
+            get_number(body, "pid", 1, INT32_MAX, &life) < 0)
+                return -EBADMSG;
+        *ret = life;
+        return 0;
+}
+
+static json_t *parse_reply(struct roll_watch *w, const struct http_reply *r)
+{
+        json_t *body = r->error < 0 ? NULL : json_loadb(r->body, r->body_len, 0, NULL);
+        char code[64], message[256];
+
+        if (r->error == 0 && r->status == 200 && json_is_object(body))
+                return body;
+        json_decref(body);
+        if (r->error < 0)
+                (void)snprintf(w->trouble, sizeof(w->trouble), "%.150s: %.200s", r->url ? r->url : "",
+                               r->detail);
+        else {
+                api_parse_refusal(r->body, r->body_len, code, message);
+                (void)snprintf(w->trouble, sizeof(w->trouble), "%.150s: HTTP %d %.200s", r->url, r->status,
+                               r->status == 200 ? "with no such answer" : message);
+        }
+        return NULL;
+}
+
+/* --- what is known from earlier looks --- */
+
+static struct known *find_known(const struct roll_watch *w, int32_t id)
+{
+        for (int32_t i = 0; i < w->n_known; i++)
+                if (w->known[i].id == id)
+                        return (struct known *)&w->known[i];
+        return NULL;
+}
+
+static void learn_broker(struct roll_watch *w, const json_t *item)
+{
+        const char *admin = json_string_value(json_object_get(item, "admin"));
+        const char *host = json_string_value(json_object_get(item, "host"));
+        int32_t id = (int32_t)json_integer_value(json_object_get(item, "id"));
+        int64_t epoch = json_integer_value(json_object_get(item, "epoch"));
+        struct known *k = find_known(w, id);
+
+        if (!k && w->n_known == ROLL_BROKERS_MAX)
+                return;
+        if (!k) {
+                k = &w->known[w->n_known++];
+                *k = (struct known){.id = id, .epoch = ROLL_UNKNOWN, .life = ROLL_UNKNOWN};
+        }
+        if (k->epoch != epoch)
+                k->life = ROLL_UNKNOWN;
+        k->epoch = epoch;
+        text_copy(k->host, sizeof(k->host), host ? host : "");
+        if (admin && admin[0])
+                endpoints_set_broker(&w->endpoints, endpoints_add(&w->endpoints, admin), id);
+}
+
+const char *roll_watch_host(const struct roll_watch *w, int32_t id)
+{
+        const struct known *k = find_known(w, id);
+
+        return k ? k->host : "";
+}
+
+const char *roll_watch_trouble(const struct roll_watch *w)
+{
+        return w->trouble;
+}
+
+/* --- a look --- */
+
+static int on_end(struct loop *l, void *userdata)
+{
+        struct roll_watch *w = userdata;
+        roll_look_fn fn = TAKE_PTR(w->fn);
+
+        (void)l;
+        for (int32_t i = 0; i < w->look.n; i++) {
+                const struct known *k = find_known(w, w->look.brokers[i].id);
+
+                if (k)
+                        w->look.brokers[i].life = k->life;
+        }
+        if (fn)
+                fn(&w->look, w->userdata);
+        return 0;
+}
+
+static void detail_over(struct detail *d)
+{
+        d->call = NULL;
+        if (--d->watch->n_pending == 0)
+                loop_timer_arm(d->watch->end, 0, 0);
+}
+
+static void on_replicas(const struct http_reply *r, void *userdata)
+{
+        struct detail *d = userdata;
+        json_t *body = parse_reply(d->watch, r);
+
+        for (int32_t i = 0; body && i < d->watch->look.n; i++)
+                if (d->watch->look.brokers[i].id == d->id &&
+                    roll_parse_replicas(body, &d->watch->look.brokers[i]) < 0)
+                        break; /* what is not known is not in sync */
+        json_decref(body);
+        detail_over(d);
+}
+
+static void on_life(const struct http_reply *r, void *userdata)
+{
+        struct detail *d = userdata;
+        struct known *k = find_known(d->watch, d->id);
+        json_t *body = parse_reply(d->watch, r);
+
+        if (!body || !k || roll_parse_life(body, d->id, &k->life) < 0)
+                k = NULL; /* it is asked again with the next look */
+        json_decref(body);
+        detail_over(d);
+}
+
+static void ask_detail(struct roll_watch *w, int32_t id, const char *base, const char *path, http_reply_fn fn)
+{
+        struct detail *d = &w->details[w->n_details++];
+        char url[600];
+
+        *d = (struct detail){.watch = w, .id = id};
+        (void)snprintf(url, sizeof(url), "%s%s", base, path);
+        if (http_client_call(w->client, "GET", url, NULL, fn, d, &d->call) == 0)
+                w->n_pending++;
+        else
+                d->call = NULL;
+}
+
+static void ask_details(struct roll_watch *w)
+{
+        w->n_details = 0;
+        w->n_pending = 1; /* until all have been asked */
+        for (int32_t i = 0; i < w->look.n; i++) {
+                int32_t id = w->look.brokers[i].id;
+                bool closely = ids_contain(w->closely, w->n_closely, id);
+                const struct known *k = find_known(w, id);
+                int own = endpoints_of_broker(&w->endpoints, id);
+                char path[60];
+
+                (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32, id);
+                if (closely)
+                        ask_detail(w, id, endpoints_get(&w->endpoints, w->at), path, on_replicas);
+                if (own >= 0 && k && (closely || k->life == ROLL_UNKNOWN))
+                        ask_detail(w, id, endpoints_get(&w->endpoints, own), "/v1/broker", on_life);
+        }
+        if (--w->n_pending == 0)
+                loop_timer_arm(w->end, 0, 0);
+}
+
+static void ask_cluster(struct roll_watch *w);
+
+static void on_cluster(const struct http_reply *r, void *userdata)
+{
+        struct roll_watch *w = userdata;
+        json_t *body = parse_reply(w, r), *item;
+        size_t i;
+
+        w->cluster_call = NULL;
+        if (!body || roll_parse_cluster(body, &w->look) < 0) {
+                json_decref(body);
+                w->at = (w->at + 1) % w->endpoints.n;
+                ask_cluster(w);
+                return;
+        }
+        json_array_foreach(json_object_get(body, "brokers"), i, item) learn_broker(w, item);
+        json_decref(body);
+        ask_details(w);
+}
+
+static void ask_cluster(struct roll_watch *w)
+{
+        char url[400];
+
+        while (w->tried++ < w->endpoints.n) {
+                (void)snprintf(url, sizeof(url), "%s/v1/cluster", endpoints_get(&w->endpoints, w->at));
+                if (http_client_call(w->client, "GET", url, NULL, on_cluster, w, &w->cluster_call) == 0)
+                        return;
+                w->at = (w->at + 1) % w->endpoints.n;
+        }
+        w->look = (struct roll_look){0};
+        loop_timer_arm(w->end, 0, 0);
+}
+
+int roll_watch_look(struct roll_watch *w, const int32_t *closely, int32_t n, roll_look_fn fn, void *userdata)
+{
+        if (w->fn)
+                return -EBUSY;
+        w->fn = fn;
+        w->userdata = userdata;
+        w->n_closely = MIN(n, ROLL_BROKERS_MAX);
+        memcpy(w->closely, closely, (size_t)w->n_closely * sizeof(closely[0]));
+        w->tried = 0;
+        w->trouble[0] = '\0';
+        ask_cluster(w);
+        return 0;
+}
+
+/* --- anything else --- */
+
+static void on_get(const struct http_reply *r, void *userdata)
+{
+        struct roll_watch *w = userdata;
+        json_t *body = parse_reply(w, r);
+        char message[sizeof(w->trouble)];
+
+        w->get_call = NULL;
+        memcpy(message, w->trouble, sizeof(message));
+        w->get_fn(body, message, w->get_userdata);
+        json_decref(body);
+}
+
+int roll_watch_get(struct roll_watch *w, const char *path, roll_body_fn fn, void *userdata)
+{
+        char url[600];
+
+        if (w->get_call)
+                return -EBUSY;
+        w->get_fn = fn;
+        w->get_userdata = userdata;
+        (void)snprintf(url, sizeof(url), "%s%s", endpoints_get(&w->endpoints, w->at), path);
+        return http_client_call(w->client, "GET", url, NULL, on_get, w, &w->get_call);
+}
+
+/* --- life --- */
+
+int roll_watch_new(struct loop *loop, const struct sidecar_config *config, struct roll_watch **ret)
+{
+        cleanup_with(roll_watch_freep) struct roll_watch *w = calloc(1, sizeof(*w));
+        struct http_identity who = sidecar_config_identity(config);
+        struct http_limits limits;
+        int r;
+
+        if (!w)
+                return -ENOMEM;
+        w->loop = loop;
+        sidecar_config_limits(config, &limits);
+        limits.body_bytes = BODY_BYTES;
+        r = endpoints_parse(&w->endpoints, config->admin_endpoints);
+        if (r == 0)
+                r = http_client_new(loop, &limits, &who, &w->client);
+        if (r == 0)
+                r = loop_add_timer(loop, on_end, w, &w->end);
+        if (r < 0)
+                return r;
+        *ret = TAKE_PTR(w);
+        return 0;
+}
+
+struct roll_watch *roll_watch_free(struct roll_watch *w)
+{
+        if (!w)
+                return NULL;
+        (void)http_client_free(w->client); /* cancels what is in flight */
+        (void)loop_timer_remove(w->end);
+        free(w);
+        return NULL;
+}

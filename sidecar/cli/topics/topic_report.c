@@ -1,0 +1,38 @@
+#include "cli/topics/topic_report.h"
+
+#include <stdio.h>
+
+#include "cli/common/json_out.h"
+#include "wire/error.h"
+
+int topic_report(const struct cluster_options *o, const char *topic, const char *doing, int16_t error,
+                 struct wire_str why, json_t *partitions)
+{
+        const char *name = error == KAFKA_NONE ? NULL : kafka_error_name(error);
+
+        if (o->json) {
+                json_t *j =
+                        json_pack("{s:s, s:s, s:s?, s:o}", "topic", topic, "result",
+                                  name ? "failed" : "succeeded", "error", name, "message", json_out_str(why));
+
+                if (partitions)
+                        (void)json_object_set(j, "partitions", partitions);
+                json_out_print(j);
+        }
+        json_decref(partitions);
+        if (!name) {
+                printf("%s succeeded!\n", doing);
+                return CLI_OK;
+        }
+        if (why.len <= 0)
+                why = wire_str(name);
+        (void)fprintf(stderr, "%s failed because of %.*s\n", doing, (int)why.len, why.data);
+        return CLI_FAILED;
+}
+
+int topic_report_bad_assignment(const char *verb, const char *text)
+{
+        (void)fprintf(stderr, "stepdown %s: --replica-assignment-list '%s' is not of the form 1:2,2:3\n",
+                      verb, text);
+        return CLI_USAGE;
+}
