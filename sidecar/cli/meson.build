@@ -59,7 +59,3 @@ cli_dep = declare_dependency(link_with: cli_lib, include_directories: inc,
     dependencies: [sidecar_dep, zk_dep, wire_dep, base_dep, json_dep])
 
 cli_exe = executable('stepdown', 'main.c', dependencies: [cli_dep], install: true)
-
-# Scripts written for the first release run build/broker/cli/stepdown.
-run_command('sh', '-c', 'mkdir -p "$1" && ln -sf ../../sidecar/cli/stepdown "$1/stepdown"', 'sh',
-    meson.project_build_root() / 'broker' / 'cli', check: true)

@@ -16,7 +16,3 @@ if get_option('b_sanitize') != 'thread'
     test('loadgen/mock', loadgen, suite: 'unit', protocol: 'exitcode', timeout: 60,
         args: ['--mock', '3', '--topic', 't', '--partitions', '12', '--rate', '2000', '--duration', '2'])
 endif
-
-# Tests and scripts run build/tests/support/loadgen.
-run_command('sh', '-c', 'mkdir -p "$1" && ln -sf ../loadgen/loadgen "$1/loadgen"', 'sh',
-    meson.project_build_root() / 'tests' / 'support', check: true)
