@@ -1,49 +1,21 @@
-/* Life of the controller: its thread, its states, coming into office and leaving it. */
+/* Life of the controller: its thread, and the wiring between the engine, drains and topics. */
 #include "controller/controller.h"
 
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/slog.h"
+#include "controller/drain/drains.h"
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/recovery.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/leader_return.h"
+#include "controller/topics/topic_admin.h"
+#include "controller/watchers.h"
 
 #define TICK_MS     100
 #define IDLE_MS     2000 /* the same while nothing happens: time alone changes little */
 #define FAREWELL_MS 1000
-
-/* --- states --- */
-
-#define BIT(s) (1u << (s))
-static const struct {
-        const char *name;
-        unsigned next;
-} states[N_CTL_STATES] = {
-        [CTL_UNREGISTERED] = {"unregistered", BIT(CTL_WATCHING) | BIT(CTL_STOPPED)},
-        [CTL_WATCHING] = {"watching", BIT(CTL_ELECTING) | BIT(CTL_UNREGISTERED) | BIT(CTL_STOPPED)},
-        [CTL_ELECTING] = {"electing",
-                          BIT(CTL_WATCHING) | BIT(CTL_LOADING) | BIT(CTL_UNREGISTERED) | BIT(CTL_STOPPED)},
-        [CTL_LOADING] = {"loading",
-                         BIT(CTL_ACTIVE) | BIT(CTL_WATCHING) | BIT(CTL_UNREGISTERED) | BIT(CTL_STOPPED)},
-        [CTL_ACTIVE] = {"active", BIT(CTL_WATCHING) | BIT(CTL_UNREGISTERED) | BIT(CTL_STOPPED)},
-        [CTL_STOPPED] = {"stopped", 0},
-};
-
-void ctl_set_state(struct controller *c, enum ctl_state to)
-{
-        enum ctl_state from = c->state;
-
-        if (from == to)
-                return;
-        assert(states[from].next & BIT(to));
-        c->state = to;
-        slog_debug("controller-state", "the controller changed its state", SL_STR("from", states[from].name),
-                   SL_STR("to", states[to].name));
-}
 
 /* --- leaving office --- */
 
@@ -88,7 +60,7 @@ static void forget_cluster(struct controller *c)
 
                 sender_free(c, TAKE_PTR(b->sender), true);
         }
-        c->partitions_waiting = 0;
+        c->topics->partitions_waiting = 0;
         writer_forget_doubts(c);
         writer_done(&c->writer);
         ctx_done(&c->ctx);
@@ -96,8 +68,8 @@ static void forget_cluster(struct controller *c)
         c->topics_reading = c->topics_again = c->deletions_reading = c->deletions_again = false;
         c->loads = 0;
         c->topic_poll = 0;
-        loop_timer_disarm(c->rebalance);
-        loop_timer_disarm(c->return_timer);
+        loop_timer_disarm(c->topics->rebalance);
+        loop_timer_disarm(c->drains->return_timer);
         c->lease_lost = false;
         c->epoch = c->epoch_version = 0;
         atomic_store(&c->offline_partitions, 0);
@@ -106,92 +78,7 @@ static void forget_cluster(struct controller *c)
         atomic_store(&c->n_drains, 0);
 }
 
-void ctl_resign_to(struct controller *c, enum ctl_state to, const char *why)
-{
-        bool in_office = c->state == CTL_LOADING || c->state == CTL_ACTIVE;
-
-        if (in_office)
-                slog_notice("controller-resigned", "this broker is no longer the controller",
-                            SL_INT("epoch", c->epoch), SL_STR("reason", why));
-        c->term++;
-        atomic_store(&c->active, false);
-        atomic_store(&c->public_epoch, 0);
-        ctl_set_state(c, to); /* before anybody is answered, so that what they ask next is refused */
-        forget_cluster(c);
-        brokers_forget(c);
-        if (ctx_init(&c->ctx) < 0) {
-                slog_error("controller-disabled",
-                           "out of memory; this broker takes part in no election any more");
-                ctx_done(&c->ctx);
-                if (c->state != CTL_STOPPED)
-                        ctl_set_state(c, CTL_STOPPED);
-        }
-        elector_check(c);
-}
-
-void ctl_resign(struct controller *c, const char *why)
-{
-        if (c->state == CTL_LOADING || c->state == CTL_ACTIVE || c->state == CTL_ELECTING)
-                ctl_resign_to(c, CTL_WATCHING, why);
-}
-
-static void on_resign_task(void *userdata)
-{
-        struct controller *c = userdata;
-
-        c->resign_posted = false;
-        ctl_resign(c, c->resign_why);
-}
-
-void ctl_resign_soon(struct controller *c, const char *why)
-{
-        if (c->resign_posted)
-                return;
-        c->resign_posted = true;
-        c->resign_why = why;
-        c->resign_task = (struct loop_task){.fn = on_resign_task, .userdata = c};
-        loop_post_task(c->loop, &c->resign_task);
-}
-
 /* --- while in office --- */
-
-bool ctl_lease(struct controller *c)
-{
-        if (c->resign_posted)
-                return false;
-        if (zk_lease_valid(c->zk))
-                return true;
-        if (!c->lease_lost)
-                slog_warning("controller-paused",
-                             "ZooKeeper has not confirmed the session lately; nothing is written or sent");
-        c->lease_lost = true;
-        return false;
-}
-
-static void on_progress(void *userdata)
-{
-        struct controller *c = userdata;
-
-        c->progress_posted = false;
-        if (!ctl_is_active(c))
-                return;
-        topics_progress(c);
-        growths_progress(c);
-        elections_progress(c);
-        reassign_progress(c);
-        deletion_progress(c);
-        drain_feed(c);
-        drain_schedule(c);
-}
-
-void ctl_progress(struct controller *c)
-{
-        if (c->progress_posted)
-                return;
-        c->progress_posted = true;
-        c->progress_task = (struct loop_task){.fn = on_progress, .userdata = c};
-        loop_post_task(c->loop, &c->progress_task);
-}
 
 static int on_tick(struct loop *l, void *userdata)
 {
@@ -232,47 +119,83 @@ static int on_brokers_retry(struct loop *l, void *userdata)
         return 0;
 }
 
-void ctl_log_change(struct controller *c, const char *fmt, ...)
-{
-        char line[1024];
-        va_list ap;
-        int n;
+/* --- events of the engine --- */
 
-        if (!c->ops.on_state_change)
-                return;
-        n = snprintf(line, sizeof(line), "[Controller id=%d epoch=%d] ", (int)c->o.broker_id, (int)c->epoch);
-        va_start(ap, fmt);
-        (void)vsnprintf(line + n, sizeof(line) - (size_t)n, fmt, ap);
-        va_end(ap);
-        c->ops.on_state_change(line, c->ops.userdata);
+static void on_progress(struct controller *c)
+{
+        topics_progress(c);
+        growths_progress(c);
+        elections_progress(c);
+        reassign_progress(c);
+        deletion_progress(c);
+        drain_feed(c);
+        drain_schedule(c);
 }
 
-/* --- requests of other threads --- */
-
-static void on_call(void *userdata)
+static void on_broker_up(struct controller *c, struct ctx_broker *b)
 {
-        struct ctl_call *call = userdata;
-        struct controller *c = call->c;
-
-        call->run(c, call, ctl_is_active(c));
+        deletion_resume(c, b);
+        leader_return_on_back(c, b);
+        drain_schedule(c); /* what other drains wait for may come back with it */
+        slot_settle_soon(c);
 }
 
-void ctl_post(struct controller *c, struct ctl_call *call,
-              void (*run)(struct controller *c, struct ctl_call *call, bool active))
+static void on_broker_down(struct controller *c, struct ctx_broker *b)
 {
-        bool stopping;
-
-        call->c = c;
-        call->run = run;
-        call->task = (struct loop_task){.fn = on_call, .userdata = call};
-        (void)pthread_mutex_lock(&c->post_lock);
-        stopping = c->stopping;
-        if (!stopping)
-                loop_post_task(c->loop, &call->task);
-        (void)pthread_mutex_unlock(&c->post_lock);
-        if (stopping)
-                run(c, call, false);
+        drain_clear(c, b, "its broker is gone");
+        b->stopping = false;
+        slot_settle_soon(c);
 }
+
+static void on_replica_stopped(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
+                               int16_t error)
+{
+        /* A drain's, sent before the topic's deletion began, has deleted nothing: the next one does.
+         */
+        if (p->topic->deleting && slot->delete_in_flight)
+                deletion_on_stopped(c, p, slot, error);
+        else if (slot->delete_in_flight)
+                reassign_on_deleted(c, p, slot, error);
+        if (!p->topic->deleting && slot->stop_sent)
+                drain_on_stopped(c, p, slot, error);
+}
+
+static void on_topic_assigned(struct controller *c, struct ctx_topic *t)
+{
+        if (t->deleting)
+                deletion_on_assigned(c, t);
+}
+
+static void on_topic_replaced(struct controller *c, struct ctx_topic *t)
+{
+        loader_on_topic_vanished(c, t); /* another one has its name */
+        loader_on_topics_changed(c);
+}
+
+static const struct controller_events events = {
+        .elected = loader_load_all,
+        .resigned = forget_cluster,
+        .progress = on_progress,
+        .znode_changed =
+                {
+                        [WATCH_CONTROLLER] = elector_check,
+                        [WATCH_BROKERS] = brokers_refresh,
+                        [WATCH_TOPICS] = loader_on_topics_changed,
+                        [WATCH_DELETIONS] = loader_on_deletions_changed,
+                        [WATCH_ELECTIONS] = elections_on_znode,
+                        [WATCH_REASSIGNMENTS] = reassign_on_znode,
+                        [WATCH_LOG_DIRS] = log_dirs_on_changed,
+                },
+        .broker_up = on_broker_up,
+        .broker_responds = drain_schedule,
+        .broker_leaving = leader_return_on_dead,
+        .broker_down = on_broker_down,
+        .leader_drained = drain_on_moved,
+        .partition_written = drain_on_written,
+        .replica_stopped = on_replica_stopped,
+        .topic_assigned = on_topic_assigned,
+        .topic_replaced = on_topic_replaced,
+};
 
 /* --- what the composition root tells --- */
 
@@ -382,10 +305,27 @@ static int add_timers(struct controller *c)
         return r < 0 ? r : drain_init(c);
 }
 
+/* One allocation, so that controller_free() never meets a controller without one of its parts. */
+static struct controller *allocate(void)
+{
+        struct {
+                struct controller engine;
+                struct drains drains;
+                struct topic_admin topics;
+        } *all = calloc(1, sizeof(*all));
+
+        if (!all)
+                return NULL;
+        all->engine.events = &events;
+        all->engine.drains = &all->drains;
+        all->engine.topics = &all->topics;
+        return &all->engine;
+}
+
 int controller_new(const struct controller_options *o, const struct controller_ops *ops,
                    struct controller **ret)
 {
-        cleanup_with(controller_freep) struct controller *c = calloc(1, sizeof(*c));
+        cleanup_with(controller_freep) struct controller *c = allocate();
         int r;
 
         if (!c)
@@ -398,12 +338,12 @@ int controller_new(const struct controller_options *o, const struct controller_o
         (void)pthread_mutex_init(&c->farewell.lock, NULL);
         init_farewell_cond(&c->farewell.done_cond);
         list_init(&c->alters);
-        list_init(&c->creations);
-        list_init(&c->deletions);
-        list_init(&c->elections);
-        list_init(&c->growths);
-        list_init(&c->moves);
-        list_init(&c->configs);
+        list_init(&c->topics->creations);
+        list_init(&c->topics->deletions);
+        list_init(&c->topics->elections);
+        list_init(&c->topics->growths);
+        list_init(&c->topics->moves);
+        list_init(&c->topics->configs);
         list_init(&c->moving);
         list_init(&c->brokers.waiting);
         list_init(&c->brokers.waiting_next);
@@ -411,8 +351,8 @@ int controller_new(const struct controller_options *o, const struct controller_o
         r = slot_init(c);
         if (r < 0)
                 return r;
-        c->claimed = map_new();
-        if (!c->claimed)
+        c->topics->claimed = map_new();
+        if (!c->topics->claimed)
                 return -ENOMEM;
         c->ctx.on_grow = on_grow;
         c->ctx.userdata = c;
@@ -432,6 +372,8 @@ int controller_new(const struct controller_options *o, const struct controller_o
                 r = add_timers(c);
         if (r < 0)
                 return r;
+        drain_history_metrics_register();
+        leader_return_metrics_register();
         controller_metrics_register(c);
         *ret = TAKE_PTR(c);
         return 0;
@@ -508,7 +450,10 @@ struct controller *controller_free(struct controller *c)
         if (!c)
                 return NULL;
         controller_stop(c);
-        controller_metrics_unregister(c);
+        if (controller_metrics_unregister(c)) {
+                drain_history_metrics_unregister();
+                leader_return_metrics_unregister();
+        }
         if (c->ctx.brokers) {
                 /* Never started, or stopped: in both cases nobody waits. */
                 if (c->state != CTL_STOPPED)
@@ -523,7 +468,7 @@ struct controller *controller_free(struct controller *c)
         (void)pthread_mutex_destroy(&c->post_lock);
         (void)pthread_mutex_destroy(&c->farewell.lock);
         (void)pthread_cond_destroy(&c->farewell.done_cond);
-        c->claimed = map_free(c->claimed);
+        c->topics->claimed = map_free(c->topics->claimed);
         slot_free(c);
         free(c->listener);
         free(c);

@@ -22,6 +22,7 @@ controller_lib = static_library('controller', files(
         'engine/requests.c',
         'engine/sender.c',
         'engine/state.c',
+        'engine/term.c',
         'engine/topic_settings.c',
         'engine/topic_znode.c',
         'engine/voice.c',

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "controller/drain/drains.h"
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/recovery.h"
 #include "wire/error.h"

@@ -5,9 +5,12 @@
 
 #include "base/replica_assignment.h"
 #include "base/slog.h"
+#include "controller/drain/drains.h"
 #include "controller/engine/controller_internal.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/leader_return.h"
+#include "controller/topics/topic_admin.h"
+#include "controller/watchers.h"
 
 static void on_topics(struct controller *c, const struct zk_result *res, void *arg);
 static void on_deletions(struct controller *c, const struct zk_result *res, void *arg);

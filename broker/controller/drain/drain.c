@@ -12,7 +12,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/drain/drains.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/drain_internal.h"
 #include "wire/error.h"
@@ -60,8 +60,8 @@ void drain_run(struct controller *c)
         for_each_drain(c, drain_step);
         drain_publish_gauges(c);
         sender_kick_all(c);
-        c->drain_step_at_us = clock_mono_us();
-        c->drain_step_us = c->drain_step_at_us - began;
+        c->drains->drain_step_at_us = clock_mono_us();
+        c->drains->drain_step_us = c->drains->drain_step_at_us - began;
 }
 
 static int on_drain_timer(struct loop *l, void *userdata)
@@ -76,16 +76,17 @@ static int on_drain_timer(struct loop *l, void *userdata)
 
 int drain_init(struct controller *c)
 {
-        return loop_add_timer(c->loop, on_drain_timer, c, &c->drain_timer);
+        return loop_add_timer(c->loop, on_drain_timer, c, &c->drains->drain_timer);
 }
 
 void drain_schedule(struct controller *c)
 {
-        int64_t wait_us = c->drain_step_at_us + STEP_SHARE * c->drain_step_us - clock_mono_us();
+        int64_t wait_us =
+                c->drains->drain_step_at_us + STEP_SHARE * c->drains->drain_step_us - clock_mono_us();
 
-        if (loop_timer_armed(c->drain_timer) || atomic_load(&c->n_drains) == 0)
+        if (loop_timer_armed(c->drains->drain_timer) || atomic_load(&c->n_drains) == 0)
                 return;
-        loop_timer_arm(c->drain_timer, wait_us > 0 ? wait_us / 1000 + 1 : 0, 0);
+        loop_timer_arm(c->drains->drain_timer, wait_us > 0 ? wait_us / 1000 + 1 : 0, 0);
 }
 
 /* --- one step --- */

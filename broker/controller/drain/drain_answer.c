@@ -34,7 +34,7 @@ void drain_refuse(struct drain_call *q, int16_t error)
 
 void drain_answer_held(struct controller *c, struct drain_call *q)
 {
-        const struct znode_slot *s = c->slot.cur;
+        const struct znode_slot *s = c->drains->slot.cur;
 
         metric_add(&controller_metric_slot_refusals, 1);
         if (q->ask != ASK_SHUTDOWN)
@@ -67,7 +67,8 @@ void drain_answer(struct controller *c, struct drain_call *q, int16_t error, boo
         if (b && b->alive && !stale &&
             (q->ask == ASK_START || (status.state != DRAIN_NONE && status.state != DRAIN_DRAINING)))
                 status.affected = stop_check_topics(c, b, &a, &status.n_affected);
-        status.ended = stale && q->id && slot_id_is_over(c->slot.cur, q->broker_id, q->broker_epoch, q->id);
+        status.ended =
+                stale && q->id && slot_id_is_over(c->drains->slot.cur, q->broker_id, q->broker_epoch, q->id);
         q->fn(error, &status, q->userdata);
         drain_call_free(q);
 }
@@ -78,7 +79,7 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
         cleanup_with(freep) struct controller_partition *remaining =
                 calloc((size_t)MAX(b->leaders_multi, 0) + 1, sizeof(*remaining));
         struct controller_shutdown_result res = {.remaining = remaining,
-                                                 .holder = slot_ahead_of(c->slot.cur, b->id),
+                                                 .holder = slot_ahead_of(c->drains->slot.cur, b->id),
                                                  .isr_needed = b->drain->needed};
 
         if (!remaining) {

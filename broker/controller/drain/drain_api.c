@@ -44,7 +44,7 @@ static void get(struct controller *c, struct ctx_broker *b, struct drain_call *q
         struct slot_now now = slot_clock(c);
 
         if (q->id && b->drain && strcmp(q->id, b->drain->id) == 0)
-                slot_renew(c->slot.cur, b->id, &now); /* who drains is still there */
+                slot_renew(c->drains->slot.cur, b->id, &now); /* who drains is still there */
         drain_answer(c, q, KAFKA_NONE, false);
 }
 

@@ -2,7 +2,7 @@
  * and drain_answer.c. Controller thread. */
 #pragma once
 
-#include "controller/engine/controller_internal.h"
+#include "controller/drain/drains.h"
 #include "controller/drain/drain_internal.h"
 
 enum ask { ASK_START, ASK_GET, ASK_UNDO, ASK_SHUTDOWN };

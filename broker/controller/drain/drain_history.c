@@ -117,7 +117,7 @@ static ptrdiff_t find(const struct drain_history *h, int32_t broker, int64_t epo
 
 static ptrdiff_t find_drain(const struct controller *c, const struct drain *d)
 {
-        return find(c->history, d->b->id, d->epoch, d->id);
+        return find(c->drains->history, d->b->id, d->epoch, d->id);
 }
 
 static size_t append(struct drain_history *h)
@@ -144,7 +144,7 @@ static void save(struct controller *c);
 
 static void dirty(struct controller *c)
 {
-        c->history->dirty = true;
+        c->drains->history->dirty = true;
         save(c);
 }
 
@@ -169,7 +169,7 @@ static void merge(struct drain_history *h, struct znode_drains *read)
 
 static void on_read(struct controller *c, const struct zk_result *res, void *arg)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
         struct znode_drains read = {0};
         int r;
 
@@ -195,7 +195,7 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
 
 static void read_again(struct controller *c)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
 
         if (!h->reading && ctl_zk_get(c, ZNODE_DRAINS, on_read, NULL, NULL) == 0)
                 h->reading = true;
@@ -203,7 +203,7 @@ static void read_again(struct controller *c)
 
 static void on_written(struct controller *c, const struct zk_result *res, void *arg)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
 
         (void)arg;
         h->writing = false;
@@ -237,11 +237,11 @@ static int encode(struct drain_history *h, struct buf *out)
 static void on_parent(struct controller *c, const struct zk_result *res, void *arg)
 {
         (void)arg;
-        c->history->making = false;
-        c->history->parent = res->r == 0 || res->r == -EEXIST;
+        c->drains->history->making = false;
+        c->drains->history->parent = res->r == 0 || res->r == -EEXIST;
         if (res->r != 0 && ctl_multi_failed_at(res) == 0)
                 ctl_resign_soon(c, "the record of a drain was fenced: another controller was elected");
-        else if (c->history->parent)
+        else if (c->drains->history->parent)
                 save(c); /* else the tick tries again */
 }
 
@@ -250,12 +250,12 @@ static void make_parent(struct controller *c)
 {
         struct zk_op ops[] = {ctl_epoch_check(c), {.type = ZK_OP_CREATE, .path = ZNODE_STEPDOWN}};
 
-        c->history->making = ctl_zk_multi(c, ops, ARRAY_SIZE(ops), on_parent, NULL, NULL) == 0;
+        c->drains->history->making = ctl_zk_multi(c, ops, ARRAY_SIZE(ops), on_parent, NULL, NULL) == 0;
 }
 
 static void save(struct controller *c)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
         cleanup_with(buf_donep) struct buf out = {0};
         struct zk_op ops[] = {ctl_epoch_check(c),
                               {.type = h->version == NO_PATH ? ZK_OP_CREATE : ZK_OP_SET,
@@ -338,12 +338,12 @@ static void collect_left(const struct controller *c, const struct ctx_broker *b,
 
 static void close_record(struct controller *c, size_t i, enum drain_verdict_kind kind)
 {
-        struct znode_drain *z = &c->history->items[i];
+        struct znode_drain *z = &c->drains->history->items[i];
 
         z->ended_ms = clock_real_ms();
         z->controller = c->o.broker_id;
         (void)snprintf(z->verdict, sizeof(z->verdict), "%s", end_names[kind]);
-        c->history->extra[i].live = false;
+        c->drains->history->extra[i].live = false;
         metric_add(&ended[kind], 1);
         slog_notice("drain-ended", "a drain has ended; this is its record", SL_MESSAGE_ID(MESSAGE_ID),
                     SL_STR("drain_id", z->id), SL_INT("broker", z->broker), SL_INT("broker_epoch", z->epoch),
@@ -378,7 +378,7 @@ static void count_hosted(const struct controller *c, const struct ctx_broker *b,
 
 void drain_history_begin(struct controller *c, struct drain *d)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
         ptrdiff_t known = find_drain(c, d);
         size_t i = known >= 0 ? (size_t)known : append(h);
         struct znode_drain *z = &h->items[i];
@@ -421,12 +421,12 @@ void drain_history_changed(struct controller *c, struct drain *d, int from)
 
         if (i < 0)
                 return;
-        z = &c->history->items[i];
-        z->moved = c->history->extra[i].moved_before + d->moved;
+        z = &c->drains->history->items[i];
+        z->moved = c->drains->history->extra[i].moved_before + d->moved;
         if (from == DRAIN_DRAINING)
-                busy_ends(c, z, &c->history->extra[i]);
+                busy_ends(c, z, &c->drains->history->extra[i]);
         if (d->state == DRAIN_DRAINING)
-                c->history->extra[i].busy_since_ms = loop_now_ms(c->loop);
+                c->drains->history->extra[i].busy_since_ms = loop_now_ms(c->loop);
         if (from == DRAIN_DRAINED)
                 z->drained_ms = 0;
         if (d->state != DRAIN_DRAINED)
@@ -442,11 +442,11 @@ void drain_history_end(struct controller *c, struct drain *d, enum drain_verdict
         ptrdiff_t i = find_drain(c, d);
         struct znode_drain *z;
 
-        if (i < 0 || !c->history->extra[i].live)
+        if (i < 0 || !c->drains->history->extra[i].live)
                 return;
-        z = &c->history->items[i];
-        z->moved = c->history->extra[i].moved_before + d->moved;
-        busy_ends(c, z, &c->history->extra[i]);
+        z = &c->drains->history->items[i];
+        z->moved = c->drains->history->extra[i].moved_before + d->moved;
+        busy_ends(c, z, &c->drains->history->extra[i]);
         collect_left(c, d->b, z);
         if (z->remaining > 0 || z->isr_remaining > 0)
                 z->drained_ms = 0;
@@ -461,9 +461,9 @@ void drain_history_end(struct controller *c, struct drain *d, enum drain_verdict
 
 static struct znode_drain *last_of(const struct controller *c, const struct ctx_broker *b)
 {
-        for (size_t i = c->history->n; i-- > 0;)
-                if (c->history->items[i].broker == b->id)
-                        return &c->history->items[i];
+        for (size_t i = c->drains->history->n; i-- > 0;)
+                if (c->drains->history->items[i].broker == b->id)
+                        return &c->drains->history->items[i];
         return NULL;
 }
 
@@ -482,7 +482,7 @@ void drain_history_returned(struct controller *c, const struct ctx_broker *b)
 /* @exact: nothing has been decided since the broker went, so what it still led can be told. */
 static void close_gone(struct controller *c, size_t i, const struct ctx_broker *b, bool exact)
 {
-        struct znode_drain *z = &c->history->items[i];
+        struct znode_drain *z = &c->drains->history->items[i];
 
         if (exact && b && !b->alive)
                 collect_left(c, b, z);
@@ -499,7 +499,7 @@ static void close_gone(struct controller *c, size_t i, const struct ctx_broker *
 
 static void sweep(struct controller *c, bool exact)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
         int64_t now_ms = loop_now_ms(c->loop);
 
         h->swept_ms = now_ms;
@@ -519,13 +519,13 @@ static void sweep(struct controller *c, bool exact)
 
 int drain_history_init(struct controller *c)
 {
-        c->history = calloc(1, sizeof(*c->history));
-        return c->history ? 0 : -ENOMEM;
+        c->drains->history = calloc(1, sizeof(*c->drains->history));
+        return c->drains->history ? 0 : -ENOMEM;
 }
 
 void drain_history_forget(struct controller *c)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
 
         if (!h)
                 return;
@@ -537,7 +537,7 @@ void drain_history_forget(struct controller *c)
 void drain_history_done(struct controller *c)
 {
         drain_history_forget(c);
-        free(TAKE_PTR(c->history));
+        free(TAKE_PTR(c->drains->history));
 }
 
 void drain_history_load(struct controller *c)
@@ -548,7 +548,7 @@ void drain_history_load(struct controller *c)
 
 void drain_history_active(struct controller *c)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
 
         h->active = true;
         h->active_since_ms = loop_now_ms(c->loop);
@@ -558,7 +558,7 @@ void drain_history_active(struct controller *c)
 
 void drain_history_tick(struct controller *c)
 {
-        struct drain_history *h = c->history;
+        struct drain_history *h = c->drains->history;
 
         if (!h->active)
                 return;
@@ -571,11 +571,12 @@ void drain_history_tick(struct controller *c)
 
 const struct znode_drain *drain_history_items(const struct controller *c, size_t *ret_n)
 {
-        *ret_n = c->history->n;
-        return c->history->items;
+        *ret_n = c->drains->history->n;
+        return c->drains->history->items;
 }
 
 bool drain_history_saved(const struct controller *c)
 {
-        return !c->history->dirty && !c->history->writing && c->history->version != NOT_READ;
+        return !c->drains->history->dirty && !c->drains->history->writing &&
+               c->drains->history->version != NOT_READ;
 }

@@ -2,7 +2,7 @@
  * told of it) and drain_api.c (what is asked). */
 #pragma once
 
-#include "controller/engine/controller_internal.h"
+#include "controller/drain/drains.h"
 #include "controller/drain/drain_history.h"
 
 struct drain {

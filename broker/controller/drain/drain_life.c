@@ -68,13 +68,13 @@ int drain_begin(struct controller *c, struct ctx_broker *b, const struct slot_ho
  * partitions, so this comes last of all that is loaded. */
 void drain_resume_all(struct controller *c)
 {
-        for (size_t i = 0; i < c->slot.cur->n_holders; i++) {
-                const struct slot_holder *h = &c->slot.cur->holders[i];
+        for (size_t i = 0; i < c->drains->slot.cur->n_holders; i++) {
+                const struct slot_holder *h = &c->drains->slot.cur->holders[i];
                 struct ctx_broker *b = ctx_broker(&c->ctx, h->broker);
 
                 if (!b || !b->alive || b->epoch != h->epoch || h->state != SLOT_DRAINING)
                         continue;
-                b->stopping = c->slot.cur->cluster_stop;
+                b->stopping = c->drains->slot.cur->cluster_stop;
                 if (b->stopping)
                         continue;
                 if (drain_make(c, b, h) < 0) {
@@ -159,7 +159,7 @@ static void follow_after_all(struct controller *c, struct ctx_broker *b)
  */
 void drain_follow_slot(struct controller *c)
 {
-        struct znode_slot *slot = c->slot.cur;
+        struct znode_slot *slot = c->drains->slot.cur;
         size_t cursor = 0;
         void *v;
 

@@ -60,7 +60,7 @@ static void park(struct controller *c, struct drain_call *q)
         if (now_ms >= q->until_ms)
                 drain_answer_held(c, q);
         else
-                list_push_back(&c->slot.parked, &q->node);
+                list_push_back(&c->drains->slot.parked, &q->node);
 }
 
 /* Down without having been stopped by us: it is expected back, so this is no stop of the whole cluster. */
@@ -84,7 +84,7 @@ static bool some_missing(struct controller *c, struct znode_slot *s)
 static bool is_unsafe(struct controller *c, const struct drain_call *q, const struct slot_now *now)
 {
         const struct ctx_broker *b = ctx_broker(&c->ctx, q->broker_id);
-        const struct slot_waiter *w = slot_waiter_of(c->slot.cur, q->broker_id);
+        const struct slot_waiter *w = slot_waiter_of(c->drains->slot.cur, q->broker_id);
         struct stop_check sum;
 
         if (q->force || q->follows || !b ||
@@ -157,9 +157,9 @@ static void ask_done(struct controller *c, struct slot_op *op, int r)
 
 static void granted(struct controller *c, struct ctx_broker *b, struct drain_call *q)
 {
-        const struct slot_holder *h = slot_holder_of(c->slot.cur, b->id);
+        const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, b->id);
 
-        if (h && c->slot.cur->cluster_stop) {
+        if (h && c->drains->slot.cur->cluster_stop) {
                 drain_follow_slot(c);
                 drain_answer_stop(c, q);
                 return;
@@ -211,7 +211,7 @@ static void intent_done(struct controller *c, struct slot_op *op, int r)
 
 void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_call *q)
 {
-        const struct slot_holder *h = slot_holder_of(c->slot.cur, b->id);
+        const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, b->id);
         struct drain *d = b->drain;
         struct slot_now now = slot_clock(c);
         bool other;
@@ -222,7 +222,7 @@ void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_ca
                 q->id = NULL;
         }
         other = d && q->id && q->id[0] && strcmp(q->id, d->id) != 0;
-        if (q->id && q->id[0] && slot_id_is_over(c->slot.cur, q->broker_id, q->broker_epoch, q->id)) {
+        if (q->id && q->id[0] && slot_id_is_over(c->drains->slot.cur, q->broker_id, q->broker_epoch, q->id)) {
                 drain_answer(c, q, KAFKA_NONE, true); /* a late duplicate */
         } else if (d && h && h->state == SLOT_DRAINING && h->intent < q->intent && ctl_lease(c)) {
                 /* Joining a drain normally writes nothing, but the next controller needs the new intent. */
@@ -232,7 +232,7 @@ void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_ca
                 drain_answer(c, q, KAFKA_INVALID_REQUEST, false);
         } else if (d && !other && !q->cluster_stop) {
                 drain_set_texts(d, q); /* the same drain again */
-                slot_renew(c->slot.cur, b->id, &now);
+                slot_renew(c->drains->slot.cur, b->id, &now);
                 go_on(c, b, q);
         } else {
                 ask_for_slot(c, q);
@@ -245,25 +245,25 @@ void drain_serve_parked(struct controller *c)
         struct list again;
 
         list_init(&again);
-        list_splice_back(&again, &c->slot.parked);
+        list_splice_back(&again, &c->drains->slot.parked);
         while (!list_empty(&again)) {
                 struct drain_call *q = list_entry(again.next, struct drain_call, node);
-                const struct znode_slot *s = c->slot.cur;
+                const struct znode_slot *s = c->drains->slot.cur;
 
                 list_remove(&q->node);
-                slot_touch_waiter(c->slot.cur, q->broker_id, &now);
-                if (s->n_holders == 0 || s->cluster_stop || slot_holder_of(c->slot.cur, q->broker_id) ||
-                    now.mono_ms >= q->until_ms)
+                slot_touch_waiter(c->drains->slot.cur, q->broker_id, &now);
+                if (s->n_holders == 0 || s->cluster_stop ||
+                    slot_holder_of(c->drains->slot.cur, q->broker_id) || now.mono_ms >= q->until_ms)
                         drain_serve(c, q);
                 else
-                        list_push_back(&c->slot.parked, &q->node);
+                        list_push_back(&c->drains->slot.parked, &q->node);
         }
 }
 
 void drain_refuse_parked(struct controller *c)
 {
-        while (c->slot.parked.next && !list_empty(&c->slot.parked)) {
-                struct drain_call *q = list_entry(c->slot.parked.next, struct drain_call, node);
+        while (c->drains->slot.parked.next && !list_empty(&c->drains->slot.parked)) {
+                struct drain_call *q = list_entry(c->drains->slot.parked.next, struct drain_call, node);
 
                 list_remove(&q->node);
                 drain_refuse(q, KAFKA_NOT_CONTROLLER);

@@ -122,8 +122,8 @@ static void fill_drain(struct controller *c, const struct ctx_broker *b, struct 
 /* Of a broker that stops with all others, or that waits for its turn. */
 static void fill_without_drain(struct controller *c, const struct ctx_broker *b, struct drain_status *ret)
 {
-        const struct slot_holder *own = slot_holder_of(c->slot.cur, b->id);
-        const struct slot_waiter *w = slot_waiter_of(c->slot.cur, b->id);
+        const struct slot_holder *own = slot_holder_of(c->drains->slot.cur, b->id);
+        const struct slot_waiter *w = slot_waiter_of(c->drains->slot.cur, b->id);
 
         if (b->stopping && own) {
                 ret->holder = own;
@@ -148,8 +148,8 @@ void drain_status_fill(struct controller *c, int32_t broker_id, bool stale, stru
                                      .broker_epoch = b && b->alive ? b->epoch : -1,
                                      .controller_id = c->o.broker_id,
                                      .controller_epoch = c->epoch};
-        if (c->slot.cur->n_holders > 0)
-                ret->holder = &c->slot.cur->holders[0];
+        if (c->drains->slot.cur->n_holders > 0)
+                ret->holder = &c->drains->slot.cur->holders[0];
         if (!b)
                 return;
         if (b->drain) {
@@ -168,5 +168,5 @@ enum drain_state drain_state_shown(const struct controller *c, const struct ctx_
                 return b->drain->state;
         if (b->stopping)
                 return DRAIN_CLUSTER_STOP;
-        return b->alive && slot_waiter_of(c->slot.cur, b->id) ? DRAIN_WAITING : DRAIN_NONE;
+        return b->alive && slot_waiter_of(c->drains->slot.cur, b->id) ? DRAIN_WAITING : DRAIN_NONE;
 }

@@ -26,8 +26,8 @@ void leader_return_metrics_unregister(void)
 
 static void look_in(struct controller *c, int64_t ms)
 {
-        if (!c->o.no_leadership_return && !loop_timer_armed(c->return_timer))
-                loop_timer_arm(c->return_timer, ms, 0);
+        if (!c->o.no_leadership_return && !loop_timer_armed(c->drains->return_timer))
+                loop_timer_arm(c->drains->return_timer, ms, 0);
 }
 
 /* Catching up comes first. What nobody leads, or lies on a disk that failed here, holds nothing up. */
@@ -150,19 +150,19 @@ static void done(struct controller *c, struct ctx_broker *b)
 /* Returns when to look again, 0: nobody is owed anything. */
 static int64_t step(struct controller *c)
 {
-        bool hold = atomic_load(&c->n_drains) > 0 || c->slot.cur->cluster_stop || !ctl_lease(c);
+        bool hold = atomic_load(&c->n_drains) > 0 || c->drains->slot.cur->cluster_stop || !ctl_lease(c);
         int room = BATCH;
         int64_t next = 0;
 
-        for (size_t i = 0; i < c->slot.cur->n_due; i++) {
-                struct ctx_broker *b = ctx_broker(&c->ctx, c->slot.cur->due[i]);
+        for (size_t i = 0; i < c->drains->slot.cur->n_due; i++) {
+                struct ctx_broker *b = ctx_broker(&c->ctx, c->drains->slot.cur->due[i]);
                 int32_t left;
                 int n;
 
                 if (!b || !b->alive || b->drain)
                         continue;
                 next = next ? next : LOOK_MS;
-                if (!settled(c, b, hold || is_stopping(c->slot.cur, b->id)))
+                if (!settled(c, b, hold || is_stopping(c->drains->slot.cur, b->id)))
                         continue;
                 if (c->writer.multis > 0) { /* the last batch, or something more urgent */
                         next = STEP_MS;
@@ -185,20 +185,20 @@ static int on_timer(struct loop *l, void *userdata)
 
         (void)l;
         if (next > 0)
-                loop_timer_arm(c->return_timer, next, 0);
+                loop_timer_arm(c->drains->return_timer, next, 0);
         return 0;
 }
 
 int leader_return_init(struct controller *c)
 {
-        return loop_add_timer(c->loop, on_timer, c, &c->return_timer);
+        return loop_add_timer(c->loop, on_timer, c, &c->drains->return_timer);
 }
 
 void leader_return_on_dead(struct controller *c, struct ctx_broker *b)
 {
         int32_t left;
 
-        if (b->in_sync_since_ms == 0 || is_stopping(c->slot.cur, b->id))
+        if (b->in_sync_since_ms == 0 || is_stopping(c->drains->slot.cur, b->id))
                 return;
         b->in_sync_since_ms = 0;
         (void)hand_back(c, b, 0, &left); /* only counts */

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/slog.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/drain/drains.h"
 
 static void pump(struct controller *c);
 
@@ -44,7 +44,7 @@ struct slot_peer *slot_peers(struct controller *c, bool count, size_t *ret_n)
 
         while (peers && n < c->ctx.n_alive && map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
                 const struct ctx_broker *b = v;
-                bool wanted = b->alive && count && slot_holder_of(c->slot.cur, b->id);
+                bool wanted = b->alive && count && slot_holder_of(c->drains->slot.cur, b->id);
 
                 if (b->alive)
                         peers[n++] = (struct slot_peer){
@@ -58,13 +58,13 @@ struct slot_peer *slot_peers(struct controller *c, bool count, size_t *ret_n)
 
 static void publish(struct controller *c)
 {
-        atomic_store(&c->slot_holders, (int64_t)c->slot.cur->n_holders);
-        atomic_store(&c->slot_waiting, (int64_t)c->slot.cur->n_waiting);
+        atomic_store(&c->slot_holders, (int64_t)c->drains->slot.cur->n_holders);
+        atomic_store(&c->slot_waiting, (int64_t)c->drains->slot.cur->n_waiting);
 }
 
 static struct slot_op *take_first(struct controller *c)
 {
-        struct slot_op *op = list_entry(c->slot.ops.next, struct slot_op, node);
+        struct slot_op *op = list_entry(c->drains->slot.ops.next, struct slot_op, node);
 
         list_remove(&op->node);
         return op;
@@ -97,7 +97,7 @@ static void say_changes(const struct znode_slot *was, const struct znode_slot *i
 
 static void adopt(struct controller *c, const struct zk_result *res)
 {
-        struct slot *s = &c->slot;
+        struct slot *s = &c->drains->slot;
         struct znode_slot *was = s->cur;
         struct slot_op *op = take_first(c);
 
@@ -117,10 +117,10 @@ static void adopt(struct controller *c, const struct zk_result *res)
 static void on_looked(struct controller *c, const struct zk_result *res, void *arg)
 {
         (void)arg;
-        c->slot.writing = false;
+        c->drains->slot.writing = false;
         if (res->r == 0 || res->r == -ENOENT) {
-                c->slot.exists = res->r == 0;
-                c->slot.version = res->stat.version;
+                c->drains->slot.exists = res->r == 0;
+                c->drains->slot.version = res->stat.version;
                 pump(c);
         }
         /* else: the next tick tries */
@@ -130,7 +130,7 @@ static void on_parent(struct controller *c, const struct zk_result *res, void *a
 {
         (void)res; /* made, or there already: the look that follows tells */
         if (ctl_zk_get(c, ZNODE_SLOT, on_looked, arg, drop_nothing) < 0)
-                c->slot.writing = false;
+                c->drains->slot.writing = false;
 }
 
 static void look_again(struct controller *c)
@@ -138,7 +138,7 @@ static void look_again(struct controller *c)
         struct zk_op ops[] = {ctl_epoch_check(c), {.type = ZK_OP_CREATE, .path = ZNODE_STEPDOWN}};
 
         if (ctl_zk_multi(c, ops, ARRAY_SIZE(ops), on_parent, NULL, drop_nothing) < 0)
-                c->slot.writing = false;
+                c->drains->slot.writing = false;
 }
 
 static void on_written(struct controller *c, const struct zk_result *res, void *arg)
@@ -147,7 +147,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
 
         (void)arg;
         if (res->r == 0) {
-                c->slot.writing = false;
+                c->drains->slot.writing = false;
                 adopt(c, res);
                 return;
         }
@@ -160,7 +160,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
                 look_again(c);
                 return;
         }
-        c->slot.writing = false;
+        c->drains->slot.writing = false;
         slog_error("drain-slot-not-written", "ZooKeeper refuses the drain slot", SL_ERR(res->r));
         op = take_first(c);
         op->done(c, op, -EIO);
@@ -170,7 +170,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
 static int submit(struct controller *c)
 {
         cleanup_with(buf_donep) struct buf out = {0};
-        struct slot *s = &c->slot;
+        struct slot *s = &c->drains->slot;
         struct slot_now now = slot_clock(c);
         struct zk_op ops[] = {
                 ctl_epoch_check(c),
@@ -188,7 +188,7 @@ static int submit(struct controller *c)
 
 static void pump(struct controller *c)
 {
-        struct slot *s = &c->slot;
+        struct slot *s = &c->drains->slot;
 
         while (!s->writing && !list_empty(&s->ops) && ctl_is_active(c) && ctl_lease(c)) {
                 struct slot_op *op = list_entry(s->ops.next, struct slot_op, node);
@@ -209,7 +209,7 @@ static void pump(struct controller *c)
 
 void slot_submit(struct controller *c, struct slot_op *op)
 {
-        list_push_back(&c->slot.ops, &op->node);
+        list_push_back(&c->drains->slot.ops, &op->node);
         pump(c);
 }
 
@@ -240,7 +240,7 @@ bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const
 
 int slot_describe(const struct controller *c, struct arena *a, struct slot_view *ret)
 {
-        const struct znode_slot *s = c->slot.cur;
+        const struct znode_slot *s = c->drains->slot.cur;
         struct slot_holder *holders = arena_alloc(a, s->n_holders + 1, sizeof(*holders));
         size_t n = 0;
 
@@ -276,15 +276,16 @@ static void settle_done(struct controller *c, struct slot_op *op, int r)
 {
         (void)op;
         (void)r; /* looked at again with the next tick */
-        c->slot.settling = false;
+        c->drains->slot.settling = false;
 }
 
 void slot_settle_soon(struct controller *c)
 {
-        if (c->slot.settling || (c->slot.cur->n_holders == 0 && c->slot.cur->n_waiting == 0))
+        if (c->drains->slot.settling ||
+            (c->drains->slot.cur->n_holders == 0 && c->drains->slot.cur->n_waiting == 0))
                 return;
-        c->slot.settling = true;
-        slot_submit(c, &c->slot.settle);
+        c->drains->slot.settling = true;
+        slot_submit(c, &c->drains->slot.settle);
 }
 
 void slot_tick(struct controller *c)
@@ -305,7 +306,7 @@ struct slot_loading {
 static void on_read(struct controller *c, const struct zk_result *res, void *arg)
 {
         struct slot_loading *l = arg;
-        struct slot *s = &c->slot;
+        struct slot *s = &c->drains->slot;
         struct slot_now now = slot_clock(c);
         int r;
 
@@ -344,7 +345,7 @@ void slot_load(struct controller *c, ctl_drop_fn loaded, void *arg)
 
 int slot_init(struct controller *c)
 {
-        struct slot *s = &c->slot;
+        struct slot *s = &c->drains->slot;
 
         list_init(&s->ops);
         list_init(&s->parked);
@@ -356,7 +357,7 @@ int slot_init(struct controller *c)
 
 void slot_forget(struct controller *c)
 {
-        struct slot *s = &c->slot;
+        struct slot *s = &c->drains->slot;
 
         s->writing = false;
         while (s->ops.next && !list_empty(&s->ops)) {
@@ -376,6 +377,6 @@ void slot_forget(struct controller *c)
 
 void slot_free(struct controller *c)
 {
-        free(c->slot.cur);
-        free(c->slot.next);
+        free(c->drains->slot.cur);
+        free(c->drains->slot.next);
 }

@@ -1,7 +1,7 @@
 /* The time by which the drain slot is judged; in a file of its own, so that tests can move it for all who
  * ask. */
 #include "base/clock.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/drain/drains.h"
 
 struct slot_now slot_clock(const struct controller *c)
 {

@@ -2,7 +2,7 @@
  * thread; changes nothing. Internal to controller/. */
 #pragma once
 
-#include "controller/engine/controller_internal.h"
+#include "controller/drain/drains.h"
 #include "controller/model/stop_check_core.h"
 
 /* Judge every partition that @b hosts. Up to @max partitions a risk are listed, in no order; lists and all

@@ -8,7 +8,6 @@
 #include "base/parse.h"
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
-#include "controller/drain/leader_return.h"
 
 struct broker_waiter {
         struct list node;
@@ -84,7 +83,7 @@ static void on_dead(struct controller *c, struct ctx_broker *b)
         ctl_log_change(c, "Broker %d is gone; it hosted %zu replicas and led %d partitions", (int)b->id,
                        b->n_hosted, (int)b->leaders);
         sender_free(c, TAKE_PTR(b->sender), false);
-        leader_return_on_dead(c, b);
+        c->events->broker_leaving(c, b);
         ctx_broker_set_dead(&c->ctx, b);
         for (size_t i = 0; i < b->n_hosted; i++) {
                 struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
@@ -108,9 +107,7 @@ static void on_dead(struct controller *c, struct ctx_broker *b)
                         writer_mark(c, p, WRITER_URGENT);
         }
         /* Last: a partition it could not hand over is now an ordinary case of a dead leader. */
-        drain_clear(c, b, "its broker is gone");
-        b->stopping = false;
-        slot_settle_soon(c);
+        c->events->broker_down(c, b);
 }
 
 void brokers_start_sender(struct controller *c, struct ctx_broker *b)
@@ -148,10 +145,7 @@ static void on_alive(struct controller *c, struct ctx_broker *b, struct found *f
                 replica_set_state(c, p, s, REPLICA_ONLINE);
                 writer_mark(c, p, WRITER_URGENT);
         }
-        deletion_resume(c, b);
-        leader_return_on_back(c, b);
-        drain_schedule(c); /* what other drains wait for may come back with it */
-        slot_settle_soon(c);
+        c->events->broker_up(c, b);
 }
 
 static struct found *find(struct reading *r, int32_t id)

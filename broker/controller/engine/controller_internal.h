@@ -1,10 +1,10 @@
-/* Shared by the files of the controller; nobody outside controller/ includes it. Everything here runs on the
+/* The controller's engine; nobody outside controller/ includes it. Everything here runs on the
  * controller's thread unless it says otherwise.
  *
  *   elector  who is controller: /controller, /controller_epoch        loader   reads topics and states
  *   brokers  /brokers/ids: who lives                                  writer   decides and writes, in multis
  *   sender   one a live broker: LeaderAndIsr, UpdateMetadata, StopReplica
- *   drain    what drains still need        topics, deletion, alter    requests of the outside
+ *   alter    ISR changes that leaders propose                         events   calls to drain/ and topics/
  *
  * Partitions are handled level-triggered: whatever happened, a partition that may need something is marked
  * (writer_mark), and the writer looks at the state of the moment when it builds the next multi (R17). Nothing
@@ -18,10 +18,9 @@
 
 #include "base/loop.h"
 #include "base/metrics.h"
-#include "controller/model/context.h"
 #include "controller/controller.h"
-#include "controller/model/drain_core.h"
-#include "controller/model/slot_core.h"
+#include "controller/engine/events.h"
+#include "controller/model/context.h"
 
 /*
  *                     registered              gone              won             loaded
@@ -40,17 +39,6 @@ enum ctl_state {
         N_CTL_STATES
 };
 
-/* One-shot ZooKeeper watches, each armed with the read that consumes its change. */
-enum ctl_watch_kind {
-        WATCH_CONTROLLER,
-        WATCH_BROKERS,
-        WATCH_TOPICS,
-        WATCH_DELETIONS,
-        WATCH_ELECTIONS,
-        WATCH_REASSIGNMENTS,
-        WATCH_LOG_DIRS,
-        N_CTL_WATCHES
-};
 #define WRITER_MAX_PARTITIONS   250 /* a multi */
 #define WRITER_PACED_PARTITIONS 100 /* a multi of writes that are paced: smaller steps, shorter gaps */
 #define WRITER_MAX_BYTES        (256 * 1024) /* a multi */
@@ -73,14 +61,6 @@ struct writer {
         struct loop_timer *retry;
 };
 
-/* A znode by which a tool asks for something: read when it appears, deleted when it has been done. */
-struct tool_znode {
-        bool reading, again, writing;
-        bool pending; /* @list is what it asks for */
-        int32_t version;
-        struct znode_partition_list list;
-};
-
 struct dir_events { /* reports of failed log directories */
         bool reading, again;
         size_t pending; /* reads under way */
@@ -98,29 +78,12 @@ struct topic_settings {
         size_t left; /* partitions below this index: their topics are still to be read */
 };
 
-/* Changes of the drain slot are made one after another: the next one starts from what the last has written.
- */
-struct slot_op {
-        struct list node;
-        /* Change @next, a copy of what holds now. False: nothing is to be written. */
-        bool (*apply)(struct controller *c, struct slot_op *op, struct znode_slot *next);
-        /* 0: it holds now. -EIO: ZooKeeper refuses. -ECANCELED: the term is over. Called exactly once. */
-        void (*done)(struct controller *c, struct slot_op *op, int r);
-};
-
-struct slot {
-        struct znode_slot *cur, *next; /* as in ZooKeeper; what is being written */
-        struct list ops;               /* slot_op; the first one is being written while `writing` */
-        bool writing, settling;
-        bool exists;
-        int32_t version;
-        struct list parked; /* drain_call: ControlledShutdown requests that wait for the slot */
-        struct slot_op settle;
-};
-
 struct controller {
         struct controller_options o;
         struct controller_ops ops;
+        const struct controller_events *events;
+        struct drains *drains;      /* opaque outside drain/ */
+        struct topic_admin *topics; /* opaque outside topics/ */
         char *listener;
         struct zk *zk;
         struct loop *loop;
@@ -162,43 +125,24 @@ struct controller {
         struct ctx ctx;
         struct writer writer;
         struct brokers brokers;
-        struct slot slot;
-        struct list alters;    /* alter_request */
-        struct list creations; /* create_request */
-        struct list deletions; /* delete_request */
-        int n_waiting;         /* requests of all kinds, and how many partitions those that create want */
-        int64_t partitions_waiting;
-        struct map *claimed;        /* topic_name_fold() of a name that is being written -> its create_item */
-        struct list elections;      /* elect_request */
-        struct list growths;        /* grow_request */
-        struct list moves;          /* reassign_request */
-        struct list configs;        /* config_request */
-        int64_t config_purge_at_ms; /* old notifications of configuration changes are not looked for before */
-        struct list moving;         /* ctx_partition whose reassignment has something to be done */
-        uint64_t moves_pass;
-        struct tool_znode elections_znode, moves_znode;
+        struct list alters; /* alter_request */
+        struct list moving; /* ctx_partition whose reassignment has something to be done */
         struct dir_events dir_events;
         struct topic_settings settings;
-        struct loop_timer *rebalance;
         struct map *topic_watches; /* topic name -> watched; of any term */
         size_t topic_watch_bytes;
         size_t topic_poll; /* the partition index at which the search for unwatched topics goes on */
         struct loop_task progress_task;
         bool progress_posted;
-        int64_t drain_step_us; /* what the last step took, and when it ended */
-        int64_t drain_step_at_us;
-        struct loop_timer *drain_timer;
-        struct drain_history *history;     /* drain_history.c */
         struct recovery_metrics *recovery; /* NULL while no partition is offline */
-        struct loop_timer *return_timer;
-        struct { /* controller_stop() waits for the deletion of /controller */
+        struct {                           /* controller_stop() waits for the deletion of /controller */
                 pthread_mutex_t lock;
                 pthread_cond_t done_cond;
                 bool done; /* under lock */
         } farewell;
 };
 
-/* --- controller.c --- */
+/* --- term.c --- */
 void ctl_set_state(struct controller *c, enum ctl_state to);
 static inline bool ctl_is_active(const struct controller *c)
 {
@@ -289,12 +233,6 @@ void brokers_start_sender(struct controller *c, struct ctx_broker *b);
  * @done. */
 typedef void (*loader_done_fn)(struct controller *c);
 int loader_start(struct controller *c, char **names, size_t n, loader_done_fn done) must_check;
-/* watchers.c */
-void loader_load_all(struct controller *c); /* after an election; ends with CTL_ACTIVE */
-void loader_on_topics_changed(struct controller *c);
-/* Removed by somebody without asking: it is forgotten, and brokers keep its data. */
-void loader_on_topic_vanished(struct controller *c, struct ctx_topic *t);
-void loader_on_deletions_changed(struct controller *c);
 
 /* --- state.c: the one setter of each --- */
 void partition_set_state(struct controller *c, struct ctx_partition *p, enum partition_state to);
@@ -391,6 +329,17 @@ size_t sender_untold(const struct sender *s);          /* partitions of which it
 void sender_announce(struct controller *c, struct ctx_partition *p, int32_t old_leader);
 void sender_announce_metadata(struct controller *c, struct ctx_partition *p);
 
+struct sender_mark {
+        int32_t broker_id;
+        int64_t epoch;
+        uint64_t lai, um;
+};
+
+/* What is queued for each live broker now. Caller frees *ret. -ENOMEM. */
+int sender_marks_take(struct controller *c, struct sender_mark **ret, size_t *ret_n) must_check;
+/* Has each of them, as far as it still lives, acknowledged that? */
+bool sender_marks_passed(const struct controller *c, const struct sender_mark *marks, size_t n);
+
 /* --- requests.c: what is sent, from the state of the moment; in @a, valid as long as it --- */
 struct leader_and_isr_request;
 struct update_metadata_request;
@@ -401,54 +350,6 @@ int request_um(struct controller *c, const struct ctx_broker *to, struct ctx_par
                size_t n, struct arena *a, struct update_metadata_request *ret) must_check;
 int request_stop(struct controller *c, const struct ctx_broker *to, struct ctx_partition *const *items,
                  size_t n, struct arena *a, struct stop_replica_request *ret) must_check;
-
-/* --- drain.c --- */
-void drain_schedule(struct controller *c); /* look at all drains soon */
-enum drain_state drain_state_shown(const struct controller *c, const struct ctx_broker *b);
-void drain_run(struct controller *c);                                          /* look at all drains now */
-void drain_clear(struct controller *c, struct ctx_broker *b, const char *why); /* broker gone or restarted */
-void drain_forget(struct controller *c);
-void drain_on_stopped(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, int16_t error);
-void drain_on_moved(struct controller *c, int32_t old_leader);
-void drain_on_written(struct controller *c, struct ctx_partition *p);
-void drain_feed(struct controller *c); /* cheap: go on with followers as far as there is room */
-int drain_init(struct controller *c) must_check;
-
-/* Restore the drains of the slot's holders, before anybody is elected (R28). */
-void drain_resume_all(struct controller *c);
-/* Drains follow the slot: one that does not hold it any more ends. */
-void drain_follow_slot(struct controller *c);
-void drain_serve_parked(struct controller *c); /* the slot has changed */
-void drain_refuse_parked(struct controller *c);
-
-/* --- slot.c --- */
-int slot_init(struct controller *c) must_check;
-void slot_load(struct controller *c, ctl_drop_fn loaded, void *arg); /* read it; then @loaded(@arg) */
-void slot_submit(struct controller *c, struct slot_op *op); /* it will be made, and @op->done called */
-void slot_tick(struct controller *c);                       /* leases, and what brokers did */
-/* Copies the holders into @a, without those whose release is due but not yet written. -ENOMEM. */
-int slot_describe(const struct controller *c, struct arena *a, struct slot_view *ret) must_check;
-/* slot_settle(), then slot_release_empty() for holders without replicas. True: @s must be written. */
-bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
-                         size_t n_peers, const struct slot_now *now);
-void slot_settle_soon(struct controller *c);
-void slot_forget(struct controller *c);
-void slot_free(struct controller *c);
-struct slot_now slot_clock(const struct controller *c); /* slot_clock.c */
-/* All live brokers; caller frees. NULL: no memory. */
-struct slot_peer *slot_peers(struct controller *c, bool count_missing, size_t *ret_n) must_check;
-
-/* --- topics.c, deletion.c --- */
-void topics_progress(struct controller *c);
-void topics_forget(struct controller *c);
-void deletion_begin(struct controller *c, struct ctx_topic *t);
-void deletion_resume(struct controller *c, struct ctx_broker *b); /* its broker is back */
-void deletion_progress(struct controller *c);
-void deletion_on_assigned(struct controller *c, struct ctx_topic *t); /* it has got replicas meanwhile */
-void deletion_forget(struct controller *c);
-void deletion_forget_topic(struct controller *c,
-                           struct ctx_topic *t); /* out of memory, answered where waited for */
-void deletion_on_stopped(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, int16_t error);
 
 /* --- topic_znode.c: what /brokers/topics/T says after its creation --- */
 struct topic_change { /* one partition's assignment as it is to be */
@@ -486,51 +387,13 @@ typedef void (*znode_tree_fn)(struct controller *c, void *arg, int r);
  * the term ends before, @drop gets @arg instead. */
 void znode_tree_remove(struct controller *c, const char *path, znode_tree_fn fn, void *arg, ctl_drop_fn drop);
 
-/* --- tool_znode.c --- */
-void tool_znode_forget(struct tool_znode *z);
-/* Look at the znode at @path; @take gets what it asks for, in z->list. Garbage is said and deleted
- * (KAFKA-990). */
-void tool_znode_read(struct controller *c, enum ctl_watch_kind kind);
-/* z->list is what is left to be done: write it, or delete the node when there is nothing. */
-void tool_znode_write(struct controller *c, enum ctl_watch_kind kind);
-
 /* --- log_dirs.c --- */
 void log_dirs_on_changed(struct controller *c);
 void log_dirs_forget(struct controller *c); /* resignation */
 
-/* --- elections.c, rebalance.c --- */
-void elections_on_znode(struct controller *c);
-void elections_take_znode(struct controller *c);
-void elections_progress(struct controller *c);
-void elections_forget(struct controller *c);
-int rebalance_init(struct controller *c) must_check;
-void rebalance_start(struct controller *c);
-
-/* --- partitions.c --- */
-void growths_progress(struct controller *c);
-void growths_forget(struct controller *c);
-
-/* --- reassign.c, reassign_api.c --- */
-void reassign_on_znode(struct controller *c);
-void reassign_take_znode(struct controller *c);
-void reassign_load(struct controller *c); /* the topics have been read */
-void reassign_progress(struct controller *c);
-void reassign_answer(struct controller *c); /* requests that wait */
-void reassign_forget(struct controller *c);
-void reassign_on_deleted(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, int16_t error);
-bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s);
-/* Make @ids the target of @p (empty: what it was before). A Kafka error and its sentence. */
-int16_t reassign_want(struct controller *c, struct ctx_partition *p, const int32_t *ids, int32_t n,
-                      char error[256]);
-
-/* --- configs.c --- */
-void configs_forget(struct controller *c);
-/* The setting @name of @scope as it is where nothing is set; false: there is none. */
-bool config_setting_find(const struct controller *c, enum config_scope scope, const char *name,
-                         struct config_setting *ret);
-
+/* --- controller_metrics.c --- */
 void controller_metrics_register(struct controller *c);
-void controller_metrics_unregister(struct controller *c);
+bool controller_metrics_unregister(struct controller *c); /* false: they show another controller */
 /* What of a broker's request is over. */
 enum ctl_stale_epoch { STALE_BROKER_EPOCH, STALE_LEADER_EPOCH, STALE_PARTITION_EPOCH, N_STALE_EPOCHS };
 extern struct metric controller_metric_stale[N_STALE_EPOCHS];

@@ -1,7 +1,5 @@
 /* What the controller counts. */
 #include "controller/engine/controller_internal.h"
-#include "controller/drain/drain_history.h"
-#include "controller/drain/leader_return.h"
 
 struct metric controller_metric_elections[N_ELECTION_KINDS] = {
 #define ELECTIONS(kind, label)                                                                               \
@@ -44,7 +42,7 @@ COUNTER(controller_metric_slot_expired, "stepdown_drain_slot_expired_total",
 
 static int64_t read_active(void *userdata)
 {
-        return controller_is_active(userdata);
+        return atomic_load(&((struct controller *)userdata)->active);
 }
 
 static int64_t read_atomic(void *userdata)
@@ -94,8 +92,6 @@ void controller_metrics_register(struct controller *c)
                                     [GAUGE_SLOT] = &c->slot_holders,
                                     [GAUGE_WAITING] = &c->slot_waiting};
 
-        drain_history_metrics_register();
-        leader_return_metrics_register();
         for (size_t i = 1; i < N_ELECTION_KINDS; i++)
                 metrics_register(&controller_metric_elections[i]);
         for (size_t i = 0; i < N_STALE_EPOCHS; i++)
@@ -109,7 +105,7 @@ void controller_metrics_register(struct controller *c)
         }
 }
 
-void controller_metrics_unregister(struct controller *c)
+bool controller_metrics_unregister(struct controller *c)
 {
         struct metric *counters[] = {&controller_metric_writes,        &controller_metric_write_conflicts,
                                      &controller_metric_fenced,        &controller_metric_sent,
@@ -117,9 +113,7 @@ void controller_metrics_unregister(struct controller *c)
                                      &controller_metric_slot_refusals, &controller_metric_slot_expired};
 
         if (gauges[GAUGE_ACTIVE].userdata != c)
-                return;
-        drain_history_metrics_unregister();
-        leader_return_metrics_unregister();
+                return false;
         for (size_t i = 1; i < N_ELECTION_KINDS; i++)
                 metrics_unregister(&controller_metric_elections[i]);
         for (size_t i = 0; i < N_STALE_EPOCHS; i++)
@@ -129,4 +123,5 @@ void controller_metrics_unregister(struct controller *c)
         for (size_t i = 0; i < N_GAUGES; i++)
                 metrics_unregister(&gauges[i]);
         gauges[GAUGE_ACTIVE].userdata = NULL;
+        return true;
 }

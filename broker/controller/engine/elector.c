@@ -248,7 +248,7 @@ static void won(struct controller *c, int32_t epoch, const struct zk_stat *stat)
                     SL_INT("epoch", epoch));
         ctl_set_state(c, CTL_LOADING);
         elector_check(c); /* arms the watch, publishes our own address */
-        loader_load_all(c);
+        c->events->elected(c);
 }
 
 /* After a lost reply: was it applied? The session, the value and the version together can only be ours. */

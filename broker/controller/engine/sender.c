@@ -11,8 +11,8 @@
 
 #include "base/slog.h"
 #include "client/kclient.h"
+#include "controller/engine/controller_internal.h"
 #include "controller/engine/recovery.h"
-#include "controller/topics/topics_internal.h"
 #include "wire/error.h"
 #include "wire/leader_and_isr.h"
 #include "wire/stop_replica.h"
@@ -374,14 +374,7 @@ static void settle_stop(struct sender *s, const struct stop_replica_response *re
 
                 if (!slot)
                         continue;
-                /* A drain's, sent before the topic's deletion began, has deleted nothing: the next one does.
-                 */
-                if (p->topic->deleting && slot->delete_in_flight)
-                        deletion_on_stopped(s->c, p, slot, error);
-                else if (slot->delete_in_flight)
-                        reassign_on_deleted(s->c, p, slot, error);
-                if (!p->topic->deleting && slot->stop_sent)
-                        drain_on_stopped(s->c, p, slot, error);
+                s->c->events->replica_stopped(s->c, p, slot, error);
         }
 }
 

@@ -220,8 +220,7 @@ static void on_reread(struct controller *c, const struct zk_result *res, void *a
         r = znode_topic_decode(res->data ? res->data : "", res->data_len, &z);
         if (r >= 0 && !uuid_is_zero(&z.id) && !uuid_equal(&z.id, &t->id)) {
                 znode_topic_done(&z);
-                loader_on_topic_vanished(c, t); /* another one has its name */
-                loader_on_topics_changed(c);
+                c->events->topic_replaced(c, t);
                 return;
         }
         r = take_znode(c, t, res, &z, r);
@@ -317,8 +316,8 @@ static void on_rewritten(struct controller *c, const struct zk_result *res, void
                         r = follow(c, t, rw->changes[i].partition, rw->changes[i].to, rw->changes[i].n);
                 if (r < 0)
                         ctl_resign_soon(c, "out of memory for an assignment");
-                else if (t->deleting)
-                        deletion_on_assigned(c, t);
+                else
+                        c->events->topic_assigned(c, t);
         }
         if (t->read_again) {
                 t->read_again = false;

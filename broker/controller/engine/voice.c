@@ -35,7 +35,7 @@ void voice_heard(struct controller *c, struct ctx_broker *b)
         if (was == VOICE_SILENT)
                 slog_notice("broker-answers", "a broker answers again, and may take over leadership",
                             SL_INT("broker", b->id));
-        drain_schedule(c);
+        c->events->broker_responds(c);
 }
 
 void voice_check(struct controller *c)

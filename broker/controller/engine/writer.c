@@ -291,8 +291,8 @@ void writer_apply(struct controller *c, struct writer_plan *pl, int32_t version)
                 sender_announce(c, p, pl->old_leader);
         }
         if (pl->to.kind == ELECTION_DRAIN)
-                drain_on_moved(c, pl->old_leader);
-        drain_on_written(c, p);
+                c->events->leader_drained(c, pl->old_leader);
+        c->events->partition_written(c, p);
         writer_release(c, p);
 }
 

@@ -24,13 +24,6 @@ struct watched {
 #define TOPIC_WATCH_BYTES(topic) (strlen(ZNODE_TOPICS) + strlen(topic) + 32)
 #define MAX_TOPIC_WATCH_BYTES    ((size_t)512 * 1024)
 
-static void (*const watch_fns[N_CTL_WATCHES])(struct controller *c) = {
-        [WATCH_CONTROLLER] = elector_check,        [WATCH_BROKERS] = brokers_refresh,
-        [WATCH_TOPICS] = loader_on_topics_changed, [WATCH_DELETIONS] = loader_on_deletions_changed,
-        [WATCH_ELECTIONS] = elections_on_znode,    [WATCH_REASSIGNMENTS] = reassign_on_znode,
-        [WATCH_LOG_DIRS] = log_dirs_on_changed,
-};
-
 static void deliver(struct zk_call *call, const struct zk_result *res)
 {
         if (call->term != call->c->term)
@@ -80,7 +73,7 @@ static void on_watch(const char *path, void *userdata)
         if (topic)
                 topic_changed(c, topic);
         else
-                watch_fns[kind](c);
+                c->events->znode_changed[kind](c);
 }
 
 /* A read that failed has armed nothing; exists() of a missing node has. */

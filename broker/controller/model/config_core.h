@@ -1,7 +1,7 @@
 /* One resource's configuration, and what a request makes of it (KIP-339). Pure. */
 #pragma once
 
-#include "controller/controller.h"
+#include "controller/model/types.h"
 #include "wire/incremental_alter_configs.h"
 #include "zk/znode.h"
 

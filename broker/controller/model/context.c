@@ -638,3 +638,17 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                 .n_replicas = n,
         };
 }
+
+/* As long as one of those that are to leave leads, for want of anybody else, all stay, as election_core.c has
+ * it: a leader has to hear of its epochs. */
+bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s)
+{
+        if (!p->finishing || !s->removing)
+                return false;
+        if (p->leader < 0 && ctx_in_isr(p, s->broker_id))
+                return false; /* recovery needs its log report */
+        for (uint16_t i = 0; i < p->n_slots; i++)
+                if (p->slots[i].removing && p->slots[i].broker_id == p->leader)
+                        return false;
+        return true;
+}

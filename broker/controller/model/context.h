@@ -213,3 +213,5 @@ bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p);
 /* Fill an election's input; @replicas has room for ZNODE_MAX_REPLICAS entries and must outlive @ret. */
 void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool unclean,
                         struct election_replica *replicas, struct election_input *ret);
+/* Whether a finishing reassignment removes the replica now. */
+bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s);

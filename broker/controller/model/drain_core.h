@@ -1,7 +1,7 @@
 /* What a drain has still to do for one partition, and why it has not (D5). Pure. */
 #pragma once
 
-#include "controller/controller.h"
+#include "controller/model/types.h"
 #include "controller/model/election_core.h"
 
 /* One partition hosted by the broker that drains. */

@@ -138,9 +138,9 @@ static void purge(struct controller *c)
 {
         int64_t now = loop_now_ms(c->loop);
 
-        if (now < c->config_purge_at_ms)
+        if (now < c->topics->config_purge_at_ms)
                 return;
-        c->config_purge_at_ms = now + PURGE_EVERY_MS;
+        c->topics->config_purge_at_ms = now + PURGE_EVERY_MS;
         (void)!ctl_zk_children(c, ZNODE_CONFIG_CHANGES, N_CTL_WATCHES, on_notifications, NULL);
 }
 
@@ -412,15 +412,15 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
                 requests_answer(&q->w);
                 return;
         }
-        requests_wait_begin(c, &c->configs, &q->w.node);
+        requests_wait_begin(c, &c->topics->configs, &q->w.node);
         begin(c, q, seen);
 }
 
 void configs_forget(struct controller *c)
 {
-        c->config_purge_at_ms = 0;
-        while (!list_empty(&c->configs)) {
-                struct config_request *q = list_entry(c->configs.next, struct config_request, w.node);
+        c->topics->config_purge_at_ms = 0;
+        while (!list_empty(&c->topics->configs)) {
+                struct config_request *q = list_entry(c->topics->configs.next, struct config_request, w.node);
 
                 for (int32_t i = 0; i < q->n_items; i++)
                         if (!q->items[i].done)

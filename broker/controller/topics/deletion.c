@@ -367,7 +367,7 @@ void deletion_progress(struct controller *c)
                 if (t->delete_step == STEP_STOPPING && all_deleted(c, t) && ctl_lease(c))
                         removal_begin(c, t);
         }
-        list_for_each_safe (it, tmp, &c->deletions) {
+        list_for_each_safe (it, tmp, &c->topics->deletions) {
                 struct delete_request *q = list_entry(it, struct delete_request, w.node);
 
                 q->w.open++;
@@ -392,8 +392,9 @@ void deletion_progress(struct controller *c)
  * might no longer find the topic. */
 void deletion_forget(struct controller *c)
 {
-        while (!list_empty(&c->deletions)) {
-                struct delete_request *q = list_entry(c->deletions.next, struct delete_request, w.node);
+        while (!list_empty(&c->topics->deletions)) {
+                struct delete_request *q =
+                        list_entry(c->topics->deletions.next, struct delete_request, w.node);
 
                 for (int32_t i = 0; i < q->n_items; i++)
                         if (!q->items[i].done && q->items[i].writing)
@@ -478,7 +479,7 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
         }
         if (refused == KAFKA_NONE) {
                 q->deadline_ms = requests_deadline(c, q->req->timeout_ms);
-                requests_wait_begin(c, &c->deletions, &q->w.node);
+                requests_wait_begin(c, &c->topics->deletions, &q->w.node);
         }
         q->w.open = n + 1;
         q->n_items = q->res.responses.n = n;

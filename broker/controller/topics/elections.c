@@ -156,9 +156,9 @@ static void progress_request(struct controller *c, struct elect_request *q)
 
 void elections_forget(struct controller *c)
 {
-        tool_znode_forget(&c->elections_znode);
-        while (!list_empty(&c->elections)) {
-                struct elect_request *q = list_entry(c->elections.next, struct elect_request, w.node);
+        tool_znode_forget(&c->topics->elections_znode);
+        while (!list_empty(&c->topics->elections)) {
+                struct elect_request *q = list_entry(c->topics->elections.next, struct elect_request, w.node);
 
                 for (size_t i = 0; i < q->n_items; i++)
                         if (q->items[i].waiting)
@@ -268,7 +268,7 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
                 return;
         }
         q->deadline_ms = requests_deadline(c, q->req->timeout_ms);
-        requests_wait_begin(c, &c->elections, &q->w.node);
+        requests_wait_begin(c, &c->topics->elections, &q->w.node);
         for (size_t i = 0; i < q->n_items; i++)
                 begin_item(c, &q->items[i], type);
         ctl_progress(c);
@@ -304,7 +304,7 @@ static struct ctx_partition *partition_of(struct controller *c, const struct zno
  * other (R56: who is not in sync stays a follower; run it again later). KAFKA-840: also after an election. */
 void elections_take_znode(struct controller *c)
 {
-        const struct znode_partition_list *l = &c->elections_znode.list;
+        const struct znode_partition_list *l = &c->topics->elections_znode.list;
 
         for (size_t i = 0; i < l->n; i++) {
                 struct ctx_partition *p = partition_of(c, &l->items[i]);
@@ -331,7 +331,7 @@ void elections_take_znode(struct controller *c)
 
 static void progress_znode(struct controller *c)
 {
-        struct tool_znode *z = &c->elections_znode;
+        struct tool_znode *z = &c->topics->elections_znode;
 
         if (!z->pending || z->writing)
                 return;
@@ -354,6 +354,6 @@ void elections_on_znode(struct controller *c)
 void elections_progress(struct controller *c)
 {
         progress_znode(c);
-        list_for_each_safe (it, tmp, &c->elections)
+        list_for_each_safe (it, tmp, &c->topics->elections)
                 progress_request(c, list_entry(it, struct elect_request, w.node));
 }

@@ -84,7 +84,7 @@ static int16_t check_amount(const struct controller *c, const struct grow_item *
                                PARTITIONS_MAX_PER_REQUEST);
                 return KAFKA_POLICY_VIOLATION;
         }
-        if (c->partitions_waiting + more > PARTITIONS_MAX_WAITING) {
+        if (c->topics->partitions_waiting + more > PARTITIONS_MAX_WAITING) {
                 (void)snprintf(error, ASSIGNMENT_TEXT_SIZE,
                                "too many partitions are being created; ask again");
                 return KAFKA_REQUEST_TIMED_OUT;
@@ -193,8 +193,8 @@ static int16_t place(struct controller *c, const struct grow_item *it, const str
 /* The request may have been answered meanwhile; its items are found again by the topic. */
 static void on_rewritten(struct controller *c, struct ctx_topic *t, const struct topic_rewrite *rw, int r)
 {
-        c->partitions_waiting -= (int64_t)rw->n;
-        list_for_each_safe (node, tmp, &c->growths) {
+        c->topics->partitions_waiting -= (int64_t)rw->n;
+        list_for_each_safe (node, tmp, &c->topics->growths) {
                 struct grow_request *q = list_entry(node, struct grow_request, w.node);
 
                 q->w.open++;
@@ -260,7 +260,7 @@ static void try_item(struct controller *c, struct grow_item *it)
         code = it->in->assignments.n >= 0 ? take_manual(c, it, t, rw, error) : place(c, it, t, rw, error);
         if (code == KAFKA_NONE && !it->q->req->validate_only && ctl_lease(c)) {
                 rw->done = on_rewritten;
-                c->partitions_waiting += (int64_t)rw->n;
+                c->topics->partitions_waiting += (int64_t)rw->n;
                 it->q->n_partitions += (int64_t)rw->n;
                 it->state = GROW_WRITING;
                 topic_rewrite(c, t, rw);
@@ -318,7 +318,7 @@ static void progress_item(struct controller *c, struct grow_item *it)
 
 void growths_progress(struct controller *c)
 {
-        list_for_each_safe (node, tmp, &c->growths) {
+        list_for_each_safe (node, tmp, &c->topics->growths) {
                 struct grow_request *q = list_entry(node, struct grow_request, w.node);
 
                 q->w.open++; /* it must not go while its items are walked */
@@ -331,8 +331,8 @@ void growths_progress(struct controller *c)
 /* Partitions that are in ZooKeeper are reported as added: the next controller would reject a retry. */
 void growths_forget(struct controller *c)
 {
-        while (!list_empty(&c->growths)) {
-                struct grow_request *q = list_entry(c->growths.next, struct grow_request, w.node);
+        while (!list_empty(&c->topics->growths)) {
+                struct grow_request *q = list_entry(c->topics->growths.next, struct grow_request, w.node);
 
                 for (int32_t i = 0; i < q->n_items; i++)
                         if (q->items[i].state == GROW_TO_WRITE || q->items[i].state == GROW_WRITING)
@@ -396,7 +396,7 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
         }
         if (refused == KAFKA_NONE) {
                 q->deadline_ms = requests_deadline(c, q->req->timeout_ms);
-                requests_wait_begin(c, &c->growths, &q->w.node);
+                requests_wait_begin(c, &c->topics->growths, &q->w.node);
         }
         q->w.open = n + 1;
         q->n_items = q->res.results.n = n;

@@ -16,7 +16,7 @@
 
 #include "base/slog.h"
 #include "controller/model/assignment_core.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/topics/topic_admin.h"
 #include "wire/error.h"
 
 /* After that the replica stays where it is until its broker is started again. */
@@ -153,20 +153,6 @@ static bool taken_away(const struct ctx_partition *p)
 static bool removed(const struct controller *c, const struct ctx_partition *p)
 {
         return !p->in_flight && !p->renew && ctx_partition_online(&c->ctx, p) && taken_away(p);
-}
-
-/* As long as one of those that are to leave leads, for want of anybody else, all stay, as election_core.c has
- * it: a leader has to hear of its epochs. */
-bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s)
-{
-        if (!p->finishing || !s->removing)
-                return false;
-        if (p->leader < 0 && ctx_in_isr(p, s->broker_id))
-                return false; /* recovery needs its log report */
-        for (uint16_t i = 0; i < p->n_slots; i++)
-                if (p->slots[i].removing && p->slots[i].broker_id == p->leader)
-                        return false;
-        return true;
 }
 
 /* A broker that is gone is not waited for; should it return, nobody asks it to serve this replica. */
@@ -331,7 +317,7 @@ static bool pending(struct controller *c, const struct znode_partition *item)
 /* /admin/reassign_partitions without what is done (R60). */
 static void shorten_znode(struct controller *c)
 {
-        struct tool_znode *z = &c->moves_znode;
+        struct tool_znode *z = &c->topics->moves_znode;
         size_t kept = 0;
         bool changed = false;
 
@@ -357,7 +343,7 @@ void reassign_progress(struct controller *c)
 {
         struct list now;
 
-        c->moves_pass++;
+        c->topics->moves_pass++;
         /* Steps unlink and relink: each partition of today's list is looked at once. */
         list_init(&now);
         list_splice_back(&now, &c->moving);
@@ -366,9 +352,9 @@ void reassign_progress(struct controller *c)
 
                 list_remove(&p->moving);
                 list_push_back(&c->moving, &p->moving);
-                if (p->topic->rewriting || p->topic->stepped == c->moves_pass || !ctl_lease(c))
+                if (p->topic->rewriting || p->topic->stepped == c->topics->moves_pass || !ctl_lease(c))
                         continue;
-                p->topic->stepped = c->moves_pass;
+                p->topic->stepped = c->topics->moves_pass;
                 step_topic(c, p->topic);
         }
         shorten_znode(c);
@@ -405,7 +391,7 @@ static void take_item(struct controller *c, const struct znode_partition *item)
 
 void reassign_take_znode(struct controller *c)
 {
-        const struct znode_partition_list *l = &c->moves_znode.list;
+        const struct znode_partition_list *l = &c->topics->moves_znode.list;
 
         for (size_t i = 0; i < l->n; i++)
                 take_item(c, &l->items[i]);

@@ -152,15 +152,15 @@ static void progress_request(struct controller *c, struct move_request *q)
 
 void reassign_answer(struct controller *c)
 {
-        list_for_each_safe (it, tmp, &c->moves)
+        list_for_each_safe (it, tmp, &c->topics->moves)
                 progress_request(c, list_entry(it, struct move_request, w.node));
 }
 
 void reassign_forget(struct controller *c)
 {
-        tool_znode_forget(&c->moves_znode);
-        while (!list_empty(&c->moves)) {
-                struct move_request *q = list_entry(c->moves.next, struct move_request, w.node);
+        tool_znode_forget(&c->topics->moves_znode);
+        while (!list_empty(&c->topics->moves)) {
+                struct move_request *q = list_entry(c->topics->moves.next, struct move_request, w.node);
 
                 q->res.error_code = KAFKA_NOT_CONTROLLER;
                 q->res.responses.n = 0;
@@ -191,7 +191,7 @@ static void run_alter(struct controller *c, struct ctl_call *call, bool active)
                 return;
         }
         q->deadline_ms = requests_deadline(c, q->req->timeout_ms);
-        requests_wait_begin(c, &c->moves, &q->w.node);
+        requests_wait_begin(c, &c->topics->moves, &q->w.node);
         ctl_progress(c);
 }
 

@@ -5,7 +5,7 @@
  * batches, the next one only after the last has been decided; and none at all while any broker drains, whose
  * leaders have just been placed where they are. */
 #include "base/slog.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/topics/topic_admin.h"
 
 #define BATCH    250
 #define PAUSE_MS 1000 /* between two batches, and between two looks at a drain that goes on */
@@ -92,17 +92,18 @@ static int on_rebalance(struct loop *l, void *userdata)
                 next = MIN(next, (int64_t)PAUSE_MS);
         else if (hand_back(c) == BATCH)
                 next = MIN(next, (int64_t)PAUSE_MS);
-        loop_timer_arm(c->rebalance, next, 0);
+        loop_timer_arm(c->topics->rebalance, next, 0);
         return 0;
 }
 
 int rebalance_init(struct controller *c)
 {
-        return loop_add_timer(c->loop, on_rebalance, c, &c->rebalance);
+        return loop_add_timer(c->loop, on_rebalance, c, &c->topics->rebalance);
 }
 
 void rebalance_start(struct controller *c)
 {
         if (c->o.auto_leader_rebalance)
-                loop_timer_arm(c->rebalance, MIN((int64_t)FIRST_MS, c->o.leader_imbalance_check_ms), 0);
+                loop_timer_arm(c->topics->rebalance, MIN((int64_t)FIRST_MS, c->o.leader_imbalance_check_ms),
+                               0);
 }

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/slog.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/topics/topic_admin.h"
 
 static const struct {
         const char *path;
@@ -20,7 +20,7 @@ static const struct {
 
 static struct tool_znode *znode_of(struct controller *c, enum ctl_watch_kind kind)
 {
-        return kind == WATCH_ELECTIONS ? &c->elections_znode : &c->moves_znode;
+        return kind == WATCH_ELECTIONS ? &c->topics->elections_znode : &c->topics->moves_znode;
 }
 
 void tool_znode_forget(struct tool_znode *z)

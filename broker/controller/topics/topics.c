@@ -234,7 +234,7 @@ static void progress_item(struct controller *c, struct create_item *it)
 
 void topics_progress(struct controller *c)
 {
-        list_for_each_safe (it, tmp, &c->creations) {
+        list_for_each_safe (it, tmp, &c->topics->creations) {
                 struct create_request *q = list_entry(it, struct create_request, w.node);
 
                 q->w.open++; /* it must not go while its items are walked */
@@ -248,8 +248,9 @@ void topics_progress(struct controller *c)
  * reject a retry with TOPIC_ALREADY_EXISTS. */
 void topics_forget(struct controller *c)
 {
-        while (!list_empty(&c->creations)) {
-                struct create_request *q = list_entry(c->creations.next, struct create_request, w.node);
+        while (!list_empty(&c->topics->creations)) {
+                struct create_request *q =
+                        list_entry(c->topics->creations.next, struct create_request, w.node);
 
                 for (int32_t i = 0; i < q->n_items; i++)
                         if (q->items[i].state == ITEM_WRITING)
@@ -355,7 +356,7 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
                 return;
         }
         q->deadline_ms = requests_deadline(c, q->req->timeout_ms);
-        requests_wait_begin(c, &c->creations, &q->w.node);
+        requests_wait_begin(c, &c->topics->creations, &q->w.node);
         q->w.open = q->n_items + 1;
         for (int32_t i = 0; i < q->n_items; i++)
                 begin_item(c, &q->items[i]);

@@ -23,11 +23,11 @@ int topics_claim(struct controller *c, struct create_item *it)
         int r;
 
         topic_name_fold(it->name, folded);
-        r = map_put_str(c->claimed, folded, it);
+        r = map_put_str(c->topics->claimed, folded, it);
         if (r < 0)
                 return r;
         it->claims = true;
-        c->partitions_waiting += (int64_t)it->topic.n_partitions;
+        c->topics->partitions_waiting += (int64_t)it->topic.n_partitions;
         return 0;
 }
 
@@ -39,8 +39,8 @@ void topics_release(struct controller *c, struct create_item *it)
                 return;
         it->claims = false;
         topic_name_fold(it->name, folded);
-        (void)map_remove_str(c->claimed, folded); /* it is @it */
-        c->partitions_waiting -= (int64_t)it->topic.n_partitions;
+        (void)map_remove_str(c->topics->claimed, folded); /* it is @it */
+        c->topics->partitions_waiting -= (int64_t)it->topic.n_partitions;
 }
 
 /* Against the topics there are, and those that are being written: nobody may slip in between. */
@@ -55,7 +55,7 @@ static int16_t check_collision(struct controller *c, const struct create_item *i
                 const struct create_item *claimed;
 
                 topic_name_fold(it->name, folded);
-                claimed = map_get_str(c->claimed, folded);
+                claimed = map_get_str(c->topics->claimed, folded);
                 other = claimed ? claimed->name : NULL;
         }
         if (!other)
@@ -106,7 +106,7 @@ static int16_t check_amount(const struct controller *c, struct create_item *it, 
                                PARTITIONS_MAX_PER_REQUEST);
                 return KAFKA_POLICY_VIOLATION;
         }
-        if (c->partitions_waiting + n > PARTITIONS_MAX_WAITING) {
+        if (c->topics->partitions_waiting + n > PARTITIONS_MAX_WAITING) {
                 (void)snprintf(error, ASSIGNMENT_TEXT_SIZE,
                                "too many partitions are being created; ask again");
                 return KAFKA_REQUEST_TIMED_OUT;

@@ -1,10 +1,9 @@
-/* Shared by the requests that wait (topics.c, deletion.c, partitions.c, elections.c, reassign_api.c), and by
- * the senders: "has everybody been told what was queued by now?" */
+/* Shared by the requests that wait (topics.c, deletion.c, partitions.c, elections.c, reassign_api.c). */
 #pragma once
 
 #include "base/arena.h"
 #include "base/replica_assignment.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/topics/topic_admin.h"
 #include "wire/create_topics.h"
 
 /* Requests that wait cost memory and time: each is looked at whenever anything progresses. */
@@ -19,13 +18,13 @@
 static inline void requests_wait_begin(struct controller *c, struct list *waiting, struct list *node)
 {
         list_push_back(waiting, node);
-        c->n_waiting++;
+        c->topics->n_waiting++;
 }
 
 static inline void requests_wait_end(struct controller *c, struct list *node)
 {
         if (list_linked(node))
-                c->n_waiting--;
+                c->topics->n_waiting--;
         list_remove(node);
 }
 
@@ -69,7 +68,7 @@ static inline int64_t requests_deadline(const struct controller *c, int32_t time
 
 static inline bool requests_crowded(const struct controller *c)
 {
-        return c->n_waiting >= TOPICS_MAX_WAITING;
+        return c->topics->n_waiting >= TOPICS_MAX_WAITING;
 }
 
 /* Each partition that a request names is looked at again and again: it may name those there are, and some by
@@ -78,17 +77,6 @@ static inline bool names_too_many(const struct controller *c, size_t n_partition
 {
         return n_partitions > 2 * c->ctx.n_partitions + 1000;
 }
-
-struct sender_mark {
-        int32_t broker_id;
-        int64_t epoch;
-        uint64_t lai, um;
-};
-
-/* What is queued for each live broker now. Caller frees *ret. -ENOMEM. */
-int sender_marks_take(struct controller *c, struct sender_mark **ret, size_t *ret_n) must_check;
-/* Has each of them, as far as it still lives, acknowledged that? */
-bool sender_marks_passed(const struct controller *c, const struct sender_mark *marks, size_t n);
 
 /* --- CreateTopics --- */
 

@@ -8,7 +8,7 @@
 
 #include "client/kclient.h"
 #include "cluster_fixture.h"
-#include "controller/engine/controller_internal.h"
+#include "controller/drain/drains.h"
 #include "wire/leader_and_isr.h"
 #include "zk/zk.h"
 #include "zk/znode.h"

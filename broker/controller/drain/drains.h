@@ -1,0 +1,72 @@
+/* The state of drains and the drain slot, and the functions through which controller.c drives them.
+ * Controller thread only. The engine and topics/ do not include this header. */
+#pragma once
+
+#include "controller/engine/controller_internal.h"
+#include "controller/model/drain_core.h"
+#include "controller/model/slot_core.h"
+
+/* Changes of the drain slot are made one after another: the next one starts from what the last has written.
+ */
+struct slot_op {
+        struct list node;
+        /* Change @next, a copy of what holds now. False: nothing is to be written. */
+        bool (*apply)(struct controller *c, struct slot_op *op, struct znode_slot *next);
+        /* 0: it holds now. -EIO: ZooKeeper refuses. -ECANCELED: the term is over. Called exactly once. */
+        void (*done)(struct controller *c, struct slot_op *op, int r);
+};
+
+struct slot {
+        struct znode_slot *cur, *next; /* as in ZooKeeper; what is being written */
+        struct list ops;               /* slot_op; the first one is being written while `writing` */
+        bool writing, settling;
+        bool exists;
+        int32_t version;
+        struct list parked; /* drain_call: ControlledShutdown requests that wait for the slot */
+        struct slot_op settle;
+};
+
+struct drains {
+        struct slot slot;
+        int64_t drain_step_us; /* what the last step took, and when it ended */
+        int64_t drain_step_at_us;
+        struct loop_timer *drain_timer;
+        struct drain_history *history; /* drain_history.c */
+        struct loop_timer *return_timer;
+};
+
+/* --- drain.c --- */
+void drain_schedule(struct controller *c); /* look at all drains soon */
+enum drain_state drain_state_shown(const struct controller *c, const struct ctx_broker *b);
+void drain_run(struct controller *c);                                          /* look at all drains now */
+void drain_clear(struct controller *c, struct ctx_broker *b, const char *why); /* broker gone or restarted */
+void drain_forget(struct controller *c);
+void drain_on_stopped(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, int16_t error);
+void drain_on_moved(struct controller *c, int32_t old_leader);
+void drain_on_written(struct controller *c, struct ctx_partition *p);
+void drain_feed(struct controller *c); /* cheap: go on with followers as far as there is room */
+int drain_init(struct controller *c) must_check;
+
+/* Restore the drains of the slot's holders, before anybody is elected (R28). */
+void drain_resume_all(struct controller *c);
+/* Drains follow the slot: one that does not hold it any more ends. */
+void drain_follow_slot(struct controller *c);
+void drain_serve_parked(struct controller *c); /* the slot has changed */
+void drain_refuse_parked(struct controller *c);
+
+/* --- slot.c --- */
+int slot_init(struct controller *c) must_check;
+void slot_load(struct controller *c, ctl_drop_fn loaded, void *arg); /* read it; then @loaded(@arg) */
+void slot_submit(struct controller *c, struct slot_op *op); /* it will be made, and @op->done called */
+void slot_tick(struct controller *c);                       /* leases, and what brokers did */
+/* Copies the holders into @a, without those whose release is due but not yet written. -ENOMEM. */
+int slot_describe(const struct controller *c, struct arena *a, struct slot_view *ret) must_check;
+/* slot_settle(), then slot_release_empty() for holders without replicas. True: @s must be written. */
+bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
+                         size_t n_peers, const struct slot_now *now);
+void slot_settle_soon(struct controller *c);
+void slot_forget(struct controller *c);
+void slot_free(struct controller *c);
+struct slot_now slot_clock(const struct controller *c); /* slot_clock.c */
+/* All live brokers; caller frees. NULL: no memory. */
+struct slot_peer *slot_peers(struct controller *c, bool count_missing, size_t *ret_n) must_check;
