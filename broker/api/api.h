@@ -8,6 +8,7 @@
 #include "base/loop.h"
 #include "base/uuid.h"
 #include "net/net.h"
+#include "wire/api_topic.h"
 
 struct controller;
 struct arena;
@@ -16,12 +17,6 @@ struct describe_configs_request;
 struct describe_configs_response;
 struct metadata_cache;
 struct replica_manager;
-
-struct api_topic {
-        const char *name;
-        struct uuid id; /* zero: not told. What is remembered of another topic of that name does not count */
-        bool fresh;     /* just created, which says the same */
-};
 
 /* What the handlers need from the rest of the broker; server.c fills it in. Everything outlives the api. */
 struct api_env {

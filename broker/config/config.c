@@ -10,7 +10,11 @@
 #include <string.h>
 
 #include "base/parse.h"
-#include "server/session_core.h"
+
+static const char *const session_policy_names[N_SESSION_POLICIES + 1] = {
+        [SESSION_POLICY_SHUTDOWN] = "shutdown",
+        [SESSION_POLICY_RECONNECT] = "reconnect",
+};
 
 #define AT(member) offsetof(struct broker_config, member)
 #define MINUTE_MS  (INT64_C(60) * 1000)

@@ -5,6 +5,7 @@
 
 #define NUM_NETWORK_THREADS_MAX 64
 
+enum session_expired_policy { SESSION_POLICY_SHUTDOWN, SESSION_POLICY_RECONNECT, N_SESSION_POLICIES };
 enum outage_policy { OUTAGE_SERVE, OUTAGE_FENCE };
 
 struct broker_config {

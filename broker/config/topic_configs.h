@@ -3,9 +3,9 @@
  * the control loop. */
 #pragma once
 
-#include "api/api.h"
 #include "base/loop.h"
 #include "config/settings.h"
+#include "wire/api_topic.h"
 #include "zk/zk.h"
 
 struct topic_configs;

@@ -3,11 +3,6 @@
 
 #define BACKOFF_CAP 20 /* times backoff_ms: the longest pause */
 
-const char *const session_policy_names[N_SESSION_POLICIES + 1] = {
-        [SESSION_POLICY_SHUTDOWN] = "shutdown",
-        [SESSION_POLICY_RECONNECT] = "reconnect",
-};
-
 static int64_t pick(int64_t from, int64_t to, uint32_t random)
 {
         return from + (int64_t)((uint64_t)random * (uint64_t)(to - from + 1) >> 32);

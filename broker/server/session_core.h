@@ -7,10 +7,7 @@
 #include <stdint.h>
 
 #include "base/util.h"
-
-/* In the order of session_policy_names, which the configuration's choices are. */
-enum session_expired_policy { SESSION_POLICY_SHUTDOWN, SESSION_POLICY_RECONNECT, N_SESSION_POLICIES };
-extern const char *const session_policy_names[N_SESSION_POLICIES + 1]; /* NULL-terminated */
+#include "config/config.h"
 
 struct session_policy {
         enum session_expired_policy policy;

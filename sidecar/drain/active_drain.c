@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/fs.h"
 
 #define FILE_BYTES 16384

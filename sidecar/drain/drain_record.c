@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/slog.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/clock.h"
 #include "base/slog.h"
 #include "base/uuid.h"

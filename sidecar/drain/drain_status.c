@@ -7,6 +7,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/text.h"
 #include "driver/api_json.h"
 
 /* Members that are plain integers in both directions. `nullable`: DRAIN_UNKNOWN is written as null. */

@@ -2,7 +2,8 @@
 
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
+#include "base/util.h"
 
 static bool join_names(const json_t *list, char out[AFFECTED_NAMES_BYTES], int32_t *omitted)
 {

@@ -1,5 +1,6 @@
 /* Types, ranges and required members of the admin API's bodies. What is missing or odd is refused as a whole:
  * a drain must not end on a guess (L1). */
+#include "base/text.h"
 #include "driver/api_json.h"
 
 #include <errno.h>
@@ -16,29 +17,6 @@ static const char *const drain_states[N_CONTROLLER_DRAIN_STATES] = {
         [CONTROLLER_WAITING] = "waiting_for_slot",
         [CONTROLLER_CLUSTER_STOP] = "cluster_stop",
 };
-
-static bool is_utf8(const char *text)
-{
-        cleanup_with(json_decrefp) json_t *o = json_string(text); /* refuses anything else */
-
-        return o != NULL;
-}
-
-void text_copy(char *out, size_t size, const char *text)
-{
-        size_t len = strnlen(text, size);
-        bool utf8 = is_utf8(text);
-
-        if (len == size)
-                for (len--; len > 0 && utf8 && ((unsigned char)text[len] & 0xc0) == 0x80;)
-                        len--; /* not in the middle of a character */
-        for (size_t i = 0; i < len; i++) {
-                unsigned char c = (unsigned char)text[i];
-
-                out[i] = c < 0x20 || c == 0x7f ? ' ' : c >= 0x80 && !utf8 ? '?' : text[i];
-        }
-        out[len] = '\0';
-}
 
 /* An integer within the range; @absent is taken when the member is missing, unless it is out of the range
  * itself: then the member is required. */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/text.h"
 #include "driver/api_json.h"
 #include "base/parse.h"
 #include "driver/redpanda.h"

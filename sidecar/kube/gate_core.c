@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/parse.h"
 
 #define TOO_MANY_REQUESTS 429

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/clock.h"
 #include "base/loop.h"
 #include "cli/common/json_out.h"

@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/clock.h"
 #include "base/signals.h"
 #include "base/slog.h"

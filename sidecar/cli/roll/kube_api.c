@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/fs.h"
 #include "io/http_client.h"
 

@@ -16,7 +16,7 @@
 
 #include "base/buf.h"
 #include "base/fs.h"
-#include "driver/api_json.h"
+#include "base/text.h"
 
 #define KILL_AFTER_MS 5000
 

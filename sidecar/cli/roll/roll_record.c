@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 
 #define VERSION 1
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/file.h>
 
-#include "driver/api_json.h"
+#include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/signals.h"

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "driver/api_json.h"
 #include "driver/endpoints.h"
 

@@ -1,0 +1,8 @@
+/* Text from outside, made safe for logs, JSON and terminals. Any thread. */
+#pragma once
+
+#include <stddef.h>
+
+/* Copy as much of @text as fits @size bytes without cutting a character. What is not UTF-8 becomes '?',
+ * control characters become spaces. */
+void text_copy(char *out, size_t size, const char *text);
