@@ -27,8 +27,7 @@ threads_dep = dependency('threads')
 yaml_dep = dependency('yaml-0.1')
 json_dep = dependency('jansson')
 systemd_dep = dependency('libsystemd')
-# Its headers only: sidecar/io/curl_lib.c loads it when it is needed.
-curl_dep = dependency('libcurl').partial_dependency(compile_args: true, includes: true)
+curl_dep = dependency('libcurl', version: '>= 7.76')
 microhttpd_dep = dependency('libmicrohttpd')
 gnutls_dep = dependency('gnutls') # libmicrohttpd's own TLS
 zookeeper_dep = cc.find_library('zookeeper_mt', has_headers: 'zookeeper/zookeeper.h')

@@ -17,7 +17,6 @@ sidecar_lib = static_library('sidecar', files(
         'driver/controller_client.c',
         'driver/endpoints.c',
         'driver/redpanda.c',
-        'io/curl_lib.c',
         'io/http_client.c',
         'io/json_lines.c',
         'kube/gate.c',
@@ -28,7 +27,6 @@ sidecar_lib = static_library('sidecar', files(
         'probes.c',
         'shutdown_lock.c',
         'sidecar.c',
-        'trim.c',
     ), include_directories: inc, dependencies: [base_dep, http_dep, json_dep, curl_dep, systemd_dep])
 sidecar_dep = declare_dependency(link_with: sidecar_lib, include_directories: inc,
     dependencies: [base_dep, http_dep, json_dep, curl_dep, systemd_dep])

@@ -24,10 +24,8 @@
 #include "platform.h"
 #include "probes.h"
 #include "shutdown_lock.h"
-#include "trim.h"
 
 #define LAST_EVENT_MS 1000
-#define STARTED_BEATS 3    /* by then it has asked for the cluster, too */
 #define HEARTBEAT_MS  1000 /* clients take three of them missing for a dead sidecar */
 #define CLOCK_SET_MS  1000 /* by so much the wall clock has been set, not slewed */
 
@@ -35,7 +33,6 @@ struct sidecar {
         struct sidecar_config *config;
         struct sidecar_source from;
         struct loop *loop;
-        int64_t beats;
         struct loop_timer *heartbeat, *refresh, *leave;
         struct signals *signals;
         struct control_server *control;
@@ -210,8 +207,6 @@ static int on_heartbeat(struct loop *l, void *userdata)
 
         (void)l;
         (void)sd_notify(0, "WATCHDOG=1"); /* ignored where no watchdog is set */
-        if (++s->beats == STARTED_BEATS)
-                trim_memory();
         if (drain_phase_is_active(st->state)) {
                 drain_metrics_note(st, st->state);
                 if (s->events)

@@ -34,17 +34,6 @@ void addr_format(const struct sockaddr_storage *sa, char out[NET_PEER_BYTES])
         (void)snprintf(out, NET_PEER_BYTES, brackets ? "[%s]:%u" : "%s:%u", text, addr_port(sa));
 }
 
-bool addr_same_host(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
-{
-        if (a->ss_family != b->ss_family)
-                return false;
-        if (a->ss_family == AF_INET6)
-                return IN6_ARE_ADDR_EQUAL(&((const struct sockaddr_in6 *)a)->sin6_addr,
-                                          &((const struct sockaddr_in6 *)b)->sin6_addr);
-        return a->ss_family == AF_INET && ((const struct sockaddr_in *)a)->sin_addr.s_addr ==
-                                                  ((const struct sockaddr_in *)b)->sin_addr.s_addr;
-}
-
 static int listen_on(const struct addrinfo *ai, int *ret_fd, uint16_t *ret_port)
 {
         cleanup_with(closep) int fd = -1;

@@ -213,8 +213,6 @@ void worker_press(struct net_worker *w, int64_t now_ms); /* cut off who holds up
 int addr_listen(const char *host, uint16_t port, int *ret_fd, uint16_t *ret_port) must_check;
 struct sockaddr_storage;
 void addr_format(const struct sockaddr_storage *sa, char out[NET_PEER_BYTES]);
-bool addr_same_host(const struct sockaddr_storage *a,
-                    const struct sockaddr_storage *b); /* ports may differ */
 
 /* net_metrics.c */
 enum net_metric {

@@ -12,7 +12,6 @@
 
 #define ACCEPT_PAUSE_MS 100
 #define MIN_INFLIGHT    2 /* a request may wait until the next one ends its wait, as followers' fetches do */
-#define UNPACED         "reno" /* the one congestion control that every Linux has and lets everybody use */
 
 void net_limits_default(struct net_limits *ret)
 {
@@ -59,17 +58,6 @@ static struct net_worker *server_pick(const struct net_server *s)
         return least;
 }
 
-/* A connection that stays on this host has no link whose rate there is to find. BBR, where it is the system's
- * choice, would pace it all the same, with timers that double what a fetch costs (decision 0018). */
-static void set_unpaced_if_local(int fd, const struct sockaddr_storage *peer)
-{
-        struct sockaddr_storage own = {.ss_family = AF_UNSPEC};
-        socklen_t len = sizeof(own);
-
-        if (getsockname(fd, (struct sockaddr *)&own, &len) == 0 && addr_same_host(&own, peer))
-                (void)setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, UNPACED, sizeof(UNPACED) - 1);
-}
-
 static void server_take_in(struct net_server *s, int accepted, const struct sockaddr_storage *sa)
 {
         cleanup_with(closep) int fd = accepted;
@@ -85,7 +73,6 @@ static void server_take_in(struct net_server *s, int accepted, const struct sock
         /* no option decides whether the connection works: a failure is not worth losing it */
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
         (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
-        set_unpaced_if_local(fd, sa);
         worker_adopt(server_pick(s), TAKE_FD(fd), peer);
 }
 

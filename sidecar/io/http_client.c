@@ -4,6 +4,8 @@
  * token must survive them, and the time limit is one for all hops. */
 #include "io/http_client.h"
 
+#define CURL_DISABLE_DEPRECATION /* the successor of CURLOPT_PROTOCOLS requires libcurl 7.85 */
+#include <curl/curl.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,12 +15,10 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/slog.h"
-#include "io/curl_lib.h"
 
 enum { WHO_TOKEN, WHO_CA, WHO_CERT, WHO_KEY, N_WHO }; /* of struct http_identity */
 
 /* Set by the first client. */
-static const struct curl_lib *curl;
 
 struct http_client {
         struct loop *loop;
@@ -81,11 +81,11 @@ static struct http_call *call_free(struct http_call *call)
                 return NULL;
         list_remove(&call->node);
         if (call->easy) {
-                (void)curl->curl_multi_remove_handle(call->client->multi,
-                                                     call->easy); /* harmless if it is not in */
-                curl->curl_easy_cleanup(call->easy);
+                (void)curl_multi_remove_handle(call->client->multi,
+                                               call->easy); /* harmless if it is not in */
+                curl_easy_cleanup(call->easy);
         }
-        curl->curl_slist_free_all(call->headers);
+        curl_slist_free_all(call->headers);
         buf_done(&call->body);
         free(call->url);
         free(call->method);
@@ -116,12 +116,12 @@ static int set_method(struct http_call *call)
         CURLcode r = CURLE_OK;
 
         if (strcmp(call->method, "GET") != 0)
-                r = curl->curl_easy_setopt(call->easy, CURLOPT_CUSTOMREQUEST, call->method);
+                r = curl_easy_setopt(call->easy, CURLOPT_CUSTOMREQUEST, call->method);
         if (r == CURLE_OK && call->request_body) {
-                r = curl->curl_easy_setopt(call->easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                                           (curl_off_t)strlen(call->request_body));
+                r = curl_easy_setopt(call->easy, CURLOPT_POSTFIELDSIZE_LARGE,
+                                     (curl_off_t)strlen(call->request_body));
                 if (r == CURLE_OK)
-                        r = curl->curl_easy_setopt(call->easy, CURLOPT_POSTFIELDS, call->request_body);
+                        r = curl_easy_setopt(call->easy, CURLOPT_POSTFIELDS, call->request_body);
         }
         return r == CURLE_OK ? 0 : -ENOMEM;
 }
@@ -130,7 +130,7 @@ static int set_method(struct http_call *call)
 
 static int add_header(struct http_call *call, const char *line)
 {
-        struct curl_slist *grown = curl->curl_slist_append(call->headers, line);
+        struct curl_slist *grown = curl_slist_append(call->headers, line);
 
         if (!grown)
                 return -ENOMEM;
@@ -160,7 +160,7 @@ static int add_headers(struct http_call *call)
 
 #define SET(option, value)                                                                                   \
         do {                                                                                                 \
-                if (curl->curl_easy_setopt(call->easy, option, value) != CURLE_OK)                           \
+                if (curl_easy_setopt(call->easy, option, value) != CURLE_OK)                                 \
                         return -EINVAL;                                                                      \
         } while (0)
 
@@ -174,7 +174,7 @@ static int call_begin(struct http_call *call)
         SET(CURLOPT_TIMEOUT_MS, (long)left_ms);
         SET(CURLOPT_CONNECTTIMEOUT_MS, (long)MIN(c->limits.connect_ms, left_ms));
         buf_consume(&call->body, call->body.len);
-        return curl->curl_multi_add_handle(c->multi, call->easy) == CURLM_OK ? 0 : -ENOMEM;
+        return curl_multi_add_handle(c->multi, call->easy) == CURLM_OK ? 0 : -ENOMEM;
 }
 
 static int call_setup(struct http_call *call)
@@ -184,10 +184,12 @@ static int call_setup(struct http_call *call)
         SET(CURLOPT_PRIVATE, (char *)call);
         SET(CURLOPT_ERRORBUFFER, call->detail);
         SET(CURLOPT_NOSIGNAL, 1L);
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
         /* Names are looked up on a thread of their own, and the end of a call would wait for it: half a
          * minute and more where the name server is away. libcurl before 7.87 does not know it, and waits. */
-        (void)curl->curl_easy_setopt(call->easy, CURLOPT_QUICK_EXIT, 1L);
-        SET(CURLOPT_PROTOCOLS_STR, "http,https");
+        (void)curl_easy_setopt(call->easy, CURLOPT_QUICK_EXIT, 1L);
+#endif
+        SET(CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
         SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
         SET(CURLOPT_PROXY, "");
         SET(CURLOPT_USERAGENT, "stepdown/" STEPDOWN_VERSION);
@@ -224,7 +226,7 @@ static int follow_redirect(struct http_call *call, long status)
 
         if (status != 307 && status != 308)
                 return 0;
-        if (curl->curl_easy_getinfo(call->easy, CURLINFO_REDIRECT_URL, &to) != CURLE_OK || !to)
+        if (curl_easy_getinfo(call->easy, CURLINFO_REDIRECT_URL, &to) != CURLE_OK || !to)
                 return -EBADMSG;
         if (call->hops >= call->client->limits.redirects)
                 return -ELOOP;
@@ -254,7 +256,7 @@ static void call_finish(struct http_call *finished, int error, long status)
         };
 
         list_remove(&call->node); /* out of reach: the user's function may free the client's other calls */
-        (void)curl->curl_multi_remove_handle(call->client->multi, call->easy);
+        (void)curl_multi_remove_handle(call->client->multi, call->easy);
         call->fn(&reply, call->userdata);
 }
 
@@ -263,12 +265,12 @@ static void on_transfer_done(struct http_call *call, CURLcode code)
         long status = 0;
         int r;
 
-        (void)curl->curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE, &status); /* 0 stays 0 */
+        (void)curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE, &status); /* 0 stays 0 */
         if (code != CURLE_OK) {
                 call_finish(call, call->body_too_big ? -EFBIG : error_of(code), status);
                 return;
         }
-        (void)curl->curl_multi_remove_handle(call->client->multi, call->easy); /* before it is added again */
+        (void)curl_multi_remove_handle(call->client->multi, call->easy); /* before it is added again */
         r = follow_redirect(call, status);
         if (r == 1)
                 return;
@@ -285,13 +287,13 @@ static void collect_finished(struct http_client *c)
 
         /* on_transfer_done() may change what is queued, but libcurl's queue is its own: ask anew each time.
          */
-        while ((m = curl->curl_multi_info_read(c->multi, &left))) {
+        while ((m = curl_multi_info_read(c->multi, &left))) {
                 CURLcode code = m->data.result;
                 char *call = NULL;
 
                 if (m->msg != CURLMSG_DONE)
                         continue;
-                if (curl->curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &call) == CURLE_OK && call)
+                if (curl_easy_getinfo(m->easy_handle, CURLINFO_PRIVATE, &call) == CURLE_OK && call)
                         on_transfer_done((struct http_call *)(void *)call, code);
         }
 }
@@ -302,7 +304,7 @@ static void step(struct http_client *c, curl_socket_t fd, int what)
 {
         int running;
 
-        (void)curl->curl_multi_socket_action(c->multi, fd, what, &running); /* errors show in the transfers */
+        (void)curl_multi_socket_action(c->multi, fd, what, &running); /* errors show in the transfers */
         collect_finished(c);
 }
 
@@ -349,7 +351,7 @@ static int want_fd(CURL *easy, curl_socket_t fd, int what, void *userdata, void 
         (void)easy;
         if (what == CURL_POLL_REMOVE) {
                 (void)loop_fd_remove(s);
-                (void)curl->curl_multi_assign(c->multi, fd, NULL); /* cannot fail for a known descriptor */
+                (void)curl_multi_assign(c->multi, fd, NULL); /* cannot fail for a known descriptor */
                 return 0;
         }
         if (what == CURL_POLL_IN || what == CURL_POLL_INOUT)
@@ -360,7 +362,7 @@ static int want_fd(CURL *easy, curl_socket_t fd, int what, void *userdata, void 
                 return loop_fd_set_events(s, events) < 0 ? -1 : 0;
         if (loop_add_fd(c->loop, fd, events, on_fd, c, &s) < 0)
                 return -1;
-        (void)curl->curl_multi_assign(c->multi, fd, s);
+        (void)curl_multi_assign(c->multi, fd, s);
         return 0;
 }
 
@@ -394,11 +396,11 @@ int http_client_identify(struct http_client *c, const struct http_identity *who)
 
 static int multi_setup(struct http_client *c)
 {
-        if (curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, want_fd) != CURLM_OK ||
-            curl->curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c) != CURLM_OK ||
-            curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, want_timer) != CURLM_OK ||
-            curl->curl_multi_setopt(c->multi, CURLMOPT_TIMERDATA, c) != CURLM_OK ||
-            curl->curl_multi_setopt(c->multi, CURLMOPT_MAXCONNECTS, 16L) != CURLM_OK)
+        if (curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, want_fd) != CURLM_OK ||
+            curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c) != CURLM_OK ||
+            curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, want_timer) != CURLM_OK ||
+            curl_multi_setopt(c->multi, CURLMOPT_TIMERDATA, c) != CURLM_OK ||
+            curl_multi_setopt(c->multi, CURLMOPT_MAXCONNECTS, 16L) != CURLM_OK)
                 return -EINVAL;
         return 0;
 }
@@ -414,13 +416,12 @@ int http_client_new(struct loop *loop, const struct http_limits *limits, const s
         c->loop = loop;
         c->limits = *limits;
         list_init(&c->calls);
-        r = curl_lib_load(&curl);
-        if (r < 0)
-                return r;
+        if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK) /* only the first call does any work */
+                return -ENOMEM;
         r = loop_add_timer(loop, on_timer, c, &c->timer);
         if (r < 0)
                 return r;
-        c->multi = curl->curl_multi_init();
+        c->multi = curl_multi_init();
         if (!c->multi)
                 return -ENOMEM;
         r = multi_setup(c);
@@ -439,7 +440,7 @@ struct http_client *http_client_free(struct http_client *c)
         list_for_each_safe (it, tmp, &c->calls)
                 (void)call_free(list_entry(it, struct http_call, node));
         if (c->multi)
-                (void)curl->curl_multi_cleanup(c->multi); /* gives its descriptors back through want_fd() */
+                (void)curl_multi_cleanup(c->multi); /* gives its descriptors back through want_fd() */
         forget(c->who);
         (void)loop_timer_remove(c->timer);
         free(c);
@@ -463,7 +464,7 @@ int http_client_call(struct http_client *c, const char *method, const char *url,
         call->url = strdup(url);
         call->method = strdup(method);
         call->request_body = body ? strdup(body) : NULL;
-        call->easy = curl->curl_easy_init();
+        call->easy = curl_easy_init();
         if (!call->url || !call->method || (body && !call->request_body) || !call->easy)
                 return -ENOMEM;
         r = add_headers(call);

@@ -72,8 +72,7 @@ class Real(unittest.TestCase):
     def make_image(cls):
         root = cls.dir / "image"
         run("meson", "install", "-C", cls.plane.build, "--no-rebuild", "--quiet", env={**os.environ, "DESTDIR": str(root)})
-        loaded_later = Path("/usr/lib").glob("*/libcurl.so.4")  # sidecar/io/curl_lib.c
-        cls.plane.import_image("localhost/stepdown:test", ["/bin/sh", *loaded_later], root=root)
+        cls.plane.import_image("localhost/stepdown:test", ["/bin/sh"], root=root)
 
     @classmethod
     def apply(cls):

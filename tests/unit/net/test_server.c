@@ -191,10 +191,10 @@ static int server_end(int client)
         return -1;
 }
 
-static void a_connection_that_stays_on_the_host_is_not_paced(void **state)
+static void connections_use_the_congestion_control_of_the_system(void **state)
 {
         cleanup_with(fixture_done) struct fixture f;
-        char used[16] = "";
+        char used[16] = "", standard[16] = "";
         socklen_t len = sizeof(used);
         int fd;
 
@@ -205,7 +205,8 @@ static void a_connection_that_stays_on_the_host_is_not_paced(void **state)
         client_send_frame(fd, "accepted");
         client_expect_frame(fd, "accepted");
         assert_int_equal(getsockopt(server_end(fd), IPPROTO_TCP, TCP_CONGESTION, used, &len), 0);
-        assert_string_equal(used, "reno");
+        assert_int_equal(getsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, standard, &len), 0);
+        assert_string_equal(used, standard);
         (void)close(fd);
 }
 
@@ -358,7 +359,7 @@ int main(void)
                 cmocka_unit_test(a_peer_that_never_takes_its_answers_is_closed),
                 cmocka_unit_test(connections_over_the_limit_are_closed_and_room_is_given_back),
                 cmocka_unit_test(who_may_exceed_the_limit_is_known_by_the_first_request),
-                cmocka_unit_test(a_connection_that_stays_on_the_host_is_not_paced),
+                cmocka_unit_test(connections_use_the_congestion_control_of_the_system),
                 cmocka_unit_test(running_out_of_descriptors_delays_connections_and_loses_none),
                 cmocka_unit_test(after_stop_accepting_connections_live_on_and_new_ones_are_refused),
                 cmocka_unit_test(a_listener_without_a_host_serves_ipv6_and_ipv4),
