@@ -228,7 +228,7 @@ static int take_away(struct partition_log *l, const struct cut *cut)
 
 static int truncate_locked(struct partition_log *l, int64_t offset)
 {
-        struct cut cut;
+        struct cut cut = {0};
         int r = find_cut(l, offset, &cut);
 
         if (r == 0)

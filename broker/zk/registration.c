@@ -281,7 +281,7 @@ static void fail_foreign(struct registration *g, const struct zk_result *res, co
 {
         struct znode_broker other = {0};
         const struct znode_endpoint *e = NULL;
-        char text[512], since[32] = "an unknown time";
+        char text[1024], since[32] = "an unknown time";
         struct tm tm;
         time_t at;
 
