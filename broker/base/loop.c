@@ -243,11 +243,11 @@ static void timer_fire(struct loop *l, struct loop_timer *t)
 
 /* Timers armed by the callbacks have a later sequence and wait for the next iteration: one that re-arms
  * itself with no delay must not keep the descriptors waiting forever. */
-static void run_timers(struct loop *l)
+static void run_timers(struct loop *l, int64_t polled_ms)
 {
         uint64_t limit = l->next_sequence;
 
-        while (l->n_heap > 0 && l->heap[0]->due_ms <= l->now_ms && l->heap[0]->sequence < limit)
+        while (l->n_heap > 0 && l->heap[0]->due_ms <= polled_ms && l->heap[0]->sequence < limit)
                 timer_fire(l, l->heap[0]);
 }
 
@@ -504,9 +504,12 @@ static bool prepare_to_wait(struct loop *l, int *ret_timeout_ms)
         return !stop;
 }
 
+/* A timer fires only after a poll at or past its due time, so that a process that was stalled reads a
+ * response before it declares the timeout. An interrupted wait, as after SIGCONT, has polled nothing. */
 static int iterate(struct loop *l, int wait_ms)
 {
         struct epoll_event events[EVENT_BATCH];
+        int64_t polled_ms = clock_mono_ms();
         uint64_t work = l->work;
         int n;
 
@@ -514,8 +517,11 @@ static int iterate(struct loop *l, int wait_ms)
         if (n < 0 && errno != EINTR)
                 return -errno;
         l->now_ms = clock_mono_ms();
-        run_timers(l);
+        if (n == 0)
+                polled_ms = MIN(polled_ms + wait_ms, l->now_ms);
         run_fds(l, events, n);
+        if (n >= 0)
+                run_timers(l, polled_ms);
         (void)run_tasks(l);
         if (l->dozing && l->work != work)
                 hurry_lazy_timers(l);

@@ -3,8 +3,9 @@
  * One thread runs a loop; every function not marked [any thread] belongs to that thread (or is called
  * before it starts). Callbacks returning a negative errno end that one source and log it; the loop goes on.
  * A source may be removed from inside any callback, its own included; its memory goes at the end of the
- * iteration. A source that its callback's error ended still belongs to its owner, who removes it. Time is
- * read once an iteration. */
+ * iteration. A source that its callback's error ended still belongs to its owner, who removes it. Each
+ * iteration reads the time once for its callbacks, then runs ready descriptors, due timers and tasks, in this
+ * order. */
 #pragma once
 
 #include <stdint.h>

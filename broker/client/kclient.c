@@ -3,7 +3,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <poll.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -109,25 +108,16 @@ static void kclient_reschedule(struct kclient *c)
                 kclient_schedule(c, c->retry_due_ms);
 }
 
-/* What was made, or refused, while we stood still is found by its event, which comes after the timers. */
-static bool kclient_attempt_is_over(const struct kclient *c)
-{
-        struct pollfd p = {.fd = c->fd, .events = POLLOUT};
-
-        return poll(&p, 1, 0) == 1;
-}
-
 static int kclient_on_timer(struct loop *l, void *userdata)
 {
         struct list finished = LIST_INIT(finished);
         struct kclient *c = userdata;
-        int64_t now_ms = clock_mono_ms();
+        int64_t now_ms = loop_now_ms(l);
 
-        (void)l;
         c->timer_due_ms = INT64_MAX;
         if (c->broken)
                 kclient_lost(c, &finished);
-        if (c->state == KC_CONNECTING && now_ms >= c->connect_due_ms && !kclient_attempt_is_over(c))
+        if (c->state == KC_CONNECTING && now_ms >= c->connect_due_ms)
                 kclient_attempt_failed(c, -ETIMEDOUT);
         if (c->state == KC_BACKOFF && c->fail_fast)
                 kclient_fail_waiting(c, &finished);

@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 
+#define MAX_READS  64   /* per wake-up: enough for the backlog of a reader that was stalled */
 #define READ_BYTES 4096 /* taken in one wake-up: bounds its work */
 
 struct json_conn {
@@ -90,12 +91,13 @@ static int deliver_lines(struct json_conn *c)
 }
 
 /* As deliver(). *ret_eof: the peer has ended its side. */
-static int read_some(struct json_conn *c, bool *ret_eof)
+static int read_some(struct json_conn *c, bool *ret_eof, bool *ret_more)
 {
         uint8_t chunk[READ_BYTES];
         size_t room = MIN(sizeof(chunk), c->max_in - c->in.len);
         ssize_t n = recv(c->fd, chunk, room, MSG_DONTWAIT);
 
+        *ret_more = n > 0 && (size_t)n == room;
         if (n < 0)
                 return errno == EAGAIN || errno == EINTR ? 1 : -errno;
         *ret_eof = n == 0 && room > 0;
@@ -107,15 +109,15 @@ static int read_some(struct json_conn *c, bool *ret_eof)
 static int on_fd(struct loop *l, int fd, uint32_t events, void *userdata)
 {
         struct json_conn *c = userdata;
-        bool eof = false;
+        bool eof = false, readable = events & (EPOLLIN | EPOLLHUP | EPOLLERR);
         int r = 1;
 
         (void)l;
         (void)fd;
         if (events & EPOLLOUT)
                 r = MIN(flush(c), 0) < 0 ? -EPIPE : 1;
-        if (r == 1 && !c->finishing && (events & (EPOLLIN | EPOLLHUP | EPOLLERR)))
-                r = read_some(c, &eof);
+        for (int i = 0; r == 1 && !c->finishing && readable && i < MAX_READS; i++)
+                r = read_some(c, &eof, &readable);
         if (r == 0)
                 return 0; /* freed by its owner */
         if (r == 1 && (eof || (c->finishing && (c->out.len == 0 || (events & EPOLLHUP)))))
@@ -191,9 +193,4 @@ void json_conn_finish(struct json_conn *c)
                        SHUT_RD); /* makes the descriptor readable, so that on_end comes from the loop */
         if (c->source && loop_fd_set_events(c->source, EPOLLIN | EPOLLOUT) < 0)
                 return; /* the peer's own end will be seen all the same */
-}
-
-int json_conn_fd(const struct json_conn *c)
-{
-        return c->fd;
 }

@@ -4,7 +4,6 @@
 #include "cli/drain/drain_session.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,7 +24,6 @@
 #define SILENCE_MS    3500 /* the sidecar speaks every second */
 #define ASK_AGAIN_MS  200
 #define PROGRESS_MS   5000
-#define READ_MS       50 /* to read what has arrived */
 #define LINE_BYTES    (256 * 1024)
 #define REQUEST_BYTES 8192
 
@@ -130,23 +128,12 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
 
 /* --- by the sidecar --- */
 
-/* When it is we who stood still, the time is over before what the sidecar said meanwhile has been read. */
-static bool has_spoken(const struct session *s)
-{
-        struct pollfd p = {.fd = s->sidecar ? json_conn_fd(s->sidecar) : -1, .events = POLLIN};
-
-        return poll(&p, 1, 0) > 0;
-}
-
 static int on_silence(struct loop *l, void *userdata)
 {
         struct session *s = userdata;
 
         (void)l;
-        if (has_spoken(s))
-                loop_timer_arm(s->silence, SILENCE_MS, 0);
-        else
-                go_direct(s, "the sidecar does not answer");
+        go_direct(s, "the sidecar does not answer");
         return 0;
 }
 
@@ -346,9 +333,7 @@ static int on_deadline(struct loop *l, void *userdata)
         struct session *s = userdata;
 
         (void)l;
-        if (has_spoken(s))
-                loop_timer_arm(s->deadline, READ_MS, 0);
-        else if (!s->run && s->o->undo)
+        if (!s->run && s->o->undo)
                 see_verdict(s, DRAIN_ABORTED, DRAIN_WHY_UNDO_FAILED);
         else if (!s->run)
                 see_verdict(s, DRAIN_INCOMPLETE, DRAIN_WHY_DEADLINE);

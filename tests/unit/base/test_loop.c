@@ -136,6 +136,32 @@ static void timers_fire_in_the_order_of_their_deadlines(void **state)
         assert_false(loop_timer_armed(f->timers[0]));
 }
 
+static int on_response(struct loop *l, int fd, uint32_t events, void *userdata)
+{
+        (void)fd;
+        (void)events;
+        return on_first(l, userdata);
+}
+
+static void a_ready_descriptor_runs_before_a_due_timer(void **state)
+{
+        struct fixture *f = *state;
+        struct loop_fd *source;
+        int ends[2];
+
+        assert_int_equal(pipe(ends), 0);
+        assert_int_equal(loop_add_timer(f->loop, on_third_and_stop, f, &f->timers[2]), 0);
+        loop_timer_arm(f->timers[2], 0, 0);
+        assert_int_equal(loop_add_fd(f->loop, ends[1], EPOLLOUT, on_response, f, &source), 0);
+        assert_int_equal(loop_run(f->loop), 0);
+
+        assert_int_equal(f->n_order, 2);
+        assert_memory_equal(f->order, ((int[]){1, 3}), 2 * sizeof(int));
+        loop_fd_remove(source);
+        (void)close(ends[0]);
+        (void)close(ends[1]);
+}
+
 static void timers_due_together_fire_in_the_order_of_arming(void **state)
 {
         struct fixture *f = *state;
@@ -723,6 +749,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 LOOP_TEST(timers_fire_in_the_order_of_their_deadlines),
+                LOOP_TEST(a_ready_descriptor_runs_before_a_due_timer),
                 LOOP_TEST(timers_due_together_fire_in_the_order_of_arming),
                 LOOP_TEST(a_disarmed_timer_does_not_fire),
                 LOOP_TEST(a_lazy_timer_sleeps_long_while_nothing_happens),
