@@ -15,36 +15,14 @@ import subprocess
 import sys
 import tempfile
 
+from modules import MAY_INCLUDE, module_of
+
 FILE_WALL = 900
 FUNCTION_WALL = 100
 CODE_DIRS = ("broker", "sidecar", "tests")
 TEXT_SUFFIXES = (".c", ".h", ".py", ".sh", ".build", ".service", ".yaml", ".yml")
 INCLUDE_ROOTS = ("broker", "sidecar", "")  # as in meson.build; "" serves tests/support
 CLANG_FORMAT_MAJOR = 14  # other versions lay out some constructs differently
-
-# What a module may include besides itself: dependencies point down only, and peers never include each other.
-BELOW_LOG = {"base", "wire", "net"}
-BELOW_REPLICA = BELOW_LOG | {"log", "client", "zk"}
-BELOW_CONTROLLER = BELOW_REPLICA | {"replica"}
-BELOW_API = BELOW_CONTROLLER | {"controller", "group"}
-OUTSIDE_BROKER = {"base", "wire", "net", "client", "zk", "http"}
-MAY_INCLUDE = {
-    "base": set(),
-    "wire": {"base"},
-    "net": {"base"},
-    "http": {"base"},
-    "client": BELOW_LOG,
-    "zk": BELOW_LOG,
-    "log": BELOW_LOG,
-    "replica": BELOW_REPLICA,
-    "controller": BELOW_CONTROLLER,
-    "group": BELOW_CONTROLLER,
-    "api": BELOW_API,
-    "admin": BELOW_API | {"http"},
-    "main": BELOW_API | {"api", "admin", "http"},  # the composition root: files directly in broker/
-    "sidecar": OUTSIDE_BROKER,
-    "cli": OUTSIDE_BROKER | {"sidecar"},
-}
 
 BANNED = ("strcpy", "strcat", "sprintf", "vsprintf", "atoi", "atol", "strtok", "gets")
 
@@ -86,13 +64,6 @@ class Source:
             m = re.match(r'\s*#\s*include\s*([<"])([^>"]+)[>"]', line)
             if m:
                 yield number, m.group(2), m.group(1) == '"'
-
-
-def module_of(path):
-    parts = path.split("/")
-    if parts[0] != "broker":
-        return parts[0]
-    return parts[1] if len(parts) > 2 else "main"
 
 
 def resolve(source, name):
@@ -139,6 +110,8 @@ def function_name(source, brace):
 
 
 def check_layering(source):
+    if source.is_c and source.module is None:
+        yield 1, "add this folder to the module table in docs/internals/architecture.md"
     allowed = MAY_INCLUDE.get(source.module)
     if allowed is None:  # tests may look into everything
         return
@@ -305,10 +278,10 @@ GOOD_TREE = {
     "broker/log/up.c": '#include <time.h>\n#include "base/good.h"\n',
     "broker/replica/leader_core.c": '#include "log/log.h"\nint x(int time)\n{\n        return time;\n}\n',
     "broker/log/log.h": "#pragma once\n",
-    "broker/server.h": "#pragma once\n",
-    "broker/server.c": '#include "server.h"\n#include "log/log.h"\n',
-    "broker/cli/main.c": '#include "drain.h"\n',
-    "sidecar/drain.h": '#pragma once\n#include "base/good.h"\n',
+    "broker/server/server.h": "#pragma once\n",
+    "broker/server/server.c": '#include "server/server.h"\n#include "log/log.h"\n',
+    "sidecar/cli/drain/main.c": '#include "drain/drain.h"\n',
+    "sidecar/drain/drain.h": '#pragma once\n#include "base/good.h"\n',
     "tests/unit/helper.h": "#pragma once\n",
     "tests/unit/test_good.c": '#include "helper.h"\n#include "log/log.h"\n',
 }
@@ -321,11 +294,13 @@ BAD_TREES = [
     ({"broker/base/up.c": '#include "log/log.h"\n'}, ["broker/base/up.c:1 layering"]),
     ({"broker/wire/w.h": "#pragma once\n", "broker/net/n.c": '#include "wire/w.h"\n'}, ["broker/net/n.c:1 layering"]),
     ({"broker/group/g.h": "#pragma once\n", "broker/controller/c.c": '#include "group/g.h"\n'},
-     ["broker/controller/c.c:1 layering"]),
+     ["broker/controller/c.c:1 layering", "broker/group/g.h:1 layering"]),
+    ({"broker/controller/drain/d.h": "#pragma once\n", "broker/controller/engine/e.c": '#include "controller/drain/d.h"\n'},
+     ["broker/controller/engine/e.c:1 layering"]),
     ({"sidecar/s.c": '#include "log/log.h"\n'}, ["sidecar/s.c:1 layering"]),
-    ({"broker/cli/c.c": '#include "log/log.h"\n'}, ["broker/cli/c.c:1 layering"]),
-    ({"broker/log/l.c": '#include "drain.h"\n'}, ["broker/log/l.c:1 layering"]),
-    ({"broker/log/l.c": '#include "server.h"\n'}, ["broker/log/l.c:1 layering"]),
+    ({"sidecar/cli/c.c": '#include "log/log.h"\n'}, ["sidecar/cli/c.c:1 layering"]),
+    ({"broker/log/l.c": '#include "drain/drain.h"\n'}, ["broker/log/l.c:1 layering"]),
+    ({"broker/log/l.c": '#include "server/server.h"\n'}, ["broker/log/l.c:1 layering"]),
     ({"broker/base/i.c": '#include "good.h"\n'}, ["broker/base/i.c:1 include"]),
     ({"broker/base/i.c": '#include "base/missing.h"\n'}, ["broker/base/i.c:1 include"]),
     ({"tests/unit/t.c": '#include "base/good.c"\n'}, ["tests/unit/t.c:1 include"]),

@@ -2,6 +2,7 @@ python = find_program('python3')
 lint = files('lint.py')
 
 test('lint', python, args: [lint, '--root', meson.project_source_root()], suite: 'lint', timeout: 120)
+test('lint/modules', python, args: [files('modules.py'), meson.project_build_root()], suite: 'lint', timeout: 120)
 test('lint/self-test', python, args: [lint, '--self-test'], suite: 'lint')
 test('lint/named-tests', python, args: [files('named_tests.py')], suite: 'lint')
 test('lint/past-bugs', python, args: [files('past_bugs.py')], suite: 'lint')
