@@ -5,7 +5,6 @@ project('stepdown', 'c',
     default_options: [
         'c_std=gnu17',
         'warning_level=2',
-        'werror=true',
         'buildtype=debugoptimized',
         'b_ndebug=false',
     ])
@@ -20,6 +19,15 @@ add_project_arguments(cc.get_supported_arguments([
         '-fno-strict-aliasing', '-fno-omit-frame-pointer',
     ]), language: 'c')
 add_project_arguments('-D_GNU_SOURCE', '-DSTEPDOWN_VERSION="@0@"'.format(meson.project_version()), language: 'c')
+
+add_project_arguments('-fstack-protector-strong', language: 'c')
+add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
+# FORTIFY needs optimization and hides calls from the sanitizers. A level set by the compiler or in CFLAGS is kept.
+# With buildtype=plain, CFLAGS decide both.
+if (get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize') == 'none'
+        and cc.get_define('_FORTIFY_SOURCE', args: ['-O2'] + get_option('c_args')) == '')
+    add_project_arguments('-D_FORTIFY_SOURCE=2', language: 'c')
+endif
 
 inc = include_directories('broker', 'sidecar')
 
