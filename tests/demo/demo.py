@@ -1,8 +1,10 @@
-"""The main job on real input: a rolling restart of three brokers under load, by systemd where it can be booted.
+"""Run a rolling restart of three brokers under load, and verify that no message is lost.
 
-Clients produce (acks=all, idempotence on) and consume numbered messages throughout; each broker in turn is restarted
-by `systemctl restart`, which waits in ExecStop= until the broker leads nothing. At the end every acknowledged message
-must have been read, in order.
+Clients produce (acks=all, idempotent) and consume numbered messages throughout. Each broker is
+restarted with `systemctl restart`, which waits until the broker has transferred its leadership.
+The demo fails unless every acknowledged message is consumed in order.
+
+The brokers run in systemd containers, which requires root. Otherwise they run as plain processes.
 """
 
 import argparse
@@ -67,7 +69,7 @@ class Display:
 class ProcessCluster:
     """Plain processes on loopback, for machines where no systemd can be booted."""
 
-    kind = "plain processes on loopback"
+    kind = "three brokers as local processes"
 
     def __init__(self, directory, build, brokers):
         self.dir = directory
@@ -114,10 +116,10 @@ class ProcessCluster:
 
     def how_to(self):
         return [
-            f"the client:   {self.build}/broker/cli/stepdown topics list --bootstrap {self.bootstrap}",
+            f"list topics:  {self.build}/broker/cli/stepdown topics list --bootstrap {self.bootstrap}",
             f"kcat:         kcat -b {self.bootstrap} -L",
             f"addresses:    {c.SUPPORT}/cluster status --dir {self.cluster.dir}",
-            f"end it:       {c.ROOT}/demo --down {self.dir}",
+            f"shut down:    {c.ROOT}/demo --down {self.dir}",
         ]
 
 
@@ -147,7 +149,7 @@ class Load:
     def wait_flowing(self):
         def flowing():
             if self.process.poll() is not None:
-                raise c.ClusterError("the load generator ended:\n" + self.output()[-2000:])
+                raise c.ClusterError("the load generator exited:\n" + self.output()[-2000:])
             return self.stats().get("acked", 0) > 1000 and self.stats().get("consumed", 0) > 0
 
         c.wait_for("messages flow", flowing, 30)
@@ -184,10 +186,10 @@ class Demo:
         build = c.find_build(self.o.build)
         self.dir = Path(tempfile.mkdtemp(prefix="stepdown-demo-"))
         os.chmod(self.dir, 0o755)
-        why = "asked for" if self.o.plain else run(HOSTS, "check", check=False).stdout.strip()
+        why = "--plain" if self.o.plain else run(HOSTS, "check", check=False).stdout.strip()
         kind = ProcessCluster if why else HostsCluster
         if why:
-            self.display.line(f"demo: no test hosts here ({why}): running plain processes")
+            self.display.line(f"demo: running plain processes instead of systemd containers ({why})")
         self.cluster = kind(self.dir, build, 3)
         self.build = build
 
@@ -199,7 +201,7 @@ class Demo:
         v = self.cluster.get("/v1/cluster") or {"brokers": [], "controller": "?", "under_replicated": "?"}
         s = self.load.stats()
         by_id = {b["id"]: b for b in v["brokers"]}
-        lines = [f"  {phase}", f"  acknowledged {s.get('acked', 0):>9,}   read {s.get('consumed', 0):>9,}   failed {s.get('failed', 0)}"]
+        lines = [f"  {phase}", f"  acknowledged {s.get('acked', 0):>9,}   consumed {s.get('consumed', 0):>9,}   failed {s.get('failed', 0)}"]
         plain = []
         for i in self.cluster.ids:
             b = by_id.get(i)
@@ -250,11 +252,11 @@ class Demo:
         leaders = next((b["leaders"] for b in before["brokers"] if b["id"] == i), 0) if before else 0
         start = time.monotonic()
         if self.o.unclean:
-            self.note(f"broker {i}: SIGKILL, while it leads {leaders} partitions")
+            self.note(f"broker {i}: sending SIGKILL (leader of {leaders} partitions)")
             self.watch(f"broker {i}: killed", lambda: self.cluster.kill(i))
             drained = None
         else:
-            self.note(f"broker {i}: restart, while it leads {leaders} partitions")
+            self.note(f"broker {i}: restarting (leader of {leaders} partitions)")
             self.watch(f"broker {i}: restarting", lambda: self.cluster.restart(i))
             drained = self.cluster.result(i) or NO_RECORD
         restarted = time.monotonic()
@@ -274,7 +276,7 @@ class Demo:
             c.wait_for(f"broker {i} is back in sync", lambda: (self.cluster.get(f"/v1/brokers/{i}") or {}).get("caught_up"), 60, 0.1)
             self.report(i, leaders[i], restarted - start, time.monotonic() - restarted, self.cluster.result(i) or NO_RECORD)
 
-        self.note("all brokers: restart, issued concurrently")
+        self.note("all brokers: restarting concurrently")
         pool = ThreadPoolExecutor(len(leaders))
         self.watch("all brokers: restarting", lambda: list(pool.map(restart, leaders)))
 
@@ -289,7 +291,7 @@ class Demo:
         }
         self.rows.append(row)
         self.note(
-            f"broker {i}: {row['verdict']}, {row['remaining']} leaders left behind, restarted in {row['restart_s']:.1f} s, "
+            f"broker {i}: {row['verdict']}, {row['remaining']} leaders remaining, restarted in {row['restart_s']:.1f} s, "
             f"in sync {row['sync_s']:.1f} s later"
         )
 
@@ -298,7 +300,7 @@ class Demo:
         old = self.epochs.get(i)
 
         def back():
-            self.view(f"broker {i}: waiting for its return")
+            self.view(f"broker {i}: waiting for it to re-register")
             v = self.cluster.get("/v1/cluster")
             return v and any(b["id"] == i and b["epoch"] != old for b in v["brokers"])
 
@@ -321,7 +323,7 @@ class Demo:
             for i in self.cluster.ids:
                 self.epochs = {b["id"]: b["epoch"] for b in self.cluster.get("/v1/cluster")["brokers"]}
                 self.roll(i)
-        self.note("all brokers restarted; reading to the end")
+        self.note("all brokers restarted; consuming the remaining messages")
         totals = self.load.finish()
         return self.conclude(totals)
 
@@ -329,7 +331,7 @@ class Demo:
         drains = sum(r["verdict"] == "drained" for r in self.rows)
         remaining = sum(max(r["remaining"] or 0, 0) for r in self.rows)
         print()
-        print("broker  led before  restart   back in sync  verdict      left behind")
+        print("broker     leaders  restart   back in sync  verdict        remaining")
         for r in self.rows:
             print(
                 f"{r['broker']:>6}  {r['leaders']:>10}  {r['restart_s']:>5.1f} s  {r['sync_s']:>10.1f} s  "
@@ -353,7 +355,7 @@ class Demo:
         if keep:
             save = {"kind": type(self.cluster).__name__, "build": str(self.build)}
             (self.dir / "demo.json").write_text(json.dumps(save))
-            print("\nThe cluster stays up:")
+            print("\nThe cluster is still running:")
             for text in self.cluster.how_to():
                 print("  " + text)
             return
@@ -366,7 +368,7 @@ def take_down(directory):
     try:
         saved = json.loads((directory / "demo.json").read_text())
     except OSError:
-        print(f"demo: no kept cluster in {directory}", file=sys.stderr)
+        print(f"demo: no demo cluster in {directory}: pass the directory that --keep printed", file=sys.stderr)
         return 1
     if saved["kind"] == "HostsCluster":
         HostsCluster(directory, Path(saved["build"]), 3).down()
@@ -380,11 +382,11 @@ def main():
     p = argparse.ArgumentParser(prog="./demo", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     how = p.add_mutually_exclusive_group()
     how.add_argument("--all-at-once", action="store_true", help="issue all three restarts concurrently")
-    how.add_argument("--unclean", action="store_true", help="SIGKILL each broker instead, for contrast")
-    p.add_argument("--keep", action="store_true", help="leave the cluster up and say how to talk to it and how to end it")
-    p.add_argument("--down", metavar="DIR", help="end a cluster that --keep left")
-    p.add_argument("--plain", action="store_true", help="plain processes, even where systemd could be booted")
-    p.add_argument("--rate", type=int, default=3000, help="messages a second (default %(default)s)")
+    how.add_argument("--unclean", action="store_true", help="kill each broker with SIGKILL instead of shutting it down gracefully")
+    p.add_argument("--keep", action="store_true", help="leave the cluster running and print the commands to use and stop it")
+    p.add_argument("--down", metavar="DIR", help="stop a cluster that was started with --keep")
+    p.add_argument("--plain", action="store_true", help="run the brokers as plain processes, without systemd")
+    p.add_argument("--rate", type=int, default=3000, help="messages per second (default %(default)s)")
     p.add_argument("--build", help=argparse.SUPPRESS)
     o = p.parse_args()
     if o.down:

@@ -44,7 +44,7 @@ def http_get(host, port, path, redirects=3):
 class HostsCluster:
     """Three hosts with a systemd and an address of their own each."""
 
-    kind = "three hosts, each a real systemd booted by systemd-nspawn"
+    kind = "three brokers in systemd containers"
 
     def __init__(self, directory, build, brokers, config=None):
         self.dir = directory
@@ -147,9 +147,9 @@ class HostsCluster:
     def how_to(self):
         h = f"{HOSTS} exec --dir {self.dir}/hosts"
         return [
-            f"the client:   {HOSTS} net --dir {self.dir}/hosts {self.build}/broker/cli/stepdown topics list --bootstrap {self.bootstrap}",
+            f"list topics:  {HOSTS} net --dir {self.dir}/hosts {self.build}/broker/cli/stepdown topics list --bootstrap {self.bootstrap}",
             f"kcat:         {HOSTS} net --dir {self.dir}/hosts kcat -b {self.bootstrap} -L",
-            f"a host:       {h} h1 systemctl status stepdown-broker",
-            f"its journal:  {h} h1 journalctl -u stepdown-broker -u stepdown-sidecar",
-            f"end it:       {c.ROOT}/demo --down {self.dir}",
+            f"unit status:  {h} h1 systemctl status stepdown-broker",
+            f"journal:      {h} h1 journalctl -u stepdown-broker -u stepdown-sidecar",
+            f"shut down:    {c.ROOT}/demo --down {self.dir}",
         ]
