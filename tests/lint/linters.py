@@ -1,6 +1,6 @@
 """Run a linter on every source file that legacy_files.txt does not exempt.
 
-    linters.py ruff
+    linters.py ruff|mypy|shellcheck
     linters.py clang-tidy BUILD_DIR
 """
 
@@ -15,15 +15,16 @@ LEGACY = ROOT / "tests/lint/legacy_files.txt"
 
 def language(path):
     if path.suffix:
-        return {".c": "c", ".h": "c", ".py": "python"}.get(path.suffix)
-    return "python" if re.match(rb"#!.*python", path.read_bytes()) else None
+        return {".c": "c", ".h": "c", ".py": "python", ".sh": "shell"}.get(path.suffix)
+    shebangs = {"python": rb"#!.*python", "shell": rb"#!.*\b(ba|da)?sh\b"}
+    return next((name for name, pattern in shebangs.items() if re.match(pattern, path.read_bytes())), None)
 
 
 def sources(wanted):
     legacy = {line for line in LEGACY.read_text().splitlines() if not line.startswith("#")}
     if missing := sorted(name for name in legacy if not (ROOT / name).exists()):
         sys.exit(f"{LEGACY} lists files that do not exist; rename or remove these entries: {', '.join(missing)}")
-    paths = [*ROOT.iterdir()]
+    paths = [*ROOT.iterdir(), *ROOT.glob(".ci/*")]
     paths += [p for top in paths if top.is_dir() and not top.name.startswith((".", "build")) for p in top.rglob("*")]
     return sorted({str(p.relative_to(ROOT)) for p in paths if p.is_file() and language(p) == wanted} - legacy)
 
@@ -32,6 +33,17 @@ def ruff():
     directory = subprocess.check_output([ROOT / "tests/support/setup", "python", "ruff"], text=True).strip()
     command = [f"{directory}/bin/ruff", "check", "--no-cache", "--output-format", "concise"]
     return subprocess.call([*command, *sources("python")], cwd=ROOT)
+
+
+def mypy():
+    files = [name for name in sources("python") if not name.startswith("tests/")]
+    command = ["/usr/bin/python3", "-m", "mypy", "--strict", "--scripts-are-modules", "--cache-dir=/dev/null"]
+    return subprocess.call([*command, *files], cwd=ROOT) if files else 0
+
+
+def shellcheck():
+    files = sources("shell")
+    return subprocess.call(["shellcheck", "--severity=style", "--external-sources", *files], cwd=ROOT) if files else 0
 
 
 def clang_tidy(build):
@@ -51,6 +63,10 @@ if __name__ == "__main__":
     match sys.argv[1:]:
         case ["ruff"]:
             sys.exit(ruff())
+        case ["mypy"]:
+            sys.exit(mypy())
+        case ["shellcheck"]:
+            sys.exit(shellcheck())
         case ["clang-tidy", build_dir]:
             sys.exit(clang_tidy(build_dir))
         case _:

@@ -1,4 +1,4 @@
-python = find_program('python3')
+python = find_program('/usr/bin/python3')
 lint = files('lint.py')
 
 test('lint', python, args: [lint, '--root', meson.project_source_root()], suite: 'lint', timeout: 120)
@@ -9,6 +9,9 @@ test('lint/past-bugs', python, args: [files('past_bugs.py')], suite: 'lint')
 test('lint/catalog', python, args: [files('catalog.py')], suite: 'lint')
 test('lint/monitoring', python, args: [files('monitoring_files.py')], suite: 'lint')
 test('lint/promtool', python, args: [files('monitoring_files.py'), '--promtool'], suite: 'lint')
-test('lint/ruff', python, args: [files('linters.py'), 'ruff'], suite: 'lint', timeout: 120)
+foreach linter : ['ruff', 'mypy', 'shellcheck']
+    test('lint/' + linter, python, args: [files('linters.py'), linter], suite: 'lint', timeout: 120)
+endforeach
+test('lint/linters', python, args: [files('test_linters.py')], suite: ['lint', 'slow'], timeout: 120)
 test('lint/clang-tidy', python, args: [files('linters.py'), 'clang-tidy', meson.project_build_root()],
-    suite: 'lint', timeout: 300)
+    suite: ['lint', 'slow'], priority: 1, timeout: 300)
