@@ -5,7 +5,7 @@ install_data('monitoring/alerts.yaml', 'monitoring/dashboard.json',
     install_dir: get_option('prefix') / get_option('datadir') / 'doc' / 'stepdown' / 'monitoring')
 
 # bash looks for a command's completion in a file of its name.
-custom_target('bash-completion', command: [cli_exe, 'completion', 'bash'], capture: true, output: 'stepdown',
+completion = custom_target('bash-completion', command: [cli_exe, 'completion', 'bash'], capture: true, output: 'stepdown',
     install: true, install_dir: get_option('prefix') / get_option('datadir') / 'bash-completion' / 'completions')
 
 groff = find_program('groff', required: false)

@@ -1,6 +1,7 @@
 # Tests may name files from the root of the tree: "tests/support/…".
 tree = include_directories('..')
 
+# Every test belongs to the suite lint, unit or sim. `./check quick` leaves out those that are also in the suite slow.
 subdir('unit')
 subdir('sim')
 subdir('loadgen')
@@ -8,3 +9,7 @@ subdir('support')
 subdir('bench')
 subdir('fuzz')
 subdir('lint')
+subdir('gate')
+
+# What ./demo needs: everything that is installed, and the load generator.
+alias_target('demo', broker_exe, sidecar_exe, cli_link, completion, loadgen_link)

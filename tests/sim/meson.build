@@ -4,5 +4,5 @@ exe = executable('test_sim',
     dependencies: [replica_dep, controller_dep, cmocka_dep])
 # Sanitizers look for other mistakes, in fewer schedules.
 sanitized = get_option('b_sanitize') != 'none'
-test('sim', exe, suite: 'unit', protocol: 'exitcode', timeout: 120,
+test('sim', exe, suite: 'sim', protocol: 'exitcode', timeout: 120,
     args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=10000'] : [])

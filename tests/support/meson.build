@@ -1,6 +1,6 @@
 # Tests and scripts run build/tests/support/loadgen.
-custom_target('loadgen-link', input: loadgen, output: 'loadgen', command: ['ln', '-srfT', '@INPUT@', '@OUTPUT@'],
-    build_by_default: true)
+loadgen_link = custom_target('loadgen-link', input: loadgen, output: 'loadgen',
+    command: ['ln', '-srfT', '@INPUT@', '@OUTPUT@'], build_by_default: true)
 
 executable('trapped_client', 'trapped_client.c', dependencies: [base_dep, rdkafka_dep, threads_dep])
 
