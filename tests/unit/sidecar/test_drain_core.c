@@ -796,9 +796,31 @@ static void any_sequence_of_events_keeps_the_invariants(void **state)
         }
 }
 
+static void a_new_epoch_ends_the_drain_only_if_the_process_has_changed(void **state)
+{
+        (void)state;
+        for (int64_t process_ms = 7; process_ms <= 8; process_ms++) {
+                struct drain_event ev = {.type = DRAIN_EV_BROKER_ANSWER,
+                                         .broker = {.epoch = EPOCH, .process_ms = 7}};
+                struct fixture f;
+
+                init(&f, &standard, 1);
+                feed_type(&f, DRAIN_EV_START);
+                feed(&f, ev);
+                controller_refuses(&f, 410);
+                wait_for_tick(&f);
+                ev.broker.epoch++;
+                ev.broker.process_ms = process_ms;
+                feed(&f, ev);
+                assert_int_equal(f.d.state, process_ms == 7 ? DRAIN_REQUESTING : DRAIN_STALE);
+                assert_int_equal(f.d.epoch, EPOCH + (process_ms == 7));
+        }
+}
+
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_new_epoch_ends_the_drain_only_if_the_process_has_changed),
                 cmocka_unit_test(D2_the_broker_is_asked_for_its_epoch_before_the_request),
                 cmocka_unit_test(a_silent_broker_does_not_keep_the_request_back),
                 cmocka_unit_test(L1_drained_needs_both_views_at_zero_in_two_rounds),
