@@ -1,5 +1,4 @@
-# Alert rules for Prometheus, of the metrics of stepdown-broker and stepdown-sidecar (docs/OPERATIONS.md, "Monitoring").
-# One scrape job is one cluster. critical: clients suffer, or are about to; warning: it can wait until the morning.
+# Prometheus alert rules; see docs/operating/monitoring.md. Use one scrape job per cluster.
 groups:
   - name: stepdown-cluster
     rules:
@@ -9,17 +8,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no controller"
-          description: No partition gets a new leader and no broker can be drained. Mostly it is ZooKeeper that does not answer.
-          runbook: docs/OPERATIONS.md#8-zookeeper-is-down
+          description: Elections and drains are unavailable. Check ZooKeeper.
+          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
 
       - alert: StepdownTwoControllers
         expr: sum by (job) (stepdown_controller_active) > 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has {{ $value }} brokers that take themselves for the controller"
-          description: Writes of the older one are refused by its epoch. Look whether one scrape job has the brokers of two clusters, then at the hosts' clocks and pauses.
-          runbook: docs/OPERATIONS.md#8-zookeeper-is-down
+          summary: "{{ $labels.job }} has {{ $value }} active controllers"
+          description: The older one is fenced. Check that the job scrapes only one cluster, then check for paused hosts and clock errors.
+          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
 
       - alert: StepdownOfflinePartitions
         expr: max by (job) (stepdown_controller_offline_partitions) > 0
@@ -27,8 +26,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.job }} have no leader"
-          description: Nobody reads or writes them until a replica that was in sync is back. `stepdown topics list --unavailable-partitions` names them.
-          runbook: docs/OPERATIONS.md#9-a-disk-is-lost
+          description: They are offline until an eligible replica returns. Run `stepdown topics list --unavailable-partitions`.
+          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
 
       - alert: StepdownPartitionWaitsForBroker
         expr: stepdown_controller_partition_waiting > 0
@@ -62,26 +61,26 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions of {{ $labels.job }} have fewer replicas in sync than min.insync.replicas"
-          description: Producers with acks=all fail there. `stepdown topics list --under-replicated-partitions` tells which replicas are missing.
-          runbook: docs/OPERATIONS.md#6-after-a-restart-a-broker-does-not-get-in-sync
+          summary: "{{ $value }} partitions of {{ $labels.job }} are below min.insync.replicas"
+          description: Writes with acks=all fail. Run `stepdown topics list --under-replicated-partitions`.
+          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
 
       - alert: StepdownPartitionsUnderReplicated
         expr: sum by (job) (stepdown_under_replicated_partitions) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions of {{ $labels.job }} have had a replica out of sync for 15 minutes"
-          description: A restart takes less. `stepdown cluster` tells which broker is away.
-          runbook: docs/OPERATIONS.md#6-after-a-restart-a-broker-does-not-get-in-sync
+          summary: "{{ $value }} partitions of {{ $labels.job }} have been under-replicated for 15 minutes"
+          description: Run `stepdown cluster` to find the offline or lagging broker.
+          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
 
       - alert: StepdownUncleanElection
         expr: sum by (job) (increase(stepdown_controller_elections_total{kind="unclean"}[15m])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has elected leaders that were not in sync"
-          description: Acknowledged messages are lost where unclean.leader.election.enable allows it. `stepdown state-changes` tells which partitions.
-          runbook: docs/OPERATIONS.md#9-a-disk-is-lost
+          summary: "{{ $labels.job }} had an unclean leader election"
+          description: Acknowledged records may be lost. `stepdown state-changes` shows the partitions.
+          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
 
   - name: stepdown-drains
     rules:
@@ -90,26 +89,26 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The drain on {{ $labels.instance }} moves nothing"
-          description: A stop waits for it, at most until its deadline. `stepdown drain --status` on that host says what it waits for.
-          runbook: docs/OPERATIONS.md#1-a-stop-takes-long
+          summary: "The drain on {{ $labels.instance }} is stalled"
+          description: Run `stepdown drain --status` on that host to see what blocks it.
+          runbook: docs/operating/troubleshooting.md#a-stop-is-slow
 
       - alert: StepdownDrainIncomplete
         expr: sum by (job, instance, verdict) (increase(stepdown_drains_total{verdict=~"incomplete|no-controller"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "A drain on {{ $labels.instance }} ended as {{ $labels.verdict }}"
-          description: The broker was stopped while it led partitions. last-stop.json on that host names them, with a reason each.
-          runbook: docs/OPERATIONS.md#verdicts-what-each-means-and-what-to-do
+          description: The broker still led partitions. See last-stop.json on that host.
+          runbook: docs/operating/troubleshooting.md#verdicts
 
-      # By the controller's count: a pod or a host that shuts down takes its sidecar's along.
+      # Uses the controller's counter, because a sidecar's is lost with its pod or host.
       - alert: StepdownBrokerLeftUndrained
         expr: sum by (job) (increase(stepdown_controller_drains_ended_total{verdict="broker-gone"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A broker of {{ $labels.job }} went away before it was drained"
-          description: What it still led changed leaders by an election after the fact, or has none. `stepdown drains` tells which broker and which partitions.
-          runbook: docs/OPERATIONS.md#4-a-broker-was-killed-by-the-stop-timer
+          summary: "A broker of {{ $labels.job }} exited before its drain completed"
+          description: Its remaining partitions failed over or are offline. Run `stepdown drains`.
+          runbook: docs/operating/troubleshooting.md#a-stop-timed-out
 
       # A roll over many brokers holds the slot for hours, but ends a drain every few minutes.
       - alert: StepdownDrainSlotHeld
@@ -119,9 +118,9 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "One broker of {{ $labels.job }} keeps the drain slot"
-          description: No other broker can be drained meanwhile. `stepdown cluster` names the holder and what it is waited for.
-          runbook: docs/OPERATIONS.md#2-another-broker-holds-the-drain-slot
+          summary: "A broker of {{ $labels.job }} is not releasing the drain slot"
+          description: Other drains are blocked. `stepdown cluster` shows the holder.
+          runbook: docs/operating/troubleshooting.md#another-broker-holds-the-drain-slot
 
   - name: stepdown-brokers
     rules:
@@ -130,26 +129,26 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} has not answered for 10 minutes"
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has not responded for 10 minutes"
           description: The broker (port 9644) or its sidecar (9645) is down or cannot be reached.
-          runbook: docs/OPERATIONS.md#10-the-sidecar-is-dead-hangs-or-does-not-start
+          runbook: docs/operating/troubleshooting.md#the-sidecar-is-down
 
       - alert: StepdownZooKeeperSessionLost
         expr: stepdown_session_lost == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has lost its ZooKeeper session and gets no new one"
+          summary: "{{ $labels.instance }} cannot re-establish its ZooKeeper session"
           description: The broker leads nothing until it is registered again. Do not restart it.
-          runbook: docs/OPERATIONS.md#8-zookeeper-is-down
+          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
 
       - alert: StepdownZooKeeperSessionsExpire
         expr: increase(stepdown_zk_sessions_expired_total[1h]) > 2
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} loses its ZooKeeper session again and again"
-          description: Each time its partitions get other leaders. Look at the time of ZooKeeper's fsync, at swap, and at steal time of the host.
-          runbook: docs/OPERATIONS.md#8-zookeeper-is-down
+          summary: "The ZooKeeper session of {{ $labels.instance }} expires repeatedly"
+          description: Each expiry causes elections. Check ZooKeeper's fsync latency, swapping and CPU steal time.
+          runbook: docs/operating/troubleshooting.md#zookeeper-is-down
 
       - alert: StepdownProducePurgatoryGrows
         expr: >-
@@ -158,9 +157,9 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} writes wait for replicas on {{ $labels.instance }}, and they become more"
-          description: A follower in sync is slow, or its disk is. `stepdown topics list --under-replicated-partitions` shows who falls behind.
-          runbook: docs/OPERATIONS.md#6-after-a-restart-a-broker-does-not-get-in-sync
+          summary: "A growing backlog of {{ $value }} produce requests awaits replication on {{ $labels.instance }}"
+          description: An in-sync follower is slow. Run `stepdown topics list --under-replicated-partitions`.
+          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
 
       - alert: StepdownWritesTimeOut
         expr: increase(stepdown_purgatory_completed_total{purgatory="produce",outcome="expired"}[2m]) > 0
@@ -168,35 +167,35 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Writes to {{ $labels.instance }} with acks=all time out"
-          description: The broker's journal says which brokers do not have the records yet (`journalctl -u stepdown-broker EVENT=produce-timed-out`, field `behind`).
-          runbook: docs/OPERATIONS.md#6-after-a-restart-a-broker-does-not-get-in-sync
+          description: The field BEHIND in `journalctl -u stepdown-broker -o verbose EVENT=produce-timed-out` lists the lagging brokers.
+          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
 
       - alert: StepdownProduceSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(stepdown_request_seconds_bucket{api="Produce"}[5m]))) > 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One in a hundred writes to {{ $labels.instance }} takes longer than {{ $value | humanizeDuration }}"
-          description: With acks=all the slowest replica in sync sets the time. Look at disks and network of the brokers that follow this one.
-          runbook: docs/OPERATIONS.md#6-after-a-restart-a-broker-does-not-get-in-sync
+          summary: "p99 produce latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          description: acks=all waits for the slowest in-sync replica. Check the followers' disks and network.
+          runbook: docs/operating/troubleshooting.md#a-broker-does-not-catch-up
 
       - alert: StepdownConnectionsRefused
         expr: increase(stepdown_net_connections_closed_total{reason="over-limit"}[5m]) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} turns clients away: it has max.connections"
+          summary: "{{ $labels.instance }} is rejecting connections at max.connections"
           description: Find the client that opens them, or raise the limit in broker.yaml.
-          runbook: docs/OPERATIONS.md#monitoring
+          runbook: docs/operating/troubleshooting.md#connections-are-rejected
 
       - alert: StepdownOfflineReplicas
         expr: stepdown_offline_replicas > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A disk of {{ $labels.instance }} has failed under {{ $value }} replicas"
-          description: Others lead these partitions now, with one replica less.
-          runbook: docs/OPERATIONS.md#9-a-disk-is-lost
+          summary: "{{ $value }} replicas on {{ $labels.instance }} are offline after a disk failure"
+          description: Their partitions have one replica fewer. Replace the disk.
+          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
 
       - alert: StepdownDiskFillsUp
         expr: >-
@@ -205,9 +204,9 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.dir }} on {{ $labels.instance }} is full within a day if it goes on like this"
+          summary: "{{ $labels.dir }} on {{ $labels.instance }} will be full within a day"
           description: Lower retention.ms or retention.bytes of the largest topics, or move partitions away.
-          runbook: docs/OPERATIONS.md#monitoring
+          runbook: docs/operating/troubleshooting.md#a-disk-is-full
 
       - alert: StepdownDiskAlmostFull
         expr: stepdown_log_dir_free_bytes / stepdown_log_dir_size_bytes < 0.05
@@ -215,5 +214,5 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
-          description: Writes that find no room are refused, and followers there fall out of sync. Lower retention.ms of the largest topics; it takes effect at once.
-          runbook: docs/OPERATIONS.md#monitoring
+          description: A full disk rejects writes and stops replication. Lower retention.ms of the largest topics.
+          runbook: docs/operating/troubleshooting.md#a-disk-is-full

@@ -1,4 +1,4 @@
-"""Every command that the README and docs/try-it.md show works."""
+"""Every command that the README and docs/quickstart.md show works."""
 
 import os
 import re
@@ -41,7 +41,7 @@ class Readme(unittest.TestCase):
             self.assertIn("lost=0", out)
 
     def test_every_command_to_try_it_runs(self):
-        self.assertIn("complete: 3 brokers", self.run_commands("docs/try-it.md", demo=False))
+        self.assertIn("complete: 3 brokers", self.run_commands("docs/quickstart.md", demo=False))
 
     def test_a_second_cluster_in_the_same_folder_leaves_the_first_alone(self):
         with tempfile.TemporaryDirectory(prefix="stepdown-twice-") as folder:
@@ -63,8 +63,11 @@ class Readme(unittest.TestCase):
 
     def test_the_readme_lists_every_page(self):
         text = (c.ROOT / "README.md").read_text(encoding="utf-8")
-        for page in (c.ROOT / "docs").glob("*.md"):
-            self.assertIn(f"(docs/{page.name})", text)
+        for page in (c.ROOT / "docs").rglob("*.md"):
+            if page.read_text(encoding="utf-8").startswith("## "):
+                continue  # a section of another page
+            target = page.parent if page.parent.name == "decisions" else page
+            self.assertIn(f"({target.relative_to(c.ROOT)})", text)
 
 
 if __name__ == "__main__":

@@ -17,8 +17,8 @@ tests:
           - exp_labels: {severity: critical, job: a}
             exp_annotations:
               summary: a has no controller
-              description: No partition gets a new leader and no broker can be drained. Mostly it is ZooKeeper that does not answer.
-              runbook: docs/OPERATIONS.md#8-zookeeper-is-down
+              description: Elections and drains are unavailable. Check ZooKeeper.
+              runbook: docs/operating/troubleshooting.md#zookeeper-is-down
       - {eval_time: 7m, alertname: StepdownTwoControllers, exp_alerts: []}
 
   - name: the drain slot is held by one broker for hours, or by one after the other
@@ -35,9 +35,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: stuck}
             exp_annotations:
-              summary: One broker of stuck keeps the drain slot
-              description: No other broker can be drained meanwhile. `stepdown cluster` names the holder and what it is waited for.
-              runbook: docs/OPERATIONS.md#2-another-broker-holds-the-drain-slot
+              summary: A broker of stuck is not releasing the drain slot
+              description: Other drains are blocked. `stepdown cluster` shows the holder.
+              runbook: docs/operating/troubleshooting.md#another-broker-holds-the-drain-slot
 
   - name: a drain ends with leaders left
     interval: 1m
@@ -52,6 +52,6 @@ tests:
           - exp_labels: {severity: warning, job: a, instance: 'b1:9645', verdict: incomplete}
             exp_annotations:
               summary: A drain on b1:9645 ended as incomplete
-              description: The broker was stopped while it led partitions. last-stop.json on that host names them, with a reason each.
-              runbook: docs/OPERATIONS.md#verdicts-what-each-means-and-what-to-do
+              description: The broker still led partitions. See last-stop.json on that host.
+              runbook: docs/operating/troubleshooting.md#verdicts
       - {eval_time: 30m, alertname: StepdownDrainIncomplete, exp_alerts: []}

@@ -2,8 +2,8 @@
 """The journal's catalog and the events are of one mind.
 
 Every MESSAGE_ID that a program logs has an entry in units/stepdown.catalog, which says what to do, and a row in
-docs/events.md; every entry belongs to an event; the fields that an entry quotes (@BROKER@) are logged; and journalctl
-takes the file. docs/events.md has every event but those for debugging, and every metric.
+docs/reference/log-events.md; every entry belongs to an event; the fields that an entry quotes (@BROKER@) are logged; and journalctl
+takes the file. docs/reference has every event but those for debugging, and every metric.
 """
 import re
 import shutil
@@ -49,7 +49,8 @@ def compiled():
 
 def findings():
     catalog = entries(CATALOG.read_text(encoding="utf-8"))
-    documented = (ROOT / "docs" / "events.md").read_text(encoding="utf-8")
+    documented = (ROOT / "docs/reference/log-events.md").read_text(encoding="utf-8")
+    metrics = (ROOT / "docs/reference/metrics.md").read_text(encoding="utf-8")
     logged, fields = {}, {"ERROR"}
     for path, text in sources():
         logged.update({i: path.relative_to(ROOT) for i in HEX.findall(text)})
@@ -57,15 +58,15 @@ def findings():
     for path, text in sources():
         for name in set(EVENT.findall(text)) - {"stepdown-broker", "stepdown-sidecar"}:
             if f"`{name}`" not in documented:
-                yield f"{path.relative_to(ROOT)}: the event {name} is not in docs/events.md"
+                yield f"{path.relative_to(ROOT)}: the event {name} is not in docs/reference/log-events.md"
         for name in set(METRIC.findall(text)):
-            if not re.search(rf"`{name}\b", documented):
-                yield f"{path.relative_to(ROOT)}: the metric {name} is not in docs/events.md"
+            if not re.search(rf"`{name}\b", metrics):
+                yield f"{path.relative_to(ROOT)}: the metric {name} is not in docs/reference/metrics.md"
     for i, path in logged.items():
         if i not in catalog:
             yield f"{path}: MESSAGE_ID {i} has no entry in units/stepdown.catalog"
         if i not in documented:
-            yield f"{path}: MESSAGE_ID {i} is not in docs/events.md"
+            yield f"{path}: MESSAGE_ID {i} is not in docs/reference/log-events.md"
     for i, body in catalog.items():
         if i not in logged:
             yield f"units/stepdown.catalog: nothing logs {i}"

@@ -9,7 +9,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-DOCUMENTS = ("docs/controller-cases.md", "docs/stop-cases.md")
+DOCUMENTS = ("tests/controller-cases.md", "tests/stop-cases.md")
 NAME = re.compile(r"`([a-z0-9_]+(?:_[a-z0-9]+){3,})`")
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""docs/past-bugs.md, the tests that it names and docs/decisions/*-bugs-that-cannot-happen.md agree.
+"""tests/past-bugs.md, the tests that it names and tests/excluded-bugs.md agree.
 
 Each row is one of the ways in which Kafka went wrong. Each issue in it is named by a test of that row, in its comment
 or its body, or has a reason among those that cannot happen, whose function exists. A comment's "KAFKA-1, 2" names two.
@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
-PAGE = ROOT / "docs" / "past-bugs.md"
+PAGE = ROOT / "tests" / "past-bugs.md"
 ROWS = 94
 ISSUE = r"KAFKA-\d+|linkedin/kafka#\d+"
 CODE = re.compile(r"`([\w./-]+\.(?:c|py))`((?: `\w+`)+)")
@@ -46,12 +46,12 @@ def named(text, where, findings):
 def reasons(findings):
     """Issues that cannot happen."""
     found = set()
-    for path in sorted((ROOT / "docs" / "decisions").glob("*-bugs-that-cannot-happen.md")):
-        for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
-            if re.match(rf"\| (?:{ISSUE})", line):
-                found |= issues(line)
-                if not named(line, f"{path.name}:{number}", findings):
-                    findings.append(f"{path.name}:{number}: no code is named")
+    path = ROOT / "tests" / "excluded-bugs.md"
+    for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1):
+        if re.match(rf"\| (?:{ISSUE})", line):
+            found |= issues(line)
+            if not named(line, f"{path.name}:{number}", findings):
+                findings.append(f"{path.name}:{number}: no code is named")
     return found
 
 

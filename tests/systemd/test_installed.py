@@ -1,4 +1,4 @@
-"""What is installed beside the programs, used as it is installed; and the commands that docs/OPERATIONS.md shows."""
+"""What is installed beside the programs, used as it is installed; and the commands that docs/operating shows."""
 
 import re
 import unittest
@@ -79,7 +79,7 @@ class ShellUnit(OwnUnit):
 
 
 class Operations(HostsCase):
-    """docs/OPERATIONS.md: every block of commands on systemd hosts runs as it stands there."""
+    """docs/operating: every block of commands on systemd hosts runs as it stands there."""
 
     def run_block(self, i, block):
         r = self.sh(i, "set -eu\n" + re.sub(r"(?m)^id=1\b", f"id={i}", block))
@@ -103,7 +103,7 @@ class Operations(HostsCase):
     def test_every_command_of_the_operations_page_runs(self):
         self.restart_all()
         self.name_hosts()
-        for heading in ("Install", "First cluster", "Stop, restart, reboot", "Upgrade", "Runbooks"):
+        for heading in ("Install", "First cluster", "Stop, restart, reboot", "Manual upgrade", "Runbooks"):
             blocks = commands(heading)
             self.assertTrue(blocks, heading)
             for block in blocks:
@@ -114,7 +114,7 @@ class Operations(HostsCase):
                     self.wait_in_sync()
 
     def test_the_packages_named_hold_every_library(self):
-        text = (c.ROOT / "docs" / "OPERATIONS.md").read_text(encoding="utf-8")
+        text = (c.ROOT / "docs" / "operating" / "install.md").read_text(encoding="utf-8")
         named = set(re.search(r"(?m)^# apt-get install (.*)$", text)[1].split())
         needed = self.sh(
             1,

@@ -1,0 +1,32 @@
+"""The repository's text files and Markdown pages, for the documentation tests."""
+
+import functools
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+FOLDERS = (".ci", "broker", "docs", "hooks", "manifests", "sidecar", "tests", "units")
+BLOCK = re.compile(r"(?ms)^```(\w*)\n(.*?)^```")
+
+
+@functools.cache
+def sources():
+    """Map each source file's path, relative to the root, to its text."""
+    paths = [*ROOT.glob("[!.]*"), *(path for folder in FOLDERS for path in (ROOT / folder).rglob("*"))]
+    return {
+        str(path.relative_to(ROOT)): path.read_text(encoding="utf-8", errors="replace")
+        for path in sorted(paths)
+        if path.is_file() and path.suffix != ".svg" and not {"corpus", "__pycache__"} & set(path.parts)
+    }
+
+
+def pages():
+    return {name: text for name, text in sources().items() if name.endswith(".md")}
+
+
+def blocks(text, language):
+    return [body for tag, body in BLOCK.findall(text) if tag == language]
+
+
+def prose(text):
+    return BLOCK.sub("", text)

@@ -1,0 +1,63 @@
+"""Links, paths, rule numbers and API versions in the documentation match the repository."""
+
+import re
+import unittest
+
+from pages import FOLDERS, ROOT, pages, prose, sources
+
+
+def resolves(base, target):
+    name, _, anchor = target.partition("#")
+    path = base / name
+    if re.search(r"decisions/\d{4}$", name):
+        return any(path.parent.glob(f"{path.name}-*.md"))
+    if not anchor or not path.exists():
+        return path.exists()
+    headings = re.findall(r"(?m)^#+ (.*)$", prose(path.read_text(encoding="utf-8")))
+    return anchor in {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def find(pattern, files):
+    return [(name, match) for name, text in files.items() for match in re.findall(pattern, text)]
+
+
+class References(unittest.TestCase):
+    maxDiff = None
+
+    def assert_all(self, references, valid):
+        self.assertTrue(references)
+        self.assertEqual([f"{name}: {target}" for name, target in references if not valid(name, target)], [])
+
+    def test_missing_files_and_anchors_are_detected(self):
+        self.assertTrue(resolves(ROOT, "README.md#limits"))
+        self.assertFalse(resolves(ROOT, "README.md#missing"))
+        self.assertFalse(resolves(ROOT, "missing.md"))
+
+    def test_links_and_anchors_resolve(self):
+        def valid(name, link):
+            page = ROOT / name
+            return resolves(page if link.startswith("#") else page.parent, link)
+
+        self.assert_all(find(r"\]\((?!https?:)([^)]+)\)", pages()), valid)
+
+    def test_documentation_paths_in_any_file_exist(self):
+        # Meson test names look like paths.
+        cited = find(r"(?<![\w/])(?<!test\(')(?:\.\./)*(docs/[\w./#-]*\w|tests/[\w/-]+\.md)", sources())
+        self.assert_all(cited, lambda _, path: resolves(ROOT, path))
+
+    def test_source_paths_in_pages_exist(self):
+        cited = find(rf"`((?:{'|'.join(FOLDERS)})/[\w./-]+)[` ]", pages())
+        self.assert_all(cited, lambda _, path: resolves(ROOT, path))
+
+    def test_every_cited_rule_is_defined_once(self):
+        defined = re.findall(r"(?m)^- ([A-Z]\d+): \S", pages()["docs/internals/rules.md"])
+        self.assertEqual(len(defined), len(set(defined)))
+        cited = find(r"(?<![A-Za-z0-9])[RDLFIKP][1-9]\d?(?![A-Za-z0-9])", sources())
+        for name, (letter, first, last) in find(r"\b([RDLFIKP])(\d+)(?:[-–]| to )\1(\d+)\b", sources()):
+            cited += [(name, f"{letter}{number}") for number in range(int(first), int(last))]
+        self.assert_all(cited, lambda _, rule: rule in defined)
+
+    def test_api_table_lists_the_served_versions(self):
+        served = re.findall(r'"(\w+)",\s+-?\d+,\s+-?\d+,\s+(\d+),\s+(\d+)', sources()["broker/wire/api.c"])
+        self.assertTrue(served)
+        self.assertCountEqual(re.findall(r"(?m)^\| (\w+) \| (\d+)–(\d+) ", pages()["docs/compatibility.md"]), served)
