@@ -16,22 +16,17 @@
 #define EXIT_SESSION_LOST 75 /* EX_TEMPFAIL: another start may do */
 
 static const char usage[] =
-        "Usage: stepdown-broker [--config FILE] [--set KEY=VALUE]...\n"
-        "\n"
-        "A replicated, Kafka-compatible message broker. SIGTERM hands leadership of every partition to "
-        "in-sync\n"
-        "replicas and then stops; a second SIGTERM stops at once.\n"
-        "\n"
+        "Usage: stepdown-broker [--config FILE] [--set KEY=VALUE]...\n\n"
+        "A replicated, Kafka-compatible message broker. SIGTERM starts a controlled shutdown: the broker\n"
+        "transfers leadership to in-sync replicas, then exits. A second SIGTERM stops it immediately.\n\n"
         "  --config FILE      configuration in YAML; keys also come from the environment as STEPDOWN_KEY\n"
         "  --set KEY=VALUE    override one key; may be repeated\n"
-        "  --check-config     read the configuration, say what is wrong with it, and exit\n"
+        "  --check-config     validate the configuration and exit\n"
         "  --help-config      list every key with its default\n"
-        "  --help             this text\n"
-        "  --version\n"
-        "\n"
-        "Exit status: 0 stopped as asked, 1 failed, 64 the command line or the configuration is wrong, 75 "
-        "the\n"
-        "ZooKeeper session was lost and is not, or could not be, replaced.\n";
+        "  --help             print this help\n"
+        "  --version          print the version\n\n"
+        "Exit status: 0 stopped on request, 1 failed, 64 invalid command line or configuration, 75 the\n"
+        "ZooKeeper session was lost and reconnecting failed or is disabled.\n";
 
 struct arguments {
         const char *config;
@@ -62,7 +57,7 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
                         break;
                 case OPT_SET:
                         if (a->n_overrides == MAX_OVERRIDES) {
-                                fprintf(stderr, "stepdown-broker: --set may be given %d times\n",
+                                fprintf(stderr, "stepdown-broker: --set may be given at most %d times\n",
                                         MAX_OVERRIDES);
                                 return 64;
                         }

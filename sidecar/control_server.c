@@ -55,8 +55,7 @@ static void on_end(struct json_conn *c, int error, void *userdata)
 {
         (void)c;
         if (error == -EMSGSIZE || error == -EBADMSG)
-                slog_warning("control-bad-request",
-                             "a client of the control socket sent what is no request line", SL_ERR(error));
+                slog_warning("control-bad-request", "invalid request on the control socket", SL_ERR(error));
         (void)peer_free(userdata);
 }
 
@@ -111,13 +110,14 @@ static int on_accept(struct loop *l, int listener, uint32_t events, void *userda
                 return 0; /* the client is gone already, or no descriptor is left: the next wake-up tries
                              again */
         if (!may_ask(fd)) {
-                slog_warning("control-refused",
-                             "refused a client of the control socket: neither root nor this user");
+                slog_warning(
+                        "control-refused",
+                        "rejected a control socket client: it must run as root or as the sidecar's user");
                 refuse(fd, "permission_denied");
         } else if (s->n_peers >= PEERS_MAX) {
                 refuse(fd, "too_many_clients");
         } else if (add_peer(s, fd) < 0) {
-                slog_warning("control-no-memory", "could not take a client of the control socket");
+                slog_warning("control-no-memory", "cannot accept a control socket connection");
         }
         return 0;
 }

@@ -8,25 +8,23 @@ static struct metric state[N_DRAIN_PHASES], ended[N_DRAIN_PHASES];
 static char state_labels[N_DRAIN_PHASES][40], ended_labels[N_DRAIN_PHASES][40];
 
 METRIC_GAUGE(stalled, "stepdown_drain_stalled",
-             "1 while an active drain has moved nothing for stall.timeout");
-METRIC_GAUGE(failures, "stepdown_drain_failed_calls",
-             "Calls to controllers that failed since one last answered");
+             "1 while an active drain has made no progress for stall.timeout");
+METRIC_GAUGE(failures, "stepdown_drain_failed_calls", "Consecutive failed controller requests");
 METRIC_GAUGE(deadline, "stepdown_drain_deadline_seconds",
-             "Seconds until the active drain ends at the latest, 0 without one");
+             "Seconds until the active drain's deadline; 0 if none is active");
 METRIC_GAUGE(started, "stepdown_drain_start_time_seconds",
-             "When the last drain began, in Unix time, 0 without one");
+             "Unix time when the last drain started; 0 if none has");
 METRIC_GAUGE(finished, "stepdown_drain_end_time_seconds",
-             "When the last drain ended, in Unix time, 0 before that");
-METRIC_GAUGE(moved, "stepdown_drain_moved_partitions",
-             "Partitions whose leadership the last drain has moved");
+             "Unix time when the last drain ended; 0 until then");
+METRIC_GAUGE(moved, "stepdown_drain_moved_partitions", "Partition leaders moved by the last drain");
 METRIC_GAUGE(blocked, "stepdown_drain_blocked_partitions",
              "Partitions that the active drain cannot move at present");
 
 /* Counts that may be unknown: registered only while they are known. */
 METRIC_GAUGE(remaining, "stepdown_drain_leaders_remaining",
-             "Partitions that the broker leads by the controller's count; absent while nobody knows");
+             "Partitions that the broker leads, as reported by the controller; absent if unknown");
 METRIC_GAUGE(leaders, "stepdown_drain_broker_leaders",
-             "Partitions that the broker leads by its own count; absent while nobody knows");
+             "Partitions that the broker leads, as reported by the broker; absent if unknown");
 
 static void set_known(struct metric *m, int64_t v)
 {
@@ -54,13 +52,13 @@ void drain_metrics_init(void)
 
                 state[i] = (struct metric){.type = METRIC_T_GAUGE,
                                            .name = "stepdown_drain_state",
-                                           .help = "1 for the state that the drain is in"};
+                                           .help = "1 for the current drain state"};
                 add_row(&state[i], state_labels[i], "state", phase);
                 if (!drain_phase_is_ended(phase))
                         continue;
                 ended[i] = (struct metric){.type = METRIC_T_COUNTER,
                                            .name = "stepdown_drains_total",
-                                           .help = "Drains that ended, by verdict"};
+                                           .help = "Finished drains, by verdict"};
                 add_row(&ended[i], ended_labels[i], "verdict", phase);
         }
         metric_set(&state[DRAIN_IDLE], 1);

@@ -92,8 +92,8 @@ static int parse_option(struct options *o, int argc, char **argv, int *at)
                 if (row->arg && !value && *at + 1 < argc)
                         value = argv[++*at];
                 if (row->arg && !value)
-                        return usage_error("a value is missing for", arg);
-                return row->set(o, value) < 0 ? usage_error("too many of", arg) : 0;
+                        return usage_error("missing value for", arg);
+                return row->set(o, value) < 0 ? usage_error("too many uses of", arg) : 0;
         }
         return usage_error("unknown argument", arg);
 }
@@ -101,8 +101,8 @@ static int parse_option(struct options *o, int argc, char **argv, int *at)
 static void print_help(void)
 {
         printf("usage: stepdown-sidecar [OPTIONS]\n\n"
-               "Keeps a broker from being stopped before its partition leadership is handed "
-               "over.\n\noptions:\n");
+               "Drains a broker's partition leadership before it stops, for a graceful shutdown.\n\n"
+               "options:\n");
         for (size_t i = 0; i < ARRAY_SIZE(option_rows); i++) {
                 const struct option_row *row = &option_rows[i];
                 int used = printf("  %s%s%s", row->name, row->arg ? " " : "", row->arg ? row->arg : "");
@@ -122,8 +122,7 @@ static int run(struct sidecar_config *config, const struct sidecar_source *from)
         (void)signal(SIGPIPE, SIG_IGN); /* a reader of our standard error may go away */
         r = sidecar_new(config, from, &s);
         if (r < 0) {
-                slog_error("sidecar-failed",
-                           "could not start; see the error, the socket and the state directory",
+                slog_error("sidecar-failed", "cannot start; check the control socket and the state directory",
                            SL_STR("socket", config->control_socket), SL_STR("state_dir", config->state_dir),
                            SL_ERR(r));
                 return 1;

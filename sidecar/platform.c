@@ -142,9 +142,8 @@ int platform_check(const struct sidecar_config *c, char **ret_error)
                 return 0;
         if (asprintf(ret_error,
                      "drain.deadline (%" PRId64 " s) is longer than TimeoutStopSec= of %s (%" PRId64
-                     " s): systemd would end the drain first; set NotifyAccess=exec there, which lets the "
-                     "drain extend "
-                     "the limit, or shorten the deadline",
+                     " s): systemd would kill the drain first; set NotifyAccess=exec in the unit, which lets "
+                     "the drain extend the timeout, or shorten the deadline",
                      params.deadline_ms / 1000, c->broker_unit, limit_ms / 1000) < 0)
                 *ret_error = NULL;
         return -EINVAL;

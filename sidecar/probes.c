@@ -28,14 +28,14 @@ struct probes {
 static const char *why_not_ready(const struct broker_answer *b, int32_t wanted)
 {
         if (wanted >= 0 && b->broker != wanted)
-                return "another broker answers where this one should";
+                return "the local admin endpoint belongs to another broker";
         if (b->fenced)
                 return "fenced: no confirmed ZooKeeper session";
         if (b->epoch == DRAIN_UNKNOWN && !b->no_epochs)
                 return "not registered";
         if (strcmp(b->state, "running") != 0)
                 return b->state;
-        return b->in_sync ? NULL : "catching up: not every replica here is in sync";
+        return b->in_sync ? NULL : "catching up: some local replicas are not in sync";
 }
 
 static void answer_ready(struct http_request *r, const char *why)
@@ -61,7 +61,7 @@ static void on_broker(const struct controller_result *res, void *userdata)
         if (res->broker)
                 answer_all(p, why_not_ready(res->broker, drain_run_status(p->run)->broker));
         else
-                answer_all(p, res->message[0] ? res->message : "the broker does not answer");
+                answer_all(p, res->message[0] ? res->message : "the broker is not responding");
 }
 
 static void get_readyz(struct http_request *r)
@@ -72,7 +72,7 @@ static void get_readyz(struct http_request *r)
             (!p->call &&
              controller_call_broker(p->client, drain_run_broker_base(p->run), on_broker, p, &p->call) < 0)) {
                 p->call = NULL;
-                answer_ready(r, "the broker cannot be asked: out of memory");
+                answer_ready(r, "cannot query the broker: out of memory");
                 return;
         }
         http_wait_begin(r);
@@ -99,7 +99,7 @@ static void get_status(struct http_request *r)
                 return;
         }
         if (strcmp(format, "text") != 0) {
-                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request", "format is json or text");
+                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request", "format must be json or text");
                 return;
         }
         buf_init(&text, 0);

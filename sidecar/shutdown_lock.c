@@ -40,8 +40,8 @@ static void retry_later(struct shutdown_lock *l, const char *why)
 {
         if (!l->told)
                 slog_warning("shutdown-not-delayed",
-                             "logind gives no delay lock; a shutdown drains by ExecStop= alone, and this is "
-                             "tried again",
+                             "cannot take a logind delay lock; retrying. Until then only ExecStop= drains on "
+                             "shutdown",
                              SL_STR("why", why));
         l->told = true;
         disconnect(l);
@@ -78,7 +78,7 @@ static int on_lock(sd_bus_message *m, void *userdata, sd_bus_error *error)
         r = sd_bus_message_read(m, "h", &fd); /* the message keeps it */
         fd = r > 0 ? fcntl(fd, F_DUPFD_CLOEXEC, 3) : -1;
         if (fd < 0) {
-                retry_later(l, "the answer holds no lock");
+                retry_later(l, "the response contains no lock");
                 return 0;
         }
         closep(&l->lock_fd);
@@ -93,7 +93,7 @@ static int on_lock(sd_bus_message *m, void *userdata, sd_bus_error *error)
 static int take_lock(struct shutdown_lock *l)
 {
         return sd_bus_call_method_async(l->bus, NULL, LOGIND, LOGIND_OBJ, MANAGER, "Inhibit", on_lock, l,
-                                        "ssss", "shutdown", "Stepdown", "A broker hands over its leaderships",
+                                        "ssss", "shutdown", "Stepdown", "Transferring partition leadership",
                                         "delay");
 }
 
@@ -110,7 +110,7 @@ static int on_prepare(sd_bus_message *m, void *userdata, sd_bus_error *error)
         l->waiting = begins;
         l->fn(begins, l->userdata);
         if (!begins && l->lock_fd < 0 && take_lock(l) < 0)
-                retry_later(l, "the bus takes no request");
+                retry_later(l, "cannot send the D-Bus request");
         return 0;
 }
 

@@ -54,7 +54,7 @@ struct sidecar {
 static void note_disk(struct sidecar *s, const char *path, int error)
 {
         if (error < 0 && !s->disk_bad)
-                slog_warning("state-not-written", "cannot keep the drain's state; the drain itself goes on",
+                slog_warning("state-not-written", "cannot save the drain state; the drain continues",
                              SL_STR("path", path), SL_ERR(error));
         s->disk_bad = error < 0;
 }
@@ -373,7 +373,7 @@ static void warn_of_fixed_keys(const struct sidecar_config *old, const struct si
                 (void)config_row_text(row, old, was, sizeof(was));
                 (void)config_row_text(row, fresh, is, sizeof(is));
                 if (!row->reloadable && strcmp(was, is) != 0)
-                        slog_warning("reload-needs-restart", "this key takes effect with the next start",
+                        slog_warning("reload-needs-restart", "this key takes effect after a restart",
                                      SL_STR("key", row->key));
         }
 }
@@ -417,7 +417,7 @@ static void reload(struct sidecar *s)
         if (take_new_config(s, &error) < 0)
                 slog_error("reload-failed", error ? error : "out of memory");
         else
-                slog_notice("reloaded", "configuration, token and certificates are read anew");
+                slog_notice("reloaded", "reloaded the configuration, token and certificates");
 }
 
 static int on_leave(struct loop *l, void *userdata)
@@ -451,7 +451,7 @@ static void on_signal(int signo, void *userdata)
                 return;
         }
         s->terminating = true;
-        slog_notice("exit-deferred", "a drain is active: leaving when it has ended, or at the next signal",
+        slog_notice("exit-deferred", "a drain is active: exiting when it ends, or on the next signal",
                     SL_STR("drain_id", st->drain_id), SL_INT("leaders_remaining", st->remaining));
         notify_drain(st);
 }
@@ -478,7 +478,7 @@ static int resume(struct sidecar *s)
         if (r == 0 && a.epoch == DRAIN_UNKNOWN)
                 r = -ESTALE;
         if (r < 0) {
-                slog_warning("resume-impossible", "the recorded drain cannot be taken up again",
+                slog_warning("resume-impossible", "cannot resume the recorded drain",
                              SL_STR("path", s->active_path), SL_ERR(r));
                 return active_drain_remove(s->active_path);
         }
@@ -494,8 +494,8 @@ static int resume(struct sidecar *s)
                 .force = a.force,
                 .cluster_stop = a.cluster_stop,
         };
-        slog_notice("drain-resumed", "taking up the drain that was active before",
-                    SL_STR("drain_id", a.drain_id), SL_INT("broker", a.broker), SL_INT("left_ms", left_ms));
+        slog_notice("drain-resumed", "resuming the previously active drain", SL_STR("drain_id", a.drain_id),
+                    SL_INT("broker", a.broker), SL_INT("left_ms", left_ms));
         if (a.broker >= 0 && s->config->broker_id < 0)
                 drain_run_set_broker(s->run, a.broker);
         return drain_run_start(s->run, &job);
@@ -631,11 +631,12 @@ int sidecar_run(struct sidecar *s)
 
         loop_timer_arm(s->heartbeat, HEARTBEAT_MS, HEARTBEAT_MS);
         loop_timer_arm(s->refresh, 0, s->config->refresh_ms);
-        slog_info("sidecar-ready", "serving the control socket", SL_STR("socket", s->config->control_socket),
-                  SL_INT("broker", s->config->broker_id), SL_STR("endpoints", s->config->admin_endpoints));
+        slog_info("sidecar-ready", "listening on the control socket",
+                  SL_STR("socket", s->config->control_socket), SL_INT("broker", s->config->broker_id),
+                  SL_STR("endpoints", s->config->admin_endpoints));
         notify_ready("Ready; no drain");
         r = resume(s);
         if (r < 0)
-                slog_warning("resume-failed", "could not take up the recorded drain", SL_ERR(r));
+                slog_warning("resume-failed", "cannot resume the recorded drain", SL_ERR(r));
         return loop_run(s->loop);
 }

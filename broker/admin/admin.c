@@ -23,13 +23,13 @@ void admin_reply_to_controller(struct http_request *r)
         r->retry_after_s = 1;
         if (controller_locate(a->env.controller, &where) < 0 || where.admin_host[0] == '\0') {
                 http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "no_controller",
-                                 "no active controller is known; ask again");
+                                 "no active controller is known; retry");
                 return;
         }
         if (where.id == a->env.broker_id) {
                 http_reply_error(
                         r, MHD_HTTP_SERVICE_UNAVAILABLE, "controller_loading",
-                        "this broker was just elected controller and reads the cluster's state; ask again");
+                        "this broker was just elected controller and is loading the cluster state; retry");
                 return;
         }
         admin_format_address(where.admin_host, where.admin_port, where.admin_tls, address);

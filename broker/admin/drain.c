@@ -187,7 +187,7 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
 
         (void)snprintf(message, sizeof(message),
                        "stopping broker %d now takes %d partitions offline or below min.insync.replicas; "
-                       "replicas that are being waited for change that",
+                       "retry when more replicas are in sync",
                        (int)s->broker_id, s->risks ? (int)s->risks->gate : 0);
         o = json_pack("{s:s, s:s, s:i, s:s, s:I}", "error", "unsafe", "message", message, "broker",
                       (int)s->broker_id, "state", "waiting_for_in_sync", "since_ms", (json_int_t)s->since_ms);
@@ -207,15 +207,15 @@ static void on_drain(int16_t error, const struct drain_status *s, void *userdata
                 admin_reply_to_controller(r);
         else if (error == KAFKA_BROKER_NOT_AVAILABLE)
                 http_reply_error(r, MHD_HTTP_NOT_FOUND, "unknown_broker",
-                                 "no broker with that id is registered: there is nothing to drain");
+                                 "no broker with that ID is registered: there is nothing to drain");
         else if (error == KAFKA_INVALID_REQUEST)
                 http_reply_json(r, MHD_HTTP_CONFLICT, status_json(s));
         else if (error == KAFKA_OPERATION_NOT_ATTEMPTED)
                 (s->unsafe ? reply_unsafe : reply_held)(r, s);
         else if (error != KAFKA_NONE && !s->zookeeper_available)
-                http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "zookeeper_unavailable",
-                                 "the controller has no confirmed ZooKeeper session now: the drain slot "
-                                 "cannot be given to anybody");
+                http_reply_error(
+                        r, MHD_HTTP_SERVICE_UNAVAILABLE, "zookeeper_unavailable",
+                        "cannot grant the drain slot: the controller has no confirmed ZooKeeper session");
         else if (error != KAFKA_NONE)
                 http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "controller_error",
                                  kafka_error_name(error));

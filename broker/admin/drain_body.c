@@ -24,7 +24,7 @@ static int fail(char error[DRAIN_BODY_ERROR_SIZE], const char *sentence)
 static int take_text(const json_t *v, char *to, char error[DRAIN_BODY_ERROR_SIZE])
 {
         if (!json_is_string(v) || json_string_length(v) >= DRAIN_TEXT_SIZE)
-                return fail(error, "drain_id, reason and requested_by are strings of at most 255 bytes");
+                return fail(error, "drain_id, reason and requested_by must be strings of at most 255 bytes");
         memcpy(to, json_string_value(v), json_string_length(v) + 1);
         return 0;
 }
@@ -53,18 +53,18 @@ static int take_member(const char *key, const json_t *v, struct drain_body *ret,
         while (i < ARRAY_SIZE(members) && strcmp(members[i].key, key) != 0)
                 i++;
         if (i == ARRAY_SIZE(members))
-                return fail(error, "unknown member; known are epoch, drain_id, reason, requested_by, "
+                return fail(error, "unknown field; valid fields are epoch, drain_id, reason, requested_by, "
                                    "deadline_ms, lease_ms, replace, force, cluster_shutdown");
         if (members[i].text)
                 return take_text(v, members[i].text, error);
         if (members[i].number) {
                 if (!json_is_integer(v))
-                        return fail(error, "epoch, deadline_ms and lease_ms are integers");
+                        return fail(error, "epoch, deadline_ms and lease_ms must be integers");
                 *members[i].number = json_integer_value(v);
                 return 0;
         }
         if (!json_is_boolean(v))
-                return fail(error, "replace, force and cluster_shutdown are true or false");
+                return fail(error, "replace, force and cluster_shutdown must be true or false");
         *members[i].flag = json_is_true(v);
         return 0;
 }
@@ -84,11 +84,11 @@ static int take_object(json_t *o, struct drain_body *ret, char error[DRAIN_BODY_
                         return r;
         }
         if (ret->force && ret->reason[0] == '\0')
-                return fail(error, "force needs a reason, which is recorded");
+                return fail(error, "force requires a reason, which is recorded");
         if (ret->deadline_ms < 0 || ret->deadline_ms > YEAR_MS)
-                return fail(error, "deadline_ms is a number of milliseconds from now, at most a year");
+                return fail(error, "deadline_ms must be a number of milliseconds from now, at most a year");
         if (ret->lease_ms != 0 && (ret->lease_ms < LEASE_MIN_MS || ret->lease_ms > YEAR_MS))
-                return fail(error, "lease_ms is a number of milliseconds, at least 1000");
+                return fail(error, "lease_ms must be a number of milliseconds, at least 1000");
         return 0;
 }
 

@@ -149,7 +149,7 @@ static void on_check(int16_t error, const struct broker_check *c, void *userdata
         struct http_request *r = userdata;
 
         if (error != KAFKA_NONE)
-                refuse(r, error, "no broker with that id is registered: there is nothing to stop");
+                refuse(r, error, "no broker with that ID is registered: there is nothing to stop");
         else
                 http_reply_json(r, MHD_HTTP_OK, check_json(c, r->number));
 }
@@ -158,7 +158,7 @@ void admin_get_check(struct http_request *r)
 {
         if (!take_number(r, "budget_ms", 0, 1, DAY_MS)) {
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
-                                 "budget_ms is a number of milliseconds, at most a day");
+                                 "budget_ms must be a number of milliseconds, at most a day");
                 return;
         }
         http_wait_begin(r);
@@ -225,7 +225,7 @@ static void on_info(int16_t error, const struct broker_info *b, void *userdata)
         struct http_request *r = userdata;
 
         if (error != KAFKA_NONE)
-                refuse(r, error, "no broker with that id is registered, and no partition names it");
+                refuse(r, error, "no broker with that ID is registered or assigned a replica");
         else
                 http_reply_json(r, MHD_HTTP_OK, info_json(b));
 }
@@ -305,7 +305,7 @@ static void on_drains(int16_t error, const struct drain_list *list, void *userda
 void admin_get_drains(struct http_request *r)
 {
         if (!take_number(r, "broker", -1, 0, INT32_MAX)) {
-                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request", "broker is a broker's id");
+                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request", "broker must be a broker ID");
                 return;
         }
         http_wait_begin(r);

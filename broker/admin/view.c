@@ -209,13 +209,14 @@ void admin_get_partitions(struct http_request *r)
                 scope = CLUSTER_UNAVAILABLE;
         } else if (filter) {
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
-                                 "filter is under-replicated or unavailable");
+                                 "filter must be under-replicated or unavailable");
                 return;
         }
         if (!topic && admin_of(r)->n_large >= LARGE_AT_ONCE) {
                 r->retry_after_s = 1;
-                http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
-                                 "others are being told of all partitions; ask again, or for one topic");
+                http_reply_error(
+                        r, MHD_HTTP_SERVICE_UNAVAILABLE, "busy",
+                        "too many concurrent listings of all partitions; retry, or request one topic");
                 return;
         }
         if (!topic) {
@@ -264,7 +265,7 @@ void admin_get_readyz(struct http_request *r)
         else if (s.epoch < 0)
                 why = "not registered: the ZooKeeper session was lost";
         else if (!s.caught_up)
-                why = "catching up: not every replica here is in sync";
+                why = "catching up: some local replicas are not in sync";
         if (why)
                 http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "not_ready", why);
         else

@@ -91,8 +91,7 @@ int api_encode(struct api_request *r, const void *response, struct buf *out, str
                          : -ENOMEM;
 
         if (e < 0 && response)
-                slog_error("response-encode-failed",
-                           "a response could not be encoded; closing the connection",
+                slog_error("response-encode-failed", "cannot encode a response; closing the connection",
                            SL_INT("request", r->net->id), SL_STR("api", r->desc->name),
                            SL_INT("version", r->header.api_version), SL_STR("peer", r->net->peer), SL_ERR(e));
         if (e < 0) {
@@ -194,8 +193,8 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
                     : -ENOMEM;
         if (e < 0) {
                 refuse(a, net,
-                       e == -ENOMEM ? "not enough memory for a request; closing its connection"
-                                    : "a malformed request body; closing its connection",
+                       e == -ENOMEM ? "out of memory for a request; closing the connection"
+                                    : "malformed request body; closing the connection",
                        h);
                 return;
         }
@@ -219,14 +218,13 @@ void api_on_request(struct net_request *net, void *userdata)
         size_t header_len = 0;
 
         if (wire_decode_request_header(net->frame.data, net->frame.len, &h, &header_len) < 0) {
-                refuse(a, net, "a malformed request header; closing its connection", &h);
+                refuse(a, net, "malformed request header; closing the connection", &h);
                 return;
         }
         desc = wire_api_find(h.api_key);
         handler = find_handler(h.api_key);
         if (!desc || !handler) {
-                refuse(a, net, "a request with an API key this broker does not serve; closing its connection",
-                       &h);
+                refuse(a, net, "unsupported API key; closing the connection", &h);
                 return;
         }
         if (h.api_version < desc->serve_min || h.api_version > desc->serve_max) {
@@ -234,13 +232,11 @@ void api_on_request(struct net_request *net, void *userdata)
                 if (h.api_key == KEY_API_VERSIONS)
                         api_reply_unsupported_api_versions(net, h.correlation_id);
                 else
-                        refuse(a, net,
-                               "a request with a version this broker does not serve; closing its connection",
-                               &h);
+                        refuse(a, net, "unsupported API version; closing the connection", &h);
                 return;
         }
         if (net->frame.len > SHORT_MAX_BYTES && !may_be_long(handler)) {
-                refuse(a, net, "a request longer than one of its kind can be; closing its connection", &h);
+                refuse(a, net, "request exceeds the size limit of its API; closing the connection", &h);
                 return;
         }
         if (handler->when == API_IN_TURN && !net_request_is_next(net))
@@ -293,7 +289,7 @@ int api_new(const struct api_env *env, struct api **ret)
                 (void)snprintf(a->labels[i], sizeof(a->labels[i]), "api=\"%s\"", d ? d->name : "unknown");
                 a->latency[i] = (struct metric){.type = METRIC_T_HISTOGRAM,
                                                 .name = "stepdown_request_seconds",
-                                                .help = "Time from a request's last byte to its answer",
+                                                .help = "Time from a request's last byte to its response",
                                                 .labels = a->labels[i]};
                 metrics_register(&a->latency[i]);
         }

@@ -125,7 +125,7 @@ static void answer_nobody(struct alter *x)
         for (size_t i = 0; i < n; i++)
                 res.responses.items[i] = (struct incremental_alter_configs_response_response){
                         .error_code = KAFKA_NOT_CONTROLLER,
-                        .error_message = wire_str("no controller answered; ask again"),
+                        .error_message = wire_str("no controller responded; retry"),
                         .resource_type = x->req->resources.items[i].resource_type,
                         .resource_name = x->req->resources.items[i].resource_name,
                 };

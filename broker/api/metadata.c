@@ -57,8 +57,7 @@ static void tell_strays(struct api_request *r, struct metadata_response_topic *t
                 if (slog_gate_pass(&r->api->freed, now_ms, &suppressed))
                         slog_notice(
                                 "client-freed",
-                                "a client kept a partition at a broker that does not lead it; it is told to "
-                                "look again",
+                                "a client keeps using a stale partition leader; prompting a metadata refresh",
                                 SL_STR("peer", r->net->peer), SL_STR("topic", t->name.data),
                                 SL_INT("partition", p->partition_index), SL_INT("suppressed", suppressed));
         }
@@ -154,7 +153,7 @@ void api_handle_describe_cluster(struct api_request *r)
         if (req->endpoint_type != ENDPOINTS_OF_BROKERS) {
                 res->error_code = KAFKA_MISMATCHED_ENDPOINT_TYPE;
                 res->error_message =
-                        wire_str("the controller is one of the brokers: ask for their endpoints");
+                        wire_str("the controller is one of the brokers: request broker endpoints");
                 res->brokers.n = 0;
         }
         api_reply(r, res);

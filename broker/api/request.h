@@ -81,8 +81,7 @@ void api_abort(struct api_request *r);         /* close the connection */
 /* What nobody here does, as clients are told, and the broker's log says: some clients show the number of an
  * error only. */
 #define API_UNCOORDINATED                                                                                    \
-        "this cluster coordinates no consumer groups and no transactions: consume with assign(), and "       \
-        "produce "                                                                                           \
+        "this cluster does not support consumer groups or transactions: consume with assign(), and produce " \
         "without a transactional.id"
 void api_report_uncoordinated(struct api_request *r);
 

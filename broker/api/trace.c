@@ -24,10 +24,9 @@ void api_trace_end(struct api_request *r, int64_t us)
         struct api *a = r->api;
         int64_t suppressed;
 
-        slog_debug("request-ended", "a request was answered", REQUEST_FIELDS(r, us));
+        slog_debug("request-ended", "request completed", REQUEST_FIELDS(r, us));
         if (us / 1000 - r->patience_ms < a->env.slow_request_ms ||
             !slog_gate_pass(&a->slow, clock_mono_ms(), &suppressed))
                 return;
-        slog_notice("request-slow", "the answer to a request took long", REQUEST_FIELDS(r, us),
-                    SL_INT("suppressed", suppressed));
+        slog_notice("request-slow", "slow request", REQUEST_FIELDS(r, us), SL_INT("suppressed", suppressed));
 }

@@ -16,7 +16,7 @@
 #include "base/parse.h"
 #include "base/slog.h"
 
-#define LINE_FORM      "write lines of the form 'key: value', with a blank after the colon"
+#define LINE_FORM      "write lines of the form 'key: value', with a space after the colon"
 #define FILE_MAX_BYTES ((size_t)1024 * 1024) /* a thousand times what there is to say */
 
 struct setting {
@@ -70,7 +70,7 @@ static int find_row(struct loader *l, const char *origin, const char *key, size_
         near = nearest_key(l, key);
         if (near)
                 return fail(l, "%s: unknown key '%s'; did you mean '%s'?", origin, key, near);
-        return fail(l, "%s: unknown key '%s'; the reference manual lists the known ones", origin, key);
+        return fail(l, "%s: unknown key '%s'; the man page lists the valid keys", origin, key);
 }
 
 static int set_text(struct loader *l, size_t row, const char *origin, const char *text)
@@ -125,7 +125,7 @@ static int fail_yaml(struct loader *l, const struct yaml_reader *y)
         const char *problem = p->problem ? p->problem : "unreadable";
 
         if (p->error == YAML_READER_ERROR)
-                return fail(l, "%s:%zu: not text in UTF-8: %s", l->path, problem_line(y), problem);
+                return fail(l, "%s:%zu: not valid UTF-8: %s", l->path, problem_line(y), problem);
         if (!p->context)
                 return fail(l, "%s:%zu: not valid YAML: %s; " LINE_FORM, l->path, problem_line(y), problem);
         return fail(l, "%s:%zu: not valid YAML: %s %s that began in line %zu; " LINE_FORM, l->path,
@@ -209,7 +209,7 @@ static int read_pair(struct loader *l, struct yaml_reader *y)
                 return r;
         s = &l->settings[row];
         if (s->text)
-                return fail(l, "%s: '%s' was set in line %zu already; remove one of them", y->origin,
+                return fail(l, "%s: '%s' is already set in line %zu; remove one of them", y->origin,
                             l->rows[row].key, s->line);
         origin = strdup(y->origin); /* the key's line, whatever the value spans */
         if (!origin)

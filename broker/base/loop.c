@@ -236,7 +236,7 @@ static void timer_fire(struct loop *l, struct loop_timer *t)
         r = t->fn(l, t->userdata);
         if (r < 0) {
                 loop_timer_disarm(t);
-                slog_warning("loop-timer-ended", "a timer's callback failed; the timer is disarmed",
+                slog_warning("loop-timer-ended", "a timer callback failed; the timer is disarmed",
                              SL_STR("loop", l->name), SL_ERR(r));
         }
 }
@@ -564,7 +564,7 @@ static void *thread_main(void *userdata)
         (void)pthread_setname_np(pthread_self(), l->name); /* for people who look; nothing depends on it */
         r = loop_run(l);
         if (r < 0)
-                slog_error("loop-failed", "an event loop ended on an error", SL_STR("loop", l->name),
+                slog_error("loop-failed", "an event loop exited with an error", SL_STR("loop", l->name),
                            SL_ERR(r));
         return NULL;
 }

@@ -116,20 +116,20 @@ static int64_t heap_free(void *userdata)
 #define HEAP(state, function)                                                                                \
         {                                                                                                    \
                 .type = METRIC_T_CALLBACK, .name = "stepdown_heap_bytes",                                    \
-                .help = "Memory of malloc(); free is what it keeps for later",                               \
+                .help = "Heap memory; free is retained by malloc() for reuse",                               \
                 .labels = "state=\"" state "\"", .read = function                                            \
         }
 
 static struct metric rows[] = {
         {.type = METRIC_T_SECONDS,
          .name = "process_cpu_seconds_total",
-         .help = "Processor time that this process has used",
+         .help = "CPU time used by this process",
          .read = cpu_us},
-        GAUGE("process_start_time_seconds", "When this process started, since 1970", started_s),
-        GAUGE("process_resident_memory_bytes", "Memory that this process has", resident_bytes),
+        GAUGE("process_start_time_seconds", "Unix time when this process started", started_s),
+        GAUGE("process_resident_memory_bytes", "Resident memory of this process", resident_bytes),
         GAUGE("process_threads", "Threads of this process", threads),
         GAUGE("process_open_fds", "Open file descriptors", open_fds),
-        GAUGE("process_max_fds", "Most file descriptors that may be open", max_fds),
+        GAUGE("process_max_fds", "Limit on open file descriptors", max_fds),
         HEAP("used", heap_used),
         HEAP("free", heap_free),
 };

@@ -35,7 +35,7 @@ static void end(struct broker_configs *b, int r)
         b->reading = false;
         if (r < 0 && r != -EOWNERDEAD && r != -ECANCELED) /* those: the next session reads them */
                 slog_warning("broker-config-unread",
-                             "this broker's dynamic settings could not be read; those of before hold",
+                             "cannot read the dynamic broker configuration; keeping the previous values",
                              SL_ERR(r));
         if (r == 0)
                 b->o.on_config(&b->building, b->o.userdata);
@@ -56,7 +56,7 @@ static int take(struct broker_configs *b, const struct zk_result *res)
                 if (settings_find(SETTINGS_BROKER, z.entries[i].key) &&
                     broker_dynamic_set(&b->building, z.entries[i].key, z.entries[i].value, error) < 0)
                         slog_warning("broker-config-ignored",
-                                     "a broker setting in ZooKeeper has no valid value; the default holds",
+                                     "invalid broker setting in ZooKeeper; using the default",
                                      SL_STR("entity", b->names[b->at]), SL_STR("why", error));
         znode_config_done(&z);
         return r;

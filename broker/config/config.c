@@ -28,122 +28,109 @@ static const char *const compressions[] = {"uncompressed", "zstd", "lz4", "snapp
 
 static const struct config_row rows[] = {
         {"broker.id", CONFIG_INT32, AT(broker_id), "-1", -1, INT32_MAX,
-         .help = "This broker's id, unique in the cluster; 0 or above. Required, or broker.name."},
+         .help = "Unique, non-negative broker ID. Required unless broker.name is set."},
         {"broker.name", CONFIG_STRING, AT(broker_name), "",
-         .help = "Where broker.id is not set: a name that ends in '-' and the id, as the pods of a "
-                 "StatefulSet "
-                 "have it (stepdown-2)."},
+         .help = "Alternative to broker.id: a name that ends in '-' and the ID, such as a StatefulSet pod "
+                 "name (stepdown-2)."},
         {"listeners", CONFIG_STRING, AT(listeners), "PLAINTEXT://127.0.0.1:9092",
-         .help = "Where to listen for Kafka clients and brokers: PLAINTEXT://host:port; without a host: on "
-                 "every "
-                 "address."},
+         .help = "Listener for clients and brokers: PLAINTEXT://host:port; no host: all addresses."},
         {"advertised.listeners", CONFIG_STRING, AT(advertised_listeners), "",
-         .help = "The address that clients and brokers are told; empty: the same as listeners. Needed where "
-                 "listeners names no single address."},
+         .help = "Address advertised to clients and brokers; empty: listeners. Required if listeners binds "
+                 "all addresses."},
         {"admin.listener", CONFIG_STRING, AT(admin_listener), "127.0.0.1:9644",
-         .help = "host:port of the admin HTTP listener (drain, health, metrics); without a host: on every "
-                 "address. "
-                 "Other hosts must reach it: they are sent to the controller's."},
+         .help = "host:port of the admin HTTP listener (drain, health, metrics); no host: all addresses. "
+                 "Must be reachable from other hosts, because requests are redirected to the controller."},
         {"admin.advertised", CONFIG_STRING, AT(admin_advertised), "",
-         .help = "host:port under which other hosts reach the admin listener; empty: the same, with the host "
-                 "of "
-                 "advertised.listeners where admin.listener names none."},
+         .help = "Advertised host:port of the admin listener; empty: admin.listener, with the host of "
+                 "advertised.listeners if it has none."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "",
-         .help = "File with a bearer token that changing requests must carry; empty: none is asked for. "
-                 "SIGHUP "
-                 "reads it and the next three anew."},
+         .help = "File with the bearer token required for write requests; empty: no token. SIGHUP reloads it "
+                 "and the admin.tls.* files."},
         {"admin.tls.cert.file", CONFIG_STRING, AT(admin_tls_cert_file), "",
-         .help = "PEM certificate of the admin listener, and those up to its CA; with it the listener speaks "
-                 "TLS only."},
+         .help = "PEM certificate chain of the admin listener; if set, the listener requires TLS."},
         {"admin.tls.key.file", CONFIG_STRING, AT(admin_tls_key_file), "",
          .help = "PEM key of that certificate, without a passphrase."},
         {"admin.tls.client.ca.file", CONFIG_STRING, AT(admin_tls_client_ca_file), "",
-         .help = "PEM certificates of CAs: who shows a certificate that one of them signed may change things "
-                 "without the token."},
+         .help = "PEM CA certificates. Clients with a certificate signed by these CAs need no token for "
+                 "write requests."},
         {"log.dirs", CONFIG_STRING, AT(log_dirs), "/var/lib/stepdown-broker/data",
-         .help = "Folders that hold the partitions, comma-separated. When the disk of one fails the others "
-                 "go on, and other brokers lead what was in it."},
+         .help = "Comma-separated log directories. If one fails, its partitions fail over to other brokers "
+                 "and the rest stay online."},
         {"state.change.log", CONFIG_STRING, AT(state_change_log), "",
-         .help = "File of the state-change log; empty: state-change.log in the first of log.dirs."},
+         .help = "Path of the state-change log; empty: state-change.log in the first of log.dirs."},
         {"zookeeper.connect", CONFIG_STRING, AT(zookeeper_connect), NULL,
          .help = "ZooKeeper servers and an optional chroot: h1:2181,h2:2181/kafka."},
         {"zookeeper.session.timeout.ms", CONFIG_DURATION_MS, AT(zookeeper_session_timeout_ms), "18000", 1000,
-         DAY_MS, .help = "Session timeout asked for; the servers may clamp it."},
+         DAY_MS, .help = "Requested session timeout; ZooKeeper may clamp it."},
         {"zookeeper.connection.timeout.ms", CONFIG_DURATION_MS, AT(zookeeper_connection_timeout_ms), "60000",
          100, DAY_MS,
-         .help = "How long start-up waits for ZooKeeper before it gives up, and an attempt at a new session "
-                 "after a loss."},
+         .help = "Timeout for connecting to ZooKeeper, at startup and per attempt after a session loss."},
         {"zookeeper.outage.policy", CONFIG_ENUM, AT(zookeeper_outage_policy), "serve",
          .choices = (const char *const[]){[OUTAGE_SERVE] = "serve", [OUTAGE_FENCE] = "fence", NULL},
          .help = "While ZooKeeper is unreachable: serve (a leader continues as long as its whole ISR fetches "
                  "from it) or fence (reject reads and writes after two thirds of the session timeout)."},
         {"zookeeper.session.expired.policy", CONFIG_ENUM, AT(session_expired_policy), "reconnect",
          .choices = session_policy_names,
-         .help = "When the session has expired: reconnect (lead nothing, open a new session, register, and "
-                 "lead what the controller grants) or shutdown (stop, with exit status 75)."},
+         .help = "On session expiry: reconnect (resign all leadership and re-register with a new session) or "
+                 "shutdown (exit with status 75)."},
         {"zookeeper.session.reconnect.max.attempts", CONFIG_INT32, AT(session_reconnect_max_attempts), "10",
          1, INT32_MAX,
-         .help = "With reconnect: new sessions that may fail in a row before the broker stops, with exit "
-                 "status 75."},
+         .help = "With reconnect: consecutive failed attempts before the broker exits with status 75."},
         {"zookeeper.session.reconnect.backoff.ms", CONFIG_DURATION_MS, AT(session_reconnect_backoff_ms),
          "500", 1, 3600000,
-         .help = "With reconnect: the first attempt comes at a random moment within this time, the next ones "
-                 "after random pauses that grow to twenty times of it."},
+         .help = "With reconnect: maximum random delay before the first attempt. Later delays grow to 20 "
+                 "times this."},
 
         {"num.partitions", CONFIG_INT32, AT(num_partitions), "1", 1, 100000,
-         .help = "Partitions of a topic created without a number."},
+         .help = "Default partition count for new topics."},
         {"default.replication.factor", CONFIG_INT32, AT(default_replication_factor), "1", 1, INT16_MAX,
-         .help = "Replicas of a topic created without a number."},
+         .help = "Default replication factor for new topics."},
         {"min.insync.replicas", CONFIG_INT32, AT(min_insync_replicas), "1", 1, INT16_MAX,
-         .help = "In-sync replicas that acks=all needs; a topic may say otherwise."},
+         .help = "In-sync replicas required for acks=all; topics can override it."},
         {"auto.create.topics.enable", CONFIG_BOOL, AT(auto_create_topics), "true",
-         .help = "Create a topic when a client asks for the metadata of one that does not exist."},
+         .help = "Create a missing topic when a client requests its metadata."},
         {"unclean.leader.election.enable", CONFIG_BOOL, AT(unclean_leader_election), "false",
-         .help = "Elect a replica outside the in-sync set when none inside is alive; this loses messages."},
+         .help = "Elect a replica outside the ISR when no ISR member is online; this can lose records."},
         {"auto.leader.rebalance.enable", CONFIG_BOOL, AT(auto_leader_rebalance), "false",
-         .help = "Give leadership back to preferred replicas by itself, in batches, never during a drain."},
+         .help = "Automatically return leadership to preferred replicas, in batches, never during a drain."},
         {"leadership.return.enable", CONFIG_BOOL, AT(leadership_return), "true",
-         .help = "Give back, in batches, the leaderships that a drain took, when its broker is in sync "
-                 "again."},
+         .help = "Return leadership to a drained broker, in batches, once it is back in sync."},
         {"leader.imbalance.check.interval.seconds", CONFIG_INT64, AT(leader_imbalance_check_s), "300", 1,
-         86400, .help = "How often auto.leader.rebalance.enable looks."},
+         86400, .help = "Check interval for auto.leader.rebalance.enable."},
         {"leader.imbalance.per.broker.percentage", CONFIG_INT32, AT(leader_imbalance_percentage), "10", 0,
-         100, .help = "Share of a broker's preferred partitions that others may lead before they go back."},
+         100,
+         .help = "Percentage of a broker's preferred partitions that others may lead before a rebalance."},
         {"delete.topic.enable", CONFIG_BOOL, AT(delete_topic_enable), "true",
          .help = "Allow topic deletion."},
 
         {"controlled.shutdown.enable", CONFIG_BOOL, AT(controlled_shutdown_enable), "true",
-         .help = "Hand over leadership when the process is told to stop."},
+         .help = "Transfer leadership before exiting (controlled shutdown)."},
         {"controlled.shutdown.max.retries", CONFIG_INT32, AT(controlled_shutdown_max_retries), "3", 1, 1000,
-         .help = "Attempts before the broker stops with leaders left."},
+         .help = "Controlled shutdown attempts before the broker exits anyway."},
         {"controlled.shutdown.retry.backoff.ms", CONFIG_DURATION_MS, AT(controlled_shutdown_retry_backoff_ms),
-         "5000", 0, DAY_MS, .help = "Wait between two attempts."},
+         "5000", 0, DAY_MS, .help = "Delay between controlled shutdown attempts."},
 
         {"drain.slot.lease.ms", CONFIG_DURATION_MS, AT(drain_slot_lease_ms), "600000", 1000, DAY_MS,
-         .help = "How long a broker keeps the cluster's one drain slot when nobody asks for its drain any "
-                 "more, and "
-                 "how long after it went down or came back before it is in sync."},
+         .help = "Lease on the drain slot, counted from the last drain request, or from when the broker "
+                 "stopped or returned, until it is in sync."},
 
         {"replica.lag.time.max.ms", CONFIG_DURATION_MS, AT(replica_lag_time_max_ms), "30000", 100, DAY_MS,
-         .help = "A follower that has not caught up for this long leaves the in-sync set."},
+         .help = "A follower that has not caught up for this long leaves the ISR."},
         {"replica.fetch.wait.max.ms", CONFIG_DURATION_MS, AT(replica_fetch_wait_max_ms), "500", 1, 60000,
-         .help = "Longest time a follower's fetch waits at the leader for new data. While nothing comes it "
-                 "doubles with each fetch, up to 10 s and a quarter of replica.lag.time.max.ms, unless "
-                 "replica.fetch.min.bytes is more than 1."},
+         .help = "Maximum wait of a follower fetch. While idle it doubles per fetch, up to 10 s or a quarter "
+                 "of replica.lag.time.max.ms (whichever is less), unless replica.fetch.min.bytes exceeds 1."},
         {"replica.fetch.backoff.ms", CONFIG_DURATION_MS, AT(replica_fetch_backoff_ms), "200", 1, 60000,
-         .help = "Wait after a partition's fetch failed."},
+         .help = "Delay before retrying a partition's failed fetch."},
         {"replica.fetch.max.bytes", CONFIG_INT32, AT(replica_fetch_max_bytes), "1048576", 1024, INT32_MAX,
-         .help = "Bytes a partition that a follower asks for at once."},
+         .help = "Maximum bytes per partition in a follower fetch."},
         {"replica.fetch.response.max.bytes", CONFIG_INT32, AT(replica_fetch_response_max_bytes), "10485760",
-         1024, INT32_MAX,
-         .help = "Bytes that a follower asks for at once, of all partitions; more help over long distances."},
+         1024, INT32_MAX, .help = "Maximum total bytes in a follower fetch; raise it on high-latency links."},
         {"replica.fetch.min.bytes", CONFIG_INT32, AT(replica_fetch_min_bytes), "1", 1, INT32_MAX,
-         .help = "Bytes that end a follower fetch's wait."},
+         .help = "Minimum bytes that a follower fetch waits for."},
         {"max.incremental.fetch.session.cache.slots", CONFIG_INT32, AT(fetch_session_slots), "1000", 0,
          1000000,
-         .help = "Fetch sessions kept for followers and consumers; who gets none names all its partitions in "
-                 "each "
-                 "request."},
+         .help = "Maximum cached fetch sessions; followers and consumers without one send full fetch "
+                 "requests."},
         {"replica.high.watermark.checkpoint.interval.ms", CONFIG_DURATION_MS,
          AT(replica_hw_checkpoint_interval_ms), "5000", 100, DAY_MS,
          .help = "How often high watermarks are written to disk."},
@@ -153,21 +140,21 @@ static const struct config_row rows[] = {
         {"log.roll.ms", CONFIG_DURATION_MS, AT(log_roll_ms), "604800000", 1, INT64_MAX,
          .help = "Age at which a segment is rolled."},
         {"log.roll.jitter.ms", CONFIG_DURATION_MS, AT(log_roll_jitter_ms), "0", 0, INT64_MAX,
-         .help = "A segment is rolled earlier by up to this, each by another part of it, so that partitions "
-                 "made together do not roll together."},
+         .help = "Maximum jitter subtracted from a segment's roll time, so that partitions do not roll "
+                 "together."},
         {"compression.type", CONFIG_ENUM, AT(compression), "producer", .choices = compressions,
-         .help = "Codec in which batches are stored; producer: as they were sent. Another one costs the "
-                 "leader the packing of each batch that came otherwise."},
+         .help = "Codec for stored batches; producer: keep the original. The leader recompresses batches "
+                 "that use another codec."},
         {"log.message.timestamp.type", CONFIG_ENUM, AT(log_timestamp_type), "CreateTime",
          .choices = timestamp_types,
-         .help = "Whether a record's timestamp is its producer's or the time at which the leader stored it."},
+         .help = "Whether records carry the producer's timestamp or the leader's append time."},
         {"log.message.timestamp.before.max.ms", CONFIG_INT64, AT(log_timestamp_before_max_ms),
          "9223372036854775807", 0, INT64_MAX,
-         .help = "Records whose timestamp is more milliseconds in the past are refused (INVALID_TIMESTAMP)."},
+         .help = "Reject records with a timestamp further in the past than this (INVALID_TIMESTAMP)."},
         {"log.message.timestamp.after.max.ms", CONFIG_INT64, AT(log_timestamp_after_max_ms),
          "9223372036854775807", 0, INT64_MAX,
-         .help = "Records whose timestamp is more milliseconds in the future are refused. Without a limit "
-                 "one such record keeps its segment from being deleted by time."},
+         .help = "Reject records with a timestamp further in the future than this. Such a record delays "
+                 "time-based deletion of its segment."},
         {"log.retention.ms", CONFIG_INT64, AT(log_retention_ms), "604800000", -1, INT64_MAX,
          .help = "Age in milliseconds at which whole segments are deleted; -1: never."},
         {"log.retention.bytes", CONFIG_INT64, AT(log_retention_bytes), "-1", -1, INT64_MAX,
@@ -175,75 +162,65 @@ static const struct config_row rows[] = {
         {"log.index.interval.bytes", CONFIG_INT64, AT(log_index_interval_bytes), "4096", 0, INT32_MAX,
          .help = "Bytes between two index entries."},
         {"log.cleanup.policy", CONFIG_ENUM, AT(log_cleanup_policy), "delete", .choices = cleanup_policies,
-         .help = "What happens to old records of topics that do not say: delete (by log.retention.*), "
-                 "compact "
-                 "(the newest record of each key stays), or both."},
+         .help = "Default cleanup policy: delete (by log.retention.*), compact (keep the latest record per "
+                 "key), or both."},
         {"log.cleaner.backoff.ms", CONFIG_DURATION_MS, AT(log_cleaner_backoff_ms), "15000", 1, DAY_MS,
-         .help = "How often it is looked for logs to compact."},
+         .help = "How often to check for logs to compact."},
         {"log.cleaner.dedupe.buffer.size", CONFIG_INT64, AT(log_cleaner_dedupe_buffer_size), "134217728",
-         65536, INT32_MAX,
-         .help = "Most memory for the keys of a log that is compacted; each takes about 32 bytes."},
+         65536, INT32_MAX, .help = "Memory limit for compacting a log; about 32 bytes per key."},
         {"log.cleaner.io.max.bytes.per.second", CONFIG_INT64, AT(log_cleaner_io_max), "9223372036854775807",
-         1, INT64_MAX,
-         .help = "Bytes a second that compaction reads and writes at most, so that clients have the rest of "
-                 "the disk."},
+         1, INT64_MAX, .help = "Compaction I/O limit in bytes per second."},
         {"log.cleaner.delete.retention.ms", CONFIG_DURATION_MS, AT(log_cleaner_delete_retention_ms),
          "86400000", 0, INT64_MAX,
-         .help = "How long compaction leaves tombstones (records without a value), for consumers that read "
-                 "from "
-                 "the start."},
+         .help = "How long compaction retains tombstones (records without a value), for consumers that read "
+                 "from the start."},
         {"log.cleaner.min.compaction.lag.ms", CONFIG_DURATION_MS, AT(log_cleaner_min_compaction_lag_ms), "0",
          0, INT64_MAX, .help = "Records younger than this are not compacted."},
         {"log.cleaner.max.compaction.lag.ms", CONFIG_INT64, AT(log_cleaner_max_compaction_lag_ms),
          "9223372036854775807", 1, INT64_MAX,
-         .help = "Milliseconds after which a record is compacted even if little else is new."},
+         .help = "Milliseconds after which a record is compacted regardless of the dirty ratio."},
         {"log.retention.check.interval.ms", CONFIG_DURATION_MS, AT(log_retention_check_interval_ms), "300000",
-         1, DAY_MS, .help = "How often retention is looked at."},
+         1, DAY_MS, .help = "How often to check retention."},
         {"log.flush.interval.messages", CONFIG_INT64, AT(log_flush_interval_messages), "9223372036854775807",
          1, INT64_MAX,
-         .help = "Records of a partition after which it is synced to disk. 1: each is on the disk of every "
-                 "in-sync "
-                 "replica before it is acknowledged; those that come during a sync share the next. By "
-                 "default only replication makes them durable."},
+         .help = "Records per partition between syncs to disk. 1: every in-sync replica syncs each record "
+                 "before it is acknowledged; concurrent records share a sync. By default durability relies "
+                 "on replication."},
         {"log.flush.interval.ms", CONFIG_INT64, AT(log_flush_interval_ms), "9223372036854775807", 0,
          INT64_MAX, .help = "Milliseconds after which a record is synced to disk."},
         {"log.flush.offset.checkpoint.interval.ms", CONFIG_DURATION_MS, AT(log_flush_checkpoint_interval_ms),
          "60000", 100, DAY_MS, .help = "How often recovery points are written to disk."},
         {"producer.id.expiration.ms", CONFIG_DURATION_MS, AT(producer_id_expiration_ms), "86400000", 1,
-         INT64_MAX, .help = "How long an idle idempotent producer is remembered."},
+         INT64_MAX, .help = "How long to retain the state of an idle idempotent producer."},
         {"num.recovery.threads.per.data.dir", CONFIG_INT32, AT(num_recovery_threads), "1", 1, 64,
          .help = "Threads that recover logs after a crash."},
         {"message.max.bytes", CONFIG_INT32, AT(message_max_bytes), "1048588", 0, INT32_MAX,
          .help = "Largest record batch accepted."},
 
         {"num.network.threads", CONFIG_INT32, AT(num_network_threads), "0", 0, NUM_NETWORK_THREADS_MAX,
-         .help = "Threads that serve connections, each its share of them; 0: half as many as there are "
-                 "processors, or as its CPU quota (cgroup v2) pays for, at least 1 and at most 8. Of little "
-                 "use beyond that: a thread serves some "
-                 "hundred thousand requests a second."},
+         .help = "Network threads; 0: half the CPUs or the cgroup v2 CPU quota, from 1 to 8. More rarely "
+                 "help: one serves a few hundred thousand requests per second."},
         {"socket.request.max.bytes", CONFIG_INT32, AT(socket_request_max_bytes), "104857600", 1024, INT32_MAX,
-         .help = "Largest request; a longer one closes its connection."},
+         .help = "Maximum request size; a larger request closes its connection."},
         {"queued.max.request.bytes", CONFIG_INT64, AT(queued_max_request_bytes), "536870912", 1048576,
          INT64_MAX,
-         .help = "Memory for the requests of all connections, beyond which they are not read; at least twice "
-                 "socket.request.max.bytes is granted."},
+         .help = "Total request memory at which reading pauses; raised to at least twice "
+                 "socket.request.max.bytes."},
         {"queued.max.response.bytes", CONFIG_INT64, AT(queued_max_response_bytes), "536870912", 1048576,
-         INT64_MAX,
-         .help = "Memory for answers that clients have not taken yet; records for consumers may use half of "
-                 "it."},
+         INT64_MAX, .help = "Memory for unsent responses; consumer fetches may use half of it."},
         {"max.connections", CONFIG_INT32, AT(max_connections), "20000", 1, INT32_MAX,
-         .help = "Connections at once; beyond them up to 256 more are kept for other brokers."},
+         .help = "Maximum concurrent connections; 256 more are reserved for brokers."},
         {"max.inflight.requests.per.connection", CONFIG_INT32, AT(max_inflight_per_connection), "64", 1,
          1000000,
-         .help = "Unanswered requests of a connection at which reading from it stops; 1 means 2, for a "
-                 "follower's fetch waits until the next one comes."},
+         .help = "In-flight requests per connection at which reading pauses. 1 is treated as 2, because a "
+                 "follower's fetch waits for its next one."},
         {"connections.max.idle.ms", CONFIG_DURATION_MS, AT(connections_max_idle_ms), "600000", 1000, DAY_MS,
          .help = "Idle connections are closed after this long."},
         {"socket.frame.timeout.ms", CONFIG_DURATION_MS, AT(socket_frame_timeout_ms), "30000", 100, DAY_MS,
-         .help = "A request must arrive whole within this time of its first byte."},
+         .help = "Timeout for receiving a request, from its first byte."},
         {"slow.request.ms", CONFIG_DURATION_MS, AT(slow_request_ms), "1000", 0, INT64_MAX,
-         .help = "An answer that takes longer is logged with its request's number, client and correlation "
-                 "id, at most one a second. What a Fetch is ready to wait for records does not count."},
+         .help = "Log slower requests, at most one per second, with their number, client and correlation ID. "
+                 "A Fetch's maximum wait is excluded."},
 };
 
 /* --- what the keys must satisfy together --- */
@@ -312,8 +289,8 @@ static int take_id(struct broker_config *c, char **ret_error)
                         "a StatefulSet, set STEPDOWN_BROKER_NAME to the pod's name");
         if (!dash || parse_int32(dash + 1, 0, INT32_MAX, &c->broker_id) < 0)
                 return fail(ret_error,
-                            "broker.name: '%s' does not end in '-' and a number; name the pod of a "
-                            "StatefulSet, or set broker.id",
+                            "broker.name: '%s' does not end in '-' and a number; use a StatefulSet pod name, "
+                            "or set broker.id",
                             c->broker_name);
         return 0;
 }
@@ -321,10 +298,10 @@ static int take_id(struct broker_config *c, char **ret_error)
 static int not_a_listener(const char *key, const char *value, char **ret_error)
 {
         if (strchr(value, ','))
-                return fail(ret_error, "%s: '%s' names more than one listener; this broker has one", key,
+                return fail(ret_error, "%s: '%s' names more than one listener; only one is supported", key,
                             value);
         if (strstr(value, "://") && strncmp(value, "PLAINTEXT://", 12) != 0)
-                return fail(ret_error, "%s: '%s': PLAINTEXT is the only security protocol there is", key,
+                return fail(ret_error, "%s: '%s': PLAINTEXT is the only supported security protocol", key,
                             value);
         return fail(ret_error, "%s: '%s' is not of the form PLAINTEXT://host:port", key, value);
 }
@@ -341,18 +318,15 @@ static int check_listeners(const struct broker_config *c, char **ret_error)
                         return 0;
                 return fail(
                         ret_error,
-                        "listeners: '%s' listens on every address; set advertised.listeners to the one that "
-                        "clients and brokers are to use, such as PLAINTEXT://this-host.example:%u",
+                        "listeners: '%s' listens on every address; set advertised.listeners to the address "
+                        "that clients and brokers should use, such as PLAINTEXT://this-host.example:%u",
                         c->listeners, l.port);
         }
         if (listener_parse(c->advertised_listeners, &advertised) < 0)
                 return not_a_listener("advertised.listeners", c->advertised_listeners, ret_error);
         if (listener_is_wildcard(&advertised))
-                return fail(
-                        ret_error,
-                        "advertised.listeners: '%s' is not an address that anybody can connect to; name a "
-                        "host",
-                        c->advertised_listeners);
+                return fail(ret_error, "advertised.listeners: '%s' is not a routable address; specify a host",
+                            c->advertised_listeners);
         return 0;
 }
 
@@ -369,10 +343,8 @@ static int check_admin(const struct broker_config *c, char **ret_error)
                 return fail(ret_error, "admin.advertised: '%s' is not of the form host:port",
                             c->admin_advertised);
         if (listener_is_wildcard(&l))
-                return fail(
-                        ret_error,
-                        "admin.advertised: '%s' is not an address that anybody can connect to; name a host",
-                        c->admin_advertised);
+                return fail(ret_error, "admin.advertised: '%s' is not a routable address; specify a host",
+                            c->admin_advertised);
         return 0;
 }
 
@@ -382,7 +354,7 @@ static int check_times(const struct broker_config *c, char **ret_error)
                 return 0;
         return fail(ret_error,
                     "replica.fetch.wait.max.ms (%" PRId64 ") must be below replica.lag.time.max.ms (%" PRId64
-                    "): a follower whose fetch waits that long would leave the in-sync set each time",
+                    "): a follower whose fetch waits that long would leave the ISR each time",
                     c->replica_fetch_wait_max_ms, c->replica_lag_time_max_ms);
 }
 

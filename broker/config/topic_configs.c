@@ -43,11 +43,10 @@ static void decode(const struct topic_configs *t, const char *topic, const struc
                 if (topic_config_set(ret, z->entries[i].key, z->entries[i].value, error) == 0)
                         continue;
                 keep |= says_what_goes(z->entries[i].key);
-                slog_warning(
-                        "topic-config-ignored",
-                        "a topic setting in ZooKeeper has no valid value; the default holds, but where it "
-                        "says which records go, none does",
-                        SL_STR("topic", topic), SL_STR("why", error));
+                slog_warning("topic-config-ignored",
+                             "invalid topic setting in ZooKeeper; using the default, or deleting no records "
+                             "if it is a retention or cleanup setting",
+                             SL_STR("topic", topic), SL_STR("why", error));
         }
         if (keep)
                 keep_everything(ret);
@@ -110,8 +109,8 @@ static void do_without(struct topic_configs *t, const struct config_read *c, int
         const void *known = map_get_str(t->known, c->topic);
 
         slog_warning("topic-config-unread",
-                     "a topic's configuration could not be read; the one of before holds, or the defaults, "
-                     "with which none of its records is deleted",
+                     "cannot read a topic's configuration; keeping the previous one, or using the defaults "
+                     "without deleting records",
                      SL_STR("topic", c->topic), SL_ERR(r));
         if (r == -EOWNERDEAD || r == -ECANCELED)
                 return; /* the session is gone, and it is read before anything is done */
@@ -301,7 +300,7 @@ static void on_change_read(const struct zk_result *res, void *userdata)
         if (r == 0)
                 act_on(c->owner, entity);
         else if (r == -EBADMSG)
-                slog_warning("config-change-ignored", "a notification of a configuration change is malformed",
+                slog_warning("config-change-ignored", "malformed configuration change notification",
                              SL_STR("path", c->path));
         else /* deleted already, which tells nothing of what it said */
                 read_everything(c->owner);

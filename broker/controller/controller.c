@@ -142,7 +142,7 @@ static void on_broker_up(struct controller *c, struct ctx_broker *b)
 
 static void on_broker_down(struct controller *c, struct ctx_broker *b)
 {
-        drain_clear(c, b, "its broker is gone");
+        drain_clear(c, b, "the broker is offline");
         b->stopping = false;
         slot_settle_soon(c);
 }
@@ -412,7 +412,7 @@ static void say_farewell(void *userdata)
         struct zk_op ops[] = {ctl_epoch_check(c),
                               {.type = ZK_OP_DELETE, .path = ZNODE_CONTROLLER, .version = -1}};
 
-        ctl_resign_to(c, CTL_STOPPED, "the broker stops");
+        ctl_resign_to(c, CTL_STOPPED, "the broker is stopping");
         if (!in_office || zk_multi(c->zk, c->loop, ops, ARRAY_SIZE(ops), on_farewell, c) < 0)
                 farewell_done(c);
 }

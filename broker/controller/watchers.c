@@ -97,7 +97,7 @@ static void activate(struct controller *c)
         reassign_load(c);
         go_on_with_deletions(c);
         atomic_store(&c->active, true);
-        slog_notice("controller-active", "the cluster's state is loaded", SL_INT("epoch", c->epoch),
+        slog_notice("controller-active", "loaded the cluster state", SL_INT("epoch", c->epoch),
                     SL_INT("brokers", c->ctx.n_alive), SL_INT("partitions", c->ctx.n_partitions));
         sender_kick_all(c);
         writer_pump(c);
@@ -157,7 +157,7 @@ static void load_done(struct controller *c)
 
 void loader_on_topic_vanished(struct controller *c, struct ctx_topic *t)
 {
-        slog_warning("topic-vanished", "a topic was removed in ZooKeeper by somebody else",
+        slog_warning("topic-vanished", "a topic was removed in ZooKeeper by another client",
                      SL_STR("topic", t->name));
         topic_set_deleting(c, t);
         for (int32_t i = 0; i < t->n_partitions; i++)
@@ -186,7 +186,7 @@ static bool legal_name(const char *name)
 
         if (topic_name_check(name, strlen(name), error) == 0)
                 return true;
-        slog_warning("topic-znode-ignored", "a znode below /brokers/topics is no topic's",
+        slog_warning("topic-znode-ignored", "a znode under /brokers/topics is not a valid topic",
                      SL_STR("why", error));
         return false;
 }
@@ -271,7 +271,7 @@ static void on_deletions(struct controller *c, const struct zk_result *res, void
 
                 if (c->o.delete_topic_disabled) {
                         slog_warning("topic-deletion-refused",
-                                     "a tool asked to delete a topic, which delete.topic.enable forbids",
+                                     "ignoring a topic deletion request: delete.topic.enable is false",
                                      SL_STR("topic", res->children[i]));
                         delete_request(c, res->children[i]);
                 } else if (t) {

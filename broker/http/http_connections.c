@@ -130,7 +130,7 @@ static void make_room(struct http_server *s)
                 p->closing = true;
                 if (slog_gate_pass(&s->crowd_gate, clock_mono_ms(), &suppressed))
                         slog_warning("http-connections-crowded",
-                                     "many connections to an HTTP listener; the longest idle one is closed",
+                                     "too many HTTP connections; closing the longest idle one",
                                      SL_INT("port", s->port), SL_INT("connections", s->n_peers),
                                      SL_INT("suppressed", suppressed));
                 return;

@@ -200,7 +200,7 @@ static void route(struct exchange *x)
 
         if (x->refused) {
                 http_reply_error(r, MHD_HTTP_CONTENT_TOO_LARGE, "body_too_large",
-                                 "a request body has at most 64 KiB");
+                                 "the request body exceeds 64 KiB");
                 return;
         }
         for (size_t i = 0; i < o->n_routes; i++) {
@@ -216,15 +216,14 @@ static void route(struct exchange *x)
                 if (at->changes && !http_may_change(x))
                         http_reply_error(
                                 r, MHD_HTTP_UNAUTHORIZED, "unauthorized",
-                                "this needs the listener's bearer token, or a client certificate that "
-                                "its CA signed");
+                                "this request requires the bearer token or a trusted client certificate");
                 else
                         at->handle(r);
                 return;
         }
         if (x->allow[0] != '\0')
                 http_reply_error(r, MHD_HTTP_METHOD_NOT_ALLOWED, "method_not_allowed",
-                                 "that path does not take this method");
+                                 "method not allowed for this path");
         else
                 reply_unknown(x);
 }

@@ -106,7 +106,7 @@ static int read_chain(struct http_secrets *s, const struct source *from, char **
         r = gnutls_pcert_list_import_x509_raw(s->chain, &n, &pem, GNUTLS_X509_FMT_PEM,
                                               GNUTLS_X509_CRT_LIST_FAIL_IF_UNSORTED);
         if (r < 0)
-                return reject(from, ret_error, "it must hold PEM certificates, the server's own first",
+                return reject(from, ret_error, "it must contain PEM certificates, the server's own first",
                               gnutls_strerror(r));
         s->n_chain = n;
         return 0;
@@ -127,7 +127,7 @@ static int read_key(struct http_secrets *s, const struct source *from, char **re
                 return -ENOMEM;
         r = gnutls_privkey_import_x509_raw(s->key, &pem, GNUTLS_X509_FMT_PEM, NULL, 0);
         if (r < 0)
-                return reject(from, ret_error, "it must hold a PEM key without a passphrase",
+                return reject(from, ret_error, "it must contain a PEM key without a passphrase",
                               gnutls_strerror(r));
         return 0;
 }
@@ -148,7 +148,7 @@ static int check_pair(const struct http_secrets *s, const struct http_files *fil
         if (same)
                 return 0;
         return reject(&SOURCE(files, key, "tls.key.file"), ret_error,
-                      "it is not the key of the certificate in", files->cert);
+                      "the key does not match the certificate in", files->cert);
 }
 
 static int read_clients(struct http_secrets *s, const struct source *from, char **ret_error)
@@ -165,7 +165,7 @@ static int read_clients(struct http_secrets *s, const struct source *from, char 
                 return -ENOMEM;
         r = gnutls_x509_trust_list_add_trust_mem(s->clients, &pem, NULL, GNUTLS_X509_FMT_PEM, 0, 0);
         if (r <= 0)
-                return reject(from, ret_error, "it must hold PEM certificates of CAs",
+                return reject(from, ret_error, "it must contain PEM CA certificates",
                               r < 0 ? gnutls_strerror(r) : NULL);
         return 0;
 }
@@ -179,10 +179,11 @@ static int load(struct http_secrets *s, const struct http_files *f, char **ret_e
 
         if (is_given(f->cert) != is_given(f->key))
                 return reject(is_given(f->cert) ? &cert : &key, ret_error,
-                              "certificate and key go together; name both", NULL);
+                              "set both the certificate and the key", NULL);
         if (is_given(f->client_ca) && !is_given(f->cert))
                 return reject(&ca, ret_error,
-                              "clients show certificates over TLS only; name the listener's own, too", NULL);
+                              "client certificates require TLS; also set the listener's certificate and key",
+                              NULL);
         if (is_given(f->token))
                 r = read_token(s, &token, ret_error);
         if (r == 0 && is_given(f->cert))

@@ -115,7 +115,7 @@ int log_roll(struct partition_log *l)
         if (r == 0)
                 r = log_begin_segment(l);
         if (r == 0 && segment_seal(old) < 0) /* cannot be: its indexes are written */
-                slog_warning("seal-failed", "a sealed segment stays open", SL_STR("dir", l->dir));
+                slog_warning("seal-failed", "cannot close a sealed segment", SL_STR("dir", l->dir));
         return r;
 }
 

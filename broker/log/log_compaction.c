@@ -562,8 +562,8 @@ static int finish_swap(struct partition_log *l, int64_t base, const struct log_d
         r = last_offset_of(s, &last);
         if (r < 0 && r != -EBADMSG && r != -ENODATA)
                 return r;
-        slog_notice("compaction-completed", "an exchange of segments that was interrupted is completed",
-                    SL_STR("dir", l->dir), SL_INT("segment", base));
+        slog_notice("compaction-completed", "completing an interrupted segment swap", SL_STR("dir", l->dir),
+                    SL_INT("segment", base));
         for (size_t i = 0; i < files->n_segments; i++) {
                 cleanup_with(segment_unrefp) struct segment *old = NULL;
                 int64_t at = files->segments[i].base_offset;

@@ -84,7 +84,7 @@ static int add_dirs(struct log_manager *m, const char *log_dirs, char **ret_erro
                         r = add_dir(m, path);
         }
         if (r == 0 && m->n_dirs == 0)
-                r = manager_error(ret_error, -EINVAL, "log.dirs names no directory");
+                r = manager_error(ret_error, -EINVAL, "log.dirs is empty; specify a directory");
         return r;
 }
 
@@ -110,7 +110,7 @@ static int prepare_dir(struct log_manager *m, struct managed_dir *d, char **ret_
                 return manager_error(ret_error, r, "%s: %s", d->path, strerror(-r));
         same = named_before(m, d);
         if (same)
-                return manager_error(ret_error, -EINVAL, "log.dirs names one directory twice: %s and %s",
+                return manager_error(ret_error, -EINVAL, "log.dirs lists the same directory twice: %s and %s",
                                      same->path, d->path);
         r = manager_lock_dir(d, ret_error);
         return r < 0 ? r : manager_check_meta(m, d, ret_error);
@@ -480,7 +480,7 @@ static int flush_rolled(struct log_manager *m)
                 int flushed = partition_log_flush_wanted(l) ? partition_log_flush(l) : 0;
 
                 if (flushed < 0) /* its recovery point stays */
-                        slog_warning("log-flush-failed", "a sealed segment could not be flushed; tried again",
+                        slog_warning("log-flush-failed", "cannot flush a sealed segment; retrying",
                                      SL_STR("dir", l->dir), SL_ERR(flushed));
                 (void)partition_log_reap(l); /* a number */
         }
@@ -541,7 +541,7 @@ static int close_logs(struct log_manager *m, const struct managed_dir *d, bool s
                         r = log_sync_closed(l->log);
                 if (r < 0)
                         slog_error("log-close-failed",
-                                   "no clean shutdown of this directory: it is recovered at the next start",
+                                   "this directory was not shut down cleanly; the next start will recover it",
                                    SL_STR("dir", d->path), SL_STR("log", l->name), SL_ERR(r));
                 if (first == 0)
                         first = r;

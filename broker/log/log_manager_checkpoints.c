@@ -19,9 +19,8 @@ static const struct {
         [CHECKPOINT_RECOVERY] = {"recovery-point-offset-checkpoint",
                                  "every log is then scanned as after a crash"},
         [CHECKPOINT_HW] = {"replication-offset-checkpoint",
-                           "every high watermark then starts at 0 and comes back from the leaders"},
-        [CHECKPOINT_START] = {"log-start-offset-checkpoint",
-                              "records that were deleted a moment ago may then be read again"},
+                           "every high watermark then starts at 0 and is restored from the leaders"},
+        [CHECKPOINT_START] = {"log-start-offset-checkpoint", "recently deleted records may then reappear"},
         [CHECKPOINT_CLEANER] = {"cleaner-offset-checkpoint", "compacted logs are then compacted once more"},
 };
 

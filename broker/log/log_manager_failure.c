@@ -40,8 +40,7 @@ static size_t count_sound(const struct log_manager *m)
 
 static void report(const struct managed_dir *d, const char *why, int error)
 {
-        slog_error("log-dir-failed",
-                   "a log directory is out of service until the broker is restarted with it sound",
+        slog_error("log-dir-failed", "a log directory is offline; repair it and restart the broker",
                    SL_MESSAGE_ID("6f0d3a3f8c534c24b1f1c7e5a8c1d9be"), SL_STR("dir", d->path),
                    SL_STR("why", why), SL_ERR(error));
 }
@@ -83,7 +82,7 @@ int manager_fail_running(struct log_manager *m, struct managed_dir *d, int error
                 return error;
         if (atomic_exchange(&d->failed, true))
                 return 0;
-        report(d, "a checkpoint could not be written, or a log made", error);
+        report(d, "cannot write a checkpoint or create a log", error);
         pthread_mutex_lock(&m->lock);
         while (map_next(m->logs, &cursor, NULL, NULL, &value)) {
                 struct managed_log *l = value;

@@ -132,21 +132,22 @@ static int compare_meta(const struct log_manager *m, const char *path, const str
 {
         if (meta->version != 0)
                 return manager_error(ret_error, -EINVAL,
-                                     "%s has version=%" PRId32 ", only version=0 (ZooKeeper mode) is known",
+                                     "%s has version=%" PRId32
+                                     ", only version=0 (ZooKeeper mode) is supported",
                                      path, meta->version);
         if (meta->broker_id != m->broker_id)
                 return manager_error(ret_error, -EINVAL,
-                                     "%s says broker.id=%" PRId32 ", the configuration %" PRId32
+                                     "%s has broker.id=%" PRId32 ", but the configuration has %" PRId32
                                      ": set broker.id=%" PRId32
                                      ", or point log.dirs at this broker's own directory",
                                      path, meta->broker_id, m->broker_id, meta->broker_id);
         if (m->cluster_id[0] != '\0' && meta->cluster_id[0] != '\0' &&
             strcmp(m->cluster_id, meta->cluster_id) != 0)
-                return manager_error(ret_error, -EINVAL,
-                                     "%s says cluster.id=%s, ZooKeeper %s: the directory belongs to another "
-                                     "cluster; check "
-                                     "zookeeper.connect, or point log.dirs at an empty directory",
-                                     path, meta->cluster_id, m->cluster_id);
+                return manager_error(
+                        ret_error, -EINVAL,
+                        "%s has cluster.id=%s, but ZooKeeper has %s: the directory belongs to another "
+                        "cluster; check zookeeper.connect, or point log.dirs at an empty directory",
+                        path, meta->cluster_id, m->cluster_id);
         return 0;
 }
 
@@ -225,7 +226,7 @@ void manager_remove_dirs(const struct doomed_dirs *doomed)
                 int r = log_dir_remove(doomed->dirs[i]);
 
                 if (r < 0)
-                        slog_warning("log-delete-failed", "a deleted log's files stay until the next start",
+                        slog_warning("log-delete-failed", "a deleted log's files remain until the next start",
                                      SL_STR("dir", doomed->dirs[i]), SL_ERR(r));
         }
 }

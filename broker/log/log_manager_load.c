@@ -124,7 +124,8 @@ static int on_name(struct log_manager *m, struct managed_dir *d, const char *nam
         }
         if (manager_split_name(name, topic, &partition))
                 return add_found(m, d, topic, partition, ret_error);
-        slog_notice("log-dir-ignored", "a directory among the logs is no partition's", SL_STR("dir", path));
+        slog_notice("log-dir-ignored", "found a directory in log.dirs that is not a partition",
+                    SL_STR("dir", path));
         return 0;
 }
 
@@ -186,9 +187,8 @@ static const char *reason(int r)
 {
         if (r != -EPROTO)
                 return strerror(-r);
-        return "it has messages of before Apache Kafka 0.11, which only Apache Kafka can read: start that "
-               "here "
-               "again, and move or delete the topic";
+        return "it uses a message format older than Apache Kafka 0.11: start Apache Kafka on this directory, "
+               "then move or delete the topic";
 }
 
 static void load_or_fail(struct loading *ld, struct managed_log *l)

@@ -82,8 +82,8 @@ static int restore_indexes(struct partition_log *l, const struct log_dir_listing
                 if ((files->segments[i].has_index && files->segments[i].has_timeindex) ||
                     s->size <= l->config.index_interval_bytes)
                         continue;
-                slog_notice("index-rebuilt", "a segment's index is missing and made again",
-                            SL_STR("dir", l->dir), SL_INT("segment", s->base_offset));
+                slog_notice("index-rebuilt", "rebuilding a missing segment index", SL_STR("dir", l->dir),
+                            SL_INT("segment", s->base_offset));
                 r = segment_rebuild_indexes(s, &end);
                 if (r == 0 || r == -EBADMSG || r == -ENODATA) /* a damaged log is found by who reads it */
                         r = segment_seal(s);
@@ -249,9 +249,9 @@ static int scan_segments(struct scan *sc, size_t first)
         if (i < found)
                 sc->cut_bytes += drop_from(l, i);
         if (i < found || sc->cut)
-                slog_warning("log-cut", "the log was cut where it was damaged or torn", SL_STR("dir", l->dir),
-                             SL_INT("end_offset", sc->end), SL_INT("bytes_cut", sc->cut_bytes),
-                             SL_INT("segments_deleted", found - i));
+                slog_warning("log-cut", "truncated the log at a corrupt or incomplete batch",
+                             SL_STR("dir", l->dir), SL_INT("end_offset", sc->end),
+                             SL_INT("bytes_cut", sc->cut_bytes), SL_INT("segments_deleted", found - i));
         return 0;
 }
 
@@ -419,7 +419,7 @@ static int load_epochs(struct partition_log *l)
                 return r;
         if (r != -ENOENT)
                 slog_warning("epochs-rebuilt",
-                             "leader-epoch-checkpoint is damaged and made again from the log",
+                             "leader-epoch-checkpoint is corrupt; rebuilding it from the log",
                              SL_STR("file", path), SL_ERR(r));
         l->epochs_unwritten = true;
         return rebuild_epochs(l, INT64_MAX);

@@ -47,7 +47,7 @@ int log_read_topic_id(struct partition_log *l)
                 r = read_topic_id(path, &l->topic_id);
         if (r == -EBADMSG)
                 slog_warning("partition-metadata-dropped",
-                             "partition.metadata is damaged: the controller tells the id again",
+                             "partition.metadata is corrupt; the controller will resend the topic ID",
                              SL_STR("dir", l->dir));
         return r == -ENOENT || r == -EBADMSG ? 0 : r;
 }

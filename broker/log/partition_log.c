@@ -117,7 +117,7 @@ int log_path(const struct partition_log *l, const char *name, char out[4096])
 int log_fail(struct partition_log *l, int error)
 {
         if (!atomic_exchange(&l->failed, true))
-                slog_error("log-failed", "storage error: the log refuses appends until it is opened again",
+                slog_error("log-failed", "storage error: the log rejects appends until it is reopened",
                            SL_STR("dir", l->dir), SL_ERR(error));
         return -EIO;
 }
@@ -343,7 +343,8 @@ int partition_log_close(struct partition_log *l)
 struct partition_log *partition_log_free(struct partition_log *l)
 {
         if (l && partition_log_close(l) < 0)
-                slog_notice("log-not-closed", "the log is scanned at the next start", SL_STR("dir", l->dir));
+                slog_notice("log-not-closed", "cannot close the log cleanly; the next start will scan it",
+                            SL_STR("dir", l->dir));
         return partition_log_unref(l);
 }
 

@@ -273,8 +273,7 @@ void worker_press(struct net_worker *w, int64_t now_ms)
                         break;
                 if (now_ms - c->frame_active_ms >= timeout_ms)
                         cut_off(c, CLOSE_SLOW_FRAME,
-                                "request memory is short and a peer stands still inside a frame; closing its "
-                                "connection");
+                                "request memory exhausted; closing a connection stalled mid-request");
         }
         list_for_each_safe (it, tmp, &w->keeping) {
                 struct net_conn *c = list_entry(it, struct net_conn, keeping_node);
@@ -283,8 +282,8 @@ void worker_press(struct net_worker *w, int64_t now_ms)
                         break;
                 if (now_ms - stands_since_ms(c) >= timeout_ms)
                         cut_off(c, CLOSE_STALLED,
-                                "request memory is short and a peer keeps some for requests behind an answer "
-                                "that does not leave; closing its connection");
+                                "request memory exhausted; closing a connection with requests queued behind "
+                                "an unsent response");
         }
         if (w->n_sending > 0 && atomic_load(&b->responses) >= b->max_responses / 2) {
                 list_for_each_safe (it, tmp, &w->conns) {
@@ -292,8 +291,8 @@ void worker_press(struct net_worker *w, int64_t now_ms)
 
                         if (c->events & EPOLLOUT && now_ms - c->sent_ms >= timeout_ms)
                                 cut_off(c, CLOSE_STALLED,
-                                        "response memory is short and a peer takes none of its answers; "
-                                        "closing its connection");
+                                        "response memory exhausted; closing a connection that is not reading "
+                                        "its responses");
                 }
         }
         relieve_unblocked(b);

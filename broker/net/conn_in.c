@@ -33,7 +33,7 @@ static int conn_refuse_length(struct net_conn *c, int32_t length)
         int64_t suppressed;
 
         if (slog_gate_pass(&c->worker->gate_length, loop_now_ms(c->loop), &suppressed))
-                slog_warning("net-frame-refused", "frame length refused, closing the connection",
+                slog_warning("net-frame-refused", "invalid request size; closing the connection",
                              SL_STR("peer", c->peer), SL_INT("length", length),
                              SL_INT("max_bytes", c->server->limits.max_frame_bytes),
                              SL_INT("suppressed", suppressed));
@@ -155,7 +155,7 @@ static int conn_feed_stash(struct net_conn *c)
 static int conn_eof(struct net_conn *c)
 {
         if (conn_mid_frame(c)) {
-                slog_debug("net-frame-truncated", "peer closed in the middle of a frame",
+                slog_debug("net-frame-truncated", "the peer closed the connection mid-request",
                            SL_STR("peer", c->peer));
                 return CONN_FAIL(CLOSE_TRUNCATED);
         }

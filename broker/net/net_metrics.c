@@ -9,7 +9,7 @@ struct metric net_metrics[N_NET_METRICS] = {
                           .help = "Bytes of complete request frames, prefix included"},
         [NET_BYTES_OUT] = {.type = METRIC_T_COUNTER,
                            .name = "stepdown_net_response_bytes_total",
-                           .help = "Bytes of responses handed to the kernel"},
+                           .help = "Response bytes written to sockets"},
         [NET_REQUESTS] = {.type = METRIC_T_COUNTER,
                           .name = "stepdown_net_requests_total",
                           .help = "Complete request frames received"},
@@ -19,16 +19,15 @@ struct metric net_metrics[N_NET_METRICS] = {
         [NET_ACCEPTED] = {.type = METRIC_T_COUNTER,
                           .name = "stepdown_net_connections_accepted_total",
                           .help = "Connections accepted, those over the limit included"},
-        [NET_QUEUED_REQUEST_BYTES] =
-                {.type = METRIC_T_GAUGE,
-                 .name = "stepdown_net_queued_request_bytes",
-                 .help = "Memory set aside for frames that are read or not yet answered"},
+        [NET_QUEUED_REQUEST_BYTES] = {.type = METRIC_T_GAUGE,
+                                      .name = "stepdown_net_queued_request_bytes",
+                                      .help = "Memory reserved for requests being read or processed"},
         [NET_UNSENT_RESPONSE_BYTES] = {.type = METRIC_T_GAUGE,
                                        .name = "stepdown_net_unsent_response_bytes",
-                                       .help = "Memory of answers that the kernel has not taken yet"},
+                                       .help = "Memory used by unsent responses"},
         [NET_FRAMES_QUEUED] = {.type = METRIC_T_COUNTER,
                                .name = "stepdown_net_frames_queued_total",
-                               .help = "Frames that had to wait for memory"},
+                               .help = "Requests that had to wait for memory"},
 };
 
 #define CLOSED_ROW(reason, text)                                                                             \

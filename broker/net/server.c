@@ -81,8 +81,8 @@ static void server_take_in(struct net_server *s, int accepted, const struct sock
 static int server_pause_accepting(struct net_server *s, int error)
 {
         if (!s->accept_failing)
-                slog_error("net-accept-paused", "cannot accept connections, trying again until it works",
-                           SL_ERR(error), SL_INT("connections", net_server_connections(s)),
+                slog_error("net-accept-paused", "cannot accept connections; retrying", SL_ERR(error),
+                           SL_INT("connections", net_server_connections(s)),
                            SL_INT("retry_ms", ACCEPT_PAUSE_MS));
         s->accept_failing = true;
         loop_timer_arm(s->accept_timer, ACCEPT_PAUSE_MS, 0);

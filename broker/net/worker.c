@@ -33,7 +33,7 @@ static void close_slow(struct net_worker *w, int64_t now_ms)
 
                 if (now_ms - c->frame_since_ms < timeout_ms)
                         return;
-                slog_info("net-frame-slow", "frame did not complete in time, closing the connection",
+                slog_info("net-frame-slow", "timed out reading a request; closing the connection",
                           SL_STR("peer", c->peer), SL_INT("timeout_ms", timeout_ms),
                           SL_INT("received_bytes", c->frame.len), SL_INT("frame_bytes", c->frame_len));
                 conn_close(c, CLOSE_SLOW_FRAME);

@@ -11,7 +11,7 @@
 #define MAX_PARTS           (1024 * 1024)
 #define MAX_PARTS_CONSUMERS (MAX_PARTS / 2)
 
-METRIC_GAUGE(sessions_open, "stepdown_fetch_sessions", "Fetch sessions that are open");
+METRIC_GAUGE(sessions_open, "stepdown_fetch_sessions", "Open fetch sessions");
 
 /* --- under the lock --- */
 

@@ -315,7 +315,7 @@ static void want_later(struct fetchers *o, struct partition *p)
 {
         bool known;
 
-        slog_warning("fetch-not-begun", "not enough memory to follow a partition; tried again",
+        slog_warning("fetch-not-begun", "not enough memory to follow a partition; retrying",
                      SL_STR("topic", p->topic), SL_INT("partition", p->index));
         pthread_mutex_lock(&o->lock);
         known = list_linked(&p->want_node); /* it has been ordered anew meanwhile */

@@ -352,7 +352,7 @@ void fetch_lane_schedule(struct fetch_lane *lane)
         r = send_ready(lane, n);
         if (r == 0)
                 return;
-        slog_warning("fetch-not-sent", "a fetch from a leader could not be sent; tried again",
+        slog_warning("fetch-not-sent", "cannot send a fetch request to the leader; retrying",
                      SL_INT("leader", lane->f->broker_id), SL_ERR(r));
         list_for_each_safe (it, next, &lane->ready)
                 fetch_entry_delay(list_entry(it, struct fetch_entry, node), RETRY_MS);
@@ -435,7 +435,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
         /* Of a full disk each partition would say it, and again each time it is tried. */
         if (r != -ECANCELED && slog_gate_pass(&e->f->owner->m->appends_failed, clock_mono_ms(), &suppressed))
                 slog_warning("follower-append-failed",
-                             "what the leader sent could not be appended; fetched again later",
+                             "cannot append records fetched from the leader; retrying",
                              SL_STR("topic", e->p->topic), SL_INT("partition", e->p->index),
                              SL_INT("leader", e->f->broker_id), SL_INT("offset", e->position.offset),
                              SL_ERR(r), SL_INT("suppressed", suppressed));
@@ -502,7 +502,7 @@ static void on_failure(struct fetch_lane *lane, int r, int16_t error)
                            : follower_backoff_ms(lane->failures, CONNECTION_BACKOFF_MS,
                                                  lane->f->owner->m->options.replica_fetch_backoff_ms);
         if (lane->failures == 1 && r != -ECANCELED && !is_of_the_session(error))
-                slog_info("fetch-failed", "a fetch from a leader failed; tried again",
+                slog_info("fetch-failed", "a fetch from a leader failed; retrying",
                           SL_INT("leader", lane->f->broker_id), r < 0 ? SL_ERR(r) : SL_INT("code", error));
         lane->refused = false;
         note_quiet(lane, false);

@@ -77,7 +77,7 @@ void partition_set_role(struct partition *p, enum replica_role role)
 void partition_go_offline(struct partition *p, int r)
 {
         slog_error("replica-offline",
-                   "a replica goes offline after an I/O error; its broker must be restarted",
+                   "a replica is offline after an I/O error; check the disk and restart the broker",
                    SL_MESSAGE_ID("91aeec786cd4432c97064aa20954cda7"), SL_STR("topic", p->topic),
                    SL_INT("partition", p->index), SL_ERR(r));
         partition_set_role(p, REPLICA_OFFLINE);

@@ -80,12 +80,12 @@ static int truncate_locked(struct partition *p, int64_t offset)
         int r;
 
         if (offset < old)
-                slog_info("log-truncated", "a follower cuts what its leader does not have",
+                slog_info("log-truncated", "truncating the follower's log to match the leader",
                           SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_INT("from", old),
                           SL_INT("to", offset), SL_INT("high_watermark", p->hw),
                           SL_INT("leader_epoch", p->leader_epoch));
         if (offset < p->hw)
-                slog_warning("log-truncated-below-hw", "the cut lies below the high watermark",
+                slog_warning("log-truncated-below-hw", "truncating below the high watermark",
                              SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_INT("to", offset),
                              SL_INT("high_watermark", p->hw));
         pthread_rwlock_wrlock(&p->reading);
@@ -103,11 +103,12 @@ static int restart_locked(struct partition *p, int64_t offset)
 
         if (log.start_offset < log.end_offset)
                 slog_warning("log-restarted",
-                             "the leader no longer has what this follower needs; its log starts afresh",
+                             "the leader no longer has the records this follower needs; resetting the "
+                             "follower's log",
                              SL_STR("topic", p->topic), SL_INT("partition", p->index),
                              SL_INT("from", log.end_offset), SL_INT("to", offset));
         else
-                slog_info("log-restarted", "a replica without records begins where its leader's log does",
+                slog_info("log-restarted", "starting an empty replica at the leader's log start offset",
                           SL_STR("topic", p->topic), SL_INT("partition", p->index),
                           SL_INT("from", log.end_offset), SL_INT("to", offset));
         pthread_rwlock_wrlock(&p->reading);

@@ -508,7 +508,7 @@ static void init_metrics(struct purgatory *p, const char *name)
         (void)snprintf(p->labels[N_OUTCOMES], sizeof(p->labels[0]), "purgatory=\"%s\"", name);
         p->waiting = (struct metric){.type = METRIC_T_GAUGE,
                                      .name = "stepdown_purgatory_waiting",
-                                     .help = "Requests that wait in the purgatory",
+                                     .help = "Requests waiting in the purgatory",
                                      .labels = p->labels[N_OUTCOMES]};
         p->hold = (struct metric){.type = METRIC_T_HISTOGRAM,
                                   .name = "stepdown_purgatory_hold_seconds",
@@ -521,7 +521,7 @@ static void init_metrics(struct purgatory *p, const char *name)
                                outcome_names[i]);
                 p->completed[i] = (struct metric){.type = METRIC_T_COUNTER,
                                                   .name = "stepdown_purgatory_completed_total",
-                                                  .help = "Requests that have left the purgatory, by why",
+                                                  .help = "Requests that have left the purgatory, by reason",
                                                   .labels = p->labels[i]};
                 metrics_register(&p->completed[i]);
         }

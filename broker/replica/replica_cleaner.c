@@ -43,7 +43,8 @@ static void report_failure(struct partition *p, int r)
         if (r == -ESTALE || r == -ECANCELED || r == -ENOENT) /* the log changed, or the broker stops */
                 return;
         p->compact_at_ms = clock_mono_ms() + FAILED_PAUSE_MS;
-        slog_warning("compaction-failed", "the log stays as it is; tried again in ten minutes",
+        slog_warning("compaction-failed",
+                     "compaction failed and left the log unchanged; retrying in ten minutes",
                      SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_ERR(r));
 }
 
@@ -54,9 +55,8 @@ static void report(struct partition *p, const struct log_compaction *c, int r)
         if (r < 0)
                 report_failure(p, r);
         else
-                slog_info("log-compacted", "older records of the same keys were removed",
-                          SL_STR("topic", p->topic), SL_INT("partition", p->index),
-                          SL_INT("records", result.records_dropped),
+                slog_info("log-compacted", "compacted the log", SL_STR("topic", p->topic),
+                          SL_INT("partition", p->index), SL_INT("records", result.records_dropped),
                           SL_INT("bytes_before", result.bytes_before),
                           SL_INT("bytes_after", result.bytes_after));
 }

@@ -23,15 +23,14 @@ static int16_t check_epochs(struct replica_manager *m, int32_t controller_id, in
         int64_t own = atomic_load(&m->broker_epoch);
 
         if (broker_epoch >= 0 && broker_epoch < own) {
-                slog_warning("stale-broker-epoch",
-                             "a request for an earlier registration of this broker is refused",
+                slog_warning("stale-broker-epoch", "rejected a request with a stale broker epoch",
                              SL_INT("controller", controller_id), SL_INT("request_epoch", broker_epoch),
                              SL_INT("broker_epoch", own));
                 stale_refused(STALE_OF_BROKER);
                 return KAFKA_STALE_BROKER_EPOCH;
         }
         if (controller_epoch < m->controller_epoch) {
-                slog_warning("stale-controller-epoch", "a request of a replaced controller is refused",
+                slog_warning("stale-controller-epoch", "rejected a request with a stale controller epoch",
                              SL_INT("controller", controller_id), SL_INT("request_epoch", controller_epoch),
                              SL_INT("controller_epoch", m->controller_epoch));
                 stale_refused(STALE_OF_CONTROLLER);
@@ -330,8 +329,8 @@ static int16_t delete_log(struct replica_manager *m, struct wire_str topic, int3
         r = log_manager_delete(m->logs, name, index);
         if (r == 0 || r == -ENOENT)
                 return KAFKA_NONE;
-        slog_error("replica-not-deleted", "the log of a deleted replica is still there",
-                   SL_STR("topic", name), SL_INT("partition", index), SL_ERR(r));
+        slog_error("replica-not-deleted", "cannot remove the log of a deleted replica", SL_STR("topic", name),
+                   SL_INT("partition", index), SL_ERR(r));
         return KAFKA_STORAGE_ERROR;
 }
 
@@ -471,7 +470,7 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
         if (!p || uuid_is_zero(&t->topic_id) || !partition_is_unclaimed(p, &t->topic_id))
                 return;
         error = stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, true});
-        slog_notice("stray-replica", "a replica that was given to other brokers meanwhile is deleted",
+        slog_notice("stray-replica", "deleting a replica that was reassigned to other brokers",
                     SL_STR("topic", p->topic), SL_INT("partition", p->index),
                     SL_STR("code", kafka_error_name(error)));
 }

@@ -44,7 +44,7 @@ void replica_flush_now(struct replica_manager *m, struct partition *p)
         int r = partition_flush(p, &e);
 
         if (r < 0)
-                slog_warning("log-flush-failed", "records that were to be synced are not; tried again",
+                slog_warning("log-flush-failed", "cannot sync records to disk; retrying",
                              SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_ERR(r));
         replica_perform(m, p, &e);
 }

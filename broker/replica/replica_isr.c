@@ -20,7 +20,7 @@ static struct metric proposals_sent = {.type = METRIC_T_COUNTER,
                                        .help = "ISR changes proposed to the controller"};
 static struct metric proposals_failed = {.type = METRIC_T_COUNTER,
                                          .name = "stepdown_isr_proposals_failed_total",
-                                         .help = "ISR proposals that were refused or got no answer"};
+                                         .help = "ISR proposals that were rejected or got no response"};
 
 struct isr_entry {
         struct partition *p;
@@ -309,8 +309,7 @@ static void say_refused(const struct isr_entry *first, int16_t error, int32_t n)
         enum slog_level level = error == KAFKA_INELIGIBLE_REPLICA ? SLOG_DEBUG : SLOG_INFO;
 
         if (level <= slog_level_now())
-                slog_emit(level, "isr-proposals-refused", "the controller did not take ISR proposals",
-                          fields);
+                slog_emit(level, "isr-proposals-refused", "the controller rejected ISR proposals", fields);
 }
 
 static void on_results(struct replica_manager *m, struct isr_batch *b,
@@ -351,7 +350,7 @@ void replica_manager_on_alter_partition(struct replica_manager *m, struct isr_ba
         cleanup_with(batch_freep) struct isr_batch *b = batch;
 
         if (r < 0 || resp->error_code != KAFKA_NONE) {
-                slog_info("isr-proposals-retried", "ISR proposals got no answer from the controller",
+                slog_info("isr-proposals-retried", "ISR proposals got no response from the controller",
                           SL_INT("partitions", b->n), r < 0 ? SL_ERR(r) : SL_INT("code", resp->error_code));
                 retry(m, b);
                 return;

@@ -151,8 +151,7 @@ static void look_at_dirs(struct replica_manager *m, bool write)
 
         find_failed(m);
         if (r < 0)
-                slog_error("hw-checkpoint-failed", "the high watermarks could not be written; tried again",
-                           SL_ERR(r));
+                slog_error("hw-checkpoint-failed", "cannot write the high watermarks; retrying", SL_ERR(r));
         if (m->all_dirs_failed || !log_manager_all_failed(m->logs))
                 return;
         m->all_dirs_failed = true;
@@ -213,7 +212,7 @@ static int on_retention(struct loop *l, void *userdata)
                 if (r > 0) /* followers are to hear where the log begins now */
                         (void)purgatory_check(&s.items[i]->fetch_key);
                 if (r < 0)
-                        slog_warning("retention-failed", "old segments could not be deleted; tried again",
+                        slog_warning("retention-failed", "cannot delete old segments; retrying",
                                      SL_STR("topic", s.items[i]->topic),
                                      SL_INT("partition", s.items[i]->index), SL_ERR(r));
         }
@@ -228,8 +227,8 @@ static int on_recovery_points(struct loop *l, void *userdata)
 
         (void)l;
         if (r < 0)
-                slog_warning("recovery-points-failed",
-                             "the recovery points could not be written; tried again", SL_ERR(r));
+                slog_warning("recovery-points-failed", "cannot write the recovery points; retrying",
+                             SL_ERR(r));
         return 0;
 }
 
@@ -464,7 +463,7 @@ int32_t replica_manager_step_down(struct replica_manager *m, const char *reason)
         int32_t n = 0;
 
         step_down_all(m, &n);
-        slog_warning("stepped-down", "this broker gave up its leadership until the controller renews it",
+        slog_warning("stepped-down", "this broker resigned its leadership until the controller renews it",
                      SL_STR("reason", reason), SL_INT("partitions", n));
         return n;
 }

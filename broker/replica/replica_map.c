@@ -128,7 +128,7 @@ void replica_set_topic_id(struct replica_manager *m, struct partition *p, const 
         r = log_manager_set_topic_id(m->logs, p->topic, p->index, id);
         pthread_mutex_unlock(&p->lock);
         if (r < 0)
-                slog_warning("topic-id-not-written", "the id of a replica's topic could not be written",
+                slog_warning("topic-id-not-written", "cannot write a replica's topic ID",
                              SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_ERR(r));
         pthread_rwlock_wrlock(&m->map_lock);
         if (map_get(m->by_id, k.bytes, k.len) != p && map_set(m->by_id, k.bytes, k.len, p, NULL) < 0)

@@ -13,15 +13,14 @@ static const struct {
 } rows[] = {
         {"stepdown_replicas", "Replicas on this broker", offsetof(struct replica_counts, partitions)},
         {"stepdown_leaders", "Partitions that this broker leads", offsetof(struct replica_counts, led)},
-        {"stepdown_under_replicated_partitions", "Led partitions of which a replica is not in sync",
+        {"stepdown_under_replicated_partitions", "Under-replicated partitions that this broker leads",
          offsetof(struct replica_counts, under_replicated)},
         {"stepdown_under_min_isr_partitions",
-         "Led partitions with fewer replicas in sync than min.insync.replicas: acks=all fails there",
+         "Leader partitions below min.insync.replicas, which reject acks=all",
          offsetof(struct replica_counts, under_min_isr)},
-        {"stepdown_at_min_isr_partitions",
-         "Led partitions with just min.insync.replicas in sync: one more away, and acks=all fails there",
+        {"stepdown_at_min_isr_partitions", "Leader partitions at exactly min.insync.replicas",
          offsetof(struct replica_counts, at_min_isr)},
-        {"stepdown_offline_replicas", "Replicas here that a failed disk has taken out of service",
+        {"stepdown_offline_replicas", "Local replicas that are offline after a disk failure",
          offsetof(struct replica_counts, offline)},
         {"stepdown_lagging_replicas",
          "Followed partitions that have not caught up since the fetcher last started",
@@ -85,15 +84,15 @@ static int add_dir(struct dir_metrics *d, const char *path)
                 return -ENOMEM;
         d->free = (struct metric){.type = METRIC_T_GAUGE,
                                   .name = "stepdown_log_dir_free_bytes",
-                                  .help = "Room left on the volume of a folder of log.dirs",
+                                  .help = "Free space on the volume of a log directory",
                                   .labels = labels};
         d->size = (struct metric){.type = METRIC_T_GAUGE,
                                   .name = "stepdown_log_dir_size_bytes",
-                                  .help = "Size of the volume of a folder of log.dirs",
+                                  .help = "Size of the volume of a log directory",
                                   .labels = labels};
         d->failed = (struct metric){.type = METRIC_T_GAUGE,
                                     .name = "stepdown_log_dir_failed",
-                                    .help = "1: a folder of log.dirs is out of service since its disk failed",
+                                    .help = "1 if the log directory is offline after a disk failure",
                                     .labels = labels};
         metrics_register(&d->failed);
         return 0;

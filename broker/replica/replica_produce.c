@@ -131,12 +131,12 @@ static struct wire_str explanation(int16_t error)
                 const char *text;
         } known[] = {
                 {KAFKA_INVALID_RECORD,
-                 "a record is not valid; where cleanup.policy is compact each needs a key"},
+                 "invalid record; with cleanup.policy compact, every record needs a key"},
                 {KAFKA_INVALID_TIMESTAMP,
                  "a record's timestamp is farther from now than the topic's "
                  "message.timestamp.before.max.ms or message.timestamp.after.max.ms"},
                 {KAFKA_MESSAGE_TOO_LARGE, "the batch is larger than the topic's max.message.bytes"},
-                {KAFKA_INVALID_TXN_STATE, "this cluster coordinates no transactions"},
+                {KAFKA_INVALID_TXN_STATE, "this cluster does not support transactions"},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(known); i++)
@@ -167,7 +167,7 @@ static void finish_partition(struct produce_op *op, const struct produce_status 
         if (replica_error_has_hint(out->error_code))
                 replica_hint(op->m, s->topic, out->index, s->p, out->error_code, hints,
                              &out->current_leader.leader_id, &out->current_leader.leader_epoch);
-        slog_debug("produce-failed", "a partition of a produce request failed",
+        slog_debug("produce-failed", "a produce request failed for a partition",
                    SL_INT("request", op->call.trace_id), SL_STR("code", kafka_error_name(out->error_code)),
                    SL_STR("topic", s->topic.data ? s->topic.data : ""), SL_INT("partition", out->index));
 }
@@ -182,13 +182,13 @@ static void report_timeout(struct produce_op *op, const struct produce_status *s
             !slog_gate_pass(&op->m->timeouts, clock_mono_ms(), &suppressed))
                 return;
         partition_ack_wait(s->p, s->required_offset, &w);
-        slog_warning(
-                "produce-timed-out",
-                "records were not acknowledged in time: replicas in sync do not have them, or too few are",
-                SL_INT("request", op->call.trace_id), SL_STR("topic", s->p->topic),
-                SL_INT("partition", s->p->index), SL_INT("offset", s->out->base_offset),
-                SL_INT("high_watermark", w.hw), SL_STR("behind", w.behind), SL_INT("isr", w.n_isr),
-                SL_INT("min_isr", w.min_isr), SL_INT("suppressed", suppressed));
+        slog_warning("produce-timed-out",
+                     "records were not acknowledged in time: in-sync replicas are lagging, or the ISR is too "
+                     "small",
+                     SL_INT("request", op->call.trace_id), SL_STR("topic", s->p->topic),
+                     SL_INT("partition", s->p->index), SL_INT("offset", s->out->base_offset),
+                     SL_INT("high_watermark", w.hw), SL_STR("behind", w.behind), SL_INT("isr", w.n_isr),
+                     SL_INT("min_isr", w.min_isr), SL_INT("suppressed", suppressed));
 }
 
 /* R69: what is still pending when the time is over has timed out; the others keep their own outcome. */

@@ -6,7 +6,7 @@
 #define ROW(kind, label)                                                                                     \
         [kind] = {.type = METRIC_T_COUNTER,                                                                  \
                   .name = "stepdown_stale_requests_total",                                                   \
-                  .help = "Requests and partitions of requests refused for an epoch that is over",           \
+                  .help = "Requests, and partitions in requests, rejected for a stale epoch",                \
                   .labels = "epoch=\"" label "\""}
 static struct metric refused[N_STALE_OF] = {
         ROW(STALE_OF_BROKER, "broker"),

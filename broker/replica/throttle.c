@@ -14,11 +14,11 @@
         }
 
 BOTH(limit, "stepdown_replication_throttle_bytes_per_second", METRIC_T_GAUGE,
-     "What replication of throttled partitions may transfer; -1: no limit");
+     "Replication rate limit for throttled partitions; -1: no limit");
 BOTH(bytes, "stepdown_replication_throttled_bytes_total", METRIC_T_COUNTER,
      "Bytes transferred under the replication throttle");
 BOTH(waits, "stepdown_replication_throttle_waits_total", METRIC_T_COUNTER,
-     "Times a throttled partition was left out of a fetch or its answer");
+     "Times a throttled partition was left out of a fetch request or response");
 
 void throttle_register_metrics(void)
 {

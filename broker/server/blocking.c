@@ -58,7 +58,7 @@ static void look(struct blocking *b)
                 (void)sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%d\nSTATUS=%s for %lld s", EXTEND_US, b->work.status,
                                  (long long)(now_ms - b->started_ms) / 1000);
         else
-                (void)sd_notifyf(0, "STATUS=%s for %lld s; nothing happens", b->work.status,
+                (void)sd_notifyf(0, "STATUS=%s for %lld s; no progress", b->work.status,
                                  (long long)(now_ms - b->started_ms) / 1000);
 }
 

@@ -37,7 +37,7 @@ static void on_written(const struct zk_result *res, void *userdata)
 
         d->writing = false;
         if (res->r == 0) {
-                slog_warning("log-dir-reported", "the controller is told that replicas here are offline");
+                slog_warning("log-dir-reported", "notifying the controller of offline replicas");
                 write_report(d); /* of those that went offline meanwhile */
                 return;
         }

@@ -90,6 +90,6 @@ void handover_record_end(const struct handover_record *r, const struct handover_
         if (result == 0)
                 result = fs_write_atomic(path, out.data, out.len);
         if (result < 0)
-                slog_warning("handover-not-recorded", "the record of this hand-over cannot be written",
+                slog_warning("handover-not-recorded", "cannot write the controlled shutdown record",
                              SL_STR("path", path), SL_ERR(result));
 }

@@ -37,12 +37,12 @@ void server_set_state(struct server *s, enum server_state to)
         if (from == to)
                 return;
         if (!(states[from].next & 1U << to)) {
-                slog_error("server-state-refused", "a state change that must not happen",
+                slog_error("server-state-refused", "invalid broker state transition",
                            SL_STR("from", state_name(from)), SL_STR("to", state_name(to)));
                 abort();
         }
         __atomic_store_n(&s->state, to, __ATOMIC_RELEASE);
-        slog_info("server-state", "the broker's state changed", SL_STR("from", state_name(from)),
+        slog_info("server-state", "broker state changed", SL_STR("from", state_name(from)),
                   SL_STR("to", state_name(to)));
 }
 
@@ -170,11 +170,10 @@ static void replica_offline(void *userdata)
 
 static void on_disks_lost(void *userdata)
 {
-        server_fail(
-                userdata,
-                "every directory of log.dirs has failed: this broker leaves the cluster, so that others lead "
-                "at once, and ends; replace or repair the disk before it is started again",
-                -EIO);
+        server_fail(userdata,
+                    "every directory of log.dirs has failed: the broker is exiting so that its partitions "
+                    "fail over immediately; repair or replace the disk before restarting it",
+                    -EIO);
 }
 
 /* To stay would help nobody: it serves nothing until it is started again, and who watches over the process
@@ -268,8 +267,7 @@ static void report_not_created(struct server *s, const struct create_topics_resp
         int64_t suppressed;
 
         if (slog_gate_pass(&s->not_created, clock_mono_ms(), &suppressed))
-                slog_warning("topic-not-created",
-                             "a client asks for a topic that does not exist, and it cannot be created",
+                slog_warning("topic-not-created", "cannot auto-create a topic that a client requested",
                              SL_STR("topic", name ? name : ""),
                              SL_STR("code", kafka_error_name(t->error_code)), SL_STR("why", why ? why : ""),
                              SL_INT("suppressed", suppressed));
@@ -440,13 +438,12 @@ void server_reload(struct server *s)
         cleanup_with(freep) char *error = NULL;
 
         if (!s->admin)
-                slog_notice("reload-early", "the admin listener is not up yet: it will read its files then");
+                slog_notice("reload-early", "nothing to reload: the admin listener has not started yet");
         else if (admin_reload(s->admin, &error) < 0)
-                slog_error("reload-failed", error ? error : "out of memory; what was in force stays");
+                slog_error("reload-failed", error ? error : "out of memory; keeping the previous settings");
         else
-                slog_notice("reloaded",
-                            "the admin listener's certificate, CA and token are read anew; other settings "
-                            "need a restart");
+                slog_notice("reloaded", "reloaded the admin listener's certificate, CA and token; other "
+                                        "settings require a restart");
 }
 
 /* --- life --- */

@@ -22,11 +22,11 @@
 #define ATTEMPT_MARGIN_MS 1000
 
 METRIC_COUNTER(attempts, "stepdown_session_reconnect_attempts_total",
-               "New ZooKeeper sessions begun after one was lost");
+               "ZooKeeper reconnection attempts after a session loss");
 METRIC_COUNTER(attempts_failed, "stepdown_session_reconnect_failures_total",
-               "New ZooKeeper sessions given up before the broker was registered under them");
+               "New ZooKeeper sessions abandoned before the broker registered");
 METRIC_COUNTER(recovered, "stepdown_session_reconnects_total",
-               "Times the broker registered anew after a lost session");
+               "Times the broker re-registered after a lost session");
 METRIC_GAUGE(lost, "stepdown_session_lost",
              "1 from the loss of a session until the broker is registered under a new one");
 
@@ -37,9 +37,8 @@ static int on_connect_timeout(struct loop *l, void *userdata)
 
         (void)l;
         (void)snprintf(what, sizeof(what),
-                       "ZooKeeper at %s did not answer within zookeeper.connection.timeout.ms; is it "
-                       "running, and is "
-                       "zookeeper.connect right?",
+                       "ZooKeeper at %s did not respond within zookeeper.connection.timeout.ms; check that "
+                       "it is running and that zookeeper.connect is correct",
                        s->config->zookeeper_connect);
         server_fail(s, what, -ETIMEDOUT);
         return 0;
@@ -64,10 +63,8 @@ static void on_recovered(struct server *s)
         loop_timer_disarm(s->attempt_timer);
         if (s->state != SERVER_STARTING) {
                 metric_add(&recovered, 1);
-                slog_notice(
-                        "session-recovered",
-                        "the broker is registered anew; it leads what the controller grants it from here on",
-                        SL_INT("attempts", s->recovery.attempts));
+                slog_notice("session-recovered", "the broker re-registered and can receive leadership again",
+                            SL_INT("attempts", s->recovery.attempts));
                 server_status(s, "Serving");
         }
         metric_set(&lost, 0);
@@ -83,7 +80,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         if (s->state >= SERVER_STOPPING || res->r == -ECANCELED || res->r == -EOWNERDEAD)
                 return; /* an expiry brings its own event */
         if (res->r == -EEXIST || res->r == -EBADMSG) {
-                server_fail(s, res->error ? res->error : "registration was refused", res->r);
+                server_fail(s, res->error ? res->error : "registration was rejected", res->r);
                 return;
         }
         if (res->r < 0 && s->state != SERVER_STARTING) {
@@ -92,7 +89,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
                 return;
         }
         if (res->r < 0) {
-                slog_warning("registration-retry", "the broker could not register; trying again",
+                slog_warning("registration-retry", "the broker could not register; retrying",
                              SL_STR("why", res->error ? res->error : ""), SL_ERR(res->r));
                 loop_timer_arm(s->retry_timer, RETRY_MS, 0);
                 return;
@@ -154,8 +151,8 @@ static bool cluster_id_fits(struct server *s, const char *id)
                        "the log directories belong to cluster %s, but ZooKeeper at %s %s%s: fix "
                        "zookeeper.connect, or "
                        "give this broker empty log.dirs",
-                       ours, s->config->zookeeper_connect, id[0] ? "is cluster " : "knows no cluster yet",
-                       id);
+                       ours, s->config->zookeeper_connect,
+                       id[0] ? "belongs to cluster " : "has no cluster ID yet", id);
         server_fail(s, what, -EINVAL);
         return false;
 }
@@ -174,7 +171,7 @@ static int adopt_cluster_id(struct server *s, const char *id)
         if (log_manager_cluster_id(s->logs)[0] == '\0')
                 r = log_manager_set_cluster_id(s->logs, id);
         if (r < 0)
-                server_fail(s, "the cluster id could not be written to meta.properties", r);
+                server_fail(s, "cannot write the cluster ID to meta.properties", r);
         return r;
 }
 
@@ -234,18 +231,16 @@ static void stop_for_good(struct server *s, const struct session_step *step, con
         char what[1024];
 
         if (step->verdict == SESSION_NOT_WANTED)
-                (void)snprintf(
-                        what, sizeof(what),
-                        "%s, and zookeeper.session.expired.policy is shutdown: the broker stops, other "
-                        "replicas lead its partitions; start it again when ZooKeeper at %s is well",
-                        why, s->config->zookeeper_connect);
+                (void)snprintf(what, sizeof(what),
+                               "%s, and zookeeper.session.expired.policy is shutdown: the broker is exiting "
+                               "and its partitions fail over; restart it when ZooKeeper at %s is healthy",
+                               why, s->config->zookeeper_connect);
         else
-                (void)snprintf(
-                        what, sizeof(what),
-                        "no new ZooKeeper session in %d attempts (zookeeper.session.reconnect.max.attempts), "
-                        "at last: %s; the broker stops; see whether ZooKeeper at %s answers, then start it "
-                        "again",
-                        step->attempt, why, s->config->zookeeper_connect);
+                (void)snprintf(what, sizeof(what),
+                               "no new ZooKeeper session in %d attempts "
+                               "(zookeeper.session.reconnect.max.attempts), last error: %s; the broker is "
+                               "exiting; check that ZooKeeper at %s responds, then restart the broker",
+                               step->attempt, why, s->config->zookeeper_connect);
         server_fail(s, what, -EOWNERDEAD);
 }
 
@@ -272,10 +267,10 @@ static void next_attempt(struct server *s, const char *why)
                 stop_for_good(s, &step, why);
                 return;
         }
-        slog_notice("session-attempt", "a new ZooKeeper session is opened after a pause", SL_STR("why", why),
+        slog_notice("session-attempt", "opening a new ZooKeeper session after a backoff", SL_STR("why", why),
                     SL_INT("attempt", step.attempt), SL_INT("max_attempts", policy.max_attempts),
                     SL_INT("pause_ms", step.delay_ms));
-        server_status(s, "ZooKeeper session lost: leading nothing until there is a new one");
+        server_status(s, "ZooKeeper session lost: leading no partitions until reconnected");
         loop_timer_arm(s->reopen_timer, step.delay_ms, 0);
 }
 
@@ -298,7 +293,7 @@ static int on_attempt_timeout(struct loop *l, void *userdata)
 
         (void)l;
         if (s->state == SERVER_RUNNING && atomic_load(&s->broker_epoch) < 0)
-                attempt_failed(s, s->registering ? "ZooKeeper did not let the broker register in time"
+                attempt_failed(s, s->registering ? "registration in ZooKeeper timed out"
                                                  : "no connection within zookeeper.connection.timeout.ms");
         return 0;
 }
@@ -337,7 +332,7 @@ static void on_session_lost(struct server *s, const char *why)
         n = replica_manager_step_down(s->replicas, "the ZooKeeper session expired");
         slog_warning(
                 "session-expired",
-                "the ZooKeeper session expired; leadership is given up until the controller grants it anew",
+                "the ZooKeeper session expired; resigning leadership until the controller grants it again",
                 SL_MESSAGE_ID("eb1ea15a87a546eca12b7cbf0ad80efb"), SL_INT("partitions", n));
         if (s->state == SERVER_HANDING_OVER)
                 server_on_handover_session_lost(s);
@@ -370,7 +365,7 @@ void server_on_zk_event(enum zk_event e, void *userdata)
                 on_session_lost(s, "the ZooKeeper session expired");
                 break;
         case ZK_AUTH_FAILED: /* KAFKA-13461: a client that is dead for good must not go unnoticed */
-                on_session_lost(s, "ZooKeeper refused the session's credentials");
+                on_session_lost(s, "ZooKeeper rejected the session's credentials");
                 break;
         }
 }

@@ -51,16 +51,16 @@ static void tell_progress(struct server *s)
 {
         if (s->slot_holder[0]) {
                 (void)sd_notifyf(0,
-                                 "EXTEND_TIMEOUT_USEC=15000000\nSTATUS=Waiting for its turn to stop, at most "
-                                 "%lld s more: "
-                                 "%d leader partitions left; first is %s",
+                                 "EXTEND_TIMEOUT_USEC=15000000\n"
+                                 "STATUS=Waiting for its turn to stop, at most %lld s more: %d leader "
+                                 "partitions left; waiting for %s",
                                  (long long)MAX((s->slot_until_ms - loop_now_ms(s->control_loop)) / 1000, 0),
                                  leaders_left(s), s->slot_holder);
                 return;
         }
         (void)sd_notifyf(0,
-                         "EXTEND_TIMEOUT_USEC=15000000\nSTATUS=Handing over: %d leader partitions left, "
-                         "attempt %d of %d",
+                         "EXTEND_TIMEOUT_USEC=15000000\n"
+                         "STATUS=Controlled shutdown: %d leader partitions left, attempt %d of %d",
                          leaders_left(s), s->config->controlled_shutdown_max_retries - s->attempts_left,
                          s->config->controlled_shutdown_max_retries);
 }
@@ -73,9 +73,8 @@ static void tell_consequences(struct server *s, int32_t left)
         if (s->slot_holder[0] == '\0' && s->isr_needed == 0)
                 return;
         slog_warning("handover-not-alone",
-                     "this broker stops while others are away or out of sync: where it is needed in an ISR "
-                     "acks=all "
-                     "is rejected until one is back",
+                     "stopping while other brokers are offline or out of sync: partitions below "
+                     "min.insync.replicas reject acks=all until a replica returns",
                      SL_STR("holder", s->slot_holder), SL_INT("below_min_isr", s->isr_needed),
                      SL_INT("leaders_left", left));
         (void)snprintf(why, sizeof(why), "%d partitions are below min.insync.replicas without it%s%s",
@@ -105,9 +104,8 @@ static void finish_handover(struct server *s, bool complete)
                 slog_info("handover-complete", "Shutdown status: complete");
         else
                 slog_warning("handover-incomplete",
-                             "Shutdown status: incomplete; partitions still led go without a leader until "
-                             "the controller "
-                             "elects one",
+                             "Shutdown status: incomplete; the remaining partitions have no leader until the "
+                             "controller elects one",
                              SL_MESSAGE_ID("ddc06089e63d4789ac928918c2474fdd"), SL_INT("leaders_left", left));
         record(s, complete ? "drained" : "incomplete", left);
         /* Clients request metadata about 100 ms after an error. If their only connection is closed by then,
@@ -123,7 +121,7 @@ static void try_handover(struct server *s);
 
 static void attempt_failed(struct server *s, const char *why)
 {
-        slog_warning("handover-attempt-failed", "an attempt to hand over leadership did not complete",
+        slog_warning("handover-attempt-failed", "a controlled shutdown attempt did not complete",
                      SL_STR("why", why), SL_INT("attempts_left", s->attempts_left));
         handover_record_trouble(&s->handover, why);
         s->left_at_failure = leaders_left(s);
@@ -141,9 +139,9 @@ static void wait_for_turn(struct server *s, const struct controlled_shutdown_res
         char holder[sizeof(s->slot_holder)];
 
         (void)snprintf(holder, sizeof(holder), "%.*s", (int)MAX(res->slot_holder.len, 0),
-                       res->slot_holder.data ? res->slot_holder.data : "the controller names nobody");
+                       res->slot_holder.data ? res->slot_holder.data : "an unknown broker");
         if (s->slot_holder[0] == '\0')
-                slog_notice("handover-waits", "it is not this broker's turn to be stopped; waiting for it",
+                slog_notice("handover-waits", "waiting for the drain slot before stopping",
                             SL_STR("holder", holder), SL_INT("seconds", (s->slot_until_ms - now_ms) / 1000));
         memcpy(s->slot_holder, holder, sizeof(holder));
         if (now_ms >= s->slot_until_ms && (s->leaving || res->error_code == KAFKA_NONE)) {
@@ -281,7 +279,7 @@ static int on_handover_timer(struct loop *l, void *userdata)
                 return 0;
         }
         if (no_quorum(s)) {
-                slog_warning("handover-no-quorum", "ZooKeeper does not answer: nothing can be handed over");
+                slog_warning("handover-no-quorum", "ZooKeeper is unreachable: cannot transfer leadership");
                 finish_handover(s, false);
                 return 0;
         }
@@ -311,8 +309,8 @@ void server_on_handover_session_lost(struct server *s)
         if (s->lingering)
                 return;
         slog_warning("handover-session-lost",
-                     "the ZooKeeper session was lost during the hand-over: nothing is led any more, and the "
-                     "controller elects new leaders by itself");
+                     "the ZooKeeper session was lost during controlled shutdown: the broker leads no "
+                     "partitions, and the controller will elect new leaders");
         finish_handover(s, false);
 }
 
@@ -321,7 +319,7 @@ void server_on_handover_session_lost(struct server *s)
 static void leave_while_loading(struct server *s)
 {
         (void)s;
-        slog_notice("loading-cut-short", "told to stop while loading logs: leaving at once");
+        slog_notice("loading-cut-short", "shutdown requested while loading logs: exiting immediately");
         (void)sd_notify(0, "STOPPING=1\nSTATUS=Stopped while loading logs");
         _exit(0);
 }
@@ -330,11 +328,12 @@ void server_stop(struct server *s, const char *why)
 {
         if (s->state >= SERVER_STOPPING || s->lingering)
                 return;
-        slog_notice("server-stop", "the broker was told to stop", SL_STR("why", why));
+        slog_notice("server-stop", "shutdown requested", SL_STR("why", why));
         if (s->loading)
                 leave_while_loading(s);
         if (s->state == SERVER_HANDING_OVER) {
-                slog_warning("handover-cut-short", "told to stop again: the hand-over ends here",
+                slog_warning("handover-cut-short",
+                             "second shutdown request: aborting the controlled shutdown",
                              SL_INT("leaders_left", leaders_left(s)));
                 record(s, "cut-short", leaders_left(s));
                 server_take_down(s);

@@ -173,7 +173,7 @@ static void on_topic_config(const char *topic, const struct topic_config *c, voi
 
         if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
                 slog_warning("topic-config-lost",
-                             "not enough memory for a topic's configuration; the defaults hold",
+                             "not enough memory for a topic's configuration; using the defaults",
                              SL_STR("topic", topic));
 }
 

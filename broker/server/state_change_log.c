@@ -98,7 +98,7 @@ void state_change_log_write(struct state_change_log *s, const char *role, const 
                 metric_add(&lines_dropped, 1);
                 if (!s->failing)
                         slog_warning("state-change-log-failed",
-                                     "the state-change log cannot be written; lines are dropped until it can",
+                                     "cannot write the state-change log; dropping lines until it is writable",
                                      SL_STR("path", s->path), SL_ERR(r));
         } else {
                 s->size += (int64_t)b.len;

@@ -131,7 +131,7 @@ static void on_retry(const struct zk_result *res, void *userdata)
 
         if (g->step != STEP_DONE) {
                 if (res->r < 0)
-                        fail(g, res->r, "waiting to try again", g->path);
+                        fail(g, res->r, "waiting to retry", g->path);
                 else
                         start_step(g, g->step);
         }
@@ -292,7 +292,7 @@ static void fail_foreign(struct registration *g, const struct zk_result *res, co
                 (void)strftime(since, sizeof(since), "%Y-%m-%dT%H:%M:%SZ", &tm);
         (void)snprintf(text, sizeof(text),
                        "broker id %d is in use: %s belongs to session 0x%llx, host %s port %u, since %s, %s; "
-                       "give each broker a broker.id of its own",
+                       "give each broker a unique broker.id",
                        g->broker_id, g->path, (unsigned long long)res->stat.ephemeral_owner,
                        e ? e->host : "unknown", e ? e->port : 0U, since, why); /* cut if need be */
         znode_broker_done(&other);
@@ -312,11 +312,11 @@ static void on_foreign(struct registration *g, const struct zk_result *res)
         if (g->wait_until_ms == 0) {
                 g->wait_until_ms = now_ms + zk_registration_patience_ms(g->z);
                 g->awaited_session = res->stat.ephemeral_owner;
-                slog_notice("broker-id-taken", "waiting for an older session to release this broker id",
+                slog_notice("broker-id-taken", "waiting for an older session to release this broker ID",
                             SL_INT("broker", g->broker_id), SL_INT("session", g->awaited_session));
         }
         if (res->stat.ephemeral_owner != g->awaited_session)
-                fail_foreign(g, res, "which registered while we waited");
+                fail_foreign(g, res, "which registered during the wait");
         else if (now_ms >= g->wait_until_ms)
                 fail_foreign(g, res, "which is alive");
         else
@@ -335,8 +335,7 @@ static void on_own_old(struct registration *g, const struct zk_result *res)
         if (g->wait_until_ms == 0 || g->awaited_session != res->stat.ephemeral_owner) {
                 g->wait_until_ms = now_ms + OWN_GRACE_MS;
                 g->awaited_session = res->stat.ephemeral_owner;
-                slog_info("own-registration-left",
-                          "an earlier session of this broker, or none at all, still holds its id",
+                slog_info("own-registration-left", "a stale registration still holds this broker's ID",
                           SL_INT("broker", g->broker_id), SL_INT("session", g->awaited_session));
         }
         if (now_ms < g->wait_until_ms) {
@@ -409,7 +408,7 @@ static void on_wait_over(const struct zk_result *res, void *userdata)
 
         if (g->step == STEP_WAIT) {
                 if (res->r < 0)
-                        fail(g, res->r, "waiting for the end of", g->path);
+                        fail(g, res->r, "waiting for the expiry of", g->path);
                 else
                         start_step(g, STEP_INSPECT);
         }

@@ -84,7 +84,7 @@ void zk_log_drain(void)
         while (take_line(line, &dropped)) {
                 if (line_level(line) > slog_level_now())
                         continue;
-                slog_emit(line_level(line), "zookeeper-client", "ZooKeeper's client library reports",
+                slog_emit(line_level(line), "zookeeper-client", "ZooKeeper client library message",
                           (const struct slog_field[]){SL_STR("text", line_text(line)),
                                                       SL_INT("suppressed", dropped),
                                                       {.key = NULL}});

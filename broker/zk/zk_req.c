@@ -12,12 +12,12 @@
 static struct metric metric_latency = {
         .type = METRIC_T_HISTOGRAM,
         .name = "stepdown_zk_request_seconds",
-        .help = "Time from sending a ZooKeeper operation to its reply",
+        .help = "Time from sending a ZooKeeper operation to its response",
 };
 static struct metric metric_timeouts = {
         .type = METRIC_T_COUNTER,
         .name = "stepdown_zk_timeouts_total",
-        .help = "ZooKeeper operations given up at their deadline, outcome unknown",
+        .help = "ZooKeeper operations that timed out with an unknown outcome",
 };
 struct metric zk_metric_expired = {
         .type = METRIC_T_COUNTER,
@@ -27,7 +27,7 @@ struct metric zk_metric_expired = {
 struct metric zk_metric_disconnects = {
         .type = METRIC_T_COUNTER,
         .name = "stepdown_zk_disconnects_total",
-        .help = "Connections to ZooKeeper lost while the session lived",
+        .help = "ZooKeeper disconnections during a live session",
 };
 
 void zk_metrics_register(void)

@@ -39,7 +39,7 @@ void zk_set_state(struct zk *z, enum zk_state to)
         if (z->state == to)
                 return;
         assert(states[z->state].next & 1U << to);
-        slog_debug("zk-state", "ZooKeeper session changes state", SL_STR("from", states[z->state].name),
+        slog_debug("zk-state", "ZooKeeper session state changed", SL_STR("from", states[z->state].name),
                    SL_STR("to", states[to].name), SL_INT("session", atomic_load(&z->session_id)));
         z->state = to;
         atomic_store(&z->connected, to == ZKS_CONNECTED);
@@ -166,7 +166,7 @@ static void on_lost(struct zk *z)
         if (!was)
                 return;
         metric_add(&zk_metric_disconnects, 1);
-        slog_warning("zk-disconnected", "connection to ZooKeeper lost, the session may live on",
+        slog_warning("zk-disconnected", "connection to ZooKeeper lost; the session may still be valid",
                      SL_INT("session", atomic_load(&z->session_id)));
         zk_emit(z, ZK_DISCONNECTED);
 }
@@ -191,7 +191,7 @@ void zk_session_over(struct zk *z, enum zk_state to)
         if (z->state != ZKS_CONNECTING && z->state != ZKS_PREPARING && z->state != ZKS_CONNECTED)
                 return;
         metric_add(&zk_metric_expired, to == ZKS_EXPIRED ? 1 : 0);
-        slog_warning("zk-session-over", "ZooKeeper session is over", SL_STR("why", states[to].name),
+        slog_warning("zk-session-over", "ZooKeeper session ended", SL_STR("why", states[to].name),
                      SL_INT("session", atomic_load(&z->session_id)));
         end_session(z, to);
         zk_emit(z, to == ZKS_EXPIRED ? ZK_EXPIRED : ZK_AUTH_FAILED);
@@ -262,7 +262,7 @@ static void open_handle(struct zk *z, char *addresses)
                 z->retry_delay_ms = 0;
                 return;
         }
-        slog_warning("zk-init-failed", "cannot open a ZooKeeper session, trying again", SL_ERR(-errno));
+        slog_warning("zk-init-failed", "cannot open a ZooKeeper session; retrying", SL_ERR(-errno));
         free(h);
         retry_later(z);
 }
@@ -273,7 +273,7 @@ static void move_servers(struct zk *z, char *addresses)
 
         if (z->addresses && strcmp(z->addresses, fresh) == 0)
                 return;
-        slog_info("zk-servers-moved", "ZooKeeper's names resolve to other addresses",
+        slog_info("zk-servers-moved", "the ZooKeeper host names resolve to new addresses",
                   SL_STR("addresses", fresh));
         (void)pthread_mutex_lock(&z->lock);
         /* Only while disconnected: the call re-balances and may drop a good connection (zk-fencing §1.5). */
@@ -294,7 +294,7 @@ static void on_resolved(int r, char *addresses, void *userdata)
         state = z->state;
         zk_unlock(z);
         if (r < 0) {
-                slog_warning("zk-resolve-failed", "no name of zookeeper.connect resolves", SL_ERR(r));
+                slog_warning("zk-resolve-failed", "cannot resolve any host in zookeeper.connect", SL_ERR(r));
                 if (state == ZKS_STARTING)
                         retry_later(z);
         } else if (state == ZKS_STARTING) {

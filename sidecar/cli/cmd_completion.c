@@ -101,7 +101,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (!cli_begin(self, argc, argv, NULL, &n, &r))
                 return r;
         if (n != 1 || strcmp(argv[1], self->actions) != 0)
-                return cli_usage(self, "say bash");
+                return cli_usage(self, "specify the shell: bash");
         print_bash();
         return CLI_OK;
 }
@@ -109,8 +109,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 const struct cli_verb cli_verb_completion = {
         .name = "completion",
         .synopsis = "bash",
-        .summary = "print the completion script of a shell",
-        .details = "To use it at once: source <(stepdown completion bash)",
+        .summary = "print a shell completion script",
+        .details = "To use it in the current shell: source <(stepdown completion bash)",
         .exits = exits,
         .run = run,
         .actions = "bash",

@@ -9,8 +9,10 @@
 
 static void print_help(FILE *to)
 {
-        (void)fprintf(to, "usage: stepdown VERB [OPTIONS]\n       stepdown VERB --help\n       stepdown "
-                          "--version\n\nverbs:\n");
+        (void)fprintf(to, "usage: stepdown SUBCOMMAND [OPTIONS]\n"
+                          "       stepdown SUBCOMMAND --help\n"
+                          "       stepdown --version\n\n"
+                          "subcommands:\n");
         for (size_t i = 0; i < cli_n_verbs; i++)
                 (void)fprintf(to, "  %-19s %s\n", cli_verbs[i]->name, cli_verbs[i]->summary);
         (void)fprintf(to, "\nexit status:\n");
@@ -58,6 +60,6 @@ int main(int argc, char **argv)
         for (size_t i = 0; i < cli_n_verbs; i++)
                 if (strcmp(cli_verbs[i]->name, name) == 0)
                         return run(cli_verbs[i], argc - 1, argv + 1);
-        (void)fprintf(stderr, "stepdown: unknown verb '%s'; see stepdown --help\n", name);
+        (void)fprintf(stderr, "stepdown: unknown subcommand '%s'; see stepdown --help\n", name);
         return CLI_USAGE;
 }

@@ -59,5 +59,5 @@ void drain_hold_tick(struct drain_hold *h, struct drain_run *run)
 
         h->run = run;
         if (h->watching && drain_run_query(run, renew ? h->drain_id : NULL, on_answer, h) < 0)
-                slog_debug("hold-skipped", "the lease of the drain slot was not renewed this time");
+                slog_debug("hold-skipped", "cannot renew the drain slot lease");
 }

@@ -93,7 +93,7 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
 
         if (run->broker < 0) {
                 (void)snprintf(run->status.message, sizeof(run->status.message),
-                               "which broker this is, nobody said: set broker.id; %s", run->broker_message);
+                               "cannot determine the broker ID: set broker.id; %s", run->broker_message);
                 return -EDESTADDRREQ;
         }
         return controller_call_drain(run->client, call, endpoints_get(&run->endpoints, run->core.endpoint),
@@ -420,7 +420,7 @@ static void drop_query(struct drain_run *run)
         if (!run->query)
                 return;
         run->controller_call = controller_call_cancel(run->controller_call);
-        answer_query(run, NULL, "a drain was asked for meanwhile");
+        answer_query(run, NULL, "superseded by a drain request");
 }
 
 int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn, void *userdata)

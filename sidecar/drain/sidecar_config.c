@@ -26,155 +26,123 @@ static const char *const policy_choices[] = {"proceed", "hold", "abort", NULL};
 
 const struct config_row sidecar_config_rows[] = {
         {"broker.id", CONFIG_INT32, AT(broker_id), "-1", .min = -1, .max = INT32_MAX,
-         .help = "Id of the broker on this host. -1: whatever the first admin endpoint says it is."},
+         .help = "ID of the local broker. -1: query the first admin endpoint."},
         {"broker.name", CONFIG_STRING, AT(broker_name), "",
-         .help = "Where broker.id is not set: a name that ends in '-' and the id, as the pods of a "
-                 "StatefulSet "
-                 "have it. With it a broker that does not answer yet need not be waited for."},
+         .help = "Alternative to broker.id: a name that ends in '-' and the ID, such as a StatefulSet pod "
+                 "name. Avoids waiting for a broker that is not responding yet."},
         {"broker.kind", CONFIG_ENUM, AT(broker_kind), "stepdown", .choices = kind_choices,
-         .help = "What the broker is. redpanda: its maintenance mode is the drain; admin.endpoints are its "
-                 "admin API, "
+         .help = "Broker type. redpanda: drains use maintenance mode, admin.endpoints are its admin API, and "
                  "admin.token.file holds user:password or a token."},
         {"admin.endpoints", CONFIG_STRING, AT(admin_endpoints), "http://127.0.0.1:9644",
-         .help = "Admin listeners, this host's own broker first. Others are learnt from the cluster."},
+         .help = "Admin listeners, the local broker first. Others are discovered from the cluster."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "", .reloadable = true,
          .help = "File with the bearer token for the admin API; empty: none is sent."},
         {"admin.tls.ca.file", CONFIG_STRING, AT(admin_ca_file), "", .reloadable = true,
-         .help = "PEM certificates of the CAs that sign those of https admin listeners; empty: the system's "
-                 "CAs."},
+         .help = "PEM CA certificates for HTTPS admin listeners; empty: the system CAs."},
         {"admin.tls.cert.file", CONFIG_STRING, AT(admin_cert_file), "", .reloadable = true,
-         .help = "PEM certificate to show to admin listeners that ask for one (admin.tls.client.ca.file of "
-                 "the broker)."},
+         .help = "PEM client certificate for brokers that set admin.tls.client.ca.file."},
         {"admin.tls.key.file", CONFIG_STRING, AT(admin_key_file), "", .reloadable = true,
          .help = "PEM key of that certificate, without a passphrase."},
         {"admin.connect.timeout", CONFIG_DURATION_MS, AT(connect_ms), "2s", .min = 1, .max = 60000,
-         .help = "Limit for connecting to an admin listener."},
+         .help = "Timeout for connecting to an admin listener."},
         {"admin.request.timeout", CONFIG_DURATION_MS, AT(request_ms), "5s", .min = 1, .max = 60000,
-         .help = "Limit for one request, redirects included."},
+         .help = "Timeout per request, including redirects."},
         {"control.socket", CONFIG_STRING, AT(control_socket), "/run/stepdown-sidecar/ctl.sock",
-         .help = "Unix socket on which the sidecar takes requests of root and of its own user."},
+         .help = "Unix socket for requests from root and the sidecar's user."},
         {"http.listener", CONFIG_STRING, AT(http_listener), "",
-         .help = "host:port of a listener for probes and metrics (/livez, /readyz, /status, /metrics); "
-                 ":port: on "
-                 "every address; empty: none."},
+         .help = "host:port for /livez, /readyz, /status and /metrics; :port: all addresses; empty: "
+                 "disabled."},
         {"http.tls.cert.file", CONFIG_STRING, AT(http_cert_file), "",
-         .help = "PEM certificate of that listener, and those up to its CA; with it the listener speaks TLS "
-                 "only."},
+         .help = "PEM certificate chain of http.listener; if set, the listener requires TLS."},
         {"http.tls.key.file", CONFIG_STRING, AT(http_key_file), "",
          .help = "PEM key of that certificate, without a passphrase."},
         {"gate.listener", CONFIG_STRING, AT(gate_listener), "",
-         .help = "host:port of the eviction gate, a Kubernetes webhook on pods/eviction that lets a broker's "
-                 "pod "
-                 "go when it leads nothing; :port: on every address; empty: none."},
+         .help = "host:port of the eviction gate, a Kubernetes webhook that allows a pod's eviction once its "
+                 "broker is drained; :port: all addresses; empty: disabled."},
         {"gate.statefulset", CONFIG_STRING, AT(gate_statefulset), "", .reloadable = true,
-         .help = "namespace/name of the brokers' StatefulSet; the number behind a pod's name is its "
-                 "broker.id."},
+         .help = "namespace/name of the brokers' StatefulSet; a pod's ordinal is its broker.id."},
         {"gate.tls.cert.file", CONFIG_STRING, AT(gate_cert_file), "",
-         .help = "PEM certificate of the gate, and those up to its CA."},
+         .help = "PEM certificate chain of the gate."},
         {"gate.tls.key.file", CONFIG_STRING, AT(gate_key_file), "",
          .help = "PEM key of that certificate, without a passphrase."},
         {"gate.tls.client.ca.file", CONFIG_STRING, AT(gate_client_ca_file), "",
-         .help = "PEM certificates of CAs: then only who shows a certificate that one of them signed is "
-                 "heard; "
-                 "for API servers that have one for webhooks."},
+         .help = "PEM CA certificates; if set, the API server must present a client certificate signed by "
+                 "one of them."},
         {"gate.lease", CONFIG_DURATION_MS, AT(gate_lease_ms), "2min", .min = 1000, .max = DAY_MS,
          .reloadable = true,
-         .help = "A drain that an eviction began is undone when nobody has tried that eviction again for so "
-                 "long."},
+         .help = "Undo an eviction's drain if the eviction is not retried within this time."},
         {"kubernetes.pod", CONFIG_STRING, AT(kubernetes_pod), "",
-         .help = "namespace/name/uid of the sidecar's pod: drains are reported as its events; empty: they "
-                 "are not."},
+         .help = "namespace/name/uid of the sidecar's pod, for reporting drains as Kubernetes events; empty: "
+                 "disabled."},
         {"kubernetes.api", CONFIG_STRING, AT(kubernetes_api), "",
-         .help = "https://host:port of the API server; empty: as the pod's environment says."},
+         .help = "https://host:port of the API server; empty: the in-cluster address."},
         {"kubernetes.credentials", CONFIG_STRING, AT(kubernetes_credentials),
          "/var/run/secrets/kubernetes.io/serviceaccount",
-         .help = "Folder with token and ca.crt; the token may create events."},
+         .help = "Directory with token and ca.crt; the token must allow creating events."},
         {"drain.deadline", CONFIG_DURATION_MS, AT(drain_deadline_ms), "25min", .max = DAY_MS,
          .reloadable = true,
-         .help = "Limit for a drain. With drain.reserve it must fit into stop.timeout. 0: all that "
-                 "stop.timeout leaves."},
+         .help = "Drain timeout; at most stop.timeout minus drain.reserve. 0: that maximum."},
         {"drain.reserve", CONFIG_DURATION_MS, AT(drain_reserve_ms), "30s", .max = DAY_MS, .reloadable = true,
-         .help = "Share of stop.timeout kept for the broker's own exit."},
+         .help = "Part of stop.timeout reserved for the broker to exit."},
         {"stop.timeout", CONFIG_DURATION_MS, AT(stop_timeout_ms), "30min", .min = 1, .max = DAY_MS,
          .reloadable = true,
-         .help = "The platform's own limit for a stop: TimeoutStopSec= with its extensions (a reboot is cut "
-                 "off after "
-                 "30min), or terminationGracePeriodSeconds. The environment's "
-                 "TERMINATION_GRACE_PERIOD_SECONDS shortens "
+         .help = "The platform's stop timeout: TimeoutStopSec= with extensions (at most 30min during a "
+                 "reboot), or terminationGracePeriodSeconds. $TERMINATION_GRACE_PERIOD_SECONDS can shorten "
                  "it."},
         {"broker.unit", CONFIG_STRING, AT(broker_unit), "stepdown-broker.service",
-         .help = "The broker's systemd unit. At its start the sidecar refuses a drain.deadline longer than "
-                 "its "
-                 "TimeoutStopSec=, unless its NotifyAccess= lets the drain extend that; empty: it does not "
-                 "ask."},
+         .help = "The broker's systemd unit. At startup the sidecar rejects a drain.deadline above the "
+                 "unit's TimeoutStopSec=, unless NotifyAccess= allows extending it; empty: no check."},
         {"shutdown.delay", CONFIG_BOOL, AT(shutdown_delay), "false",
-         .help = "Hold a shutdown or reboot of the host back until the broker is drained, while all else on "
-                 "it "
-                 "still runs "
-                 "(logind's delay lock, for at most its InhibitDelayMaxSec=, 5 s by default). A shutdown "
-                 "drains "
-                 "without it, too."},
+         .help = "Delay a host shutdown or reboot so that the broker drains while other services still run "
+                 "(a logind delay lock, limited by InhibitDelayMaxSec=, default 5 s). A shutdown also drains "
+                 "without it."},
         {"exit.delay", CONFIG_DURATION_MS, AT(exit_delay_ms), "0", .max = DAY_MS,
-         .help = "How long to stay at SIGTERM for a drain that may yet be asked for. For a container beside "
-                 "the "
-                 "broker's, which gets SIGTERM while the broker's preStop hook begins."},
+         .help = "How long to wait for a drain request after SIGTERM. For a sidecar container that receives "
+                 "SIGTERM as the broker's preStop hook starts."},
         {"deadline.policy", CONFIG_ENUM, AT(deadline_policy), "proceed", .choices = policy_choices,
          .reloadable = true,
-         .help = "At the deadline: proceed with the stop (the result names what stays), hold until "
-                 "stop.timeout "
-                 "is nearly used up, or abort (undo the drain)."},
+         .help = "At the deadline: proceed (stop and report the remaining partitions), hold (wait until "
+                 "stop.timeout nearly expires) or abort (undo the drain)."},
         {"unsafe.policy", CONFIG_ENUM, AT(unsafe_policy), "wait", .choices = unsafe_choices,
          .reloadable = true,
-         .help = "While stopping the broker would take a partition offline or below min.insync.replicas, and "
-                 "waiting can "
-                 "change that: wait (and move what can be moved shortly before the deadline), refuse (end at "
-                 "once), or "
+         .help = "While a stop would take a partition offline or below min.insync.replicas, and waiting can "
+                 "help: wait (move what can move shortly before the deadline), refuse (fail immediately) or "
                  "force (do not wait)."},
         {"short.deadline", CONFIG_DURATION_MS, AT(short_deadline_ms), "30s", .max = DAY_MS,
          .reloadable = true,
-         .help = "With at most so much time for a drain, unsafe.policy wait does not wait: all that can move "
-                 "moves at "
-                 "once, and what cannot is named."},
+         .help = "With a deadline of at most this, unsafe.policy wait moves what it can immediately and "
+                 "reports the rest."},
         {"single.replica.policy", CONFIG_ENUM, AT(single_policy), "ignore", .choices = single_choices,
          .reloadable = true,
-         .help = "Partitions with one replica go offline with the broker. ignore: they are listed, and do "
-                 "not hold it "
-                 "up; wait: until somebody has given them another replica, or the deadline; refuse: end the "
-                 "drain at "
-                 "its beginning."},
+         .help = "Single-replica partitions go offline with the broker: ignore (list them and continue), "
+                 "wait (until they have another replica, or the deadline) or refuse (fail immediately)."},
         {"drained.hold", CONFIG_DURATION_MS, AT(drained_hold_ms), "1h", .max = 7 * DAY_MS, .reloadable = true,
-         .help = "How long a broker that was drained and is not stopped is kept so, and with it the "
-                 "cluster's drain "
-                 "slot. Afterwards the lease runs out and the broker leads again; 0: from the start."},
+         .help = "How long to renew the drain slot of a drained broker that keeps running. Then the lease "
+                 "expires and the broker may lead again. 0: never renew."},
         {"no.controller.budget", CONFIG_DURATION_MS, AT(no_controller_ms), "60s", .min = 1, .max = DAY_MS,
          .reloadable = true,
-         .help = "How long a drain or its undo goes on while no controller answers, or none with a quorum."},
+         .help = "How long to retry a drain or undo while no controller with a quorum responds."},
         {"broker.silent.budget", CONFIG_DURATION_MS, AT(broker_silent_ms), "30s", .min = 1, .max = DAY_MS,
          .reloadable = true,
-         .help = "How long the controller's 0 waits for the broker's own 0 while the broker does not "
-                 "answer."},
+         .help = "How long to wait for an unresponsive broker to confirm that it leads no partitions."},
         {"settle.timeout", CONFIG_DURATION_MS, AT(settle_ms), "10s", .max = DAY_MS, .reloadable = true,
-         .help = "How long a broker that leads nothing waits until the controller has taken it out of the "
-                 "ISRs."},
+         .help = "How long to wait for the controller to remove a drained broker from the ISRs."},
         {"stall.timeout", CONFIG_DURATION_MS, AT(stall_ms), "30s", .min = 1, .max = DAY_MS,
-         .reloadable = true, .help = "A drain that moved nothing for so long is called stalled."},
+         .reloadable = true, .help = "Report a drain as stalled after this long without progress."},
         {"poll.interval", CONFIG_DURATION_MS, AT(poll_ms), "200ms", .min = 1, .max = 60000,
-         .reloadable = true, .help = "Between two polls of controller and broker."},
+         .reloadable = true, .help = "Interval for polling the controller and the broker."},
         {"retry.backoff.min", CONFIG_DURATION_MS, AT(backoff_min_ms), "100ms", .min = 1, .max = 60000,
-         .reloadable = true, .help = "Shortest sleep after every known endpoint has failed."},
+         .reloadable = true, .help = "Minimum retry backoff after every known endpoint has failed."},
         {"retry.backoff.max", CONFIG_DURATION_MS, AT(backoff_max_ms), "5s", .min = 1, .max = 60000,
-         .reloadable = true, .help = "Longest such sleep."},
+         .reloadable = true, .help = "Maximum retry backoff."},
         {"endpoints.refresh", CONFIG_DURATION_MS, AT(refresh_ms), "30s", .min = 100, .max = DAY_MS,
          .reloadable = true,
-         .help = "How often an idle sidecar asks the cluster where its brokers' admin listeners are, looks "
-                 "for "
-                 "renewed certificates, and renews the slot of a drained broker: well below "
-                 "drain.slot.lease.ms of "
-                 "the brokers."},
+         .help = "How often an idle sidecar discovers admin listeners, reloads certificates and renews a "
+                 "drained broker's slot. Keep it well below the brokers' drain.slot.lease.ms."},
         {"state.dir", CONFIG_STRING, AT(state_dir), "/var/lib/stepdown-sidecar",
-         .help = "Where the sidecar keeps the drain that is active, and the record of the last one."},
+         .help = "Directory for the active drain's state and the last drain's record."},
         {"result.file", CONFIG_STRING, AT(result_file), "/var/lib/stepdown-broker/last-stop.json",
-         .help = "Where `stepdown drain` leaves the record of a stop."},
+         .help = "File where `stepdown drain` writes the stop record."},
 };
 const size_t sidecar_config_n_rows = ARRAY_SIZE(sidecar_config_rows);
 
@@ -201,9 +169,9 @@ static int check_endpoints(const struct sidecar_config *c, char **ret_error)
                 return -ENOMEM;
         for (char *e = strtok_r(list, ", ", &save); e; e = strtok_r(NULL, ", ", &save), n++)
                 if (endpoint_normalise(e, out, sizeof(out)) < 0)
-                        return fail(ret_error, "admin.endpoints: '%s' is not http://host:port; write it so",
+                        return fail(ret_error, "admin.endpoints: '%s' is not of the form http://host:port",
                                     e);
-        return n > 0 ? 0 : fail(ret_error, "admin.endpoints is empty; name at least this host's broker");
+        return n > 0 ? 0 : fail(ret_error, "admin.endpoints is empty; list at least the local broker");
 }
 
 int sidecar_config_listener(const char *text, char host[256], uint16_t *ret_port)
@@ -242,7 +210,7 @@ static int take_grace_period(struct sidecar_config *c, char **ret_error)
         if (!text || text[0] == '\0')
                 return 0;
         if (parse_int64(text, 1, INT64_MAX / 1000, &seconds) < 0)
-                return fail(ret_error, "TERMINATION_GRACE_PERIOD_SECONDS: '%s' is no number of seconds",
+                return fail(ret_error, "TERMINATION_GRACE_PERIOD_SECONDS: '%s' is not a number of seconds",
                             text);
         c->stop_timeout_ms = MIN(c->stop_timeout_ms, seconds * 1000);
         return 0;
@@ -256,14 +224,14 @@ static int check(const struct sidecar_config *c, char **ret_error)
         if (c->drain_reserve_ms >= c->stop_timeout_ms)
                 return fail(ret_error,
                             "drain.reserve (%" PRId64 " s) leaves nothing of stop.timeout (%" PRId64
-                            " s) for the drain; shorten the one or raise the other",
+                            " s) for the drain; shorten drain.reserve or raise stop.timeout",
                             c->drain_reserve_ms / 1000, c->stop_timeout_ms / 1000);
         if (c->drain_deadline_ms + c->drain_reserve_ms > c->stop_timeout_ms)
                 return fail(ret_error,
                             "drain.deadline (%" PRId64 " s) plus drain.reserve (%" PRId64
                             " s) is longer than stop.timeout (%" PRId64
-                            " s): the platform would end the stop first; shorten the deadline (0: all that "
-                            "is left) or raise the limit",
+                            " s): the platform would kill the broker first; shorten the deadline (0: the "
+                            "maximum) or raise stop.timeout",
                             c->drain_deadline_ms / 1000, c->drain_reserve_ms / 1000,
                             c->stop_timeout_ms / 1000);
         if (c->backoff_min_ms > c->backoff_max_ms)
@@ -301,7 +269,7 @@ static int read_token(struct sidecar_config *c, char **ret_error)
         len = strcspn(text, "\r\n");
         /* The token becomes part of a header line: nothing in it may end that line. */
         if (len == 0 || strlen(text) != b.len || strspn(text + len, "\r\n") != b.len - len)
-                return fail(ret_error, "admin.token.file %s: one line with the token is wanted",
+                return fail(ret_error, "admin.token.file %s: expected one line with the token",
                             c->admin_token_file);
         c->token = strndup(text, len);
         return c->token ? 0 : -ENOMEM;

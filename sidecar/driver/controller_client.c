@@ -122,7 +122,7 @@ static void read_refusal(const struct controller_call *call, const struct http_r
         char said[256];
 
         api_parse_refusal(reply->body, reply->body_len, room->code, said);
-        (void)snprintf(room->message, sizeof(room->message), "%s answers %d %s%s%s", room->base,
+        (void)snprintf(room->message, sizeof(room->message), "%s returned %d %s%s%s", room->base,
                        reply->status, room->code, said[0] ? ": " : "", said);
         res->zookeeper_down = strstr(room->code, "zookeeper") != NULL;
         res->drain_ended = strcmp(room->code, "drain_ended") == 0;
@@ -153,7 +153,7 @@ static void read_reply(const struct controller_call *call, const struct http_rep
                 res->error = parse_success(call, reply, room, cluster, res);
                 if (res->error < 0)
                         (void)snprintf(room->message, sizeof(room->message),
-                                       "%s answers %d with a body that is not of the admin API", room->base,
+                                       "%s returned %d with an invalid admin API response", room->base,
                                        reply->status);
         } else if (!joins_other_drain(call, reply, room, res)) {
                 read_refusal(call, reply, room, res);

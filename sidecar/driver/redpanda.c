@@ -109,7 +109,7 @@ static void on_status(struct controller_call *call, const json_t *broker)
         if (call->want == WANT_BROKER) {
                 end(call, &(struct controller_result){.http_status = 200, .message = "", .broker = &own});
         } else if (!s.known) {
-                end_unknown(call, 200, "the broker does not say whether it is in maintenance mode");
+                end_unknown(call, 200, "the broker does not report whether it is in maintenance mode");
         } else if (!s.draining) {
                 /* Right after the request it may not have been applied yet. */
                 bool ended = call->redpanda->seen && call->verb == DRAIN_CALL_GET;
@@ -117,7 +117,7 @@ static void on_status(struct controller_call *call, const json_t *broker)
                 call->redpanda->seen = false;
                 end_drain(call, ended ? CONTROLLER_CANCELLED : CONTROLLER_NONE, 0);
         } else if (s.eligible == DRAIN_UNKNOWN) {
-                end_unknown(call, 200, "the broker has not begun to hand over yet");
+                end_unknown(call, 200, "the broker has not started transferring leadership");
         } else {
                 call->redpanda->seen = true;
                 end_drain(call, s.finished ? CONTROLLER_DRAINED : CONTROLLER_DRAINING, s.eligible);
@@ -150,7 +150,7 @@ static void on_refusal(struct controller_call *call, const struct http_reply *re
         const char *said = json_string_value(json_object_get(body, "message"));
         char message[512];
 
-        (void)snprintf(message, sizeof(message), "%s answers %d: %s", call->base, reply->status,
+        (void)snprintf(message, sizeof(message), "%s returned %d: %s", call->base, reply->status,
                        said ? said : "");
         if (reply->status == 400 && said && strstr(said, "single node")) {
                 end_drain(call, CONTROLLER_CLUSTER_STOP, 0); /* it is the whole cluster that stops */
@@ -197,7 +197,7 @@ static void on_success(struct controller_call *call, const json_t *body)
                 return;
         }
         if (r < 0)
-                end_unknown(call, 200, "the answer is not of Redpanda's admin API");
+                end_unknown(call, 200, "invalid Redpanda admin API response");
 }
 
 static void on_reply(const struct http_reply *reply, void *userdata)

@@ -64,7 +64,7 @@ static void answer(struct question *q, const struct controller_result *result)
                 gate_decide_dry(&heard, &v);
         else
                 gate_decide(&heard, &v);
-        slog_info("eviction-asked", v.allow ? "the pod may go" : "the pod has to wait",
+        slog_info("eviction-asked", v.allow ? "eviction allowed" : "eviction deferred",
                   SL_STR("pod", q->review.pod), SL_INT("broker", q->broker), SL_STR("user", q->review.user),
                   SL_STR("why", v.message), SL_STR("dry_run", q->review.dry_run ? "yes" : "no"));
         http_reply_json(q->request, MHD_HTTP_OK, gate_answer(&q->review, &v));
@@ -192,8 +192,9 @@ int gate_check(const struct sidecar_config *config, char **ret_error)
         if (!slash || slash == config->gate_statefulset || slash[1] == '\0')
                 return fail(ret_error, "gate.statefulset is not of the form namespace/name");
         if (files.cert[0] == '\0' || files.key[0] == '\0')
-                return fail(ret_error, "gate.tls.cert.file and gate.tls.key.file are missing: the API server "
-                                       "speaks TLS only");
+                return fail(
+                        ret_error,
+                        "gate.tls.cert.file and gate.tls.key.file are missing: the API server requires TLS");
         return http_files_check(&files, ret_error);
 }
 

@@ -61,9 +61,9 @@ static int take_request(const json_t *o, struct gate_review *ret, char error[128
                 return fail(error, "request.uid is missing or too long");
         if (!take_text(o, "namespace", ret->namespace, sizeof(ret->namespace)) ||
             !take_text(o, "name", ret->pod, sizeof(ret->pod)))
-                return fail(error, "request.namespace and request.name are names of Kubernetes objects");
+                return fail(error, "request.namespace and request.name must be valid Kubernetes names");
         if (ret->pod[0] == '\0' && !take_text(meta, "name", ret->pod, sizeof(ret->pod)))
-                return fail(error, "the Eviction's name is no name of a Kubernetes object");
+                return fail(error, "the Eviction's name is not a valid Kubernetes name");
         text_copy(ret->user, sizeof(ret->user), "");
         if (json_is_string(json_object_get(json_object_get(o, "userInfo"), "username")))
                 text_copy(ret->user, sizeof(ret->user),
@@ -84,7 +84,7 @@ int gate_review_parse(const void *data, size_t len, struct gate_review *ret, cha
         if (!o)
                 return fail(error, "the body is not JSON");
         if (!text_is(o, "kind", "AdmissionReview") || !text_is(o, "apiVersion", "admission.k8s.io/v1"))
-                return fail(error, "the body is no AdmissionReview of admission.k8s.io/v1");
+                return fail(error, "the body is not an AdmissionReview of admission.k8s.io/v1");
         if (!json_is_object(json_object_get(o, "request")))
                 return fail(error, "the AdmissionReview has no request");
         e = take_request(json_object_get(o, "request"), &r, error);
@@ -115,12 +115,14 @@ static void let_go(struct gate_verdict *v, const char *warning)
 static void nobody_answers(const struct gate_heard *h, struct gate_verdict *v)
 {
         if (h->patience_over)
-                let_go(v, "no controller answers: evicted without a hand-over by the gate; the pod's preStop "
-                          "hook tries it again");
+                let_go(v, "no controller is responding: eviction allowed without a drain; the pod's preStop "
+                          "hook will retry the drain");
         else
-                (void)snprintf(v->message, sizeof(v->message),
-                               "no controller answers, so nobody knows what broker %" PRId32 " leads",
-                               h->broker);
+                (void)snprintf(
+                        v->message, sizeof(v->message),
+                        "no controller is responding: cannot determine which partitions broker %" PRId32
+                        " leads",
+                        h->broker);
 }
 
 static void refused(const struct gate_heard *h, struct gate_verdict *v)
@@ -130,15 +132,16 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
         if (r->http_status == 404) {
                 let_go(v, "");
         } else if (r->slot_held && r->slot && r->slot->broker == h->broker) { /* two have asked at once */
-                (void)snprintf(v->message, sizeof(v->message), "the drain of broker %" PRId32 " has begun",
+                (void)snprintf(v->message, sizeof(v->message), "the drain of broker %" PRId32 " has started",
                                h->broker);
         } else if (r->slot_held && r->slot) {
                 (void)snprintf(v->message, sizeof(v->message),
-                               "broker %" PRId32 " goes first (%s); brokers go one at a time",
+                               "broker %" PRId32
+                               " holds the drain slot (%s); brokers are drained one at a time",
                                r->slot->broker, r->slot->state[0] ? r->slot->state : "draining");
         } else if (r->unsafe) {
                 (void)snprintf(v->message, sizeof(v->message),
-                               "without broker %" PRId32 " %" PRId32
+                               "without broker %" PRId32 ", %" PRId32
                                " partitions would be unavailable or below min.insync.replicas; waiting for "
                                "other replicas",
                                h->broker, r->blocked_total);
@@ -146,10 +149,10 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
                    r->http_status != 410 && r->http_status != TOO_MANY_REQUESTS) {
                 v->code = r->http_status; /* waiting does not change it (L3) */
                 (void)snprintf(v->message, sizeof(v->message),
-                               "the brokers refuse the drain: %.300s; see admin.token.file of the sidecar",
+                               "the brokers rejected the drain: %.300s; check the sidecar's admin.token.file",
                                r->message);
         } else {
-                (void)snprintf(v->message, sizeof(v->message), "the drain cannot begin yet: %.400s",
+                (void)snprintf(v->message, sizeof(v->message), "the drain cannot start yet: %.400s",
                                r->message);
         }
 }
@@ -160,8 +163,7 @@ static void still_draining(const struct gate_heard *h, const struct drain_answer
 
         if (a->remaining == 0) {
                 (void)snprintf(v->message, sizeof(v->message),
-                               "broker %" PRId32 " leads nothing any more and leaves the in-sync sets",
-                               h->broker);
+                               "broker %" PRId32 " leads no partitions and is leaving the ISRs", h->broker);
                 return;
         }
         n = snprintf(v->message, sizeof(v->message), "%" PRId32 " leader partition%s remain%s", a->remaining,
@@ -213,7 +215,7 @@ void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret)
         if (a && a->state == CONTROLLER_DRAINED)
                 return;
         (void)snprintf(ret->message, sizeof(ret->message),
-                       "the eviction would wait until broker %" PRId32 " leads nothing", h->broker);
+                       "the eviction would wait until broker %" PRId32 " leads no partitions", h->broker);
 }
 
 /* Without details.retryAfterSeconds: the API server would make Retry-After of it, and kubectl then repeats

@@ -48,7 +48,7 @@ static void note_failure(struct k8s_events *e, const char *why, int status)
 {
         if (!e->failed)
                 slog_warning("events-not-told",
-                             "the API server does not take the drain's events; the drain itself goes on",
+                             "cannot send drain events to the API server; the drain continues",
                              SL_STR("why", why), SL_INT("status", status), SL_STR("url", e->url));
         e->failed = true;
 }
@@ -59,7 +59,7 @@ static void on_reply(const struct http_reply *r, void *userdata)
 
         e->pending--;
         if (r->error < 0 || r->status >= 300)
-                note_failure(e, r->error < 0 ? r->detail : "refused: see the Role of its service account",
+                note_failure(e, r->error < 0 ? r->detail : "rejected: check the service account's Role",
                              r->status);
         else
                 e->failed = false;
@@ -181,9 +181,8 @@ static int find_server(struct k8s_events *e, char **ret_error)
                 (void)snprintf(base, sizeof(base), strchr(host, ':') ? "https://[%s]:%s" : "https://%s:%s",
                                host, port);
         else
-                return fail(ret_error,
-                            "kubernetes.pod is set, but this is no pod: $KUBERNETES_SERVICE_HOST is "
-                            "missing; set kubernetes.api");
+                return fail(ret_error, "kubernetes.pod is set, but the sidecar is not running in a pod: "
+                                       "$KUBERNETES_SERVICE_HOST is missing; set kubernetes.api");
         (void)snprintf(e->url, sizeof(e->url), "%s/api/v1/namespaces/%s/events", base, e->namespace);
         return 0;
 }

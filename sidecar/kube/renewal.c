@@ -38,6 +38,6 @@ void renewal_check(struct renewal *r, const struct http_files *files, struct htt
                 slog_error("certificate-refused", error ? error : "out of memory",
                            SL_STR("listener", files->prefix));
         else
-                slog_notice("certificate-renewed", "new connections see the certificate that is on disk now",
+                slog_notice("certificate-renewed", "reloaded the certificate for new connections",
                             SL_STR("listener", files->prefix));
 }

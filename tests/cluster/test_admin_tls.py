@@ -68,7 +68,7 @@ class AdminTls(ClusterCase):
         for verb, status in (("--wait", 1), ("--undo", 69)):
             r = self.cluster.client("drain", verb, *where, env=env)
             self.assertEqual(r.returncode, status, r.stdout + r.stderr)
-            self.assertIn("answers 401 unauthorized: this needs the listener's bearer token", r.stdout)
+            self.assertIn("returned 401 unauthorized: this request requires the bearer token", r.stdout)
 
     def test_a_change_needs_the_token_or_a_certificate_of_the_ca(self):
         b, path = self.cluster.controller(), "/v1/brokers/4711/drain"

@@ -86,12 +86,12 @@ class Starting(ClusterCase):
             ({"listeners": "PLAINTEXT://:9092"}, "listens on every address; set advertised.listeners"),
             ({"listeners": "PLAINTEXT://0.0.0.0:9092"}, "listens on every address; set advertised.listeners"),
             ({"listeners": "PLAINTEXT://[::]:9092"}, "listens on every address; set advertised.listeners"),
-            ({"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://0.0.0.0:9092"}, "advertised.listeners: .* not an address"),
-            ({"listeners": "SSL://h:9092"}, "PLAINTEXT is the only security protocol"),
+            ({"listeners": "PLAINTEXT://:9092", "advertised.listeners": "PLAINTEXT://0.0.0.0:9092"}, "advertised.listeners: .* not a routable address"),
+            ({"listeners": "SSL://h:9092"}, "PLAINTEXT is the only supported security protocol"),
             ({"listeners": "PLAINTEXT://h:1,PLAINTEXT://h:2"}, "more than one listener"),
             ({"listeners": "PLAINTEXT://::1:9092"}, "not of the form"),
             ({"admin.listener": "nowhere"}, "admin.listener: 'nowhere' is not of the form host:port"),
-            ({"admin.advertised": "0.0.0.0:1"}, "admin.advertised: .* not an address"),
+            ({"admin.advertised": "0.0.0.0:1"}, "admin.advertised: .* not a routable address"),
             ({"replica.fetch.wait.max.ms": 40000, "replica.lag.time.max.ms": 30000}, "must be below replica.lag.time.max.ms"),
         ):
             with self.subTest(**changes):
@@ -154,7 +154,7 @@ class Starting(ClusterCase):
         status, said = self.ends(self.spawn(path), 60)
         self.assertEqual(status, 1, said)
         self.assertRegex(said, r"broker id 1 is in use: .*host 127\.0\.0\.1 port " + own.address.rsplit(":", 1)[1])
-        self.assertIn("give each broker a broker.id of its own", said)
+        self.assertIn("give each broker a unique broker.id", said)
         self.assertLess(time.monotonic() - start, 20)
         self.assertTrue(own.try_get("/v1/broker"), "the broker that was there first is still well")
 
@@ -173,7 +173,7 @@ class Starting(ClusterCase):
         path, _ = self.settings("alone", zookeeper_connect=nobody, zookeeper_connection_timeout_ms=1000)
         status, said = self.ends(self.spawn(path))
         self.assertEqual(status, 1, said)
-        self.assertIn(f"ZooKeeper at {nobody} did not answer", said)
+        self.assertIn(f"ZooKeeper at {nobody} did not respond", said)
 
         path, s = self.settings("patient", zookeeper_connect=nobody, zookeeper_connection_timeout_ms=600000)
         p = self.spawn(path)
@@ -218,9 +218,9 @@ class Starting(ClusterCase):
         p.terminate()
         self.assertEqual(self.ends(p)[0], 0)
         c.wait_for("it said that it closes its logs", lambda: notify.has("^STATUS=Closing logs"))
-        stages = [m[0] for line in notify.lines if (m := re.match("STATUS=Handing over|STOPPING=1|STATUS=Closing logs", line))]
-        self.assertEqual([stage for stage, _ in itertools.groupby(stages)], ["STATUS=Handing over", "STOPPING=1", "STATUS=Closing logs"])
-        self.assertTrue(notify.has("^STATUS=Handing over: 0 leader partitions left, attempt 1 of 3"))
+        stages = [m[0] for line in notify.lines if (m := re.match("STATUS=Controlled shutdown|STOPPING=1|STATUS=Closing logs", line))]
+        self.assertEqual([stage for stage, _ in itertools.groupby(stages)], ["STATUS=Controlled shutdown", "STOPPING=1", "STATUS=Closing logs"])
+        self.assertTrue(notify.has("^STATUS=Controlled shutdown: 0 leader partitions left, attempt 1 of 3"))
 
     # KAFKA-1235
     def test_starts_cut_short_at_any_moment_leave_nothing_behind(self):

@@ -113,7 +113,7 @@ class Produce(OneBroker):
         compacted = self.topic(**{"cleanup.policy": "compact"})
         small = self.topic(**{"max.message.bytes": 1000})
         for topic, batch, error, sentence in (
-            (compacted, k.batch(), INVALID_RECORD, "each needs a key"),
+            (compacted, k.batch(), INVALID_RECORD, "every record needs a key"),
             (small, k.batch([b"x" * 2000]), TOO_LARGE, "max.message.bytes"),
         ):
             r = self.link.produce(topic, batch)

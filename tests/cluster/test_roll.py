@@ -162,7 +162,7 @@ class Roll(ClusterCase):
         p.wait(90)
         text = p.stdout.read()
         self.assertEqual(p.returncode, 80, text)
-        self.assertIn(f"broker {victim.id} is gone, and not by this roll", text)
+        self.assertIn(f"broker {victim.id} went offline outside this rolling restart", text)
         self.assertEqual([b for b in self.cluster.brokers if not b.running()], [victim], "nobody is left down by the roll")
         self.assertIn("waiting", self.phases().values())
 
@@ -186,7 +186,7 @@ class Roll(ClusterCase):
         go_on()
         r = self.roll()
         self.assertEqual((r.returncode, r.stdout), (1, ""))
-        self.assertIn("--resume goes on with it, --abort ends it", r.stderr)
+        self.assertIn("is unfinished: use --resume or --abort", r.stderr)
         r = self.roll("--abort")
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
         self.assertTrue(all(b.running() for b in self.cluster.brokers))
@@ -212,7 +212,7 @@ class Roll(ClusterCase):
         for mode in ((), ("--dry-run",)):
             r = self.roll(*args, *mode)
             self.assertEqual(r.returncode, 1, r.stdout + r.stderr)
-            self.assertIn("the host of broker 2, 'gone', is not reached by --host-command: exit status 255: no such host", r.stderr)
+            self.assertIn("--host-command cannot reach the host of broker 2, 'gone': exit status 255: no such host", r.stderr)
         self.assertEqual((self.lives(), self.state.exists()), (before, False))
 
     def test_a_host_that_moved_meanwhile_is_named_by_the_file_that_was_given(self):
@@ -233,7 +233,7 @@ class Roll(ClusterCase):
         victim = next(b for b in self.cluster.brokers if b is not self.cluster.controller())
         r = self.roll("--brokers", str(victim.id), "--restart", stops, "--return-timeout", "2s")
         self.assertEqual((r.returncode, victim.running()), (80, False), r.stdout + r.stderr)
-        self.assertIn(f"broker {victim.id} does not come back", r.stdout)
+        self.assertIn(f"broker {victim.id} did not rejoin the cluster", r.stdout)
         r = self.roll("--resume")
         self.assertEqual((r.returncode, victim.running()), (0, True), r.stdout + r.stderr)
 
@@ -245,7 +245,7 @@ class Roll(ClusterCase):
         r = self.roll("--brokers", str(victim.id), "--between", "true", "--start", away, "--verdict", "echo not yours; exit 1")
         self.assertEqual((r.returncode, victim.running()), (0, True), r.stdout + r.stderr)
         self.assertEqual(r.stdout.count("exit status 255: no route to it"), 1, r.stdout)  # though it is longer than a line of the table
-        self.assertIn("how its stop went is not known, --verdict fails: exit status 1: not yours", r.stdout)
+        self.assertIn("the result of the stop is unknown: the --verdict command failed: exit status 1: not yours", r.stdout)
 
     # --- a StatefulSet, by a fake API server ---
 
@@ -262,7 +262,7 @@ class Roll(ClusterCase):
         kube, args = self.kube()
         r = self.roll(*args)
         self.assertEqual((r.returncode, r.stdout), (0, ""), r.stderr)
-        self.assertIn("all pods have revision broker-1 already", r.stderr)
+        self.assertIn("all pods already have revision broker-1", r.stderr)
 
         kube.revision = "broker-2"
         kube.refuse_next = 1

@@ -318,7 +318,7 @@ class GivesUp(SessionCase):
         b = self.cluster[1]
         self.lose_for_good(b)
         self.assertEqual(self.wait_exit(b), SESSION_LOST)
-        self.assertRegex(b.log, r"no new ZooKeeper session in 2 attempts.*max\.attempts.*no connection within.*start it again")
+        self.assertRegex(b.log, r"no new ZooKeeper session in 2 attempts.*max\.attempts.*no connection within.*restart the broker")
         self.proxies[1].admit = None
         self.assert_closed_clean(b)
 

@@ -174,7 +174,7 @@ class Real(unittest.TestCase):
             check=False,
         )
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
-        self.assertRegex(r.stderr, r'eviction-gate\.stepdown\.internal" denied the request: .*(leader partitions? remain|in-sync sets)')
+        self.assertRegex(r.stderr, r'eviction-gate\.stepdown\.internal" denied the request: .*(leader partitions? remain|leaving the ISRs)')
         self.assertIn("pod/stepdown-2 evicted", r.stdout)
 
     def leaders(self, broker):
@@ -208,7 +208,7 @@ class Real(unittest.TestCase):
             self.wait_ready()
             self.assert_nothing_lost(load)
         self.assertGreaterEqual(fewest, 2, said)
-        self.assertTrue(any("brokers go one at a time" in text for _, text in said), said)
+        self.assertTrue(any("brokers are drained one at a time" in text for _, text in said), said)
 
 
 if __name__ == "__main__":

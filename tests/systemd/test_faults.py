@@ -56,7 +56,7 @@ class Sidecar(HostsCase):
         c.wait_for("the sidecar drains", lambda: "slot" in self.show(1, "StatusText", SIDECAR), interval=0.1)
         before = self.show(1, "MainPID", SIDECAR)
         restart = self.in_background(1, "systemctl", "restart", SIDECAR)
-        c.wait_for("it puts that off", lambda: "leaving when it has ended" in self.journal(1, SIDECAR), interval=0.1)
+        c.wait_for("it puts that off", lambda: "exiting when it ends" in self.journal(1, SIDECAR), interval=0.1)
         self.assertEqual((self.show(1, "MainPID", SIDECAR), restart.is_alive()), (before, True))
         self.free_slot()
         self.join(stop)
@@ -152,7 +152,7 @@ class Broker(HostsCase):
         c.wait_for("it waits for its turn", lambda: "its turn to stop" in self.cluster.state(1)[1], interval=0.1)
         self.systemctl(1, "kill", "--kill-who=main", BROKER)
         c.wait_for("it has ended", lambda: self.show(1, "MainPID") == "0", interval=0.1)
-        self.assertIn("told to stop again", self.journal(1))
+        self.assertIn("second shutdown request", self.journal(1))
 
     def test_a_broker_that_hangs_loses_its_leaderships_and_is_stopped(self):
         self.systemctl(1, "kill", "--kill-who=main", "--signal=STOP", BROKER)

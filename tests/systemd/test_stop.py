@@ -80,7 +80,7 @@ class Stops(HostsCase):
         for unit in (BROKER, SIDECAR):
             pid = self.show(1, "MainPID", unit)
             self.systemctl(1, "kill", "--kill-who=main", "--signal=HUP", unit)
-            c.wait_for(f"{unit} says so", lambda u=unit: "are read anew" in self.journal(1, u), interval=0.1)
+            c.wait_for(f"{unit} says so", lambda u=unit: "reloaded the " in self.journal(1, u), interval=0.1)
             self.assertEqual((self.show(1, "MainPID", unit), self.show(1, "ActiveState", unit)), (pid, "active"))
 
     def test_a_wrong_configuration_is_said_once_and_not_started_again(self):

@@ -138,7 +138,8 @@ static void give_up_on_stop(struct controller *c, struct drain *d)
         d->stop_gave_up = true;
         if (n)
                 slog_warning("stop-replica-timeout",
-                             "a draining broker does not acknowledge StopReplica; it leaves the ISRs without",
+                             "a draining broker has not acknowledged StopReplica; removing it from the ISRs "
+                             "anyway",
                              SL_INT("broker", d->b->id), SL_INT("replicas", n));
 }
 
@@ -306,8 +307,8 @@ static void set_state(struct controller *c, struct drain *d, enum drain_state to
                     : to == DRAIN_INCOMPLETE ? "drain-incomplete"
                                              : "drain-resumed",
                     to == DRAIN_DRAINED      ? "a broker is drained"
-                    : to == DRAIN_INCOMPLETE ? "a broker cannot be drained further for now"
-                                             : "a drain goes on",
+                    : to == DRAIN_INCOMPLETE ? "a drain is blocked"
+                                             : "a drain is progressing",
                     SL_INT("broker", d->b->id), SL_STR("drain_id", d->id), SL_INT("moved", d->moved),
                     SL_INT("leaders_remaining", st->totals.leaders),
                     SL_INT("isr_remaining", st->totals.in_isr), SL_INT("isr_needed", st->totals.needed),

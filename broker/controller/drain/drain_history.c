@@ -54,7 +54,7 @@ const char *drain_end_name(enum drain_verdict_kind k)
 #define ENDED(kind, label)                                                                                   \
         [kind] = {.type = METRIC_T_COUNTER,                                                                  \
                   .name = "stepdown_controller_drains_ended_total",                                          \
-                  .help = "Drains that have ended, by verdict",                                              \
+                  .help = "Finished drains, by verdict",                                                     \
                   .labels = "verdict=\"" label "\""}
 static struct metric ended[N_DRAIN_ENDS] = {
         ENDED(DRAIN_ENDED_DRAINED, "drained"),   ENDED(DRAIN_ENDED_BROKER_GONE, "broker-gone"),
@@ -62,9 +62,9 @@ static struct metric ended[N_DRAIN_ENDS] = {
         ENDED(DRAIN_ENDED_REPLACED, "replaced"), ENDED(DRAIN_ENDED_LOST, "controller-failover"),
 };
 METRIC_HISTOGRAM(duration, "stepdown_controller_drain_seconds",
-                 "From the beginning of a drain until its broker was drained");
+                 "Time from the start of a drain until the broker is drained");
 METRIC_COUNTER(write_failures, "stepdown_controller_drain_record_failures_total",
-               "Writes of the record of drains that failed; they are repeated");
+               "Failed writes of the drain history; they are retried");
 
 void drain_history_metrics_register(void)
 {
@@ -185,8 +185,7 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
         if (r == -ENOMEM)
                 return;
         if (r < 0)
-                slog_warning("drain-record-malformed",
-                             "the record of past drains cannot be read; it begins anew",
+                slog_warning("drain-record-malformed", "cannot read the drain history; starting a new one",
                              SL_INT("bytes", res->data_len));
         merge(h, &read);
         znode_drains_done(&read);
@@ -215,7 +214,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
         h->dirty = true;
         metric_add(&write_failures, 1);
         if (ctl_multi_failed_at(res) == 0)
-                ctl_resign_soon(c, "the record of a drain was fenced: another controller was elected");
+                ctl_resign_soon(c, "a drain history write was fenced: another controller was elected");
         else
                 h->version = NOT_READ; /* somebody else wrote, or it is not known: the tick reads again */
 }
@@ -240,7 +239,7 @@ static void on_parent(struct controller *c, const struct zk_result *res, void *a
         c->drains->history->making = false;
         c->drains->history->parent = res->r == 0 || res->r == -EEXIST;
         if (res->r != 0 && ctl_multi_failed_at(res) == 0)
-                ctl_resign_soon(c, "the record of a drain was fenced: another controller was elected");
+                ctl_resign_soon(c, "a drain history write was fenced: another controller was elected");
         else if (c->drains->history->parent)
                 save(c); /* else the tick tries again */
 }
@@ -345,7 +344,7 @@ static void close_record(struct controller *c, size_t i, enum drain_verdict_kind
         (void)snprintf(z->verdict, sizeof(z->verdict), "%s", end_names[kind]);
         c->drains->history->extra[i].live = false;
         metric_add(&ended[kind], 1);
-        slog_notice("drain-ended", "a drain has ended; this is its record", SL_MESSAGE_ID(MESSAGE_ID),
+        slog_notice("drain-ended", "recorded a finished drain", SL_MESSAGE_ID(MESSAGE_ID),
                     SL_STR("drain_id", z->id), SL_INT("broker", z->broker), SL_INT("broker_epoch", z->epoch),
                     SL_STR("verdict", z->verdict), SL_STR("reason", z->reason),
                     SL_STR("requested_by", z->requested_by), SL_INT("leaders", z->leaders),

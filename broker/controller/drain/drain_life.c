@@ -81,7 +81,7 @@ void drain_resume_all(struct controller *c)
                         ctl_resign_soon(c, "out of memory for a drain");
                         return;
                 }
-                slog_notice("drain-taken-over", "a drain that another controller began goes on",
+                slog_notice("drain-taken-over", "resuming a drain that another controller started",
                             SL_INT("broker", b->id), SL_STR("drain_id", h->drain_id),
                             SL_INT("leaders", b->leaders_multi));
                 ctl_log_change(c, "Drain %s of broker %d goes on: leaders:%d", h->drain_id, (int)b->id,
@@ -177,9 +177,10 @@ void drain_follow_slot(struct controller *c)
                 }
                 if (!b->drain || (holds && !slot->cluster_stop))
                         continue;
-                slog_notice("drain-undone", "a drain is over; the broker may lead and rejoins",
+                slog_notice("drain-undone", "drain undone; the broker may lead and rejoin the ISRs",
                             SL_INT("broker", b->id), SL_STR("drain_id", b->drain->id),
-                            SL_STR("why", b->stopping ? "the cluster stops" : "it does not hold the slot"));
+                            SL_STR("why", b->stopping ? "the cluster is shutting down"
+                                                      : "the broker does not hold the drain slot"));
                 ctl_log_change(c, "Drain %s of broker %d is undone", b->drain->id, (int)b->id);
                 drain_end(c, b, !b->stopping, b->stopping ? DRAIN_ENDED_NOT : how_it_ended(slot, b->drain));
         }

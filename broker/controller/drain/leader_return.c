@@ -12,7 +12,7 @@
 #define SETTLE_MS 3000 /* in sync for so long: a rolling upgrade goes on with the next broker first */
 
 METRIC_COUNTER(returned, "stepdown_controller_leaders_returned_total",
-               "Leaderships handed back to brokers that had been drained");
+               "Partition leaderships returned to drained brokers");
 
 void leader_return_metrics_register(void)
 {
@@ -137,7 +137,7 @@ static void done(struct controller *c, struct ctx_broker *b)
         slot_submit(c, &clear->op);
         b->in_sync_since_ms = 0;
         if (b->returned > 0) {
-                slog_notice("leaders-returned", "leadership that a drain took is back",
+                slog_notice("leaders-returned", "returned leadership to a previously drained broker",
                             SL_INT("broker", b->id), SL_INT("partitions", b->returned));
                 ctl_log_change(c, "Broker %d leads again the %d partitions that its drain took", (int)b->id,
                                (int)b->returned);

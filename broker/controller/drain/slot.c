@@ -90,8 +90,7 @@ static void say_changes(const struct znode_slot *was, const struct znode_slot *i
                             SL_STR("drain_id", was->holders[0].drain_id));
         if (!was->cluster_stop && is->cluster_stop)
                 slog_warning("cluster-stop",
-                             "all of the cluster is being stopped: nobody waits for the drain "
-                             "slot, and no leadership moves",
+                             "cluster shutdown: no broker waits for the drain slot, and no leadership moves",
                              SL_INT("brokers", is->n_holders));
 }
 
@@ -161,7 +160,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
                 return;
         }
         c->drains->slot.writing = false;
-        slog_error("drain-slot-not-written", "ZooKeeper refuses the drain slot", SL_ERR(res->r));
+        slog_error("drain-slot-not-written", "ZooKeeper rejected the drain slot write", SL_ERR(res->r));
         op = take_first(c);
         op->done(c, op, -EIO);
         pump(c);
@@ -321,8 +320,7 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
                 r = znode_slot_decode(res->data ? res->data : "", res->data_len, s->cur);
                 if (r < 0)
                         slog_error("drain-slot-malformed",
-                                   "the drain slot in ZooKeeper cannot be read; it counts as free",
-                                   SL_ERR(r));
+                                   "cannot read the drain slot in ZooKeeper; treating it as free", SL_ERR(r));
                 slot_adopt(s->cur, MAX(c->elected_zk_ms - res->stat.mtime_ms, INT64_C(0)), &now);
         }
         publish(c);

@@ -116,9 +116,10 @@ void brokers_start_sender(struct controller *c, struct ctx_broker *b)
 
         r = sender_new(c, b, &b->sender);
         if (r < 0) {
-                slog_error("broker-unreachable", "a broker cannot be told anything; the controller resigns",
+                slog_error("broker-unreachable",
+                           "cannot send requests to a broker; the controller is resigning",
                            SL_INT("broker", b->id), SL_ERR(r));
-                ctl_resign_soon(c, "a sender could not be made");
+                ctl_resign_soon(c, "cannot create a broker channel");
                 return;
         }
         for (size_t i = 0; i < b->n_hosted; i++)
@@ -240,8 +241,8 @@ static void on_broker(struct controller *c, const struct zk_result *res, void *a
         f->epoch = -1;
         if (res->r == 0 && res->stat.ephemeral_owner == 0) {
                 slog_error("broker-znode-ownerless",
-                           "a broker's registration belongs to no session: it was copied or made by hand, "
-                           "and is ignored",
+                           "ignoring a broker registration that is not ephemeral: it was copied or created "
+                           "manually",
                            SL_INT("broker", f->id));
         } else if (res->r == 0) {
                 e = znode_broker_decode(res->data ? res->data : "", res->data_len, &f->info);
@@ -250,8 +251,7 @@ static void on_broker(struct controller *c, const struct zk_result *res, void *a
                 else if (e == -ENOMEM)
                         r->failed = true; /* it lives all the same */
                 else
-                        slog_error("broker-znode-malformed",
-                                   "a broker's registration cannot be read; it is ignored",
+                        slog_error("broker-znode-malformed", "ignoring an unreadable broker registration",
                                    SL_INT("broker", f->id));
         } else if (res->r != -ENOENT) {
                 r->failed = true;

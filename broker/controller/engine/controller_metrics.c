@@ -17,7 +17,7 @@ struct metric controller_metric_elections[N_ELECTION_KINDS] = {
 #define STALE(kind, label)                                                                                   \
         [kind] = {.type = METRIC_T_COUNTER,                                                                  \
                   .name = "stepdown_controller_stale_requests_total",                                        \
-                  .help = "Requests of brokers refused by the controller for an epoch that is over",         \
+                  .help = "Broker requests that the controller rejected for a stale epoch",                  \
                   .labels = "epoch=\"" label "\""}
 struct metric controller_metric_stale[N_STALE_EPOCHS] = {
         STALE(STALE_BROKER_EPOCH, "broker"),
@@ -25,20 +25,21 @@ struct metric controller_metric_stale[N_STALE_EPOCHS] = {
         STALE(STALE_PARTITION_EPOCH, "partition"),
 };
 #define COUNTER(var, n, h) struct metric var = {.type = METRIC_T_COUNTER, .name = (n), .help = (h)}
-COUNTER(controller_metric_writes, "stepdown_controller_multis_total", "ZooKeeper multis of partition states");
+COUNTER(controller_metric_writes, "stepdown_controller_multis_total",
+        "ZooKeeper multi requests for partition states");
 COUNTER(controller_metric_write_conflicts, "stepdown_controller_write_conflicts_total",
-        "Partition states that had been changed by somebody else");
+        "Partition states changed by another writer");
 COUNTER(controller_metric_fenced, "stepdown_controller_fenced_total",
-        "Times a write or check found another controller in office");
+        "Writes or checks fenced by another controller");
 COUNTER(controller_metric_sent, "stepdown_controller_requests_total", "Requests sent to brokers");
 COUNTER(controller_metric_send_retries, "stepdown_controller_request_retries_total",
-        "Requests to brokers that failed and were repeated");
+        "Requests to brokers that failed and were retried");
 COUNTER(controller_metric_drain_moves, "stepdown_controller_drain_moves_total",
         "Leaderships moved by drains");
 COUNTER(controller_metric_slot_refusals, "stepdown_drain_slot_refusals_total",
-        "Requests to drain a broker that were refused because another one holds the slot");
+        "Drain requests rejected because another broker holds the drain slot");
 COUNTER(controller_metric_slot_expired, "stepdown_drain_slot_expired_total",
-        "Drains that lost the slot because their lease ran out");
+        "Drains that lost the slot because their lease expired");
 
 static int64_t read_active(void *userdata)
 {
@@ -67,14 +68,14 @@ enum {
 static struct metric gauges[N_GAUGES] = {
         [GAUGE_ACTIVE] = GAUGE("stepdown_controller_active", "1 while this broker is the controller"),
         [GAUGE_OFFLINE] = GAUGE("stepdown_controller_offline_partitions", "Partitions without a leader"),
-        [GAUGE_QUEUE] = GAUGE("stepdown_controller_queue_length", "Partitions that wait to be looked at"),
+        [GAUGE_QUEUE] = GAUGE("stepdown_controller_queue_length", "Partitions queued for processing"),
         [GAUGE_REMAINING] = GAUGE("stepdown_controller_drain_leaders_remaining",
-                                  "Leaderships that draining brokers still have to give up"),
-        [GAUGE_DRAINS] = GAUGE("stepdown_controller_drains", "Brokers that drain or are drained"),
+                                  "Leaderships that draining brokers still have to transfer"),
+        [GAUGE_DRAINS] = GAUGE("stepdown_controller_drains", "Brokers that are draining or drained"),
         [GAUGE_SLOT] =
                 GAUGE("stepdown_drain_slot_held",
                       "Brokers that hold the drain slot: draining, down after it, or not yet back in sync"),
-        [GAUGE_WAITING] = GAUGE("stepdown_drain_slot_waiting", "Brokers that wait for the drain slot"),
+        [GAUGE_WAITING] = GAUGE("stepdown_drain_slot_waiting", "Brokers waiting for the drain slot"),
 };
 
 /* A process has one controller; in tests that have several, the last one registered is shown. */

@@ -153,7 +153,7 @@ static void delete_own_leftover(struct controller *c, int32_t version)
 static void replace_ownerless(struct controller *c)
 {
         slog_warning("controller-znode-ownerless",
-                     "/controller belongs to no session: it is replaced by an election");
+                     "/controller is not ephemeral; replacing it through an election");
         c->checking = false;
         c->ownerless = true;
         ctl_set_state(c, CTL_ELECTING);
@@ -186,7 +186,7 @@ static void on_controller_data(struct controller *c, const struct zk_result *res
         }
         if (in_office) {
                 c->checking = false;
-                ctl_resign(c, "/controller names another session");
+                ctl_resign(c, "/controller belongs to another session");
                 return;
         }
         if (own && c->state == CTL_WATCHING)
@@ -244,7 +244,7 @@ static void won(struct controller *c, int32_t epoch, const struct zk_stat *stat)
         c->epoch_version = stat->version;
         c->elected_zk_ms = stat->mtime_ms;
         atomic_store(&c->public_epoch, epoch);
-        slog_notice("controller-elected", "this broker is the controller; it reads the cluster's state",
+        slog_notice("controller-elected", "this broker is the controller; loading the cluster state",
                     SL_INT("epoch", epoch));
         ctl_set_state(c, CTL_LOADING);
         elector_check(c); /* arms the watch, publishes our own address */
@@ -399,7 +399,7 @@ static void on_probed(struct controller *c, const struct zk_result *res, void *a
         c->probing = false;
         if (res->r == -ESTALE || res->r == -ENOENT) {
                 metric_add(&controller_metric_fenced, 1);
-                ctl_resign(c, "/controller_epoch was counted up by another controller");
+                ctl_resign(c, "/controller_epoch was incremented by another controller");
         }
 }
 

@@ -125,8 +125,7 @@ static void say_without_replicas(const char *topic, const struct znode_topic *z)
                         n++;
                 }
         if (n > 0)
-                slog_error("partition-without-replicas",
-                           "partitions of a topic are assigned to no broker; they are left out",
+                slog_error("partition-without-replicas", "skipping partitions that have no assigned replicas",
                            SL_STR("topic", topic), SL_INT("partitions", n),
                            SL_INT("last", z->partitions[last].partition));
 }
@@ -146,8 +145,7 @@ static int add_topic(struct controller *c, struct job *j, char *name, const stru
         if (r == -EEXIST)
                 return 0; /* created here in the meantime */
         if (r == -EBADMSG || r == -EINVAL) {
-                slog_error("topic-znode-malformed",
-                           "a topic's assignment cannot be read; the topic is left out",
+                slog_error("topic-znode-malformed", "cannot read a topic's assignment; skipping the topic",
                            SL_STR("topic", name), SL_ERR(r));
                 return 0;
         }
@@ -168,12 +166,11 @@ static void on_id_given(struct controller *c, const struct zk_result *res, void 
 
         j->pending--;
         if (res->r != 0 && ctl_multi_failed_at(res) == 0)
-                ctl_resign_soon(c, "a topic's id was fenced: another controller was elected");
+                ctl_resign_soon(c, "a topic ID write was fenced: another controller was elected");
         else if (res->r == 0 || res->r == -ESTALE || ctl_outcome_unknown(res->r))
                 (void)op_read(c, j, NULL, on_topic, op->name, NULL);
         else
-                slog_error("topic-id-not-written",
-                           "a topic without an id could not be given one; it is left out",
+                slog_error("topic-id-not-written", "cannot assign a topic ID; skipping the topic",
                            SL_STR("topic", op->name), SL_ERR(res->r));
         free(op);
         job_pump(c, j);

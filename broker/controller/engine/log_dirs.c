@@ -56,8 +56,8 @@ static void ask_broker(struct controller *c, int32_t id)
 
         if (!b || !b->alive || !b->sender)
                 return; /* when it is back it is told everything */
-        slog_warning("log-directory-failed", "a broker reports that a log directory of its has failed",
-                     SL_INT("broker", id), SL_INT("replicas", (int64_t)b->n_hosted));
+        slog_warning("log-directory-failed", "a broker reported a failed log directory", SL_INT("broker", id),
+                     SL_INT("replicas", (int64_t)b->n_hosted));
         for (size_t i = 0; i < b->n_hosted; i++) {
                 struct ctx_partition *p = c->ctx.partitions[b->hosted[i].partition];
 
@@ -88,7 +88,7 @@ static void on_event(struct controller *c, const struct zk_result *res, void *ar
                         ask_broker(c, id);
                 else
                         slog_error("log-dir-event-malformed",
-                                   "a report of a failed log directory cannot be read; it is deleted",
+                                   "deleting an unreadable log directory failure notification",
                                    SL_STR("path", e->path), SL_INT("bytes", (int64_t)res->data_len));
                 delete_event(c, e->path);
         }

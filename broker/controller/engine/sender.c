@@ -274,7 +274,7 @@ static void on_refused(struct sender *s, const struct ctx_partition *p, int16_t 
         s->refused = true;
         s->refusal_pause_ms = MIN(MAX(2 * s->refusal_pause_ms, REFUSED_FIRST_MS), REFUSED_MAX_MS);
         s->refusal_over_ms = loop_now_ms(s->c->loop) + s->refusal_pause_ms;
-        slog_warning("replica-refused", "a broker could not carry out LeaderAndIsr; it is told again",
+        slog_warning("replica-refused", "a broker failed to apply LeaderAndIsr; retrying",
                      SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
                      SL_INT("broker", s->broker->id), SL_STR("code", kafka_error_name(error)),
                      SL_INT("pause_ms", s->refusal_pause_ms));
@@ -283,10 +283,10 @@ static void on_refused(struct sender *s, const struct ctx_partition *p, int16_t 
 static const char *whereabouts(const struct ctx_slot *slot)
 {
         if (slot->lai_error == KAFKA_INCONSISTENT_TOPIC_ID)
-                return "a broker has the data of a deleted topic of this name: move it out of its log "
-                       "directories, and start the broker again";
+                return "a broker has data of a deleted topic with this name: move it out of log.dirs and "
+                       "restart the broker";
         return slot->dir_offline ? "a replica's log directory is offline"
-                                 : "a replica that was offline is back";
+                                 : "an offline replica is back online";
 }
 
 /* Whether other brokers have metadata to be told: which replicas are offline. */
@@ -428,8 +428,7 @@ static void try_again(struct sender *s, int r, int16_t error)
 {
         metric_add(&controller_metric_send_retries, 1);
         if (s->attempts++ == 0)
-                slog_warning("broker-request-failed",
-                             "a request to a broker failed; it is repeated until it succeeds",
+                slog_warning("broker-request-failed", "a request to a broker failed; retrying",
                              SL_INT("broker", s->broker->id), SL_STR("request", kinds[s->kind].name),
                              SL_ERR(r), SL_STR("code", kafka_error_name(error)));
         for (size_t i = 0; i < s->n_items; i++)

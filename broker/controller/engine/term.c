@@ -30,7 +30,7 @@ void ctl_set_state(struct controller *c, enum ctl_state to)
                 return;
         assert(states[from].next & BIT(to));
         c->state = to;
-        slog_debug("controller-state", "the controller changed its state", SL_STR("from", states[from].name),
+        slog_debug("controller-state", "controller state changed", SL_STR("from", states[from].name),
                    SL_STR("to", states[to].name));
 }
 
@@ -49,7 +49,7 @@ void ctl_resign_to(struct controller *c, enum ctl_state to, const char *why)
         brokers_forget(c);
         if (ctx_init(&c->ctx) < 0) {
                 slog_error("controller-disabled",
-                           "out of memory; this broker takes part in no election any more");
+                           "out of memory; this broker no longer takes part in controller elections");
                 ctx_done(&c->ctx);
                 if (c->state != CTL_STOPPED)
                         ctl_set_state(c, CTL_STOPPED);
@@ -89,7 +89,7 @@ bool ctl_lease(struct controller *c)
                 return true;
         if (!c->lease_lost)
                 slog_warning("controller-paused",
-                             "ZooKeeper has not confirmed the session lately; nothing is written or sent");
+                             "the ZooKeeper session is unconfirmed; pausing controller writes and requests");
         c->lease_lost = true;
         return false;
 }

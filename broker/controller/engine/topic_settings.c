@@ -14,7 +14,7 @@
 
 static void say_ignored(const struct ctx_topic *t, const struct znode_config_entry *e)
 {
-        slog_warning("topic-config-malformed", "a topic's setting has no valid value; the default holds",
+        slog_warning("topic-config-malformed", "invalid topic setting; using the default",
                      SL_STR("topic", t->name), SL_STR("setting", e->key), SL_STR("value", e->value));
 }
 
@@ -51,7 +51,7 @@ void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, con
 
         if (res->r == 0 && res->data && znode_config_decode(res->data, res->data_len, &config) < 0)
                 slog_warning("topic-config-malformed",
-                             "a topic's configuration cannot be read; the defaults hold",
+                             "cannot read a topic's configuration; using the defaults",
                              SL_STR("topic", t->name));
         topic_settings_take(c, t, &config);
         znode_config_done(&config);
@@ -145,9 +145,10 @@ void controller_on_topic_settings(struct controller *c, const char *topic)
         struct settings_call *call = calloc(1, sizeof(*call) + len + 1);
 
         if (!call) {
-                slog_warning("topic-config-unread",
-                             "not enough memory to tell the controller that a topic's settings have changed",
-                             SL_STR("topic", topic ? topic : ""));
+                slog_warning(
+                        "topic-config-unread",
+                        "not enough memory to notify the controller that a topic's settings have changed",
+                        SL_STR("topic", topic ? topic : ""));
                 return;
         }
         *call = (struct settings_call){.c = c, .all = !topic};

@@ -166,7 +166,7 @@ static void write_again(struct controller *c, struct ctx_topic *t, const char *w
                 return;
         }
         slog_warning("topic-znode-repaired",
-                     "what somebody wrote of a topic in ZooKeeper is replaced by what is known",
+                     "overwriting an external change to a topic znode with the controller's state",
                      SL_STR("topic", t->name), SL_STR("why", why));
         rw->done = on_written_again;
         topic_rewrite(c, t, rw);
@@ -186,9 +186,9 @@ static int take_znode(struct controller *c, struct ctx_topic *t, const struct zk
         if (r == -ENOMEM)
                 return r;
         if (r < 0)
-                write_again(c, t, "it cannot be read");
+                write_again(c, t, "the znode is unreadable");
         else if (uuid_is_zero(&z->id) && !uuid_is_zero(&t->id))
-                write_again(c, t, "it has lost its id");
+                write_again(c, t, "the topic ID is missing");
         return 0;
 }
 

@@ -33,7 +33,7 @@ void voice_heard(struct controller *c, struct ctx_broker *b)
                 return;
         b->voice = VOICE_HEARD;
         if (was == VOICE_SILENT)
-                slog_notice("broker-answers", "a broker answers again, and may take over leadership",
+                slog_notice("broker-answers", "a broker is responding again and may receive leadership",
                             SL_INT("broker", b->id));
         c->events->broker_responds(c);
 }
@@ -56,7 +56,7 @@ void voice_check(struct controller *c)
                         continue;
                 b->voice = VOICE_SILENT;
                 slog_warning("broker-silent",
-                             "a registered broker does not answer: a drain hands nothing over to it",
+                             "a registered broker is not responding; drains transfer no leadership to it",
                              SL_INT("broker", b->id), SL_INT("silent_ms", now_ms - since_ms));
         }
 }

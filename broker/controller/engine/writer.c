@@ -339,7 +339,7 @@ static void fail(struct controller *c, struct writer_plan *pl, int r)
 
         if (drop_if_forgotten(c, p, pl))
                 return;
-        slog_warning("partition-write-failed", "ZooKeeper refused a partition's state; it is tried again",
+        slog_warning("partition-write-failed", "ZooKeeper rejected a partition state write; retrying",
                      SL_STR("topic", p->topic->name), SL_INT("partition", p->number), SL_ERR(r));
         if (pl->alter)
                 alter_finish(c, p, pl->alter, KAFKA_UNKNOWN_SERVER_ERROR);
@@ -410,7 +410,7 @@ static void on_multi(struct controller *c, const struct zk_result *res, void *ar
         }
         if (res->r == -EOWNERDEAD) {
                 batch_drop(b);
-                ctl_resign_soon(c, "the ZooKeeper session is over");
+                ctl_resign_soon(c, "the ZooKeeper session ended");
                 return;
         }
         settle_batch(c, b, res);

@@ -67,7 +67,7 @@ static void on_missing(struct controller *c, struct ctx_partition *p, struct wri
         drop_doubt(c, p, pl, KAFKA_UNKNOWN_SERVER_ERROR);
         if (p->has_state && !p->unreadable && !p->lost)
                 slog_error("partition-znode-malformed",
-                           "a partition's state was deleted in ZooKeeper; it is written again as it was",
+                           "a partition's state was deleted in ZooKeeper; restoring it",
                            SL_STR("topic", p->topic->name), SL_INT("partition", p->number));
         p->lost = p->renew = p->has_state && !p->unreadable;
         p->has_state = p->lost;
@@ -80,7 +80,7 @@ void writer_set_unreadable(struct controller *c, struct ctx_partition *p)
 {
         p->unreadable = c->writer.unreadable = true;
         slog_error("partition-znode-malformed",
-                   "a partition's state cannot be read; nobody is elected until it is repaired",
+                   "a partition's state cannot be read; no leader is elected until it is repaired",
                    SL_STR("topic", p->topic->name), SL_INT("partition", p->number));
 }
 
@@ -88,8 +88,7 @@ void writer_set_unreadable(struct controller *c, struct ctx_partition *p)
  * know is written again, in a new epoch. */
 static void write_anew(struct controller *c, struct ctx_partition *p, struct writer_plan *pl, int32_t version)
 {
-        slog_error("partition-znode-malformed",
-                   "a partition's state cannot be read; it is written again as it was",
+        slog_error("partition-znode-malformed", "a partition's state cannot be read; restoring it",
                    SL_STR("topic", p->topic->name), SL_INT("partition", p->number));
         drop_doubt(c, p, pl, KAFKA_INVALID_UPDATE_VERSION);
         ctx_partition_set_state(&c->ctx, p, p->leader, p->leader_epoch, p->controller_epoch, version, &p->isr,

@@ -25,15 +25,15 @@ static int16_t check_change(const struct incremental_alter_configs_request_confi
                 return KAFKA_INVALID_CONFIG;
         }
         if (k->value.len > ZNODE_CONFIG_MAX_VALUE) {
-                (void)snprintf(error, CONFIG_TEXT_SIZE, "%.*s: a value has at most %d bytes",
+                (void)snprintf(error, CONFIG_TEXT_SIZE, "%.*s: a value must be at most %d bytes",
                                MIN(k->name.len, 100), k->name.data, ZNODE_CONFIG_MAX_VALUE);
                 return KAFKA_INVALID_CONFIG;
         }
         if (k->config_operation < 0 || k->config_operation >= N_CONFIG_OPS) {
-                (void)snprintf(error, CONFIG_TEXT_SIZE,
-                               "%.*s: there is no operation %d; it is 0 (set), 1 (delete), 2 (append) or 3 "
-                               "(subtract)",
-                               MIN(k->name.len, 100), k->name.data, k->config_operation);
+                (void)snprintf(
+                        error, CONFIG_TEXT_SIZE,
+                        "%.*s: unknown operation %d; use 0 (set), 1 (delete), 2 (append) or 3 (subtract)",
+                        MIN(k->name.len, 100), k->name.data, k->config_operation);
                 return KAFKA_INVALID_REQUEST;
         }
         if (k->value.len < 0 && k->config_operation != CONFIG_DELETE) {
@@ -48,7 +48,7 @@ int16_t config_changes_check(const struct incremental_alter_configs_request_reso
                              char error[CONFIG_TEXT_SIZE])
 {
         if (in->configs.n > CONFIG_MAX_CHANGES) {
-                (void)snprintf(error, CONFIG_TEXT_SIZE, "too many settings of one resource: at most %d",
+                (void)snprintf(error, CONFIG_TEXT_SIZE, "too many settings for one resource: at most %d",
                                CONFIG_MAX_CHANGES);
                 return KAFKA_INVALID_REQUEST;
         }
@@ -207,7 +207,7 @@ static int16_t apply(const struct merge *m, const struct incremental_alter_confi
         if (m->rules->check(m->rules->scope, name, value, why, m->rules->userdata) < 0)
                 goto invalid;
         if (strlen(value) > ZNODE_CONFIG_MAX_VALUE) {
-                (void)snprintf(why, sizeof(why), "%.100s: a value has at most %d bytes", name,
+                (void)snprintf(why, sizeof(why), "%.100s: a value must be at most %d bytes", name,
                                ZNODE_CONFIG_MAX_VALUE);
                 goto invalid;
         }

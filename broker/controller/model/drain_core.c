@@ -4,27 +4,26 @@
 static const struct {
         const char *name, *help;
 } reasons[N_DRAIN_REASONS] = {
-        [DRAIN_REASON_QUEUED] = {"queued", "its turn has not come yet, or its write is in flight"},
+        [DRAIN_REASON_QUEUED] = {"queued", "the change is queued or being written"},
         [DRAIN_REASON_NO_OTHER_IN_SYNC] = {"no_other_in_sync_replica",
-                                           "no other replica is in sync; it moves as soon as one is"},
+                                           "no other replica is in sync; leadership moves as soon as one is"},
         [DRAIN_REASON_ONLY_SHUTTING_DOWN] = {"only_shutting_down_replicas_in_sync",
-                                             "the other in-sync replicas are draining too, or gone"},
+                                             "the other in-sync replicas are draining or offline"},
         [DRAIN_REASON_SILENT] =
                 {"in_sync_replicas_do_not_answer",
-                 "the brokers of the other in-sync replicas are registered, but do not answer"},
+                 "the brokers of the other in-sync replicas are registered but not responding"},
         [DRAIN_REASON_ZK_WRITE_FAILED] = {"zookeeper_write_failed",
-                                          "the write to ZooKeeper failed; it is tried again"},
+                                          "the write to ZooKeeper failed; retrying"},
         [DRAIN_REASON_ZK_UNAVAILABLE] = {"zookeeper_unavailable",
-                                         "ZooKeeper does not answer; nothing can be moved until it does"},
+                                         "ZooKeeper is unreachable; leadership cannot move"},
         [DRAIN_REASON_REASSIGNMENT] = {"reassignment_in_progress", "its replicas are being reassigned"},
         [DRAIN_REASON_STOP_REPLICA_PENDING] = {"stop_replica_pending",
                                                "the broker has not yet confirmed that it stopped following"},
-        [DRAIN_REASON_MIN_ISR] =
-                {"needed_for_min_isr",
-                 "without it fewer than min.insync.replicas would be in sync; it stays until "
-                 "another replica is, or until it ends"},
-        [DRAIN_REASON_SINGLE_REPLICA] = {"single_replica",
-                                         "it has one replica only and goes offline with its broker"},
+        [DRAIN_REASON_MIN_ISR] = {"needed_for_min_isr",
+                                  "the ISR would fall below min.insync.replicas; the replica stays until "
+                                  "another joins or its broker exits"},
+        [DRAIN_REASON_SINGLE_REPLICA] =
+                {"single_replica", "the partition has a single replica and goes offline with its broker"},
 };
 
 static const char *const state_names[N_DRAIN_STATES] = {
@@ -143,11 +142,11 @@ const char *drain_not_removed_because(const struct drain_partition *p)
         if (p->state.leader == p->broker_id)
                 return "the broker still leads the partition";
         if (p->state.n_isr == 1)
-                return "it is the last member of the ISR";
+                return "the replica is the last member of the ISR";
         if (!leader_serves(p))
-                return "the partition has no leader that could go on without it";
+                return "the partition has no leader that could continue without this replica";
         if (election_needs_draining(&p->state))
-                return "fewer than min.insync.replicas would be in sync without it";
+                return "the ISR would fall below min.insync.replicas";
         return NULL;
 }
 

@@ -4,11 +4,13 @@
 static const struct {
         const char *name, *help;
 } risks[N_STOP_RISKS] = {
-        [STOP_SAFE] = {"safe", "nothing changes for clients"},
-        [STOP_ONE_COPY] = {"one_copy_left", "one in-sync copy would be left"},
+        [STOP_SAFE] = {"safe", "no impact on clients"},
+        [STOP_ONE_COPY] = {"one_copy_left", "one in-sync replica would remain"},
         [STOP_BELOW_MIN_ISR] = {"below_min_isr",
-                                "acks=all would be rejected: fewer in sync than min.insync.replicas"},
-        [STOP_SINGLE_REPLICA] = {"single_replica", "it has one replica and is away until the broker is back"},
+                                "acks=all would be rejected: the ISR would be below min.insync.replicas"},
+        [STOP_SINGLE_REPLICA] =
+                {"single_replica",
+                 "the partition has a single replica and is offline until the broker returns"},
         [STOP_UNAVAILABLE] = {"unavailable", "no other in-sync replica could lead it"},
 };
 
@@ -16,10 +18,10 @@ static const struct {
         const char *name, *help;
 } waits[N_STOP_WAITS] = {
         [STOP_WAIT_NOTHING] = {"nothing", "there is nothing to wait for"},
-        [STOP_WAIT_CATCH_UP] = {"catch_up", "goes away when live replicas are in sync"},
-        [STOP_WAIT_DRAINED] = {"drained_return", "goes away when draining brokers are back in sync"},
-        [STOP_WAIT_OFFLINE] = {"offline_return", "needs replicas that are offline now"},
-        [STOP_WAIT_NEVER] = {"never", "there are too few replicas for it ever to go away"},
+        [STOP_WAIT_CATCH_UP] = {"catch_up", "resolves when live replicas are in sync"},
+        [STOP_WAIT_DRAINED] = {"drained_return", "resolves when draining brokers are back in sync"},
+        [STOP_WAIT_OFFLINE] = {"offline_return", "resolves when offline replicas return"},
+        [STOP_WAIT_NEVER] = {"never", "permanent: the partition has too few replicas"},
 };
 
 const char *stop_risk_name(enum stop_risk r)

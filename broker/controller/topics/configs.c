@@ -159,8 +159,7 @@ static void begin_again(struct controller *c, struct config_item *it)
                 read_config(c, it);
         else
                 item_done(it, KAFKA_REQUEST_TIMED_OUT,
-                          "somebody else keeps changing it, or ZooKeeper does not answer; the outcome is "
-                          "not known");
+                          "repeated concurrent changes, or ZooKeeper is unreachable; the outcome is unknown");
 }
 
 enum { OP_CHECK, OP_CONFIG, OP_NOTIFY };
@@ -177,13 +176,12 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
                 purge(c);
                 item_done(it, KAFKA_NONE, NULL);
         } else if (at == OP_CHECK) {
-                ctl_resign_soon(c,
-                                "the change of a configuration was fenced: another controller was elected");
+                ctl_resign_soon(c, "a configuration change was fenced: another controller was elected");
         } else if (ctl_outcome_unknown(res->r) ||
                    (at == OP_CONFIG && (res->r == -ESTALE || res->r == -EEXIST || res->r == -ENOENT))) {
                 begin_again(c, it);
         } else {
-                (void)snprintf(error, sizeof(error), "ZooKeeper refused it: %s", strerror(-res->r));
+                (void)snprintf(error, sizeof(error), "ZooKeeper rejected the write: %s", strerror(-res->r));
                 item_done(it, KAFKA_UNKNOWN_SERVER_ERROR, error);
         }
 }
@@ -211,7 +209,7 @@ static void write_config(struct controller *c, struct config_item *it, const str
         if (r >= 0)
                 r = ctl_zk_multi(c, ops, ARRAY_SIZE(ops), on_written, it, drop_nothing);
         if (r == -EINVAL)
-                item_done(it, KAFKA_INVALID_CONFIG, "the settings are more than a znode holds");
+                item_done(it, KAFKA_INVALID_CONFIG, "the configuration exceeds the znode size limit");
         else if (r < 0)
                 item_done(it, KAFKA_UNKNOWN_SERVER_ERROR, NULL);
 }
@@ -236,7 +234,7 @@ static void merge(struct controller *c, struct config_item *it, const struct zno
         if (code != KAFKA_NONE || !changed || it->q->req->validate_only)
                 item_done(it, code, error);
         else if (!ctl_lease(c))
-                item_done(it, KAFKA_NOT_CONTROLLER, "ZooKeeper does not answer; nothing can be written");
+                item_done(it, KAFKA_NOT_CONTROLLER, "cannot write: ZooKeeper is unreachable");
         else
                 write_config(c, it, &to, version);
 }
@@ -265,14 +263,14 @@ static void on_read(struct controller *c, const struct zk_result *res, void *arg
                 r = 0; /* nothing of it is to stay */
         if (r < 0 || (res->r < 0 && res->r != -ENOENT)) {
                 (void)snprintf(error, sizeof(error), "%.250s in ZooKeeper %s", it->path,
-                               r == -EBADMSG ? "is malformed: replace it by AlterConfigs"
+                               r == -EBADMSG ? "is malformed: replace it with AlterConfigs"
                                              : "could not be read");
                 item_done(it, KAFKA_UNKNOWN_SERVER_ERROR, error);
                 return;
         }
         it->creates = res->r == -ENOENT;
         if (it->in->resource_type == CONFIG_SCOPE_TOPIC && !topic_exists(c, it->name))
-                item_done(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the topic was deleted meanwhile");
+                item_done(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the topic was deleted during the request");
         else
                 merge(c, it, &now, res->stat.version);
         znode_config_done(&now);
@@ -304,11 +302,10 @@ static int16_t begin_broker(struct config_item *it, char error[CONFIG_TEXT_SIZE]
         int32_t id;
 
         if (it->name[0] && parse_int32(it->name, 0, INT32_MAX, &id) < 0) {
-                (void)snprintf(
-                        error, CONFIG_TEXT_SIZE,
-                        "'%.100s' is no broker id; it must be a whole number, or empty for the defaults "
-                        "of all brokers",
-                        it->name);
+                (void)snprintf(error, CONFIG_TEXT_SIZE,
+                               "'%.100s' is not a broker ID; it must be a whole number, or empty for the "
+                               "defaults of all brokers",
+                               it->name);
                 return KAFKA_INVALID_REQUEST;
         }
         znode_path_broker_config(name, it->path);

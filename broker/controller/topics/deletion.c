@@ -116,7 +116,7 @@ void deletion_on_stopped(struct controller *c, struct ctx_partition *p, struct c
         if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
                 ask_again_later(c, p->topic);
         if (error != KAFKA_NONE && error != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
-                slog_warning("replica-not-deleted", "a broker could not delete a replica; it is asked again",
+                slog_warning("replica-not-deleted", "a broker could not delete a replica; retrying",
                              SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
                              SL_INT("broker", s->broker_id), SL_STR("code", kafka_error_name(error)));
         replica_set_state(c, p, s,
@@ -211,7 +211,7 @@ static void remove_leftovers(struct controller *c, struct removal *rm, size_t at
         else
                 last_paths(rm, paths);
         at = rm->in_multi > 0 ? 0 : at - 1;
-        slog_notice("topic-leftovers", "unknown znodes below a topic are deleted with it",
+        slog_notice("topic-leftovers", "deleting unknown znodes under a deleted topic",
                     SL_STR("path", paths[at]));
         znode_tree_remove(c, paths[at], on_leftovers_removed, rm, removal_free);
 }

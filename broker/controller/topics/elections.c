@@ -43,8 +43,8 @@ static const struct {
         const char *why;
 } types[N_TYPES] = {
         [TYPE_PREFERRED] = {KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
-                            "the preferred replica is not alive and in sync, or it is draining"},
-        [TYPE_UNCLEAN] = {KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE, "no replica is alive that could lead"},
+                            "the preferred replica is offline, out of sync or draining"},
+        [TYPE_UNCLEAN] = {KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE, "no eligible replica is online"},
 };
 
 static void set_result(struct elect_item *it, int16_t code, const char *sentence)
@@ -119,7 +119,8 @@ static void progress_item(struct controller *c, struct elect_item *it, int type)
                 t && !t->deleting ? ctx_topic_partition(t, it->out->partition_id) : NULL;
 
         if (!p)
-                set_result(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "It was deleted meanwhile.");
+                set_result(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                           "The partition was deleted during the election.");
         else if (undecided(p))
                 return;
         else if (needed(c, p, type))
@@ -141,7 +142,7 @@ static void progress_request(struct controller *c, struct elect_request *q)
                 if (it->waiting)
                         progress_item(c, it, q->req->election_type);
                 if (it->waiting && now >= q->deadline_ms)
-                        set_result(it, KAFKA_REQUEST_TIMED_OUT, "It is still being tried.");
+                        set_result(it, KAFKA_REQUEST_TIMED_OUT, "The election is still in progress.");
                 waiting += it->waiting;
         }
         if (waiting > 0)
@@ -310,22 +311,24 @@ void elections_take_znode(struct controller *c)
                 struct ctx_partition *p = partition_of(c, &l->items[i]);
 
                 if (!p) {
-                        slog_warning("preferred-election-unknown",
-                                     "a preferred leader was asked for in a partition that does not exist",
-                                     SL_STR("topic", l->items[i].topic),
-                                     SL_INT("partition", l->items[i].partition));
+                        slog_warning(
+                                "preferred-election-unknown",
+                                "preferred leader election requested for a partition that does not exist",
+                                SL_STR("topic", l->items[i].topic),
+                                SL_INT("partition", l->items[i].partition));
                 } else if (needed(c, p, TYPE_PREFERRED) && preferred_fits(c, p)) {
                         p->prefer = true;
                         writer_mark(c, p, WRITER_NORMAL);
                 } else if (needed(c, p, TYPE_PREFERRED)) {
                         slog_warning(
                                 "preferred-election-refused",
-                                "a preferred replica cannot lead now: it is not alive and in sync, or drains",
+                                "a preferred replica cannot lead: it is offline, out of sync or draining",
                                 SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
                                 SL_INT("replica", p->replicas[0]));
                 }
         }
-        slog_notice("preferred-election", "a tool asked for preferred leaders", SL_INT("partitions", l->n));
+        slog_notice("preferred-election", "preferred leader election requested through ZooKeeper",
+                    SL_INT("partitions", l->n));
         ctl_progress(c);
 }
 

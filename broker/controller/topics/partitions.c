@@ -85,8 +85,7 @@ static int16_t check_amount(const struct controller *c, const struct grow_item *
                 return KAFKA_POLICY_VIOLATION;
         }
         if (c->topics->partitions_waiting + more > PARTITIONS_MAX_WAITING) {
-                (void)snprintf(error, ASSIGNMENT_TEXT_SIZE,
-                               "too many partitions are being created; ask again");
+                (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "too many partitions are being created; retry");
                 return KAFKA_REQUEST_TIMED_OUT;
         }
         return KAFKA_NONE;
@@ -211,7 +210,7 @@ static void on_rewritten(struct controller *c, struct ctx_topic *t, const struct
                                 item_done(it,
                                           r == -E2BIG ? KAFKA_INVALID_PARTITIONS : KAFKA_UNKNOWN_SERVER_ERROR,
                                           r == -E2BIG ? "the assignment is too large for one znode"
-                                                      : "ZooKeeper refused it");
+                                                      : "ZooKeeper rejected the write");
                         it->uncertain = r == -EAGAIN;
                 }
                 requests_close_one(&q->w);
@@ -270,7 +269,7 @@ static void try_item(struct controller *c, struct grow_item *it)
         if (code != KAFKA_NONE || it->q->req->validate_only)
                 item_done(it, code, error[0] ? error : NULL);
         else
-                item_done(it, KAFKA_NOT_CONTROLLER, "ZooKeeper does not answer; nothing can be written");
+                item_done(it, KAFKA_NOT_CONTROLLER, "cannot write: ZooKeeper is unreachable");
 }
 
 /* --- waiting --- */
@@ -299,7 +298,7 @@ static void progress_item(struct controller *c, struct grow_item *it)
         if (it->state == GROW_DONE)
                 return;
         if ((it->state == GROW_STATES || it->state == GROW_TELLING) && (!t || t->deleting)) {
-                item_done(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the topic was deleted meanwhile");
+                item_done(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the topic was deleted during the request");
                 return;
         }
         if (it->state == GROW_STATES && have_states(t) &&
@@ -313,7 +312,7 @@ static void progress_item(struct controller *c, struct grow_item *it)
         else if (now >= it->q->deadline_ms)
                 item_done(it, KAFKA_REQUEST_TIMED_OUT,
                           it->state >= GROW_STATES ? "the partitions exist; not all of them have a leader yet"
-                                                   : "it could not be written in time");
+                                                   : "the ZooKeeper write timed out");
 }
 
 void growths_progress(struct controller *c)

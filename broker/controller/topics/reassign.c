@@ -73,12 +73,12 @@ int16_t reassign_want(struct controller *c, struct ctx_partition *p, const int32
         if (code != KAFKA_NONE)
                 return code;
         if (p->finishing && !assignment_targets(now, assignment_of(p, now), ids, (size_t)n)) {
-                (void)snprintf(error, 256, "The last reassignment is just being finished; ask again");
+                (void)snprintf(error, 256, "The previous reassignment is still completing; retry");
                 return KAFKA_REASSIGNMENT_IN_PROGRESS;
         }
         k = assignment_retarget(now, assignment_of(p, now), ids, (size_t)n, then);
         if (k == 0) {
-                (void)snprintf(error, 256, "too many replicas at once");
+                (void)snprintf(error, 256, "too many replicas in one reassignment");
                 return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
         want = calloc(k + 1, sizeof(*want));
@@ -182,14 +182,12 @@ static bool is_given_up(const struct controller *c, struct ctx_partition *p, str
         bool last = ++s->delete_failed == DELETE_TRIES || s->dir_offline;
 
         if (last || s->delete_failed == 1)
-                slog_warning(
-                        "replica-not-deleted",
-                        last ? "a broker could not delete a replica that was reassigned; it goes with the "
-                               "broker's next start"
-                             : "a broker could not delete a replica that was reassigned; it is asked "
-                               "again",
-                        SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
-                        SL_INT("broker", s->broker_id), SL_STR("code", kafka_error_name(error)));
+                slog_warning("replica-not-deleted",
+                             last ? "a broker could not delete a reassigned replica; it will do so at its "
+                                    "next start"
+                                  : "a broker could not delete a reassigned replica; retrying",
+                             SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                             SL_INT("broker", s->broker_id), SL_STR("code", kafka_error_name(error)));
         s->delete_sent = last;
         p->topic->leave_again_ms = loop_now_ms(c->loop) + DELETE_PAUSE_MS;
         return last;
@@ -384,7 +382,7 @@ static void take_item(struct controller *c, const struct znode_partition *item)
                 code = reassign_want(c, p, item->replicas, (int32_t)MIN(item->n_replicas, (size_t)INT32_MAX),
                                      error);
         if (code != KAFKA_NONE)
-                slog_error("reassignment-refused", "a reassignment in ZooKeeper cannot be carried out",
+                slog_error("reassignment-refused", "cannot apply a reassignment requested through ZooKeeper",
                            SL_STR("topic", item->topic), SL_INT("partition", item->partition),
                            SL_STR("code", kafka_error_name(code)), SL_STR("detail", error));
 }
@@ -395,7 +393,7 @@ void reassign_take_znode(struct controller *c)
 
         for (size_t i = 0; i < l->n; i++)
                 take_item(c, &l->items[i]);
-        slog_notice("reassignment", "a tool asked for a reassignment", SL_INT("partitions", l->n));
+        slog_notice("reassignment", "reassignment requested through ZooKeeper", SL_INT("partitions", l->n));
         ctl_progress(c);
 }
 

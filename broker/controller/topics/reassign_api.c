@@ -121,8 +121,8 @@ static int begin(struct controller *c, struct move_request *q)
 static void refuse(struct move_item *it)
 {
         it->out->error_code = KAFKA_INVALID_REPLICA_ASSIGNMENT;
-        it->out->error_message = wire_str("The topic's assignment would be too large for its znode; move "
-                                          "fewer partitions at once.");
+        it->out->error_message = wire_str(
+                "The topic's assignment would be too large for its znode; move fewer partitions at a time.");
 }
 
 static void progress_request(struct controller *c, struct move_request *q)

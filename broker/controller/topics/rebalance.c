@@ -75,7 +75,7 @@ static int hand_back(struct controller *c)
                 n++;
         }
         if (n > 0)
-                slog_notice("leaders-rebalanced", "leadership goes back to preferred replicas",
+                slog_notice("leaders-rebalanced", "returning leadership to preferred replicas",
                             SL_INT("partitions", n));
         return n;
 }

@@ -67,7 +67,7 @@ static void on_data(struct controller *c, const struct zk_result *res, void *arg
         (void)snprintf(begins, sizeof(begins), "%s", res->data ? res->data : "");
         if (r < 0)
                 slog_error("tool-znode-malformed",
-                           "a tool's request in ZooKeeper is not a list of partitions; it is deleted",
+                           "deleting an admin request znode that is not a list of partitions",
                            SL_STR("path", tools[kind].path), SL_INT("bytes", res->data_len),
                            SL_STR("begins", begins));
         znode_partitions_done(&z->list);

@@ -99,7 +99,7 @@ static void on_read_back(struct controller *c, const struct zk_result *res, void
                 item_done(it, KAFKA_TOPIC_ALREADY_EXISTS, NULL);
         else
                 item_done(it, KAFKA_UNKNOWN_SERVER_ERROR,
-                          "ZooKeeper did not answer; the outcome is not known");
+                          "ZooKeeper did not respond; the outcome is unknown");
 }
 
 static void read_back(struct controller *c, struct create_item *it)
@@ -120,7 +120,7 @@ static void on_config_looked_at(struct controller *c, const struct zk_result *re
         struct create_item *it = arg;
 
         if (res->r < 0 && res->r != -ENOENT) {
-                item_done(it, KAFKA_UNKNOWN_SERVER_ERROR, "ZooKeeper did not answer; nothing was created");
+                item_done(it, KAFKA_UNKNOWN_SERVER_ERROR, "ZooKeeper did not respond; nothing was created");
                 return;
         }
         it->config_exists = res->r == 0;
@@ -157,7 +157,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
         } else if (ctl_outcome_unknown(res->r)) {
                 read_back(c, it);
         } else {
-                (void)snprintf(error, sizeof(error), "ZooKeeper refused it: %s", strerror(-res->r));
+                (void)snprintf(error, sizeof(error), "ZooKeeper rejected the write: %s", strerror(-res->r));
                 item_done(it, KAFKA_UNKNOWN_SERVER_ERROR, error);
         }
 }
@@ -177,7 +177,7 @@ static void write_topic(struct controller *c, struct create_item *it)
         int r;
 
         if (!ctl_lease(c)) {
-                item_done(it, KAFKA_NOT_CONTROLLER, "ZooKeeper does not answer; nothing can be written");
+                item_done(it, KAFKA_NOT_CONTROLLER, "cannot write: ZooKeeper is unreachable");
                 return;
         }
         znode_path_topic_config(it->name, config);
@@ -216,7 +216,8 @@ static void progress_item(struct controller *c, struct create_item *it)
         if (it->state == ITEM_WRITING || it->state == ITEM_DONE)
                 return;
         if (!t || t->deleting) {
-                item_done(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "it was deleted at once");
+                item_done(it, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                          "the topic was deleted immediately after creation");
                 return;
         }
         if (it->state == ITEM_STATES && have_states(t) &&
@@ -288,7 +289,7 @@ static int16_t admit(const struct controller *c, const struct create_request *q,
                 return KAFKA_INVALID_REQUEST;
         }
         if (requests_crowded(c)) {
-                *ret_sentence = "too many requests to create or delete topics wait; ask again";
+                *ret_sentence = "too many pending requests to create or delete topics; retry";
                 return KAFKA_REQUEST_TIMED_OUT;
         }
         return KAFKA_NONE;

@@ -107,8 +107,7 @@ static int16_t check_amount(const struct controller *c, struct create_item *it, 
                 return KAFKA_POLICY_VIOLATION;
         }
         if (c->topics->partitions_waiting + n > PARTITIONS_MAX_WAITING) {
-                (void)snprintf(error, ASSIGNMENT_TEXT_SIZE,
-                               "too many partitions are being created; ask again");
+                (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "too many partitions are being created; retry");
                 return KAFKA_REQUEST_TIMED_OUT;
         }
         it->q->n_partitions += MAX(n, (int64_t)0);
@@ -255,7 +254,7 @@ static int16_t encode_config(struct controller *c, struct create_item *it, char 
                         return KAFKA_INVALID_CONFIG;
                 }
                 if (k->value.len > ZNODE_CONFIG_MAX_VALUE) {
-                        (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "%.*s: a value has at most %d bytes",
+                        (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "%.*s: a value must be at most %d bytes",
                                        MIN(k->name.len, 100), k->name.data, ZNODE_CONFIG_MAX_VALUE);
                         return KAFKA_INVALID_CONFIG;
                 }

@@ -75,8 +75,7 @@ static bool take(struct asking *a, const struct http_reply *r)
                 if (is_refusal(r->status))
                         a->status = CLI_FAILED;
         } else if (!body || !a->accept(body)) {
-                (void)snprintf(a->last, sizeof(a->last), "%.200s: the answer is not what was asked for",
-                               r->url);
+                (void)snprintf(a->last, sizeof(a->last), "%.200s: unexpected response", r->url);
         } else {
                 if (a->o->json)
                         json_out_text(r->body, r->body_len);
@@ -160,16 +159,16 @@ int admin_ask(const char *verb, const struct admin_options *o, const char *path,
         const char *endpoints = o->endpoints ? o->endpoints : getenv("STEPDOWN_ENDPOINTS");
 
         if (endpoints_parse(&a.endpoints, endpoints ? endpoints : DEFAULT_ENDPOINT) < 0) {
-                (void)fprintf(stderr, "stepdown %s: --endpoints is a list of http://host:port\n", verb);
+                (void)fprintf(stderr, "stepdown %s: --endpoints must be a list of http://host:port\n", verb);
                 return CLI_USAGE;
         }
         if (ask(&a) < 0) {
-                (void)fprintf(stderr, "stepdown %s: not enough memory to ask\n", verb);
+                (void)fprintf(stderr, "stepdown %s: cannot send the request: out of memory\n", verb);
                 return CLI_FAILED;
         }
         if (a.status == CLI_UNAVAILABLE)
-                (void)fprintf(stderr, "stepdown %s: no answer from a controller (last: %s)%s\n", verb, a.last,
-                              endpoints ? "" : ADMIN_HINT);
+                (void)fprintf(stderr, "stepdown %s: no response from a controller (last: %s)%s\n", verb,
+                              a.last, endpoints ? "" : ADMIN_HINT);
         else if (a.status != CLI_OK)
                 (void)fprintf(stderr, "stepdown %s: %s\n", verb, a.last);
         else

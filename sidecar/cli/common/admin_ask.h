@@ -7,7 +7,7 @@
 #include "cli/common/cli.h"
 
 /* What ends the sentence that nobody answers, where nobody said whom to ask. */
-#define ADMIN_HINT "; say where a broker's admin listener is: --endpoints or $STEPDOWN_ENDPOINTS"
+#define ADMIN_HINT "; specify a broker's admin listener with --endpoints or $STEPDOWN_ENDPOINTS"
 
 struct admin_options {
         const char *endpoints; /* NULL: $STEPDOWN_ENDPOINTS, or http://127.0.0.1:9644 */
@@ -25,25 +25,25 @@ struct admin_options {
          CLI_STRING,                                                                                         \
          offsetof(type, m.endpoints),                                                                        \
          "URL,…",                                                                                            \
-         "admin listeners to ask, tried in order (default: $STEPDOWN_ENDPOINTS or http://127.0.0.1:9644)",   \
+         "admin listeners, tried in order (default: $STEPDOWN_ENDPOINTS or http://127.0.0.1:9644)",          \
          0,                                                                                                  \
          0},                                                                                                 \
                 {"ca-file",                                                                                  \
                  CLI_STRING,                                                                                 \
                  offsetof(type, m.ca_file),                                                                  \
                  "FILE",                                                                                     \
-                 "PEM CAs of https listeners (default: $STEPDOWN_CA_FILE or the system's)",                  \
+                 "PEM CA certificates for HTTPS listeners (default: $STEPDOWN_CA_FILE or the system's)",     \
                  0,                                                                                          \
                  0},                                                                                         \
                 {"timeout",                                                                                  \
                  CLI_DURATION_MS,                                                                            \
                  offsetof(type, m.timeout_ms),                                                               \
                  "TIME",                                                                                     \
-                 "how long to wait for each of them, and for a new controller (default 5s)",                 \
+                 "timeout per endpoint, and for a controller election (default 5s)",                         \
                  0,                                                                                          \
                  0},                                                                                         \
         {                                                                                                    \
-                "json", CLI_FLAG, offsetof(type, m.json), NULL, "the controller's answer as it came", 0, 0   \
+                "json", CLI_FLAG, offsetof(type, m.json), NULL, "print the controller's JSON response", 0, 0 \
         }
 
 /* What an answer has to be to be believed. */

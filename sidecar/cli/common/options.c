@@ -13,12 +13,12 @@
 
 const struct cli_exit_meaning cli_exits[] = {
         {CLI_OK, "ok", "done"},
-        {CLI_FAILED, "failed", "refused or failed, all of it or a part; standard error says which and why"},
-        {CLI_USAGE, "usage", "the command line, or a file that it names, is wrong; nothing was done"},
-        {CLI_UNAVAILABLE, "unavailable", "no broker, no controller, or no ZooKeeper answered"},
-        {CLI_INCOMPLETE, "incomplete", "not complete; trying again later may succeed"},
-        {CLI_BROKER_GONE, "broker-gone", "the broker ended meanwhile"},
-        {CLI_RISK, "risk", "it does harm that does not go away by itself"},
+        {CLI_FAILED, "failed", "rejected or failed, fully or in part; see standard error"},
+        {CLI_USAGE, "usage", "invalid command line or input file; nothing was changed"},
+        {CLI_UNAVAILABLE, "unavailable", "no response from a broker, the controller or ZooKeeper"},
+        {CLI_INCOMPLETE, "incomplete", "incomplete; a retry may succeed"},
+        {CLI_BROKER_GONE, "broker-gone", "the broker exited during the operation"},
+        {CLI_RISK, "risk", "unsafe; operator action required"},
         {0, NULL, NULL},
 };
 
@@ -72,15 +72,15 @@ static bool is_bounded(const struct cli_option *o)
 
 static int complain_of_value(const struct cli_verb *verb, const struct cli_option *o, const char *value)
 {
-        (void)fprintf(stderr, "stepdown %s: --%s cannot be '%s': it takes ", verb->name, o->name, value);
+        (void)fprintf(stderr, "stepdown %s: --%s cannot be '%s': expected ", verb->name, o->name, value);
         if (o->type == CLI_DURATION_MS)
-                (void)fprintf(stderr, "a time such as 500ms, 30s or 25min");
+                (void)fprintf(stderr, "a duration such as 500ms, 30s or 25min");
         else if (o->type == CLI_LIST)
                 (void)fprintf(stderr, "at most %d values", CLI_LIST_MAX);
         else if (!is_bounded(o))
                 (void)fprintf(stderr, "a number");
         else if (o->max == INT32_MAX)
-                (void)fprintf(stderr, "a number from %" PRId64 " on", o->min);
+                (void)fprintf(stderr, "a number of at least %" PRId64, o->min);
         else
                 (void)fprintf(stderr, "a number from %" PRId64 " to %" PRId64, o->min, o->max);
         (void)fprintf(stderr, "; see stepdown %s --help\n", verb->name);
@@ -145,7 +145,7 @@ static int parse_one(const struct cli_verb *verb, int argc, char **argv, int *at
                 value = *at + 1 < argc && argv[*at + 1][0] != '-' ? argv[++*at] : "";
         if (o->type != CLI_FLAG && !value) {
                 if (*at + 1 >= argc || !is_value(verb, argv[*at + 1]))
-                        return complain(verb, "a value is missing for", arg);
+                        return complain(verb, "missing value for", arg);
                 value = argv[++*at];
         }
         return store(o, value, target) < 0 ? complain_of_value(verb, o, value) : 0;
@@ -181,7 +181,7 @@ bool cli_begin(const struct cli_verb *verb, int argc, char **argv, void *target,
         int n = 0, r = cli_parse(verb, argc, argv, target, &n);
 
         if (r == 0 && !ret_n_args && n > 0) {
-                *ret_status = cli_usage(verb, "no argument is expected");
+                *ret_status = cli_usage(verb, "unexpected argument");
                 return false;
         }
         if (r == 0 && ret_n_args)
@@ -200,7 +200,7 @@ bool cli_begin_broker(const struct cli_verb *verb, int argc, char **argv, void *
                 return false;
         if (*broker >= 0 ? n == 0 : n == 1 && parse_int32(argv[1], 0, INT32_MAX, broker) == 0)
                 return true;
-        *ret_status = cli_usage(verb, "say which broker, once and by its id");
+        *ret_status = cli_usage(verb, "specify exactly one broker ID");
         return false;
 }
 

@@ -20,11 +20,11 @@ static const struct cli_option options[] = {
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "it is registered and every replica on it is in sync"},
-        {CLI_FAILED, "there is no such broker"},
+        {CLI_OK, "the broker is registered and all its replicas are in sync"},
+        {CLI_FAILED, "no such broker"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "it is not registered, or catches up"},
+        {CLI_INCOMPLETE, "the broker is not registered, or is catching up"},
         {0, NULL},
 };
 
@@ -89,7 +89,7 @@ static void print_broker(const json_t *v)
                 printf("  drain %s: %s, %" PRId64 " moved\n", admin_text(drain, "drain_id"),
                        admin_text(drain, "state"), admin_int(drain, "moved"));
         if (!admin_flag(v, "zookeeper_available"))
-                printf("  ZooKeeper does not answer the controller: this is what was last known\n");
+                printf("  the controller cannot reach ZooKeeper: this is the last known state\n");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
@@ -115,7 +115,7 @@ const struct cli_verb cli_verb_broker = {
         .name = "broker",
         .synopsis = "BROKER [--json] [--endpoints URL,…]",
         .summary = "show whether a broker is registered and in sync, and what it leads",
-        .details = "Asks the active controller through any broker's admin listener.",
+        .details = "Queries the active controller through any broker's admin listener.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

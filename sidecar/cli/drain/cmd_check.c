@@ -20,13 +20,13 @@ struct options {
 
 static const struct cli_option options[] = {
         {"deadline", CLI_DURATION_MS, offsetof(struct options, deadline_ms), "TIME",
-         "the drain's budget, e.g. 25min (default: drain.deadline of the sidecar on this host, if it is this "
-         "broker's)",
+         "time budget for the drain, e.g. 25min (default: drain.deadline of this broker's local sidecar, if "
+         "any)",
          0, 0},
         {"ignore-rf1", CLI_FLAG, offsetof(struct options, ignore_rf1), NULL,
-         "partitions with one replica are no reason to say no", 0, 0},
+         "treat single-replica partitions as safe", 0, 0},
         {"strict", CLI_FLAG, offsetof(struct options, strict), NULL,
-         "a partition with one in-sync copy left is a reason to say no", 0, 0},
+         "treat a partition left with one in-sync replica as unsafe", 0, 0},
         {"config", CLI_STRING, offsetof(struct options, config), "FILE",
          "the sidecar's configuration (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
         {"broker", CLI_INT32, offsetof(struct options, broker), "N", NULL, 0, INT32_MAX},
@@ -34,13 +34,13 @@ static const struct cli_option options[] = {
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "it can be stopped: clients would notice nothing but the moves"},
-        {CLI_FAILED, "there is no such broker"},
+        {CLI_OK, "safe to stop: clients see only leader changes"},
+        {CLI_FAILED, "no such broker"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE,
-         "not now, but waiting helps: replicas catch up, or another broker holds the drain slot"},
-        {CLI_RISK, "stopping it does harm that does not go away by itself, or the budget is too short"},
+        {CLI_INCOMPLETE, "not safe yet, retry later: replicas are catching up, another broker holds the "
+                         "drain slot, or ZooKeeper is unreachable"},
+        {CLI_RISK, "unsafe, or the time budget is too short; operator action required"},
         {0, NULL},
 };
 
@@ -53,7 +53,7 @@ static const struct {
 } waits[] = {
         {"catch_up", "until live replicas are in sync", true},
         {"drained_return", "until draining brokers are back in sync", true},
-        {"offline_return", "until replicas that are offline return", false},
+        {"offline_return", "until offline replicas return", false},
         {"never", "always: there are too few replicas", false},
 };
 
@@ -209,10 +209,10 @@ static void print_draining(const json_t *v)
         size_t i;
 
         json_array_foreach(json_object_get(v, "draining"), i, d)
-                printf("broker %" PRId64 " is %s (drain %s); brokers go one at a time\n",
+                printf("broker %" PRId64 " is %s (drain %s); brokers are drained one at a time\n",
                        admin_int(d, "broker"), admin_text(d, "state"), admin_text(d, "drain_id"));
         if (strcmp(admin_text(v, "drain_state"), "none") != 0)
-                printf("its own drain is under way: %s\n", admin_text(v, "drain_state"));
+                printf("its own drain is in progress: %s\n", admin_text(v, "drain_state"));
 }
 
 static void print_check(const json_t *v, int status)
@@ -227,15 +227,17 @@ static void print_check(const json_t *v, int status)
                 if (json_object_get(all, risks[i]))
                         print_risk(risks[i], json_object_get(all, risks[i]));
         if (admin_int(v, "unclean") > 0)
-                printf("unclean.leader.election.enable would lose messages of %" PRId64 " of these\n",
+                printf("unclean.leader.election.enable would lose records in %" PRId64
+                       " of these partitions\n",
                        admin_int(v, "unclean"));
         if (admin_int(v, "delays") > 0)
-                printf("%" PRId64 " partitions wait for its replicas to catch up\n", admin_int(v, "delays"));
+                printf("%" PRId64 " partitions are waiting for its replicas to catch up\n",
+                       admin_int(v, "delays"));
         print_estimate(v);
         print_draining(v);
         admin_print_slot(v);
         if (!admin_flag(v, "zookeeper_available"))
-                printf("ZooKeeper does not answer the controller: this is what was last known\n");
+                printf("the controller cannot reach ZooKeeper: this is the last known state\n");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
@@ -267,8 +269,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 const struct cli_verb cli_verb_check = {
         .name = "check",
         .synopsis = "BROKER [--deadline TIME] [--ignore-rf1] [--strict] [--json] [--endpoints URL,…]",
-        .summary = "say what would happen if a broker stopped now",
-        .details = "Asks the active controller through any broker's admin listener, and changes nothing.",
+        .summary = "check whether a broker can be stopped safely now",
+        .details = "Queries the active controller through any broker's admin listener. Changes nothing.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

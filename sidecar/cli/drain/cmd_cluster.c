@@ -78,7 +78,7 @@ static void print_cluster(const json_t *v)
         json_array_foreach(json_object_get(v, "brokers"), i, b) print_broker(b, controller);
         admin_print_slot(v);
         if (json_is_false(json_object_get(v, "zookeeper_available")))
-                printf("ZooKeeper does not answer the controller: this is what was last known\n");
+                printf("the controller cannot reach ZooKeeper: this is the last known state\n");
         print_waiting(v);
 }
 
@@ -114,8 +114,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 const struct cli_verb cli_verb_cluster = {
         .name = "cluster",
         .synopsis = "[--json] [--endpoints URL,…]",
-        .summary = "show brokers, the controller, and how partitions fare",
-        .details = "Asks the active controller through any broker's admin listener.",
+        .summary = "show the brokers, the controller and partition health",
+        .details = "Queries the active controller through any broker's admin listener.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -28,45 +28,47 @@ struct options {
 #define AT(member) offsetof(struct options, member)
 
 static const struct cli_option options[] = {
-        {"broker", CLI_INT32, AT(broker), "N", "the broker (default: the configured one, else this host's)",
+        {"broker", CLI_INT32, AT(broker), "N", "broker ID (default: broker.id, otherwise the local broker)",
          0, INT32_MAX},
-        {"wait", CLI_FLAG, AT(wait), NULL, "wait until the broker leads nothing, or the deadline", 0, 0},
-        {"deadline", CLI_DURATION_MS, AT(deadline_ms), "TIME", "limit, e.g. 25min (default: drain.deadline)",
-         0, 0},
-        {"status", CLI_FLAG, AT(status), NULL, "print how the drain stands, change nothing", 0, 0},
+        {"wait", CLI_FLAG, AT(wait), NULL,
+         "wait until the broker leads no partitions or the deadline expires", 0, 0},
+        {"deadline", CLI_DURATION_MS, AT(deadline_ms), "TIME",
+         "drain timeout, e.g. 25min (default: drain.deadline)", 0, 0},
+        {"status", CLI_FLAG, AT(status), NULL, "print the drain status; change nothing", 0, 0},
         {"undo", CLI_FLAG, AT(undo), NULL, "undo the drain: the broker may lead again", 0, 0},
         {"clear-stale", CLI_FLAG, AT(clear_stale), NULL,
-         "for ExecStartPost=: undo a drain that an earlier life of the broker left behind", 0, 0},
-        {"reason", CLI_STRING, AT(reason), "TEXT", "why; kept in the record", 0, 0},
+         "for ExecStartPost=: undo a drain left over from the previous broker process", 0, 0},
+        {"reason", CLI_STRING, AT(reason), "TEXT", "reason to store in the drain record", 0, 0},
         {"force", CLI_FLAG, AT(force), NULL,
-         "do not wait: neither for the drain slot, whose holder's drain is undone, nor until stopping is "
-         "safe; needs --reason",
-         0, 0},
+         "take the drain slot, undoing its holder's drain, and skip the safety wait; requires --reason", 0,
+         0},
         {"cluster-shutdown", CLI_FLAG, AT(cluster_shutdown), NULL,
-         "all of the cluster is being stopped: nothing is moved, and no broker waits for another", 0, 0},
+         "the whole cluster is shutting down: move no leaders and do not wait for other brokers", 0, 0},
         {"restart", CLI_FLAG, AT(restart), NULL,
          "the broker will start again: never count this drain toward a cluster shutdown", 0, 0},
         {"json", CLI_FLAG, AT(json), NULL, "print the status as JSON", 0, 0},
         {"config", CLI_STRING, AT(config), "FILE",
-         "where endpoints, token and deadline come from (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
-        {"socket", CLI_STRING, AT(socket), "PATH", "the sidecar's socket; '': do not ask it", 0, 0},
+         "configuration file with the endpoints, token and deadline (default " SIDECAR_CONFIG_DEFAULT ")", 0,
+         0},
+        {"socket", CLI_STRING, AT(socket), "PATH", "the sidecar's control socket; '': bypass the sidecar", 0,
+         0},
         {"endpoints", CLI_STRING, AT(endpoints), "LIST",
          "admin listeners, http://host:port,… (default: $STEPDOWN_ENDPOINTS, then the configuration's)", 0,
          0},
         {"result-file", CLI_STRING, AT(result_file), "FILE",
-         "with --wait: write the record there (default under ExecStop=: result.file)", 0, 0},
+         "with --wait: write the stop record to this file (default under ExecStop=: result.file)", 0, 0},
         {"record-exit", CLI_FLAG, AT(record_exit), NULL,
          "for ExecStopPost=: add the service's result to the record", 0, 0},
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "drained, or nothing to drain, or the whole cluster stops; --status and --undo: done"},
+        {CLI_OK, "drained, nothing to drain, or cluster shutdown; --status and --undo: success"},
         {CLI_FAILED, ""},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "incomplete: the deadline came, the drain was cancelled, or the wait was cut short; "
-                         "without --wait: the drain cannot start yet"},
-        {CLI_BROKER_GONE, "the broker ended before it was drained, or none is up that has the id given"},
+        {CLI_INCOMPLETE, "incomplete: the deadline expired, the drain was cancelled, or the wait was "
+                         "interrupted; without --wait: the drain cannot start yet"},
+        {CLI_BROKER_GONE, "the broker exited before it was drained, or no online broker has that ID"},
         {0, NULL},
 };
 
@@ -151,8 +153,8 @@ static void write_result(const struct options *o, const struct sidecar_config *c
                 return;
         r = drain_record_write(path, st);
         if (r < 0)
-                slog_warning("result-not-written", "cannot write the record of this stop",
-                             SL_STR("path", path), SL_ERR(r));
+                slog_warning("result-not-written", "cannot write the stop record", SL_STR("path", path),
+                             SL_ERR(r));
 }
 
 static void record_none(const char *path, const char *why)
@@ -160,8 +162,8 @@ static void record_none(const char *path, const char *why)
         int r = drain_record_none(path, why);
 
         if (r < 0)
-                slog_warning("result-not-written", "cannot write the record of this stop",
-                             SL_STR("path", path), SL_ERR(r));
+                slog_warning("result-not-written", "cannot write the stop record", SL_STR("path", path),
+                             SL_ERR(r));
 }
 
 static int64_t main_pid(void)
@@ -213,7 +215,7 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
         fill_session(o, config, &session);
         r = drain_session_status(&session, config, st);
         if (r < 0) {
-                (void)fprintf(stderr, "stepdown drain: nobody answers: %s%s\n",
+                (void)fprintf(stderr, "stepdown drain: no response: %s%s\n",
                               st->message[0] ? st->message : strerrordesc_np(-r), hint(o));
                 return CLI_UNAVAILABLE;
         }
@@ -279,7 +281,7 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
         r = drain_session_run(&session, config, st, &by_sidecar);
         if (r == -EDESTADDRREQ) {
-                (void)fprintf(stderr, "stepdown drain: say which broker: --broker N\n");
+                (void)fprintf(stderr, "stepdown drain: specify the broker with --broker N\n");
                 return CLI_USAGE;
         }
         if (r < 0) {
@@ -296,10 +298,10 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
         if (!session.under_systemd && !o->json)
                 print_details(st, by_sidecar);
         if (!session.under_systemd && exit_status(o, st) == CLI_UNAVAILABLE && hint(o)[0])
-                (void)fprintf(stderr, "stepdown drain: nobody answers%s\n", hint(o));
+                (void)fprintf(stderr, "stepdown drain: no response%s\n", hint(o));
         if (session.live && goes_on(st) && st->broker >= 0)
                 (void)fprintf(stderr,
-                              "What has begun goes on. To have broker %" PRId32
+                              "A drain that has started continues. To let broker %" PRId32
                               " lead again: stepdown drain --undo --broker %" PRId32 "\n",
                               st->broker, st->broker);
         return exit_status(o, st);
@@ -320,7 +322,7 @@ static int do_clear_stale(struct options *o, const struct sidecar_config *config
         fill_session(o, config, &session);
         if (drain_session_status(&session, config, st) < 0 || !is_out_of_duty(st->state))
                 return CLI_OK;
-        slog_notice("drain-stale", "an earlier life of the broker left its drain behind: undoing it",
+        slog_notice("drain-stale", "undoing a drain left over from the previous broker process",
                     SL_INT("broker", st->broker), SL_STR("drain_id", st->drain_id));
         o->undo = true;
         return do_drain(o, config, st);
@@ -331,7 +333,7 @@ static int check_usage(const struct options *o, int n_args)
         int modes = o->status + o->undo + o->clear_stale + o->record_exit;
 
         if (o->force && (!o->reason || o->reason[0] == '\0')) {
-                (void)fprintf(stderr, "stepdown drain: --force needs --reason TEXT, which is recorded\n");
+                (void)fprintf(stderr, "stepdown drain: --force requires --reason TEXT, which is recorded\n");
                 return -EINVAL;
         }
         if (o->restart && o->cluster_shutdown) {
@@ -341,8 +343,9 @@ static int check_usage(const struct options *o, int n_args)
         if (n_args == 0 && modes <= 1 && !(modes == 1 && o->wait && !o->undo))
                 return 0;
         (void)fprintf(stderr, "stepdown drain: %s; see stepdown drain --help\n",
-                      n_args > 0 ? "no argument is expected (the broker is given with --broker N)"
-                                 : "only one of --wait, --status, --undo, --clear-stale, --record-exit");
+                      n_args > 0
+                              ? "unexpected argument (specify the broker with --broker N)"
+                              : "specify only one of --wait, --status, --undo, --clear-stale, --record-exit");
         return -EINVAL;
 }
 
@@ -397,7 +400,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         /* ExecStop= of a service whose main process has exited by itself: there is nothing to drain, and
          * waiting would only delay the restart. */
         if (!o.record_exit && !o.status && !o.undo && under_exec_stop() && main_pid() == 0) {
-                slog_info("drain-nothing", "the main process has exited already: nothing to drain");
+                slog_info("drain-nothing", "the main process has already exited: nothing to drain");
                 return CLI_OK;
         }
         if (admin_load_config(self->name, o.config, o.endpoints, &config) < 0) {
@@ -411,14 +414,14 @@ const struct cli_verb cli_verb_drain = {
         .name = "drain",
         .synopsis = "[--wait] [--deadline TIME] [--broker N] [--status | --undo | --clear-stale | "
                     "--record-exit] [OPTIONS]",
-        .summary = "hand a broker's partition leadership over to in-sync replicas",
-        .details = "Starts the drain, or joins the one in progress. The sidecar does the work; where it does "
-                   "not\n"
-                   "answer, this process does. As ExecStop= of a systemd unit with NotifyAccess=exec it "
-                   "keeps the\n"
-                   "unit's status line current, extends the stop timer while the drain makes progress, and "
-                   "leaves\n"
-                   "at once when the main process ends or on SIGTERM.",
+        .summary = "transfer a broker's partition leadership to in-sync replicas for a graceful shutdown",
+        .details = "Starts a drain, or joins the one in progress. The sidecar runs the drain; if it does not "
+                   "respond,\n"
+                   "this process does. As ExecStop= of a systemd unit with NotifyAccess=exec, it updates the "
+                   "unit's\n"
+                   "status, extends the stop timeout while the drain makes progress, and exits immediately "
+                   "on SIGTERM\n"
+                   "or when the main process exits.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -113,8 +113,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 const struct cli_verb cli_verb_drains = {
         .name = "drains",
         .synopsis = "[--broker N] [--json] [--endpoints URL,…]",
-        .summary = "show the record of the last drains",
-        .details = "Newest first. Asks the active controller through any broker's admin listener.",
+        .summary = "show the history of recent drains",
+        .details = "Newest first. Queries the active controller through any broker's admin listener.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -133,7 +133,7 @@ static int on_silence(struct loop *l, void *userdata)
         struct session *s = userdata;
 
         (void)l;
-        go_direct(s, "the sidecar does not answer");
+        go_direct(s, "the sidecar is not responding");
         return 0;
 }
 
@@ -160,7 +160,7 @@ static void on_line(struct json_conn *c, json_t *o, void *userdata)
         else if (error)
                 go_direct(s, error);
         else if (!st || drain_status_from_json(json_object_get(o, "status"), st) < 0)
-                go_direct(s, "the sidecar's answer is none");
+                go_direct(s, "invalid response from the sidecar");
         else
                 see(s, st);
 }
@@ -169,7 +169,7 @@ static void on_line_end(struct json_conn *c, int error, void *userdata)
 {
         (void)c;
         (void)error;
-        go_direct(userdata, "the sidecar has gone");
+        go_direct(userdata, "lost the connection to the sidecar");
 }
 
 static const struct json_conn_ops sidecar_ops = {on_line, on_line_end};
@@ -234,7 +234,7 @@ static int on_again(struct loop *l, void *userdata)
                 return 0;
         request = request_json(s, drain_op(s));
         if (!request || json_conn_send(s->sidecar, request) < 0)
-                go_direct(s, "the sidecar takes no request");
+                go_direct(s, "cannot send the request to the sidecar");
         else
                 loop_timer_arm(s->silence, SILENCE_MS, 0);
         return 0;
@@ -305,7 +305,7 @@ static void go_direct(struct session *s, const char *why)
                 return;
         loop_timer_disarm(s->silence);
         s->sidecar = json_conn_free(s->sidecar);
-        slog_notice("drain-direct", "doing the work without the sidecar", SL_STR("why", why),
+        slog_notice("drain-direct", "continuing without the sidecar", SL_STR("why", why),
                     SL_STR("drain_id", s->last.drain_id));
         s->error = start_direct(s);
         if (s->error < 0)
@@ -437,7 +437,7 @@ static int wait_for_verdict(struct session *s)
         loop_timer_arm(s->deadline, patience_ms(&s->params, s->o->undo), 0);
         r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
         if (r < 0)
-                go_direct(s, r == -ENOENT ? "there is no sidecar" : strerrordesc_np(-r));
+                go_direct(s, r == -ENOENT ? "the sidecar is not running" : strerrordesc_np(-r));
         if (!s->over)
                 r = loop_run(s->loop);
         else

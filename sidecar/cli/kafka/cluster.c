@@ -17,7 +17,8 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         arena_init(&c->arena, 0);
         kafka_admin_init(&c->kafka, o->bootstrap, o->timeout_ms);
         if (o->zookeeper && o->bootstrap) {
-                (void)fprintf(stderr, "stepdown %s: either --zookeeper or --bootstrap, not both\n", verb);
+                (void)fprintf(stderr, "stepdown %s: specify either --zookeeper or --bootstrap, not both\n",
+                              verb);
                 return CLI_USAGE;
         }
         if (!o->zookeeper)

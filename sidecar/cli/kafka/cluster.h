@@ -28,21 +28,21 @@ struct cluster_options {
          CLI_STRING,                                                                                         \
          offsetof(type, m.zookeeper),                                                                        \
          "HOST:PORT,…[/CHROOT]",                                                                             \
-         "work through ZooKeeper instead of the brokers",                                                    \
+         "connect to ZooKeeper instead of the brokers",                                                      \
          0,                                                                                                  \
          0},                                                                                                 \
                 {"bootstrap",                                                                                \
                  CLI_STRING,                                                                                 \
                  offsetof(type, m.bootstrap),                                                                \
                  "HOST:PORT,…",                                                                              \
-                 "brokers to ask, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",          \
+                 "bootstrap brokers, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",       \
                  0,                                                                                          \
                  0},                                                                                         \
                 {"timeout",                                                                                  \
                  CLI_DURATION_MS,                                                                            \
                  offsetof(type, m.timeout_ms),                                                               \
                  "TIME",                                                                                     \
-                 "how long to wait for an answer (default 30s)",                                             \
+                 "request timeout (default 30s)",                                                            \
                  0,                                                                                          \
                  0},                                                                                         \
         {                                                                                                    \

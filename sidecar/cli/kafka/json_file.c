@@ -137,17 +137,18 @@ static int take_partition(const char *path, const json_t *element, size_t i, boo
         if (r < 0)
                 return r == -ENOMEM
                                ? r
-                               : refuse(error, path, "partitions[%zu]: \"topic\" must be a topic's name", i);
+                               : refuse(error, path, "partitions[%zu]: \"topic\" must be a topic name", i);
         if (take_int32(json_object_get(element, "partition"), &p->partition) < 0)
-                return refuse(error, path, "partitions[%zu]: \"partition\" must be a number from 0", i);
+                return refuse(error, path, "partitions[%zu]: \"partition\" must be a non-negative integer",
+                              i);
         if (!replicas)
                 return 0;
         r = take_replicas(element, p);
         if (r == -EEXIST)
-                return refuse(error, path, "partitions[%zu]: [%s,%d] has a broker twice among its replicas",
-                              i, p->topic, p->partition);
+                return refuse(error, path, "partitions[%zu]: [%s,%d] lists a broker twice in its replicas", i,
+                              p->topic, p->partition);
         if (r < 0 && r != -ENOMEM)
-                return refuse(error, path, "partitions[%zu]: \"replicas\" must be a list of broker ids", i);
+                return refuse(error, path, "partitions[%zu]: \"replicas\" must be a list of broker IDs", i);
         return r;
 }
 
@@ -164,7 +165,7 @@ static int find_duplicate(const char *path, const struct znode_partition_list *l
                                l->items[i].partition); /* fits */
                 r = map_put_str(seen, key, &l->items[i]);
                 if (r == -EEXIST)
-                        return refuse(error, path, "partitions[%zu]: [%s] stands there twice", i, key);
+                        return refuse(error, path, "partitions[%zu]: [%s] is listed twice", i, key);
         }
         return r;
 }
@@ -198,7 +199,7 @@ int json_file_partitions(const char *path, bool replicas, struct znode_partition
         if (r < 0)
                 return r;
         if (!json_is_array(json_object_get(j, "partitions")))
-                return refuse(error, path, "\"partitions\" is missing or no list");
+                return refuse(error, path, "\"partitions\" is missing or not a list");
         r = take_partitions(path, json_object_get(j, "partitions"), replicas, &l, error);
         if (r < 0)
                 znode_partitions_done(&l);
@@ -236,7 +237,7 @@ static int take_names(const char *path, const json_t *list, struct topic_names *
                 if (r == -ENOMEM)
                         return r;
                 if (r < 0)
-                        return refuse(error, path, "topics[%zu]: \"topic\" must be a topic's name", i);
+                        return refuse(error, path, "topics[%zu]: \"topic\" must be a topic name", i);
                 if (known(t, name))
                         free(name);
                 else
@@ -255,7 +256,7 @@ int json_file_topics(const char *path, struct topic_names *ret, char error[JSON_
         if (r < 0)
                 return r;
         if (!json_is_array(json_object_get(j, "topics")))
-                return refuse(error, path, "\"topics\" is missing or no list");
+                return refuse(error, path, "\"topics\" is missing or not a list");
         r = take_names(path, json_object_get(j, "topics"), &t, error);
         if (r < 0)
                 topic_names_done(&t);

@@ -71,7 +71,7 @@ static const char *why_not(const char *host, uint16_t port, int r)
         if (r != -EHOSTUNREACH)
                 return strerror(-r);
         if (resolve_literal(host, port, &literal) < 0)
-                return "this host does not know that name, or no route to it";
+                return "unknown host, or no route to it";
         freeaddrinfo(literal);
         return strerror(-r);
 }
@@ -101,9 +101,9 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
                 format_host_port(host, port, at);
                 (void)snprintf(tried, sizeof(tried), "%.200s: %s", at, why_not(host, port, last));
         }
-        (void)snprintf(k->error, sizeof(k->error), "no broker of %.100s answered (last: %.300s)%s",
+        (void)snprintf(k->error, sizeof(k->error), "no broker at %.100s responded (last: %.300s)%s",
                        k->bootstrap, tried[0] ? tried : "the list is empty",
-                       k->guessed ? "; say where one is: --bootstrap or $STEPDOWN_BOOTSTRAP" : "");
+                       k->guessed ? "; specify a broker with --bootstrap or $STEPDOWN_BOOTSTRAP" : "");
         return last;
 }
 
@@ -149,7 +149,7 @@ int kafka_admin_controller(struct kafka_admin *k, int32_t *ret_id, char host[256
                 k->attempts->before = m;
         b = controller_of(m);
         if (!b) {
-                (void)snprintf(k->error, sizeof(k->error), "the cluster has no active controller now");
+                (void)snprintf(k->error, sizeof(k->error), "the cluster has no active controller");
                 return -EAGAIN;
         }
         (void)snprintf(host, 256, "%.*s", (int)b->host.len, b->host.data);
@@ -165,10 +165,10 @@ static void did_not_answer(struct kafka_admin *k, const struct wire_api *api, co
 
         format_host_port(host, port, at);
         if (r == -EPROTONOSUPPORT)
-                (void)snprintf(k->error, sizeof(k->error), "%s at %.200s does not serve %s", who, at,
+                (void)snprintf(k->error, sizeof(k->error), "%s at %.200s does not support %s", who, at,
                                api->name);
         else
-                (void)snprintf(k->error, sizeof(k->error), "%s at %.200s did not answer: %s", who, at,
+                (void)snprintf(k->error, sizeof(k->error), "%s at %.200s did not respond: %s", who, at,
                                why_not(host, port, r));
 }
 
@@ -214,7 +214,7 @@ static int ask_once(struct kafka_admin *k, const struct wire_api *api, int16_t m
                 return !there && (r == -ECONNREFUSED || r == -ETIMEDOUT || r == -ECONNRESET) ? -EAGAIN : r;
         }
         if (is_moved && is_moved(response)) {
-                (void)snprintf(k->error, sizeof(k->error), "the controller moved away from broker %d", id);
+                (void)snprintf(k->error, sizeof(k->error), "broker %d is no longer the controller", id);
                 return -EAGAIN;
         }
         return 0;

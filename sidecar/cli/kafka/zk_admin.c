@@ -48,7 +48,7 @@ static int on_timeout(struct loop *l, void *userdata)
 static int unreachable(struct zk_admin *z)
 {
         (void)snprintf(z->error, sizeof(z->error),
-                       "no ZooKeeper server of %.300s answered within %" PRId64 ".%" PRId64 " s", z->servers,
+                       "no ZooKeeper server at %.300s responded within %" PRId64 ".%" PRId64 " s", z->servers,
                        z->timeout_ms / 1000, z->timeout_ms % 1000 / 100);
         return -EHOSTUNREACH;
 }
@@ -197,14 +197,14 @@ static int explain(struct zk_admin *z, const char *doing, const char *path, int 
                 return unreachable(z);
         case -EINVAL: /* the paths are well-formed: it is the size */
                 (void)snprintf(z->error, sizeof(z->error),
-                               "cannot write %s%.300s in ZooKeeper: more than a znode holds", z->chroot,
-                               path);
+                               "cannot write %s%.300s in ZooKeeper: the data exceeds the znode size limit",
+                               z->chroot, path);
                 return -E2BIG;
         default:
                 (void)snprintf(z->error, sizeof(z->error), "cannot %s %s%.300s in ZooKeeper (%s): %s", doing,
                                z->chroot, path, z->servers,
-                               r == -ENOENT   ? "there is no such node"
-                               : r == -ESTALE ? "somebody else changed it at the same time"
+                               r == -ENOENT   ? "no such znode"
+                               : r == -ESTALE ? "another client changed it concurrently"
                                               : strerror(-r));
                 return r;
         }

@@ -76,8 +76,8 @@ static int read_brokers(const struct view *v)
         r = zk_admin_children(v->z, ZNODE_BROKER_IDS, v->a, &ids, &n);
         if (r == -ENOENT)
                 (void)snprintf(v->error, ZK_ADMIN_TEXT_SIZE,
-                               "no Kafka cluster lives there: ZooKeeper has no " ZNODE_BROKER_IDS
-                               " (is the chroot right?)");
+                               "no Kafka cluster found: ZooKeeper has no " ZNODE_BROKER_IDS
+                               " (check the chroot)");
         if (r < 0)
                 return r;
         paths = arena_alloc(v->a, n + 1, sizeof(*paths));
@@ -356,7 +356,7 @@ int zk_cluster_add_partitions(struct zk_admin *z, const char *topic, const struc
         }
         if ((size_t)added->partitions[0].partition != now.n_partitions) {
                 (void)snprintf(error, ZK_ADMIN_TEXT_SIZE,
-                               "the partitions of topic %.250s changed at the same time", topic);
+                               "the partitions of topic %.250s changed concurrently; retry", topic);
                 r = -ESTALE;
         }
         if (r == 0)
@@ -390,7 +390,7 @@ int zk_cluster_submit(struct zk_admin *z, const char *path, const struct znode_p
                 return -ENOMEM;
         if (text.len > MAX_ZNODE_BYTES) {
                 (void)snprintf(error, ZK_ADMIN_TEXT_SIZE,
-                               "a list of %zu partitions is more than a znode holds: give fewer, or use "
+                               "a list of %zu partitions exceeds the znode size limit: specify fewer, or use "
                                "--bootstrap",
                                l->n);
                 return -E2BIG;
@@ -490,7 +490,7 @@ int zk_cluster_controller(struct zk_admin *z, int32_t *ret_id, char host[256], u
         arena_init(&a, 0);
         r = read_controller(&v);
         if (r == 0 && m.controller_id < 0) {
-                (void)snprintf(error, ZK_ADMIN_TEXT_SIZE, "the cluster has no active controller now");
+                (void)snprintf(error, ZK_ADMIN_TEXT_SIZE, "the cluster has no active controller");
                 return -ENOENT;
         }
         if (r < 0)
@@ -501,7 +501,7 @@ int zk_cluster_controller(struct zk_admin *z, int32_t *ret_id, char host[256], u
         if (r == 0)
                 r = take_broker(&v, path, m.controller_id, &value);
         if (r == -ENOENT)
-                (void)snprintf(error, ZK_ADMIN_TEXT_SIZE, "the controller, broker %d, is not registered now",
+                (void)snprintf(error, ZK_ADMIN_TEXT_SIZE, "the controller, broker %d, is not registered",
                                m.controller_id);
         if (r < 0)
                 return r;

@@ -17,27 +17,27 @@ static const struct cli_option options[] = {
         {"topics-to-move-json-file", CLI_STRING, AT(topics_file), "FILE",
          "topics to spread over --broker-list, as {\"topics\":[{\"topic\":\"t\"}]}", 0, 0},
         {"broker-list", CLI_STRING, AT(broker_list), "0,1,2", "brokers to spread the topics over", 0, 0},
-        {"execute", CLI_MAYBE, AT(execute), NULL, "do it (default: a dry run prints what would be done)", 0,
-         0},
-        {"verify", CLI_FLAG, AT(verify), NULL, "tell how far the assignment of the manual file is", 0, 0},
-        {"status-check-json-file", CLI_STRING, AT(status_file), "FILE", "the same, with a file of its own", 0,
-         0},
+        {"execute", CLI_MAYBE, AT(execute), NULL, "start the reassignment (default: dry run)", 0, 0},
+        {"verify", CLI_FLAG, AT(verify), NULL,
+         "report the progress of the assignment in --manual-assignment-json-file", 0, 0},
+        {"status-check-json-file", CLI_STRING, AT(status_file), "FILE",
+         "like --verify, for the assignment in this file", 0, 0},
         {"cancel", CLI_FLAG, AT(cancel), NULL,
-         "cancel the reassignments of the manual file's partitions, or without a file all of them", 0, 0},
+         "cancel the reassignments in --manual-assignment-json-file, or all without a file", 0, 0},
         {"additional", CLI_FLAG, AT(additional), NULL,
-         "with --execute: start though other reassignments are in progress", 0, 0},
+         "with --execute: start even if other reassignments are in progress", 0, 0},
         {"throttle", CLI_STRING, AT(throttle), "BYTES",
-         "copy at most so many bytes a second to and from each broker (with --additional also what is in "
-         "progress); in a dry run: say how long that takes",
+         "limit copying to this many bytes per second to and from each broker (with --additional, also for "
+         "running reassignments); a dry run estimates the duration",
          0, 0},
         {"preserve-throttles", CLI_FLAG, AT(preserve_throttles), NULL,
-         "with --verify or --cancel: leave the throttle when nothing moves any more", 0, 0},
+         "with --verify or --cancel: keep the throttle after the last reassignment completes", 0, 0},
         CLUSTER_OPTIONS(struct reassign_options, where),
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "done; dry run: printed; --verify: completed"},
-        {CLI_FAILED, "refused, or failed for some partitions; the others were started"},
+        {CLI_OK, "success; dry run: printed; --verify: completed"},
+        {CLI_FAILED, "rejected, or failed for some partitions; the others were started"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
         {CLI_INCOMPLETE, "--verify: still in progress"},
@@ -73,9 +73,9 @@ static int choose_mode(const struct cli_verb *self, const struct reassign_option
         bool yes = true;
 
         if (o->execute && o->execute[0] && parse_bool(o->execute, &yes) < 0)
-                return cli_usage(self, "--execute takes no value but true or false");
+                return cli_usage(self, "--execute accepts only true or false");
         if ((o->status_file || o->verify) + o->cancel + (o->execute && yes) > 1)
-                return cli_usage(self, "only one of --execute, --verify and --cancel");
+                return cli_usage(self, "specify only one of --execute, --verify and --cancel");
         *ret = o->status_file || o->verify ? MODE_VERIFY
                : o->cancel                 ? MODE_CANCEL
                : o->execute && yes         ? MODE_EXECUTE
@@ -90,23 +90,23 @@ static int check_usage(const struct cli_verb *self, const struct reassign_option
         if (!o->manual_file && !o->topics_file && !o->status_file && mode != MODE_CANCEL)
                 return cli_usage(self, "Missing json file. One of the files needs to be specified");
         if (o->topics_file && (mode == MODE_VERIFY || mode == MODE_CANCEL))
-                return cli_usage(self,
-                                 "--verify and --cancel need the partitions: --manual-assignment-json-file");
+                return cli_usage(self, "--verify and --cancel require --manual-assignment-json-file");
         if ((o->topics_file != NULL) != (o->broker_list != NULL))
-                return cli_usage(self, "--topics-to-move-json-file and --broker-list belong together");
+                return cli_usage(self, "--topics-to-move-json-file and --broker-list must be used together");
         if (o->where.zookeeper && (mode == MODE_CANCEL || o->additional))
-                return cli_usage(self, "--cancel and --additional need the brokers: --bootstrap");
+                return cli_usage(self, "--cancel and --additional require --bootstrap");
         return CLI_OK;
 }
 
 static int check_throttle(const struct cli_verb *self, struct reassign *x)
 {
         if (x->o->throttle && parse_int64(x->o->throttle, 1, INT64_MAX, &x->rate) < 0)
-                return cli_usage(self, "--throttle '%s' is not a number of bytes a second", x->o->throttle);
+                return cli_usage(self, "--throttle '%s' is not a number of bytes per second", x->o->throttle);
         if (x->o->throttle && (x->mode == MODE_VERIFY || x->mode == MODE_CANCEL))
-                return cli_usage(self, "--throttle belongs to --execute; --verify and --cancel remove it");
+                return cli_usage(
+                        self, "--throttle applies to --execute; --verify and --cancel remove the throttle");
         if (x->o->preserve_throttles && x->mode != MODE_VERIFY && x->mode != MODE_CANCEL)
-                return cli_usage(self, "--preserve-throttles belongs to --verify and --cancel");
+                return cli_usage(self, "--preserve-throttles requires --verify or --cancel");
         return CLI_OK;
 }
 
@@ -123,7 +123,7 @@ static int prepare(const struct cli_verb *self, struct reassign *x)
                 status = read_files(x);
         if (status == CLI_OK && x->o->broker_list &&
             reassign_parse_brokers(&x->arena, x->o->broker_list, &x->brokers, &x->n_brokers) < 0)
-                status = cli_usage(self, "--broker-list '%s' is not of the form 0,1,2, each broker once",
+                status = cli_usage(self, "--broker-list '%s' is not of the form 0,1,2 (distinct broker IDs)",
                                    x->o->broker_list);
         if (status == CLI_OK)
                 status = cluster_open(x->c, self->name, &x->o->where);
@@ -155,10 +155,10 @@ const struct cli_verb cli_verb_reassign = {
         .synopsis =
                 "--manual-assignment-json-file FILE | --topics-to-move-json-file FILE --broker-list 0,1,2\n"
                 "       [--execute | --verify | --cancel] [OPTIONS]",
-        .summary = "give partitions other replicas",
-        .details = "Without --execute it prints the assignment to save, says how much data would be copied, "
-                   "and\n"
-                   "changes nothing. With it the move is started, not waited for: ask with --verify.",
+        .summary = "reassign partition replicas to other brokers",
+        .details = "Without --execute, prints the assignment and the amount of data to copy, and changes "
+                   "nothing.\n"
+                   "With --execute, starts the reassignment and returns; check its progress with --verify.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -14,7 +14,7 @@
 
 static int refused(struct cluster *c, int16_t error, struct wire_str message)
 {
-        (void)snprintf(c->error, sizeof(c->error), "the controller refuses: %s%s%.*s",
+        (void)snprintf(c->error, sizeof(c->error), "the controller rejected the request: %s%s%.*s",
                        kafka_error_name(error), message.len > 0 ? ": " : "", (int)MAX(message.len, 0),
                        message.len > 0 ? message.data : "");
         return -EPROTO;
@@ -74,7 +74,7 @@ static int take_results(struct cluster *c, const struct znode_partition_list *l,
                 return refused(c, res->error_code, res->error_message);
         for (size_t i = 0; i < l->n; i++) /* until its answer is found */
                 ret[i] = (struct reassign_result){.error = KAFKA_UNKNOWN_SERVER_ERROR,
-                                                  .message = "the controller did not answer for it"};
+                                                  .message = "missing from the controller's response"};
         for (int32_t i = 0; r == 0 && i < res->responses.n; i++) {
                 const struct alter_partition_reassignments_response_topic *t = &res->responses.items[i];
                 char *topic = arena_strndup(&c->arena, t->name.data, (size_t)MAX(t->name.len, 0));

@@ -227,7 +227,7 @@ static int set_throttle(struct reassign *x)
         if (!set) {
                 x->throttled = false;
                 x->rate = 0;
-                puts("Nothing is copied: no throttle is set");
+                puts("No data to copy: no throttle is set");
                 return CLI_OK;
         }
         printf("Warning: You must run --verify periodically, until the reassignment completes, to "
@@ -287,8 +287,9 @@ static void take_throttle_back(struct reassign *x)
                 r = reassign_throttle_clear(x->c, &x->list, x->m, &was);
         znode_partitions_done(&now);
         if (r < 0)
-                (void)fprintf(stderr,
-                              "stepdown reassign: the throttle may have stayed: --verify removes it\n");
+                (void)fprintf(
+                        stderr,
+                        "stepdown reassign: the throttle may still be set: run --verify to remove it\n");
 }
 
 static bool is_any_started(const struct reassign *x, const struct reassign_result *results)

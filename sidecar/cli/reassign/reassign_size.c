@@ -265,22 +265,22 @@ void reassign_size_print(const struct reassign_size *s, int64_t rate, FILE *to)
         char bytes[32], room[32], time[32];
 
         if (s->replicas == 0) {
-                (void)fprintf(to, "It copies nothing: no broker gets a replica that it does not have.\n");
+                (void)fprintf(to, "No data to copy: no broker receives a new replica.\n");
                 return;
         }
         format_bytes(s->bytes, bytes);
         if (s->unknown == s->replicas)
-                (void)fprintf(to, "It copies %zu replicas; nobody tells how large they are: %s\n",
-                              s->replicas, s->why[0] ? s->why : "no broker knows them");
+                (void)fprintf(to, "Data to copy: %zu replicas of unknown size: %s\n", s->replicas,
+                              s->why[0] ? s->why : "no broker reports them");
         else
-                (void)fprintf(to, "It copies %s%s, %zu replica%s.\n", s->unknown > 0 ? "more than " : "",
+                (void)fprintf(to, "Data to copy: %s%s, %zu replica%s.\n", s->unknown > 0 ? "more than " : "",
                               bytes, s->replicas, s->replicas == 1 ? "" : "s");
         if (s->unknown > 0 && s->unknown < s->replicas)
-                (void)fprintf(to, "Nobody tells how large %zu of them are: %s\n", s->unknown,
-                              s->why[0] ? s->why : "no broker knows them");
+                (void)fprintf(to, "The size of %zu of them is unknown: %s\n", s->unknown,
+                              s->why[0] ? s->why : "no broker reports them");
         if (rate > 0 && s->unknown < s->replicas) {
                 admin_format_ms(reassign_size_ms(s, rate), time);
-                (void)fprintf(to, "With the throttle that takes at least %s.\n", time);
+                (void)fprintf(to, "With the throttle, copying takes at least %s.\n", time);
         }
         for (size_t i = 0; i < s->n_loads; i++) {
                 const struct reassign_load *l = &s->loads[i];
@@ -289,8 +289,8 @@ void reassign_size_print(const struct reassign_size *s, int64_t rate, FILE *to)
                         continue;
                 format_bytes(l->in_bytes, bytes);
                 format_bytes(l->free_bytes, room);
-                (void)fprintf(to, "Broker %d has no room for it: it gets %s and has %s free.\n", l->broker,
-                              bytes, room);
+                (void)fprintf(to, "Broker %d lacks disk space: it would receive %s and has %s free.\n",
+                              l->broker, bytes, room);
         }
 }
 

@@ -19,77 +19,80 @@
 #define AT(member)  offsetof(struct roll_options, member)
 
 static const struct cli_option options[] = {
-        {"dry-run", CLI_FLAG, AT(dry_run), NULL, "say what would happen, and change nothing", 0, 0},
-        {"resume", CLI_FLAG, AT(resume), NULL, "go on with the roll that was killed, stopped or interrupted",
-         0, 0},
-        {"abort", CLI_FLAG, AT(abort), NULL, "end such a roll: undo its drain, bring back who is down", 0, 0},
-        {"status", CLI_FLAG, AT(status), NULL, "print how far the last roll has come", 0, 0},
-        {"brokers", CLI_STRING, AT(brokers), "ID,…", "these only (default: all that are registered)", 0, 0},
+        {"dry-run", CLI_FLAG, AT(dry_run), NULL, "print the plan; change nothing", 0, 0},
+        {"resume", CLI_FLAG, AT(resume), NULL,
+         "resume a rolling restart that was killed, stopped or interrupted", 0, 0},
+        {"abort", CLI_FLAG, AT(abort), NULL,
+         "abort the rolling restart: cancel its drain and start the stopped broker", 0, 0},
+        {"status", CLI_FLAG, AT(status), NULL, "print the progress of the last rolling restart", 0, 0},
+        {"brokers", CLI_STRING, AT(brokers), "ID,…",
+         "restart only these brokers (default: all registered brokers)", 0, 0},
         {"hosts", CLI_STRING, AT(hosts), "FILE",
-         "lines \"ID HOST\": where brokers run (default: as the cluster knows them)", 0, 0},
+         "file of \"ID HOST\" lines (default: the brokers' registered hosts)", 0, 0},
         {"host-command", CLI_STRING, AT(host_command), "TEMPLATE",
-         "reaches a host; {host} and {broker} are replaced, the command is {command} or the last argument "
-         "(default "
-         "'ssh -o BatchMode=yes {host}')",
+         "runs a command on a host; {host} and {broker} are replaced, the command is {command} or the last "
+         "argument (default 'ssh -o BatchMode=yes {host}')",
          0, 0},
-        {"restart", CLI_STRING, AT(restart), "COMMAND", "(default 'systemctl restart stepdown-broker')", 0,
-         0},
+        {"restart", CLI_STRING, AT(restart), "COMMAND",
+         "restart command (default 'systemctl restart stepdown-broker')", 0, 0},
         {"between", CLI_STRING, AT(between), "COMMAND",
-         "run while the broker is down, e.g. an upgrade: it is then stopped and started; may run twice", 0,
-         0},
-        {"stop", CLI_STRING, AT(stop), "COMMAND", "with --between (default 'systemctl stop stepdown-broker')",
-         0, 0},
-        {"start", CLI_STRING, AT(start), "COMMAND", "(default 'systemctl start stepdown-broker')", 0, 0},
+         "command to run between stopping and starting each broker, e.g. an upgrade; may run twice", 0, 0},
+        {"stop", CLI_STRING, AT(stop), "COMMAND",
+         "stop command, used with --between (default 'systemctl stop stepdown-broker')", 0, 0},
+        {"start", CLI_STRING, AT(start), "COMMAND",
+         "start command (default 'systemctl start stepdown-broker')", 0, 0},
         {"verdict", CLI_STRING, AT(verdict), "COMMAND",
-         "prints the record of the stop (default 'cat /var/lib/stepdown-broker/last-stop.json'; '': none)", 0,
-         0},
-        {"statefulset", CLI_STRING, AT(statefulset), "NAME",
-         "instead of commands: evict the pods of this StatefulSet (update strategy OnDelete) that are not up "
-         "to date",
+         "command that prints the stop record (default 'cat /var/lib/stepdown-broker/last-stop.json'; '': "
+         "none)",
          0, 0},
-        {"namespace", CLI_STRING, AT(namespace), "NAME", "(default: of this pod, or 'default')", 0, 0},
-        {"kube-server", CLI_STRING, AT(kube_server), "URL", "the API server (default: as a pod finds it)", 0,
-         0},
-        {"kube-token-file", CLI_STRING, AT(kube_token_file), "FILE", "bearer token (default: of this pod)", 0,
+        {"statefulset", CLI_STRING, AT(statefulset), "NAME",
+         "evict the outdated pods of this StatefulSet (update strategy OnDelete) instead of running commands",
+         0, 0},
+        {"namespace", CLI_STRING, AT(namespace), "NAME",
+         "Kubernetes namespace (default: this pod's, or 'default')", 0, 0},
+        {"kube-server", CLI_STRING, AT(kube_server), "URL",
+         "Kubernetes API server (default: the in-cluster address)", 0, 0},
+        {"kube-token-file", CLI_STRING, AT(kube_token_file), "FILE", "bearer token (default: this pod's)", 0,
          0},
         {"kube-ca-file", CLI_STRING, AT(kube_ca_file), "FILE",
-         "certificate authority of the API server (default: of this pod)", 0, 0},
-        {"delete", CLI_FLAG, AT(delete), NULL, "delete pods instead: no disruption budget is asked", 0, 0},
-        {"all-pods", CLI_FLAG, AT(all_pods), NULL, "those that are up to date, too", 0, 0},
+         "CA certificate of the API server (default: this pod's)", 0, 0},
+        {"delete", CLI_FLAG, AT(delete), NULL,
+         "delete pods instead of evicting them, bypassing the disruption budget", 0, 0},
+        {"all-pods", CLI_FLAG, AT(all_pods), NULL, "also restart pods that are up to date", 0, 0},
         {"max-unavailable", CLI_INT32, AT(max_unavailable), "N",
-         "brokers away at once, where no partition suffers by it (default 1)", 1, ROLL_BROKERS_MAX},
-        {"deadline", CLI_DURATION_MS, AT(deadline_ms), "TIME", "limit of each drain (default 25min)", 0, 0},
+         "brokers to restart concurrently, if that is safe for every partition (default 1)", 1,
+         ROLL_BROKERS_MAX},
+        {"deadline", CLI_DURATION_MS, AT(deadline_ms), "TIME", "timeout per drain (default 25min)", 0, 0},
         {"return-timeout", CLI_DURATION_MS, AT(return_ms), "TIME",
-         "until a host is reached again to start its broker, and until that one is registered (default "
-         "15min)",
-         0, 0},
+         "timeout for reaching a host to start its broker, and for the broker to register (default 15min)", 0,
+         0},
         {"heal-timeout", CLI_DURATION_MS, AT(heal_ms), "TIME",
-         "without progress, until all is in sync (default 10min)", 0, 0},
-        {"command-timeout", CLI_DURATION_MS, AT(command_ms), "TIME", "limit of each command (default 45min)",
-         0, 0},
-        {"pause", CLI_DURATION_MS, AT(pause_ms), "TIME", "between two brokers (default 0)", 0, 0},
+         "how long to wait without progress for replicas to be in sync (default 10min)", 0, 0},
+        {"command-timeout", CLI_DURATION_MS, AT(command_ms), "TIME", "timeout per command (default 45min)", 0,
+         0},
+        {"pause", CLI_DURATION_MS, AT(pause_ms), "TIME", "pause between brokers (default 0)", 0, 0},
         {"refuse-rf1", CLI_FLAG, AT(refuse_rf1), NULL,
-         "partitions with one replica, which are away while it restarts, are a reason to stop", 0, 0},
+         "stop if a restart would take single-replica partitions offline", 0, 0},
         {"degraded", CLI_FLAG, AT(degraded), NULL,
-         "partitions that are not in sync when it begins are none, as long as no more come to them", 0, 0},
-        {"reason", CLI_STRING, AT(reason), "TEXT", "why; kept in the record of each drain", 0, 0},
+         "tolerate partitions that are under-replicated at the start, but no additional ones", 0, 0},
+        {"reason", CLI_STRING, AT(reason), "TEXT", "reason to store in each drain record", 0, 0},
         {"state", CLI_STRING, AT(state), "FILE", "(default ~/.local/state/stepdown/roll.json)", 0, 0},
         {"config", CLI_STRING, AT(config), "FILE",
-         "where endpoints and token come from (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
+         "configuration file with the endpoints and token (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
         {"endpoints", CLI_STRING, AT(endpoints), "URL,…", "admin listeners (default: $STEPDOWN_ENDPOINTS)", 0,
          0},
-        {"json", CLI_FLAG, AT(json), NULL, "an object a line", 0, 0},
+        {"json", CLI_FLAG, AT(json), NULL, "print one JSON object per line", 0, 0},
 };
 
 static const char *const not_kept[] = {"dry-run", "resume", "abort", "status", "state", "json", NULL};
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "all brokers were restarted and are in sync; --abort: ended"},
+        {CLI_OK, "all brokers were restarted and are in sync; --abort: aborted"},
         {CLI_FAILED, ""},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "interrupted; --dry-run: not now, but waiting helps"},
-        {CLI_RISK, "stopped at a sign of harm; --resume goes on"},
+        {CLI_INCOMPLETE, "interrupted; --dry-run: not safe yet, retry later"},
+        {CLI_RISK, "stopped because continuing is unsafe; fix the cause, then use --resume"},
         {0, NULL},
 };
 
@@ -127,7 +130,7 @@ static int read_state(const char *path, struct roll_record *ret)
 
 static const char *why_no_state(int r)
 {
-        return r == -EBADMSG ? "that is no record of a roll; --state names another file"
+        return r == -EBADMSG ? "not a rolling restart state file; choose another file with --state"
                              : strerrordesc_np(-r);
 }
 
@@ -155,9 +158,9 @@ static int check_usage(const struct cli_verb *self, const struct roll_options *o
         struct command_words words;
 
         if (o->dry_run + o->resume + o->abort + o->status > 1)
-                return cli_usage(self, "only one of --dry-run, --resume, --abort, --status");
+                return cli_usage(self, "specify only one of --dry-run, --resume, --abort, --status");
         if (command_split(o->host_command, &place, &words) < 0)
-                return cli_usage(self, "--host-command '%s': a program and its arguments are wanted",
+                return cli_usage(self, "--host-command '%s': expected a program and its arguments",
                                  o->host_command);
         command_words_done(&words);
         return CLI_OK;
@@ -175,8 +178,8 @@ static int check_same(const struct cli_verb *self, const json_t *kept, const str
 
                 if (settled[i].now && (!then || strcmp(then, settled[i].now) != 0))
                         return cli_usage(self,
-                                         "--%s cannot change on the way: end this roll with --abort, and "
-                                         "begin another",
+                                         "--%s cannot change during a rolling restart: use --abort, then "
+                                         "start a new one",
                                          settled[i].name);
         }
         return CLI_OK;
@@ -202,7 +205,7 @@ static int do_status(const struct roll_options *o, const char *path)
 
         if (r < 0) {
                 (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
-                              r == -ENOENT ? "there was no roll" : why_no_state(r));
+                              r == -ENOENT ? "no rolling restart is recorded" : why_no_state(r));
                 return CLI_FAILED;
         }
         roll_show_record(record, o->json);
@@ -254,7 +257,7 @@ static int do_new(const struct cli_verb *self, const struct roll_options *o, con
                 roll_record_done(record);
         if (open || (r < 0 && r != -ENOENT)) {
                 (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
-                              open ? "that roll has not ended: --resume goes on with it, --abort ends it"
+                              open ? "a rolling restart is unfinished: use --resume or --abort"
                                    : why_no_state(r));
                 return CLI_FAILED;
         }
@@ -271,7 +274,7 @@ static int do_again(const struct cli_verb *self, int argc, char **argv, struct r
 
         if (r < 0) {
                 (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
-                              r == -ENOENT ? "there is no roll to go on with" : why_no_state(r));
+                              r == -ENOENT ? "no rolling restart is in progress" : why_no_state(r));
                 return CLI_FAILED;
         }
         if (record->roll.state == ROLL_COMPLETE) { /* a caller that goes on until it succeeds is done */
@@ -307,8 +310,8 @@ static int run_locked(const struct cli_verb *self, int argc, char **argv, struct
         if (!record || (lock < 0 && !o->dry_run)) {
                 (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
                               !record                ? "out of memory"
-                              : lock == -EWOULDBLOCK ? "another stepdown roll works on it"
-                              : lock == -ENOENT      ? "there is no such folder; --state names another file"
+                              : lock == -EWOULDBLOCK ? "locked by another stepdown roll process"
+                              : lock == -ENOENT      ? "no such directory; choose another file with --state"
                                                      : strerrordesc_np(-lock));
                 return CLI_FAILED;
         }
@@ -343,14 +346,14 @@ const struct cli_verb cli_verb_roll = {
         .name = "roll",
         .synopsis = "[--dry-run | --resume | --abort | --status] [--host-command TEMPLATE] [--between "
                     "COMMAND] [OPTIONS]",
-        .summary = "restart or upgrade the brokers one after the other, and stop at the first sign of harm",
-        .details = "Each broker is checked, drained, restarted and waited for until all its replicas are in "
-                   "sync; the\n"
-                   "active controller comes last. Where something else goes wrong nobody is taken down until "
-                   "it has\n"
-                   "gone away; if it does not, the roll ends with nobody left down. Killed at any point it "
-                   "goes on with\n"
-                   "--resume. Ctrl-C ends it in good order.",
+        .summary = "perform a rolling restart or upgrade, stopping if it becomes unsafe",
+        .details = "Checks, drains and restarts each broker, then waits until its replicas are in sync. The "
+                   "active\n"
+                   "controller restarts last. Any other failure in the cluster pauses the rolling restart; "
+                   "if it\n"
+                   "persists, the command starts the brokers that it stopped and exits. Ctrl-C stops it "
+                   "gracefully.\n"
+                   "Use --resume after any interruption.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

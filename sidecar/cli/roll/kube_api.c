@@ -49,9 +49,7 @@ static int find_server(struct kube_target *t, const char *server, char error[400
         const char *host = getenv("KUBERNETES_SERVICE_HOST"), *port = getenv("KUBERNETES_SERVICE_PORT");
 
         if (!server && (!host || !port)) {
-                (void)snprintf(
-                        error, 400,
-                        "this is no pod: say where the API server is, --kube-server https://host:port");
+                (void)snprintf(error, 400, "not running in a pod: set --kube-server https://host:port");
                 return -EINVAL;
         }
         if (server)
@@ -82,7 +80,7 @@ int kube_target_init(struct kube_target *t, const char *server, const char *name
                 (void)snprintf(t->namespace, sizeof(t->namespace), "%s", namespace);
         (void)snprintf(t->set, sizeof(t->set), "%s", set);
         if (!is_name(t->namespace, 63) || !is_name(t->set, 253)) {
-                (void)snprintf(error, 400, "'%.63s/%.253s' is not the name of a StatefulSet in its namespace",
+                (void)snprintf(error, 400, "'%.63s/%.253s' is not a valid namespace and StatefulSet name",
                                t->namespace, t->set);
                 return -EINVAL;
         }
@@ -259,8 +257,8 @@ static void on_reply(const struct http_reply *r, void *userdata)
 
         c->call = NULL;
         if (r->error < 0)
-                (void)snprintf(reply.message, sizeof(reply.message), "the API server does not answer: %.200s",
-                               r->detail);
+                (void)snprintf(reply.message, sizeof(reply.message),
+                               "the API server is not responding: %.200s", r->detail);
         else
                 text_copy(reply.message, sizeof(reply.message), message ? message : "");
         if (r->status >= 400 && !reply.message[0])
@@ -416,6 +414,7 @@ int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct
                 json_decref(body);
         }
         if (r < 0)
-                (void)snprintf(error, 400, "%.100s: the answer is no StatefulSet with its pods", t->server);
+                (void)snprintf(error, 400, "%.100s: the response is not a valid StatefulSet or pod list",
+                               t->server);
         return r;
 }

@@ -66,11 +66,11 @@ int roll_forecast_parse(const json_t *body, bool refuse_single, struct roll_fore
         };
         if (json_is_false(json_object_get(body, "zookeeper_available"))) {
                 ret->result = ROLL_NOT_YET;
-                (void)snprintf(ret->why, sizeof(ret->why), "ZooKeeper does not answer the controller");
+                (void)snprintf(ret->why, sizeof(ret->why), "the controller cannot reach ZooKeeper");
         } else if (refuse_single && ret->single > 0) {
                 ret->result = ROLL_HARM;
                 (void)snprintf(ret->why, sizeof(ret->why),
-                               "%" PRId32 " partitions have their only replica there", ret->single);
+                               "%" PRId32 " partitions have their only replica on this broker", ret->single);
         } else if (strcmp(admin_text(budget, "why"), "too_short") == 0) {
                 ret->result = ROLL_HARM;
                 (void)snprintf(ret->why, sizeof(ret->why),

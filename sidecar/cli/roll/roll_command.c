@@ -349,7 +349,7 @@ void command_describe(int status, const char *output, char *out, size_t size)
         last_line(output, line, sizeof(line));
         if (status < 0)
                 (void)snprintf(out, size, "%s%s%s",
-                               status == -ETIMEDOUT ? "it took too long" : strerrordesc_np(-status),
+                               status == -ETIMEDOUT ? "timed out" : strerrordesc_np(-status),
                                line[0] ? ": " : "", line);
         else
                 (void)snprintf(out, size, "exit status %d%s%s", status, line[0] ? ": " : "", line);

@@ -111,7 +111,8 @@ static void say_no_verdict(const struct host_job *j, int status, const char *out
         char why[400], text[500];
 
         command_describe(status, output, why, sizeof(why));
-        (void)snprintf(text, sizeof(text), "how its stop went is not known, --verdict fails: %s", why);
+        (void)snprintf(text, sizeof(text),
+                       "the result of the stop is unknown: the --verdict command failed: %s", why);
         ev->say(j->id, text, ev->userdata);
 }
 

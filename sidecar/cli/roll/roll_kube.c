@@ -94,7 +94,7 @@ static void on_set(struct pod_job *j, const struct kube_reply *r)
         struct kube_set set;
 
         if (r->status != 200 || !r->body || kube_parse_set(r->body, &set) < 0) {
-                say(j, r->message[0] ? r->message : "the API server's answer is no StatefulSet");
+                say(j, r->message[0] ? r->message : "the API server's response is not a StatefulSet");
                 again(j, ASK_SET, POLL_MS);
                 return;
         }
@@ -115,7 +115,7 @@ static void judge_new(struct pod_job *j, const struct kube_pod *pod)
                 j->stuck_ms = j->stuck_ms > 0 ? j->stuck_ms : clock_mono_ms();
                 say(j, pod->stuck);
                 if (clock_mono_ms() - j->stuck_ms >= STUCK_MS)
-                        end(j, ROLL_HARM, "the new pod does not start: %s", pod->stuck);
+                        end(j, ROLL_HARM, "the new pod fails to start: %s", pod->stuck);
                 else
                         again(j, ASK_POD, POLL_MS);
         } else if (pod->running) {
@@ -132,7 +132,7 @@ static void on_pod(struct pod_job *j, const struct kube_reply *r)
         if (r->status == 404) { /* between two lives */
                 again(j, ASK_POD, POLL_MS);
         } else if (r->status != 200 || !r->body || kube_parse_pod(r->body, &pod) < 0) {
-                say(j, r->message[0] ? r->message : "the API server's answer is no pod");
+                say(j, r->message[0] ? r->message : "the API server's response is not a pod");
                 again(j, ASK_POD, POLL_MS);
         } else if (pod.leaving) {
                 memcpy(j->victim, pod.uid, sizeof(j->victim)); /* by us before, or by somebody else */
@@ -164,7 +164,7 @@ static void on_evicted(struct pod_job *j, const struct kube_reply *r)
                 j->old_api = true;
                 again(j, EVICT, 0);
         } else if (r->status == 401 || r->status == 403 || r->status == 400) {
-                end(j, ROLL_HARM, "the API server refuses: %s", r->message);
+                end(j, ROLL_HARM, "the API server rejected the request: %s", r->message);
         } else {
                 say(j,
                     r->message); /* 429: the disruption budget, or an eviction gate, says how long it takes */
@@ -225,7 +225,7 @@ static int on_timer(struct loop *l, void *userdata)
         (void)l;
         j->call = kube_call_free(j->call);
         if (!j->over && clock_mono_ms() >= j->deadline_ms)
-                end(j, ROLL_FAILED, "%s", "it took too long");
+                end(j, ROLL_FAILED, "%s", "timed out");
         if (j->over) {
                 list_remove(&j->node); /* done() may begin another one */
                 ev->done(j->id, j->job, j->result, j->text, ev->userdata);

@@ -87,7 +87,7 @@ static int look(struct planning *p, const struct sidecar_config *config)
         if (r < 0)
                 return refuse(CLI_FAILED, "%s", strerrordesc_np(-r));
         if (!p->look.answered)
-                return refuse(CLI_UNAVAILABLE, "no answer from a controller (last: %s)",
+                return refuse(CLI_UNAVAILABLE, "no response from a controller (last: %s)",
                               roll_watch_trouble(p->watch));
         return CLI_OK;
 }
@@ -106,9 +106,9 @@ static int add(struct planning *p, const char *id_text, const char *host, const 
         int32_t id;
 
         if (parse_int32(id_text, 0, INT32_MAX, &id) < 0)
-                return refuse(CLI_USAGE, "%s: '%s' is not a broker's id", where, id_text);
+                return refuse(CLI_USAGE, "%s: '%s' is not a broker ID", where, id_text);
         if (ids_contain(p->ids, p->n, id))
-                return refuse(CLI_USAGE, "%s: broker %" PRId32 " is named twice", where, id);
+                return refuse(CLI_USAGE, "%s: broker %" PRId32 " is listed twice", where, id);
         if (p->n == ROLL_BROKERS_MAX)
                 return refuse(CLI_USAGE, "%s: more than %d brokers", where, ROLL_BROKERS_MAX);
         text_copy(p->hosts[p->n], sizeof(p->hosts[0]), host);
@@ -142,7 +142,7 @@ static int read_hosts(struct planning *p)
                         continue;
                 host = strtok_r(NULL, " \t\r", &save);
                 if (!host || strtok_r(NULL, " \t\r", &save))
-                        return refuse(CLI_USAGE, "%s: a broker's id and its host are wanted", where);
+                        return refuse(CLI_USAGE, "%s: expected a broker ID and a host", where);
                 r = add(p, id, host, where);
                 if (r != CLI_OK)
                         return r;
@@ -173,7 +173,7 @@ static int read_brokers(struct planning *p)
                                 memcpy(p->hosts[p->n - 1], hosts + (size_t)i * sizeof(p->hosts[0]),
                                        sizeof(p->hosts[0]));
         }
-        return p->n > 0 ? CLI_OK : refuse(CLI_USAGE, "--brokers names none");
+        return p->n > 0 ? CLI_OK : refuse(CLI_USAGE, "--brokers is empty");
 }
 
 /* A pod that needs a restart but is not part of the roll; NULL: none. */
@@ -209,7 +209,7 @@ static int check_coverage(const struct planning *p, const struct kube_set *set, 
                               p->n, skipped->name);
         if (p->n > 0)
                 return CLI_OK;
-        return refuse(CLI_OK, "all pods have revision %s already; --all-pods restarts them all the same",
+        return refuse(CLI_OK, "all pods already have revision %s; use --all-pods to restart them anyway",
                       set->revision);
 }
 
@@ -229,9 +229,8 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                         continue; /* a broker outside this StatefulSet */
                 if (k == n_pods)
                         return refuse(CLI_FAILED,
-                                      "broker %" PRId32
-                                      " is at '%s', which is no pod of %s: say which one in a file for "
-                                      "--hosts, \"ID POD\"",
+                                      "broker %" PRId32 " is at '%s', which is not a pod of %s: list \"ID "
+                                      "POD\" lines in a --hosts file",
                                       p->ids[i], host, p->o->statefulset);
                 host = roll_watch_host(p->watch, p->ids[i]);
                 if (kube_pod_is_foreign_host(&pods[k], host))
@@ -282,9 +281,8 @@ static int choose_pods(struct planning *p)
                 return r;
         if (!set.on_delete)
                 return refuse(CLI_FAILED,
-                              "the update strategy of %s is not OnDelete: Kubernetes replaces its pods by "
-                              "itself. Change "
-                              "spec.updateStrategy.type first, then the template",
+                              "the update strategy of %s is not OnDelete: Kubernetes replaces its pods "
+                              "automatically. Change spec.updateStrategy.type first, then the template",
                               p->o->statefulset);
         return match_pods(p, &set, pods, n);
 }
@@ -303,8 +301,8 @@ static int move_hosts(const struct roll_options *o, struct roll_record *record)
                 struct roll_note *note = roll_record_note(record, p->ids[i]);
 
                 if (!command_host_is_sane(p->hosts[i]))
-                        r = refuse(CLI_USAGE, "broker %" PRId32 ": '%s' cannot be the name of a host",
-                                   p->ids[i], p->hosts[i]);
+                        r = refuse(CLI_USAGE, "broker %" PRId32 ": '%s' is not a valid host name", p->ids[i],
+                                   p->hosts[i]);
                 else if (note)
                         memcpy(note->host, p->hosts[i], sizeof(note->host));
         }
@@ -403,10 +401,9 @@ static int place(const struct planning *p, struct roll_record *record)
                 if (note->host[0] == '\0')
                         return refuse(CLI_FAILED,
                                       "broker %" PRId32
-                                      " is not registered, so nobody knows its host: name it in a "
-                                      "file for --hosts",
+                                      " is not registered, so its host is unknown: list it in a --hosts file",
                                       id);
-                return refuse(CLI_FAILED, "broker %" PRId32 ": '%s' cannot be the name of a host", id,
+                return refuse(CLI_FAILED, "broker %" PRId32 ": '%s' is not a valid host name", id,
                               note->host);
         }
         return CLI_OK;
@@ -424,8 +421,7 @@ static int find_absent(struct planning *p, const struct roll_record *record)
                 return CLI_OK;
         body = get(p, "/v1/partitions?filter=under-replicated");
         if (!body)
-                return refuse(CLI_UNAVAILABLE, "which partitions are not in sync, nobody says: %s",
-                              p->message);
+                return refuse(CLI_UNAVAILABLE, "cannot list under-replicated partitions: %s", p->message);
         json_array_foreach(json_object_get(body, "partition_list"), i, item)
                 json_array_foreach(json_object_get(item, "replicas"), k, id)
         {
@@ -441,9 +437,8 @@ static int find_absent(struct planning *p, const struct roll_record *record)
         if (absent == ROLL_UNKNOWN)
                 return CLI_OK; /* they catch up: that is waited for */
         return refuse(CLI_RISK,
-                      "broker %" PRId64 " is down and not part of this roll, and %" PRId64
-                      " partitions have a replica on "
-                      "it: bring it back, name it among --brokers, or say --degraded",
+                      "broker %" PRId64 " is down and not part of this rolling restart, and %" PRId64
+                      " partitions have a replica on it: start it, add it to --brokers, or use --degraded",
                       absent, n);
 }
 
@@ -498,10 +493,11 @@ static void print_forecast(const struct roll_broker *b, const char *host, const 
                 printf("%" PRId32 " leadership%s to move, about %s%s\n", f->leaders,
                        f->leaders == 1 ? "" : "s", time, b->now.controller ? "; the controller: last" : "");
         if (f->single > 0 && !b->was_down)
-                printf("        %" PRId32 " partition%s no other replica: away while it restarts\n",
+                printf("        %" PRId32 " partition%s no other replica: offline during the restart\n",
                        f->single, f->single == 1 ? " has" : "s have");
         if (f->never > 0)
-                printf("        %" PRId32 " partition%s too few replicas: acks=all is rejected meanwhile\n",
+                printf("        %" PRId32
+                       " partition%s too few replicas: acks=all is rejected during the restart\n",
                        f->never, f->never == 1 ? " has" : "s have");
         if (f->why[0])
                 printf("        %s: %s\n", f->result == ROLL_HARM ? "harm" : "not now", f->why);
@@ -535,7 +531,7 @@ static int forecast(struct planning *p, const struct roll_broker *b, struct roll
         body = get(p, path);
         r = body ? roll_forecast_parse(body, p->o->refuse_rf1, ret) : -EIO;
         json_decref(body);
-        return r < 0 ? refuse(CLI_UNAVAILABLE, "no forecast for broker %" PRId32 ": %s", b->id, p->message)
+        return r < 0 ? refuse(CLI_UNAVAILABLE, "cannot check broker %" PRId32 ": %s", b->id, p->message)
                      : CLI_OK;
 }
 
@@ -547,7 +543,7 @@ static int show(struct planning *p, struct roll_record *record)
         char time[32];
 
         if (!p->o->json)
-                printf("this would restart, one after the other:\n");
+                printf("this would restart, in this order:\n");
         for (int32_t i = 0; i < record->roll.n; i++) {
                 const struct roll_broker *b = &record->roll.brokers[i];
                 struct roll_forecast f;
@@ -576,9 +572,10 @@ static int show(struct planning *p, struct roll_record *record)
         }
         json_decref(list);
         admin_format_ms(total_ms, time);
-        printf("all drains together: about %s, and each broker's restart and catching up\n", time);
+        printf("total drain time: about %s, plus each broker's restart and catch-up\n", time);
         if (p->look.under_replicated > 0)
-                printf("%" PRId32 " partitions are not in sync now: that is waited for\n",
+                printf("%" PRId32
+                       " partitions are under-replicated: the rolling restart would wait for them\n",
                        p->look.under_replicated);
         return status;
 }

@@ -43,8 +43,8 @@ static void on_end(int status, const char *output, void *userdata)
         if (is_unreached(status)) {
                 command_describe(status, output, why, sizeof(why));
                 (void)fprintf(stderr,
-                              "stepdown roll: the host of broker %" PRId32
-                              ", '%s', is not reached by --host-command: %s\n",
+                              "stepdown roll: --host-command cannot reach the host of broker %" PRId32
+                              ", '%s': %s\n",
                               all->record->roll.brokers[t->at].id, all->record->notes[t->at].host, why);
                 all->status = CLI_FAILED;
         }

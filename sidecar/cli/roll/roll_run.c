@@ -120,20 +120,20 @@ static char *detail_of(struct run *run, int32_t id)
 static const char *phase_text(const struct run *run, const struct roll_broker *b, enum roll_phase from)
 {
         static const char *const texts[N_ROLL_PHASES] = {
-                [ROLL_DRAINING] = "hands over its leadership",
-                [ROLL_RESTARTING] = "drained; restarts",
-                [ROLL_STOPPING] = "drained; stops",
-                [ROLL_CHANGING] = "is down; the command between runs",
+                [ROLL_DRAINING] = "transferring leadership",
+                [ROLL_RESTARTING] = "drained; restarting",
+                [ROLL_STOPPING] = "drained; stopping",
+                [ROLL_CHANGING] = "stopped; running the --between command",
                 [ROLL_STARTING] = "starts",
-                [ROLL_RETURNING] = "started; catches up",
+                [ROLL_RETURNING] = "started; catching up",
         };
 
         if (b->phase == ROLL_WAITING && from == ROLL_DRAINING)
-                return b->now.registered ? "goes on serving" : "went away by itself";
+                return b->now.registered ? "continues to serve" : "went offline unexpectedly";
         if (b->phase == ROLL_WAITING)
-                return "is back as it was";
+                return "is back in service";
         if (b->phase == ROLL_DRAINING && run->record->roll.state == ROLL_ENDING)
-                return "was not stopped, and is taken into duty again";
+                return "was not stopped; returning it to service";
         return texts[b->phase];
 }
 
@@ -169,7 +169,7 @@ static void tell_trouble(struct run *run)
                 (void)snprintf(line, sizeof(line), "%s (%.200s)", text, roll_watch_trouble(run->watch));
         else
                 (void)snprintf(line, sizeof(line), "%s%s",
-                               roll->trouble == ROLL_NO_TROUBLE ? "" : "nobody is taken down: ", text);
+                               roll->trouble == ROLL_NO_TROUBLE ? "" : "restarts are paused: ", text);
         tell(run, ROLL_UNKNOWN, line);
 }
 
@@ -267,7 +267,8 @@ static void on_forecast(const json_t *body, const char *message, void *userdata)
         int32_t id = run->checked;
 
         if (!body || roll_forecast_parse(body, run->setup->options->refuse_rf1, &f) < 0)
-                (void)snprintf(f.why, sizeof(f.why), "%.300s", body ? "the forecast is none" : message);
+                (void)snprintf(f.why, sizeof(f.why), "%.300s",
+                               body ? "invalid response to the safety check" : message);
         else
                 roll_find(&run->record->roll, id)->single = f.single;
         if (!put_detail(run, id, f.why))
@@ -306,7 +307,7 @@ static void obey(struct run *run, const struct roll_order *o)
 
         if (r < 0 && run->record->roll.state == ROLL_GOING) {
                 tell(run, ROLL_UNKNOWN,
-                     "the state file cannot be written: the roll could not be taken up again");
+                     "cannot write the state file: the rolling restart would not be resumable");
                 roll_end(&run->record->roll, ROLL_INTERRUPTED, ROLL_UNKNOWN, clock_mono_ms());
                 r = -ECANCELED;
         } else {
@@ -384,8 +385,8 @@ static void on_signal(int signo, void *userdata)
         roll_end(&run->record->roll, ROLL_INTERRUPTED, ROLL_UNKNOWN, clock_mono_ms());
         run->told_trouble = ROLL_INTERRUPTED;
         tell(run, ROLL_UNKNOWN,
-             "interrupted: no other broker is taken down, and who is down comes back; "
-             "once more to leave at once");
+             "interrupted: starting the stopped brokers and stopping no others; interrupt again to exit "
+             "immediately");
         look_anew(run);
 }
 
@@ -403,8 +404,7 @@ static void wait_for_leftovers(struct run *run)
 
                 if (fd >= 0) {
                         (void)snprintf(text, sizeof(text),
-                                       "a command of before still runs (process %" PRId64
-                                       "): it is waited for",
+                                       "waiting for a command from the previous run (process %" PRId64 ")",
                                        n->running.pid);
                         tell(run, run->record->roll.brokers[i].id, text);
                         while (poll(&p, 1, -1) < 0 && errno == EINTR)

@@ -19,19 +19,19 @@ static const struct {
         const char *text;
         bool who, count;
 } troubles[N_ROLL_TROUBLES] = {
-        [ROLL_NO_TROUBLE] = {"all is well", false, false},
-        [ROLL_NO_CONTROLLER] = {"no controller answers", false, false},
-        [ROLL_BROKER_GONE] = {"is gone, and not by this roll", true, false},
-        [ROLL_OTHER_DRAIN] = {"is being drained by somebody else", true, false},
+        [ROLL_NO_TROUBLE] = {"the cluster is healthy", false, false},
+        [ROLL_NO_CONTROLLER] = {"no controller is responding", false, false},
+        [ROLL_BROKER_GONE] = {"went offline outside this rolling restart", true, false},
+        [ROLL_OTHER_DRAIN] = {"is being drained by another client", true, false},
         [ROLL_OFFLINE] = {"have no leader", false, true},
         [ROLL_UNDER_REPLICATED] = {"are not in sync", false, true},
-        [ROLL_UNSAFE] = {"cannot be stopped without harm", true, false},
-        [ROLL_DRAIN_FAILED] = {"could not hand over its leadership", true, false},
-        [ROLL_COMMAND_FAILED] = {"could not be stopped and started: the command failed", true, false},
+        [ROLL_UNSAFE] = {"cannot be stopped safely", true, false},
+        [ROLL_DRAIN_FAILED] = {"could not transfer its leadership", true, false},
+        [ROLL_COMMAND_FAILED] = {"could not be restarted: the command failed", true, false},
         [ROLL_UNCLEAN_STOP] = {"was not stopped cleanly", true, false},
-        [ROLL_NOT_BACK] = {"does not come back", true, false},
-        [ROLL_NOT_RESTARTED] = {"was not restarted by the command that should have", true, false},
-        [ROLL_BEHIND] = {"is back, and does not get in sync", true, false},
+        [ROLL_NOT_BACK] = {"did not rejoin the cluster", true, false},
+        [ROLL_NOT_RESTARTED] = {"was not restarted by the restart command", true, false},
+        [ROLL_BEHIND] = {"is online, but its replicas are not catching up", true, false},
         [ROLL_INTERRUPTED] = {"interrupted", false, false},
 };
 
@@ -66,7 +66,7 @@ void roll_describe_broker(const struct roll_broker *b, const struct roll_note *n
 
         out[0] = '\0';
         if (b->elsewhere) {
-                append(out, size, "restarted by somebody else since the roll began");
+                append(out, size, "restarted externally since the rolling restart began");
                 return;
         }
         if (n->drain_ms >= 0) {
@@ -132,11 +132,11 @@ static void draw(struct roll_show *s, const struct roll_record *r)
 
         all = count_phase(roll, ROLL_WAITING, ROLL_DONE) + ROWS_BESIDE <= w.ws_row;
         admin_format_ms(clock_real_ms() - r->started_real_ms, time);
-        (void)snprintf(line, sizeof(line),
-                       "rolling restart: %" PRId32 " done, %" PRId32 " under way, %" PRId32 " to go, for %s",
-                       count_phase(roll, ROLL_DONE, ROLL_DONE),
-                       count_phase(roll, ROLL_DRAINING, ROLL_RETURNING),
-                       count_phase(roll, ROLL_WAITING, ROLL_WAITING), time);
+        (void)snprintf(
+                line, sizeof(line),
+                "rolling restart: %" PRId32 " done, %" PRId32 " in progress, %" PRId32 " pending, elapsed %s",
+                count_phase(roll, ROLL_DONE, ROLL_DONE), count_phase(roll, ROLL_DRAINING, ROLL_RETURNING),
+                count_phase(roll, ROLL_WAITING, ROLL_WAITING), time);
         put_line(s, w.ws_col, line);
         for (int32_t i = 0; i < roll->n; i++) {
                 const struct roll_broker *b = &roll->brokers[i];

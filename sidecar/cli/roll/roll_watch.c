@@ -134,7 +134,7 @@ static json_t *parse_reply(struct roll_watch *w, const struct http_reply *r)
         else {
                 api_parse_refusal(r->body, r->body_len, code, message);
                 (void)snprintf(w->trouble, sizeof(w->trouble), "%.150s: HTTP %d %.200s", r->url, r->status,
-                               r->status == 200 ? "with no such answer" : message);
+                               r->status == 200 ? "with an unexpected response" : message);
         }
         return NULL;
 }

@@ -28,17 +28,17 @@ struct partitions_options {
 #define AT(m) offsetof(struct partitions_options, m)
 
 static const struct cli_option options[] = {
-        {"topic", CLI_STRING, AT(topic), "TOPIC", "the topic, where it is not the argument", 0, 0},
+        {"topic", CLI_STRING, AT(topic), "TOPIC", "the topic, if not given as an argument", 0, 0},
         {"partition", CLI_INT32, AT(add), "N", "how many partitions to add (required)", 1, 1000000},
         {"partitions", CLI_INT32, AT(add), "N", NULL, 1, 1000000},
         {"replica-assignment-list", CLI_STRING, AT(assignment), "1:2,2:3",
-         "broker ids of each new partition's replicas, the preferred leader first", 0, 0},
+         "broker IDs of each new partition's replicas, the preferred leader first", 0, 0},
         CLUSTER_OPTIONS(struct partitions_options, where),
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "done; with --zookeeper: written, the controller follows"},
-        {CLI_FAILED, "the cluster refused; the reason is on standard error"},
+        {CLI_OK, "success; with --zookeeper: written for the controller to apply"},
+        {CLI_FAILED, "the cluster rejected the request; see standard error"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
         {0, NULL},
@@ -118,7 +118,7 @@ static int place(struct cluster *c, const struct partitions_options *o, const st
         int r;
 
         if (!zero || zero->replica_nodes.n <= 0) {
-                (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "nobody knows the replicas of [%s,0] now",
+                (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "the replicas of [%s,0] are not known yet; retry",
                                o->topic);
                 return -EINVAL;
         }
@@ -244,7 +244,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (!cli_begin(self, argc, argv, &o, &n, &r))
                 return r;
         if (n < 1 || strcmp(argv[1], "add") != 0)
-                return cli_usage(self, "say add");
+                return cli_usage(self, "specify the action: add");
         if (n == 2 && !o.topic)
                 o.topic = argv[2];
         else if (n > 1)
@@ -254,7 +254,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                         stderr,
                         "*** Adding partitions changes which partition a key goes to: use this only when "
                         "the topic's data has no keys. ***\n");
-                return cli_usage(self, "add needs a topic and --partition");
+                return cli_usage(self, "add requires a topic and --partition");
         }
         r = cluster_open(&c, self->name, &o.where);
         return r != CLI_OK ? r : add(&c, &o);
@@ -264,8 +264,9 @@ const struct cli_verb cli_verb_partitions = {
         .name = "partitions",
         .synopsis = "add [TOPIC] --partition N [--replica-assignment-list 1:2,2:3] [OPTIONS]",
         .summary = "add partitions to a topic",
-        .details = "Only for topics whose data has no keys: the partition that a key goes to changes.\n"
-                   "The new partitions have as many replicas as partition 0.",
+        .details = "Use only for topics without keyed records: adding partitions changes the "
+                   "key-to-partition mapping.\n"
+                   "The new partitions have the replication factor of partition 0.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -29,16 +29,16 @@ static const struct cli_option options[] = {
         {"path-to-json-file", CLI_STRING, AT(file), "FILE",
          "the partitions, as {\"partitions\":[{\"topic\":\"t\",\"partition\":0}]} (default: all)", 0, 0},
         {"topic", CLI_STRING, AT(topic), "TOPIC", "all partitions of one topic", 0, 0},
-        {"partition", CLI_INT32, AT(partition), "P", "with --topic: one partition of it", 0, INT32_MAX},
+        {"partition", CLI_INT32, AT(partition), "P", "with --topic: only this partition", 0, INT32_MAX},
         CLUSTER_OPTIONS(struct election_options, where),
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "done; with --zookeeper: handed to the controller"},
-        {CLI_FAILED, "refused, or a partition does not exist; the others were done"},
+        {CLI_OK, "success; with --zookeeper: submitted to the controller"},
+        {CLI_FAILED, "rejected, or a partition does not exist; the others were processed"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "a preferred replica is not in sync: run it again when it is (R56)"},
+        {CLI_INCOMPLETE, "a preferred replica is not in sync; retry when it is"},
         {0, NULL},
 };
 
@@ -243,9 +243,9 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (!cli_begin(self, argc, argv, &o, NULL, &r))
                 return r;
         if (o.file && o.topic)
-                return cli_usage(self, "either --path-to-json-file or --topic");
+                return cli_usage(self, "specify either --path-to-json-file or --topic");
         if (o.partition >= 0 && !o.topic)
-                return cli_usage(self, "--partition needs --topic");
+                return cli_usage(self, "--partition requires --topic");
         r = read_file(&e);
         if (r == CLI_OK)
                 r = cluster_open(&c, self->name, &o.where);
@@ -258,8 +258,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 const struct cli_verb cli_verb_preferred_election = {
         .name = "preferred-election",
         .synopsis = "[--path-to-json-file FILE | --topic TOPIC [--partition P]] [OPTIONS]",
-        .summary = "give leadership back to each partition's first replica",
-        .details = "A replica that is not in sync does not become leader; run the tool again when it is.",
+        .summary = "move leadership back to each partition's preferred replica",
+        .details = "A replica that is not in sync does not become leader; retry when it is.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

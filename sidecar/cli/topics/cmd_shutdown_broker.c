@@ -29,21 +29,20 @@ struct shutdown_options {
 #define AT(m) offsetof(struct shutdown_options, m)
 
 static const struct cli_option options[] = {
-        {"broker", CLI_INT32, AT(broker), "N", "the broker whose leadership is to be moved (required)", 0,
+        {"broker", CLI_INT32, AT(broker), "N", "ID of the broker to move leadership from (required)", 0,
          INT32_MAX},
-        {"num-retries", CLI_INT32, AT(num_retries), "N", "attempts after the first (default 0)", 0,
-         INT32_MAX},
+        {"num-retries", CLI_INT32, AT(num_retries), "N", "number of retries (default 0)", 0, INT32_MAX},
         {"retry-interval-ms", CLI_INT32, AT(retry_interval_ms), "MS",
-         "between attempts; at least, and by default, 1000", 0, INT32_MAX},
+         "delay between attempts (minimum and default 1000)", 0, INT32_MAX},
         CLUSTER_OPTIONS(struct shutdown_options, where),
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "complete: the broker leads nothing that another replica could lead"},
-        {CLI_FAILED, "refused; no such broker"},
+        {CLI_OK, "complete: the broker leads no partition that another replica could lead"},
+        {CLI_FAILED, "rejected, or no such broker"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "incomplete: partitions remain; try again when their replicas are in sync"},
+        {CLI_INCOMPLETE, "incomplete: partitions remain; retry when their replicas are in sync"},
         {0, NULL},
 };
 
@@ -93,9 +92,9 @@ static int judge_error(const struct shutdown_options *o, struct outcome *ret)
                               o->broker);
                 break;
         case KAFKA_UNKNOWN_SERVER_ERROR: /* R44 */
-                return controller_failed("it could not write to ZooKeeper, or has no memory for it", ret);
+                return controller_failed("it could not write to ZooKeeper, or is out of memory", ret);
         default:
-                (void)fprintf(stderr, "stepdown shutdown-broker: the controller refuses: %s\n",
+                (void)fprintf(stderr, "stepdown shutdown-broker: the controller rejected the request: %s\n",
                               kafka_error_name(ret->error));
         }
         ret->status = CLI_FAILED;
@@ -240,10 +239,11 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 const struct cli_verb cli_verb_shutdown_broker = {
         .name = "shutdown-broker",
         .synopsis = "--broker N [--zookeeper HOST:PORT,…] [OPTIONS]",
-        .summary = "move a broker's leadership away, as the tool of Kafka 0.8 did",
-        .details = "Asks the controller and prints \"Shutdown status: complete\" or \"incomplete\". The "
-                   "broker's\n"
-                   "process is not ended. `stepdown drain --wait` does the same and waits until it is done.",
+        .summary = "request a controlled shutdown, like the Kafka 0.8 tool",
+        .details = "Sends the request to the controller and prints \"Shutdown status: complete\" or "
+                   "\"incomplete\". The\n"
+                   "broker process keeps running. `stepdown drain --wait` does the same and waits for "
+                   "completion.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

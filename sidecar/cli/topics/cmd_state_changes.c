@@ -15,7 +15,7 @@
 
 #define FIRST_TIME "0000-00-00 00:00:00,000"
 #define LAST_TIME  "9999-12-31 23:59:59,999"
-#define EXAMPLE    "2026-11-30 14:05:00,000, or the beginning of it"
+#define EXAMPLE    "2026-11-30 14:05:00,000, or a prefix of it"
 
 struct merge_options {
         struct cli_list logs;
@@ -26,19 +26,20 @@ struct merge_options {
 #define AT(m) offsetof(struct merge_options, m)
 
 static const struct cli_option options[] = {
-        {"logs", CLI_LIST, AT(logs), "FILE,…", "the log files to merge; may be given again", 0, 0},
+        {"logs", CLI_LIST, AT(logs), "FILE,…", "the log files to merge; may be repeated", 0, 0},
         {"logs-regex", CLI_STRING, AT(logs_regex), "DIR/REGEX",
-         "all files of a folder whose whole names match an extended regular expression", 0, 0},
+         "all files in a directory whose whole names match an extended regular expression", 0, 0},
         {"topic", CLI_STRING, AT(topic), "TOPIC", "only this topic (default: all)", 0, 0},
         {"partitions", CLI_STRING, AT(partitions), "0,1,2", "only these partitions of --topic", 0, 0},
-        {"start-time", CLI_STRING, AT(start_time), "TIME", "from here on (default \"" FIRST_TIME "\")", 0, 0},
-        {"end-time", CLI_STRING, AT(end_time), "TIME", "until here (default \"" LAST_TIME "\")", 0, 0},
-        {"json", CLI_FLAG, AT(json), NULL, "print one JSON object a line", 0, 0},
+        {"start-time", CLI_STRING, AT(start_time), "TIME", "earliest timestamp (default \"" FIRST_TIME "\")",
+         0, 0},
+        {"end-time", CLI_STRING, AT(end_time), "TIME", "latest timestamp (default \"" LAST_TIME "\")", 0, 0},
+        {"json", CLI_FLAG, AT(json), NULL, "print one JSON object per line", 0, 0},
 };
 
 static const struct cli_exit_row exits[] = {
         {CLI_OK, ""},
-        {CLI_FAILED, "a file cannot be read; nothing or a part was printed"},
+        {CLI_FAILED, "a file cannot be read; the output is incomplete"},
         {CLI_USAGE, ""},
         {0, NULL},
 };
@@ -80,7 +81,7 @@ static int list_files(const struct cli_list *logs, struct files *f)
                         p += len;
                 }
         if (r == 0 && f->n == 0) { /* as an unset variable of a script does it */
-                (void)fprintf(stderr, "stepdown state-changes: --logs names no file\n");
+                (void)fprintf(stderr, "stepdown state-changes: --logs is empty\n");
                 r = -EINVAL;
         }
         return r;
@@ -222,9 +223,11 @@ static int fill_filter(const struct cli_verb *self, const struct merge_options *
         if (o->partitions && parse_partitions(a, o->partitions, f) < 0)
                 return cli_usage(self, "--partitions '%s' is not of the form 0,1,2", o->partitions);
         if (state_log_time(o->start_time, FIRST_TIME, f->start) < 0)
-                return cli_usage(self, "--start-time '%s' is no time of the form " EXAMPLE, o->start_time);
+                return cli_usage(self, "--start-time '%s' is not a timestamp of the form " EXAMPLE,
+                                 o->start_time);
         if (state_log_time(o->end_time, LAST_TIME, f->end) < 0)
-                return cli_usage(self, "--end-time '%s' is no time of the form " EXAMPLE, o->end_time);
+                return cli_usage(self, "--end-time '%s' is not a timestamp of the form " EXAMPLE,
+                                 o->end_time);
         return CLI_OK;
 }
 
@@ -266,10 +269,10 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 const struct cli_verb cli_verb_state_changes = {
         .name = "state-changes",
         .synopsis = "--logs FILE,… | --logs-regex DIR/REGEX [OPTIONS]",
-        .summary = "merge state-change logs of several brokers in order of time",
-        .details =
-                "Only lines with a time and a [topic,partition] are printed. A time may be cut short:\n"
-                "\"2026-11-30 14:05\" begins, or ends, with that minute. Each file is taken to be in order.",
+        .summary = "merge the state-change logs of several brokers in time order",
+        .details = "Prints only lines with a timestamp and a [topic,partition]. A timestamp may be "
+                   "abbreviated:\n\"2026-11-30 14:05\" includes that whole minute. Each file must be in time "
+                   "order.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -25,31 +25,29 @@ struct topics_options {
 #define AT(m) offsetof(struct topics_options, m)
 
 static const struct cli_option options[] = {
-        {"topic", CLI_STRING, AT(topic), "TOPIC", "the topic; list and describe: all topics without it", 0,
+        {"topic", CLI_STRING, AT(topic), "TOPIC", "the topic (default for list and describe: all topics)", 0,
          0},
         {"under-replicated-partitions", CLI_FLAG, AT(under_replicated), NULL,
          "list only partitions with fewer replicas in sync than assigned", 0, 0},
         {"unavailable-partitions", CLI_FLAG, AT(unavailable), NULL,
-         "list only partitions without a live leader; with the option above: either of the two", 0, 0},
+         "list only partitions without a live leader; with the option above: those matching either", 0, 0},
         {"partitions", CLI_INT32, AT(partitions), "N",
          "create: number of partitions (default: the broker's num.partitions; with --zookeeper: 1)", 1,
          1000000},
         {"partition", CLI_INT32, AT(partitions), "N", NULL, 1, 1000000},
         {"replication-factor", CLI_INT32, AT(replication_factor), "N",
-         "create: replicas of a partition (default: the broker's default.replication.factor; with "
-         "--zookeeper: 1)",
+         "create: replication factor (default: the broker's default.replication.factor; with --zookeeper: 1)",
          1, 32767},
         {"replica", CLI_INT32, AT(replication_factor), "N", NULL, 1, 32767},
         {"replica-assignment-list", CLI_STRING, AT(assignment), "1:2,2:3",
-         "create: broker ids of each partition's replicas, the preferred leader first", 0, 0},
-        {"config", CLI_LIST, AT(config), "KEY=VALUE,…", "create: settings of the topic; may be given again",
-         0, 0},
+         "create: broker IDs of each partition's replicas, the preferred leader first", 0, 0},
+        {"config", CLI_LIST, AT(config), "KEY=VALUE,…", "create: topic configuration; may be repeated", 0, 0},
         CLUSTER_OPTIONS(struct topics_options, where),
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "done; with --zookeeper: written, the controller follows"},
-        {CLI_FAILED, "the cluster refused; the reason is on standard error"},
+        {CLI_OK, "success; with --zookeeper: written for the controller to apply"},
+        {CLI_FAILED, "the cluster rejected the request; see standard error"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
         {0, NULL},
@@ -128,9 +126,8 @@ static int read_wanted(struct cluster *c, const struct topics_options *o, struct
         int r = 0;
 
         if (o->assignment && (o->partitions || o->replication_factor)) {
-                (void)fprintf(stderr,
-                              "stepdown topics: --replica-assignment-list says the number of partitions "
-                              "and replicas itself\n");
+                (void)fprintf(stderr, "stepdown topics: --replica-assignment-list cannot be combined with a "
+                                      "partition count or replication factor\n");
                 return CLI_USAGE;
         }
         if (o->assignment)
@@ -373,9 +370,9 @@ static int act(const struct cli_verb *self, const char *action, struct topics_op
         int status;
 
         if (!lists && !creates && strcmp(action, "delete") != 0)
-                return cli_usage(self, "say list, describe, create or delete");
+                return cli_usage(self, "specify an action: list, describe, create or delete");
         if (!lists && !o->topic)
-                return cli_usage(self, "%s needs a topic", action);
+                return cli_usage(self, "%s requires a topic", action);
         status = cluster_open(&c, self->name, &o->where);
         if (status != CLI_OK)
                 return status;
@@ -404,8 +401,9 @@ const struct cli_verb cli_verb_topics = {
         .name = "topics",
         .synopsis = "list|describe|create|delete [TOPIC] [OPTIONS]",
         .summary = "list, describe, create and delete topics",
-        .details = "list prints a line a partition: topic, partition, leader, replicas, in-sync replicas.\n"
-                   "create also takes the old names --partition and --replica.",
+        .details =
+                "list prints one line per partition: topic, partition, leader, replicas, in-sync replicas.\n"
+                "create also accepts the old names --partition and --replica.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

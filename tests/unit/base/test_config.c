@@ -142,7 +142,7 @@ static void an_unknown_key_names_file_line_and_the_nearest_key(void **state)
         assert_refused(state, NULL, (const char *[]){"borker.id=1", NULL},
                        "--set: unknown key 'borker.id'; did you mean 'broker.id'?");
         assert_refused(state, "completely.different: 1\n", NULL,
-                       "unknown key 'completely.different'; the reference");
+                       "unknown key 'completely.different'; the man page");
 }
 
 static void values_out_of_range_name_the_range_and_the_line(void **state)
@@ -175,7 +175,7 @@ static void a_missing_required_key_says_how_to_give_it(void **state)
 static void other_shapes_of_yaml_are_refused_with_their_line(void **state)
 {
         assert_refused(state, "broker.id: 1\nbroker.id: 2\n", NULL,
-                       "c.yaml:2: 'broker.id' was set in line 1 already; remove one of them");
+                       "c.yaml:2: 'broker.id' is already set in line 1; remove one of them");
         assert_refused(state, "broker.id:\n  nested: 1\n", NULL,
                        "c.yaml:2: 'broker.id' holds a nested mapping");
         assert_refused(state, "log.dirs: [[a]]\n", NULL, "may hold plain values only");
@@ -193,9 +193,9 @@ static void what_is_no_yaml_is_refused_with_the_line_to_look_at(void **state)
         assert_refused(state, "broker.id: 1\nlog.dirs: \"/a\nbroker.rack: b\n", NULL,
                        "while scanning a quoted scalar that began in line 2");
         assert_refused(state, "broker.id: 1\nbroker.rack b\nlog.dirs: /a\n", NULL, "that began in line 2");
-        assert_refused(state, "broker.id:1\nlog.dirs: /a\n", NULL, "with a blank after the colon");
-        assert_refused(state, "broker.id: 1\n# fine\n# caf\xe9\n", NULL, "c.yaml:3: not text in UTF-8: ");
-        assert_refused(state, "broker.id: 1\nbroker.rack: \x01\n", NULL, "c.yaml:2: not text in UTF-8: ");
+        assert_refused(state, "broker.id:1\nlog.dirs: /a\n", NULL, "with a space after the colon");
+        assert_refused(state, "broker.id: 1\n# fine\n# caf\xe9\n", NULL, "c.yaml:3: not valid UTF-8: ");
+        assert_refused(state, "broker.id: 1\nbroker.rack: \x01\n", NULL, "c.yaml:2: not valid UTF-8: ");
 }
 
 static void a_file_that_cannot_be_read_gives_its_errno(void **state)

@@ -150,7 +150,7 @@ static void odd_admin_addresses_are_refused(void **state)
         LOAD(&l, "admin.advertised=here");
         assert_refused(&l, "admin.advertised: 'here' is not of the form host:port");
         LOAD(&l, "admin.advertised=:9644");
-        assert_refused(&l, "admin.advertised: ':9644' is not an address");
+        assert_refused(&l, "admin.advertised: ':9644' is not a routable address");
 }
 
 static void what_is_wrong_with_a_listener_is_said(void **state)
@@ -159,7 +159,7 @@ static void what_is_wrong_with_a_listener_is_said(void **state)
 
         (void)state;
         LOAD(&l, "listeners=SASL_SSL://h:1");
-        assert_refused(&l, "PLAINTEXT is the only security protocol");
+        assert_refused(&l, "PLAINTEXT is the only supported security protocol");
         LOAD(&l, "listeners=PLAINTEXT://h:1,PLAINTEXT://i:2");
         assert_refused(&l, "more than one listener");
         LOAD(&l, "listeners=h:1");

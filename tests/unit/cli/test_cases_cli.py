@@ -22,7 +22,7 @@ ELECTED = "Successfully started preferred replica election for partitions "
 DRY_RUN = ("This is a dry run (Use --execute to do the actual reassignment. The following is the replica assignment. "
            "Save it for the status check option.\n")
 BEFORE = "Current replica assignment. Save it to go back with --manual-assignment-json-file.\n"
-NOTHING = "It copies nothing: no broker gets a replica that it does not have.\n"
+NOTHING = "No data to copy: no broker receives a new replica.\n"
 NO_COPIES = {"bytes": 0, "replicas": 0, "replicas_of_unknown_size": 0, "brokers": []}
 STATUS = "Status of partition reassignment:\nReassignment of partition "
 LINES = ("topic: a\tpartition: 0\tleader: 1\treplicas: 1,2\tisr: 1,2\n"
@@ -55,7 +55,7 @@ def no_permission(verb, args, doing, path, acl, of=None, before="", skipped=""):
 
 
 def unreachable(verb, args):
-    return Case(args, UNAVAILABLE, "", f"stepdown {verb}: no ZooKeeper server of {DEAD},127.0.0.1:2 answered within 0.2 s\n")
+    return Case(args, UNAVAILABLE, "", f"stepdown {verb}: no ZooKeeper server at {DEAD},127.0.0.1:2 responded within 0.2 s\n")
 
 
 def malformed(verb, args):
@@ -275,9 +275,9 @@ class Addresses(ClusterCase):
 
     def test_an_ipv6_address_is_named_as_it_was_given(self):
         r = self.run_tool("topics", "list", "--zookeeper", "[::1]:1,[::1]:2/x", "--timeout", "200ms")
-        self.expect(r, UNAVAILABLE, "", "stepdown topics: no ZooKeeper server of [::1]:1,[::1]:2 answered within 0.2 s\n")
+        self.expect(r, UNAVAILABLE, "", "stepdown topics: no ZooKeeper server at [::1]:1,[::1]:2 responded within 0.2 s\n")
         r = self.run_tool("topics", "list", "--bootstrap", "[::1]:1", "--timeout", "200ms")
-        self.expect(r, UNAVAILABLE, "", "stepdown topics: no broker of [::1]:1 answered (last: [::1]:1: Connection refused)\n")
+        self.expect(r, UNAVAILABLE, "", "stepdown topics: no broker at [::1]:1 responded (last: [::1]:1: Connection refused)\n")
         self.expect(self.run_tool("topics", "list", "--bootstrap", "::1:9092"), USAGE, "",
                     ["'::1:9092' in --bootstrap is not host:port"])
 

@@ -100,7 +100,7 @@ class DrainTest(SidecarCase):
         self.assertEqual(self.finish(self.drain("--status"))[0], 69)
         status, out, _ = self.finish(self.drain("--status", "--json"))
         self.assertEqual((status, json.loads(out)["error"]), (69, "unavailable"))
-        self.assertIn("nobody answers: ", json.loads(out)["message"])
+        self.assertIn("no response: ", json.loads(out)["message"])
 
     def test_another_broker_than_the_sidecars_is_drained_directly(self):
         self.fake(leaders=4)
@@ -161,7 +161,7 @@ class DrainTest(SidecarCase):
         for verb in ("--wait", "--undo"):
             status, out, err = self.finish(self.drain(verb, env=where))
             self.assertEqual((status, out), (64, ""))
-            self.assertIn("say which broker: --broker N", err)
+            self.assertIn("specify the broker with --broker N", err)
         self.assertFalse([r for r in self.state()["requests"] if r["path"].endswith("/drain")])
         self.sidecar()  # which knows whose it is
         status, out, err = self.finish(self.drain("--wait", env=where))
@@ -177,7 +177,7 @@ class DrainTest(SidecarCase):
         self.state("PUT", step=10)
         status, out, err = self.finish(client)
         self.assertEqual(status, 0, err)
-        self.assertIn("the sidecar has gone", err)
+        self.assertIn("lost the connection to the sidecar", err)
         self.assertEqual(json.loads(out)["drain_id"], drain_id)
         self.assertEqual(json.loads(out)["moved"], 50)
 
@@ -190,7 +190,7 @@ class DrainTest(SidecarCase):
         self.state("PUT", step=10)
         status, _, err = self.finish(client)
         self.assertEqual(status, 0, err)
-        self.assertIn("does not answer", err)
+        self.assertIn("is not responding", err)
 
     def test_who_stood_still_itself_does_not_take_the_sidecar_for_silent(self):
         self.fake(leaders=50, step=0)
@@ -203,7 +203,7 @@ class DrainTest(SidecarCase):
         client.send_signal(signal.SIGCONT)
         status, _, err = self.finish(client)
         self.assertEqual(status, 0, err)
-        self.assertNotIn("does not answer", err)
+        self.assertNotIn("is not responding", err)
 
     def test_a_sidecar_asks_the_controller_itself_not_the_broker_that_may_hang(self):
         self.fake(servers=[{"role": "status", "code": 503, "lists_brokers": True}, {"role": "controller"}])
@@ -571,7 +571,7 @@ class DrainTest(SidecarCase):
         self.fake(servers=[{"role": "controller", "is_broker": 1, "lists_brokers": True}, {"role": "controller", "mute": True}], broker=2)
         status, out, err = self.finish(self.drain("--wait", "--broker", "2"))
         self.assertEqual(status, 75, out + err)
-        self.assertIn(f"the broker itself does not answer: http://127.0.0.1:{self.ports[1]}: ", out)
+        self.assertIn(f"the broker is not responding: http://127.0.0.1:{self.ports[1]}: ", out)
 
     # --- the record, whatever happens ---
 

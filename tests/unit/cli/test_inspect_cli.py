@@ -87,8 +87,8 @@ class InspectTest(ToolCase):
 
     def test_who_named_nobody_to_ask_is_told_how(self):
         for args in (("cluster",), ("drain", "--status", "--socket", "")):
-            self.expect(self.run_tool(*args), UNAVAILABLE, "", ["; say where a broker's admin listener is: --endpoints or "])
-        self.expect(self.run_tool("topics", "list"), UNAVAILABLE, "", ["; say where one is: --bootstrap or "])
+            self.expect(self.run_tool(*args), UNAVAILABLE, "", ["; specify a broker's admin listener with --endpoints or "])
+        self.expect(self.run_tool("topics", "list"), UNAVAILABLE, "", ["; specify a broker with --bootstrap or "])
 
     def test_a_safe_stop(self):
         self.expect(self.check(SAFE), OK, "broker 2: it can be stopped\n"
@@ -134,15 +134,15 @@ class InspectTest(ToolCase):
                  budget={"ms": 1500000, "suffices": False, "why": "stuck"})
         r = self.check(v, "--deadline", "25min", path="/v1/brokers/2/check?budget_ms=1500000")
         self.expect(r, INCOMPLETE, "broker 2: not now; waiting helps\n"
-                    "unclean.leader.election.enable would lose messages of 1 of these\n"
-                    "2 partitions wait for its replicas to catch up\n"
+                    "unclean.leader.election.enable would lose records in 1 of these partitions\n"
+                    "2 partitions are waiting for its replicas to catch up\n"
                     "drain: 10 leaders to move, 28 replicas to leave, about 1.2 s (measured: 4000 replicas a second in "
                     "the last 3 drains)\n"
                     "  1 of them cannot move before other replicas are in sync\n"
                     "budget: 25 min; not known to suffice: some leaderships cannot move now\n"
-                    "broker 3 is drained (drain roll); brokers go one at a time\n"
-                    "its own drain is under way: draining\n"
-                    "ZooKeeper does not answer the controller: this is what was last known\n", "")
+                    "broker 3 is drained (drain roll); brokers are drained one at a time\n"
+                    "its own drain is in progress: draining\n"
+                    "the controller cannot reach ZooKeeper: this is the last known state\n", "")
 
     def test_the_budget_is_the_sidecars_on_its_own_host(self):
         config = self.file("sidecar.yaml", "broker.id: 2\ndrain.deadline: 10s\nstop.timeout: 2min\n")
@@ -172,14 +172,14 @@ class InspectTest(ToolCase):
         self.expect(self.ask("check", 2), FAILED, "", "stepdown check: no such broker\n")
         self.admin.answers["/v1/brokers/2/check"] = (503, {"error": "no_controller", "message": "no controller now"})
         self.expect(self.ask("check", 2, timeout="5s"), UNAVAILABLE, "",
-                    f"stepdown check: no answer from a controller (last: {self.admin.url}/v1/brokers/2/check: HTTP 503 no "
+                    f"stepdown check: no response from a controller (last: {self.admin.url}/v1/brokers/2/check: HTTP 503 no "
                     "controller now)\n")
         for strange in (b"not json", {"broker": 2}, []):
             self.admin.answers["/v1/brokers/2/check"] = (200, strange)
-            self.expect(self.ask("check", 2), UNAVAILABLE, "", ["the answer is not what was asked for"])
-            self.refused(self.ask("check", 2, "--json"), UNAVAILABLE, ["the answer is not what was asked for"])
+            self.expect(self.ask("check", 2), UNAVAILABLE, "", ["unexpected response"])
+            self.refused(self.ask("check", 2, "--json"), UNAVAILABLE, ["unexpected response"])
         self.expect(self.run_tool("check", 2, "--endpoints", f"http://{UNREACHABLE}"), UNAVAILABLE, "",
-                    ["stepdown check: no answer from a controller"])
+                    ["stepdown check: no response from a controller"])
         # the next endpoint is asked
         self.admin.answers["/v1/brokers/2/check"] = (200, SAFE)
         self.assertEqual(self.run_tool("check", 2, "--endpoints", f"http://{UNREACHABLE},{self.admin.url}").status, OK)
@@ -195,13 +195,13 @@ class InspectTest(ToolCase):
         """A table of verb and path against what an endpoint answers; --json has the same in a document."""
         cases = [
             ("no controller", (503, {"error": "no_controller", "message": "no controller now"}), UNAVAILABLE,
-             "no answer from a controller (last: URL: HTTP 503 no controller now)"),
+             "no response from a controller (last: URL: HTTP 503 no controller now)"),
             ("no permission", (403, {"error": "forbidden", "message": "not for you"}), FAILED, "URL: HTTP 403 not for you"),
             ("no permission, said by a proxy", (401, b"<html>"), FAILED, "URL: HTTP 401 <html>"),
             ("not what was asked for", (200, {"a": 1}), UNAVAILABLE,
-             "no answer from a controller (last: URL: the answer is not what was asked for)"),
+             "no response from a controller (last: URL: unexpected response)"),
             ("not JSON", (200, b"{"), UNAVAILABLE,
-             "no answer from a controller (last: URL: the answer is not what was asked for)"),
+             "no response from a controller (last: URL: unexpected response)"),
             ("unknown broker", (404, {"error": "unknown_broker", "message": "no such broker"}), FAILED, "no such broker"),
         ]
         for args, path in ((("check", 2), "/v1/brokers/2/check"), (("broker", 2), "/v1/brokers/2"),
@@ -218,7 +218,7 @@ class InspectTest(ToolCase):
                 begin = time.monotonic()
                 dead = "--endpoints", f"http://{UNREACHABLE},http://[::1]:1", "--timeout", "1s"
                 self.expect(self.run_tool(*args, *dead), UNAVAILABLE, "",
-                            [f"stepdown {args[0]}: no answer from a controller (last: http://[::1]:1{path}: "])
+                            [f"stepdown {args[0]}: no response from a controller (last: http://[::1]:1{path}: "])
                 self.assertLess(time.monotonic() - begin, 30)
 
     def test_the_next_endpoint_is_asked_and_may_have_an_ipv6_address(self):
@@ -307,7 +307,7 @@ class InspectTest(ToolCase):
         self.assertEqual([line.split() for line in lines[2:]],
                          [["1*", "h:9092", "h:9644", "3", "9", "serving"], ["2", "h:9092", "h:9644", "3", "9", "drained"]])
         self.admin.answers["/v1/cluster"][1]["zookeeper_available"] = False
-        self.assertEqual(self.ask("cluster").out.splitlines()[-1], "ZooKeeper does not answer the controller: this is what was last known")
+        self.assertEqual(self.ask("cluster").out.splitlines()[-1], "the controller cannot reach ZooKeeper: this is the last known state")
 
 
 if __name__ == "__main__":

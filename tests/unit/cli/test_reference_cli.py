@@ -71,7 +71,7 @@ class Reference(ToolCase):
     def setUp(self):
         super().setUp()
         self.help = self.run_tool("--help").out
-        self.verbs = re.findall(r"^  ([a-z-]+) ", self.help.partition("\nverbs:\n")[2].partition("\n\n")[0], re.MULTILINE)
+        self.verbs = re.findall(r"^  ([a-z-]+) ", self.help.partition("\nsubcommands:\n")[2].partition("\n\n")[0], re.MULTILINE)
         self.assertGreater(len(self.verbs), 10)
 
     def each_verb(self, check):
@@ -137,7 +137,7 @@ class Reference(ToolCase):
                         f"COMP_CWORD={len(words) - 1}; _stepdown; printf '%s\\n' \"${{COMPREPLY[@]}}\"")
                 out = subprocess.run(["bash", "-c", line], capture_output=True, text=True, check=True, timeout=20)
                 self.assertEqual({w.strip() for w in out.stdout.splitlines() if w.strip()}, expected)
-        self.expect(self.run_tool("completion", "fish"), USAGE, "", ["say bash"])
+        self.expect(self.run_tool("completion", "fish"), USAGE, "", ["specify the shell: bash"])
 
     def test_json_is_one_document_though_the_command_line_is_wrong(self):
         def check(verb, _, options):

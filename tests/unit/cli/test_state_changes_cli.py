@@ -91,13 +91,13 @@ class StateChanges(ToolCase):
     def test_usage(self):
         for args, piece in ((("--partitions", "1"), 'The option "[topic]" is needed when partitions are given'),
                             (("--topic", "a", "--partitions", "1,x"), "--partitions '1,x' is not of the form 0,1,2"),
-                            (("--start-time", "yesterday"), "--start-time 'yesterday' is no time of the form 2026-"),
-                            (("--end-time", "2026-11-30T10"), "--end-time '2026-11-30T10' is no time of the form 2026-")):
+                            (("--start-time", "yesterday"), "--start-time 'yesterday' is not a timestamp of the form 2026-"),
+                            (("--end-time", "2026-11-30T10"), "--end-time '2026-11-30T10' is not a timestamp of the form 2026-")):
             with self.subTest(args=args):
                 self.expect(self.logs(*args), USAGE, "", [piece])
         self.expect(self.merge("--logs-regex", f"{self.dir}/b("), USAGE, "", ["--logs-regex 'b(': "])
         for nothing in ("", ","):  # as an unset variable of a script does it
-            self.expect(self.merge("--logs", nothing), USAGE, "", "stepdown state-changes: --logs names no file\n")
+            self.expect(self.merge("--logs", nothing), USAGE, "", "stepdown state-changes: --logs is empty\n")
 
     def test_files_that_cannot_be_read(self):
         r = self.merge("--logs", f"{self.b1},{self.dir}/none")

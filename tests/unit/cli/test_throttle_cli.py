@@ -58,7 +58,7 @@ class Throttle(ClusterCase):
         order = {"partitions": [{"topic": "a", "partition": 1, "replicas": [3, 2]}]}
         r = self.kafka("reassign", *self.manual(order), "--execute", "--throttle", 2000000)
         self.expect(r, OK, err="")
-        self.assertEqual(r.out.splitlines()[2:], ["Nothing is copied: no throttle is set",
+        self.assertEqual(r.out.splitlines()[2:], ["No data to copy: no throttle is set",
                                                   "Successfully started reassignment of partitions [a,1]"])
         self.assertNotIn("IncrementalAlterConfigs", self.apis())
 
@@ -116,7 +116,7 @@ class Throttle(ClusterCase):
         self.assertNotIn("AlterPartitionReassignments", self.apis())
         self.broker.script(versions={"IncrementalAlterConfigs": None}, **self.answers())
         r = self.kafka("reassign", *self.manual(), "--execute", "--throttle", 5)
-        self.expect(r, FAILED, err=["does not serve IncrementalAlterConfigs"])
+        self.expect(r, FAILED, err=["does not support IncrementalAlterConfigs"])
         self.assertNotIn("AlterPartitionReassignments", self.apis())
 
     def test_a_broker_that_wants_to_be_asked_itself(self):

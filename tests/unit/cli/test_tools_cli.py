@@ -85,20 +85,20 @@ class ShutdownBroker(ClusterCase):
         self.broker.script(ControlledShutdown="hold")
         begin = time.monotonic()
         r = self.zookeeper(self.cluster(), "shutdown-broker", "--broker", 2, "--timeout", "5s")
-        self.expect(r, UNAVAILABLE, "", ["did not answer: Connection timed out"])
+        self.expect(r, UNAVAILABLE, "", ["did not respond: Connection timed out"])
         self.assertLess(time.monotonic() - begin, 30)
 
     def test_no_controller(self):
         r = self.zookeeper(self.cluster(controller=None), "shutdown-broker", "--broker", 2)
         self.expect(r, UNAVAILABLE, "", "stepdown shutdown-broker: Operation failed due to controller failure: "
-                                        "the cluster has no active controller now\n")
+                                        "the cluster has no active controller\n")
         r = self.zookeeper(self.cluster(controller=8), "shutdown-broker", "--broker", 2)
-        self.expect(r, UNAVAILABLE, "", ["the controller, broker 8, is not registered now"])
+        self.expect(r, UNAVAILABLE, "", ["the controller, broker 8, is not registered"])
 
     def test_usage(self):
         self.expect(self.run_tool("shutdown-broker"), USAGE, "", ["--broker N is required"])
-        self.expect(self.run_tool("shutdown-broker", "--broker", "x"), USAGE, "", ["--broker cannot be 'x': it takes a number"])
-        self.expect(self.run_tool("shutdown-broker", "--broker", 1, "now"), USAGE, "", ["no argument is expected"])
+        self.expect(self.run_tool("shutdown-broker", "--broker", "x"), USAGE, "", ["--broker cannot be 'x': expected a number"])
+        self.expect(self.run_tool("shutdown-broker", "--broker", 1, "now"), USAGE, "", ["unexpected argument"])
 
 
 class PreferredElection(ClusterCase):
@@ -190,7 +190,7 @@ class PreferredElection(ClusterCase):
         self.expect(self.kafka("preferred-election"), OK, self.MADE + "[a,1]\n", "")
         self.broker.script(Metadata=killed)
         self.expect(self.kafka("preferred-election", "--timeout", "5s"), UNAVAILABLE, "",
-                    ["the controller, broker 1, at 127.0.0.1:1 did not answer: Connection refused"])
+                    ["the controller, broker 1, at 127.0.0.1:1 did not respond: Connection refused"])
 
     def test_a_controller_that_hangs_or_whose_host_has_no_power_is_waited_out(self):
         for backlog in (0, 9):  # beyond it nobody is answered, nor refused; within it one is connected, and not served
@@ -214,7 +214,7 @@ class PreferredElection(ClusterCase):
     def test_a_broker_that_does_not_serve_it(self):
         self.broker.script(versions={"ElectLeaders": None}, Metadata=METADATA)
         self.expect(self.kafka("preferred-election"), FAILED, "", [
-            f"the controller, broker 1, at {self.broker.address} does not serve ElectLeaders"])
+            f"the controller, broker 1, at {self.broker.address} does not support ElectLeaders"])
 
     def test_through_zookeeper_the_list_is_written(self):
         """R54: created for the controller to find, all partitions without a file."""
@@ -268,16 +268,16 @@ class JsonFiles(ClusterCase):
 
     def test_members_are_refused_with_their_place(self):
         one = {"topic": "a", "partition": 0, "replicas": [1]}
-        self.refused({"topics": []}, '"partitions" is missing or no list')
-        self.refused({"partitions": [one, {"partition": 0}]}, 'partitions[1]: "topic" must be a topic\'s name')
-        self.refused({"partitions": [{**one, "partition": -1}]}, 'partitions[0]: "partition" must be a number from 0')
+        self.refused({"topics": []}, '"partitions" is missing or not a list')
+        self.refused({"partitions": [one, {"partition": 0}]}, 'partitions[1]: "topic" must be a topic name')
+        self.refused({"partitions": [{**one, "partition": -1}]}, 'partitions[0]: "partition" must be a non-negative integer')
         self.refused({"partitions": [{**one, "partition": "1x"}]}, 'partitions[0]: "partition" must be')
-        self.refused({"partitions": [one, {**one, "partition": 1}, one]}, "partitions[2]: [a,0] stands there twice")
+        self.refused({"partitions": [one, {**one, "partition": 1}, one]}, "partitions[2]: [a,0] is listed twice")
 
     def test_replicas_are_refused_with_their_place(self):
-        for replicas, sentence in (([], '"replicas" must be a list of broker ids'),
-                                   ([1, "x"], '"replicas" must be a list of broker ids'),
-                                   ([1, 2, 1], "[a,0] has a broker twice among its replicas")):
+        for replicas, sentence in (([], '"replicas" must be a list of broker IDs'),
+                                   ([1, "x"], '"replicas" must be a list of broker IDs'),
+                                   ([1, 2, 1], "[a,0] lists a broker twice in its replicas")):
             path = self.file("p.json", {"partitions": [{"topic": "a", "partition": 0, "replicas": replicas}]})
             r = self.run_tool("reassign", "--manual-assignment-json-file", path, "--bootstrap", UNREACHABLE)
             self.expect(r, USAGE, "", [f"{path}: partitions[0]: {sentence}"])
@@ -303,7 +303,7 @@ class Unreachable(ClusterCase):
         for tool in self.tools():
             with self.subTest(tool=tool):
                 r = self.run_tool(*tool, "--bootstrap", "127.0.0.1:1,127.0.0.1:2")
-                self.expect(r, UNAVAILABLE, "", ["no broker of 127.0.0.1:1,127.0.0.1:2 answered"])
+                self.expect(r, UNAVAILABLE, "", ["no broker at 127.0.0.1:1,127.0.0.1:2 responded"])
 
     def test_a_wrong_chroot_is_told_and_not_created(self):
         root = self.zk.cluster(topics=TOPICS)
@@ -312,7 +312,7 @@ class Unreachable(ClusterCase):
                 continue
             with self.subTest(tool=tool):
                 r = self.zookeeper(root + "/typo", *tool)
-                self.expect(r, FAILED, "", ["no Kafka cluster lives there: ZooKeeper has no /brokers/ids"])
+                self.expect(r, FAILED, "", ["no Kafka cluster found: ZooKeeper has no /brokers/ids"])
         self.assertIsNone(self.zk.client.get(root + "/typo"))
 
     def test_addresses_that_are_none(self):

@@ -186,7 +186,7 @@ class Topics(ClusterCase):
         root = self.zk.cluster(topics=TOPICS)
         r = self.zookeeper(root, "topics", "create", "--topic", "huge", "--partition", 80000, "--replica", 3)
         self.expect(r, FAILED, "", f"stepdown topics: cannot write {root}/brokers/topics/huge in ZooKeeper: "
-                                   "more than a znode holds\n")
+                                   "the data exceeds the znode size limit\n")
         self.assertEqual(self.zk.client.children(root + "/config/topics"), [])
 
     def test_delete(self):
@@ -207,15 +207,15 @@ class Topics(ClusterCase):
         self.assertEqual(self.zk.client.children(root + "/config/topics"), [])
 
     def test_usage(self):
-        for args, sentence in (((), "say list, describe, create or delete"), (("create",), "create needs a topic"),
+        for args, sentence in (((), "specify an action: list, describe, create or delete"), (("create",), "create requires a topic"),
                                (("list", "a", "b"), "too many arguments"),
-                               (("create", "--topic", "t", "--partition", "0"), "--partition cannot be '0': it takes a number from 1 to 1000000")):
+                               (("create", "--topic", "t", "--partition", "0"), "--partition cannot be '0': expected a number from 1 to 1000000")):
             with self.subTest(args=args):
                 self.expect(self.run_tool("topics", *args), USAGE, "", [sentence])
         for args, sentence in ((("--replica-assignment-list", "1:x"), "'1:x' is not of the form 1:2,2:3"),
                                (("--config", "k"), "'k' is not of the form"),
                                (("--config", "k=v", "--config", "l=w,"), "'l=w,' is not of the form"),
-                               (("--replica-assignment-list", "1:2", "--partition", "1"), "says the number of")):
+                               (("--replica-assignment-list", "1:2", "--partition", "1"), "cannot be combined with a partition count")):
             with self.subTest(args=args):
                 self.expect(self.kafka("topics", "create", "--topic", "t", *args), USAGE, "", [sentence])
 
@@ -283,13 +283,13 @@ class Partitions(ClusterCase):
         self.assertEqual(len(self.zk.read(root + "/brokers/topics/a")["partitions"]), 2)
 
     def test_usage(self):
-        self.expect(self.run_tool("partitions"), USAGE, "", ["say add"])
+        self.expect(self.run_tool("partitions"), USAGE, "", ["specify the action: add"])
         self.expect(self.run_tool("partitions", "add", "a", "b"), USAGE, "", ["too many arguments"])
         for args in (("--topic", "t"), ("--partition", "1")):
             self.expect(self.run_tool("partitions", "add", *args), USAGE, "",
-                        ["only when the topic's data has no keys", "add needs a topic and --partition"])
+                        ["only when the topic's data has no keys", "add requires a topic and --partition"])
         self.expect(self.kafka("partitions", "add", "--topic", "t", "--partition", "-1"), USAGE, "",
-                    ["--partition cannot be '-1': it takes a number from 1 to 1000000"])
+                    ["--partition cannot be '-1': expected a number from 1 to 1000000"])
 
     def test_no_permission(self):
         root = self.zk.cluster(topics=TOPICS)
@@ -334,14 +334,14 @@ class Reassign(ClusterCase):
 
     def test_dry_run_by_hand(self):
         r = self.plan(self.dirs({0: 1500000000}), self.dirs({0: 1400000000, 1: 10**9}), self.dirs({}))
-        self.expect(r, OK, self.DRY + json.dumps(self.MANUAL, separators=(",", ":")) + "\n", "It copies 2.5 GB, 2 replicas.\n")
+        self.expect(r, OK, self.DRY + json.dumps(self.MANUAL, separators=(",", ":")) + "\n", "Data to copy: 2.5 GB, 2 replicas.\n")
         self.assertEqual([x["api"] for x in self.broker.asked()], ["Metadata"] + ["DescribeLogDirs"] * 3)
         self.assertEqual(self.broker.asked("DescribeLogDirs")[0]["body"]["topics"], [{"topic": "a", "partitions": [0, 1]}])
 
     def test_dry_run_with_a_throttle_says_how_long_it_takes(self):
         answers = self.dirs({0: 1500000000}), self.dirs({0: 1400000000, 1: 10**9}), self.dirs({})
         r = self.plan(*answers, options=("--throttle", 10**7))
-        self.expect(r, OK, err="It copies 2.5 GB, 2 replicas.\nWith the throttle that takes at least 2 min.\n")
+        self.expect(r, OK, err="Data to copy: 2.5 GB, 2 replicas.\nWith the throttle, copying takes at least 2 min.\n")
         r = self.plan(*answers, options=("--throttle", 10**7, "--json"))
         self.expect(r, OK, err="")
         self.assertEqual(r.json["copies"], {
@@ -352,17 +352,17 @@ class Reassign(ClusterCase):
 
     def test_dry_run_where_there_is_no_room(self):
         r = self.plan(self.dirs({0: 1500000000}), self.dirs({1: 900}), self.dirs({}, free=10**9))
-        self.expect(r, OK, err="It copies 1.5 GB, 2 replicas.\n"
-                               "Broker 3 has no room for it: it gets 1.5 GB and has 1.0 GB free.\n")
+        self.expect(r, OK, err="Data to copy: 1.5 GB, 2 replicas.\n"
+                               "Broker 3 lacks disk space: it would receive 1.5 GB and has 1.0 GB free.\n")
 
     def test_dry_run_where_nobody_knows(self):
         r = self.plan(self.dirs({0: 700}), "close", self.dirs({}))
-        self.expect(r, OK, err=["It copies more than 700 bytes, 2 replicas.\nNobody tells how large 1 of them are: broker 2 "
-                                f"at {self.broker.address} did not answer: "])
+        self.expect(r, OK, err=["Data to copy: more than 700 bytes, 2 replicas.\nThe size of 1 of them is unknown: broker 2 "
+                                f"at {self.broker.address} did not respond: "])
         self.broker.script(versions={"DescribeLogDirs": None}, Metadata=METADATA)
         r = self.kafka("reassign", *self.manual())
-        self.expect(r, OK, err="It copies 2 replicas; nobody tells how large they are: broker 3 at "
-                               f"{self.broker.address} does not serve DescribeLogDirs\n")
+        self.expect(r, OK, err="Data to copy: 2 replicas of unknown size: broker 3 at "
+                               f"{self.broker.address} does not support DescribeLogDirs\n")
 
     def test_dry_run_over_brokers(self):
         """R61; what it prints can be given back to it."""
@@ -442,13 +442,13 @@ class Reassign(ClusterCase):
         self.broker.script(Metadata=METADATA, ListPartitionReassignments={},
                            AlterPartitionReassignments=self.altered((0, 0, None)))
         self.expect(self.kafka("reassign", *self.manual(), "--execute"), FAILED,
-                    err=["[a,1]: UNKNOWN_SERVER_ERROR: the controller did not answer for it"])
+                    err=["[a,1]: UNKNOWN_SERVER_ERROR: missing from the controller's response"])
 
     def test_the_whole_request_is_refused(self):
         self.broker.script(Metadata=METADATA, ListPartitionReassignments={},
                            AlterPartitionReassignments={"error_code": 31, "error_message": "no"})
         self.expect(self.kafka("reassign", *self.manual(), "--execute"), FAILED,
-                    err=["the controller refuses: CLUSTER_AUTHORIZATION_FAILED: no"])
+                    err=["the controller rejected the request: CLUSTER_AUTHORIZATION_FAILED: no"])
 
     def test_a_dead_broker_gets_nothing(self):
         """The dry run says so, too."""
@@ -561,19 +561,19 @@ class Reassign(ClusterCase):
         for args, sentence in (
                 ((), "Missing json file. One of the files needs to be specified"),
                 ((*m, *t, "--broker-list", "1"), "Only one of the json files should be specified"),
-                (t, "--topics-to-move-json-file and --broker-list belong together"),
+                (t, "--topics-to-move-json-file and --broker-list must be used together"),
                 ((*t, "--broker-list", "1,x"), "--broker-list '1,x' is not of the form 0,1,2"),
                 ((*t, "--broker-list", "1,1"), "--broker-list '1,1' is not of the form 0,1,2"),
                 ((*m, "--execute", "--verify"), "only one of --execute, --verify and --cancel"),
-                ((*m, "--execute", "maybe"), "--execute takes no value but true or false"),
-                ((*m, "--cancel", "--zookeeper", "h:1"), "--cancel and --additional need the brokers"),
+                ((*m, "--execute", "maybe"), "--execute accepts only true or false"),
+                ((*m, "--cancel", "--zookeeper", "h:1"), "--cancel and --additional require --bootstrap"),
                 (("--manual-assignment-json-file", self.file("e.json", {"partitions": []})), "e.json is empty"),
-                ((*t, "--broker-list", "1", "--verify"), "need the partitions"),
-                ((*m, "--execute", "--throttle", "0"), "--throttle '0' is not a number of bytes a second"),
-                ((*m, "--execute", "--throttle", "1MB"), "--throttle '1MB' is not a number of bytes a second"),
-                ((*m, "--verify", "--throttle", "1"), "--throttle belongs to --execute"),
-                ((*m, "--execute", "--preserve-throttles"), "--preserve-throttles belongs to --verify and --cancel"),
-                (("now", *m), "no argument is expected")):
+                ((*t, "--broker-list", "1", "--verify"), "require --manual-assignment-json-file"),
+                ((*m, "--execute", "--throttle", "0"), "--throttle '0' is not a number of bytes per second"),
+                ((*m, "--execute", "--throttle", "1MB"), "--throttle '1MB' is not a number of bytes per second"),
+                ((*m, "--verify", "--throttle", "1"), "--throttle applies to --execute"),
+                ((*m, "--execute", "--preserve-throttles"), "--preserve-throttles requires --verify or --cancel"),
+                (("now", *m), "unexpected argument")):
             with self.subTest(args=args):
                 self.expect(self.run_tool("reassign", *args), USAGE, "", [sentence])
 

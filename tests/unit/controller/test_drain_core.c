@@ -210,10 +210,10 @@ static void what_keeps_a_replica_in_the_isr_is_named(void **state)
         (void)state; /* R23 */
         assert_string_equal(drain_not_removed_because(&p), "the broker still leads the partition");
         p = partition(-1, 1, alone);
-        assert_string_equal(drain_not_removed_because(&p), "it is the last member of the ISR");
+        assert_string_equal(drain_not_removed_because(&p), "the replica is the last member of the ISR");
         p = partition(-1, 3, all);
         assert_string_equal(drain_not_removed_because(&p),
-                            "the partition has no leader that could go on without it");
+                            "the partition has no leader that could continue without this replica");
         p = partition(2, 2, others);
         assert_null(drain_not_removed_because(&p));
         p = partition(2, 3, all);

@@ -198,7 +198,7 @@ static void a_directory_that_is_named_twice_is_refused(void **state)
         (void)snprintf(dirs, sizeof(dirs), "%s/d0,%s/d0/../d0", (char *)*state, (char *)*state);
         o.log_dirs = dirs;
         assert_int_equal(log_manager_open(&o, "c", &m, &error), -EINVAL);
-        assert_non_null(strstr(error, "names one directory twice"));
+        assert_non_null(strstr(error, "lists the same directory twice"));
         free(error);
 }
 
@@ -215,8 +215,8 @@ static void a_directory_of_another_broker_or_cluster_is_refused_with_both_ids(vo
         file_read(tmpdir_path(state, "d1/meta.properties"), &b);
         assert_non_null(strstr(buf_cstr(&b), "version=0\nbroker.id=1\ncluster.id=cluster-A\n"));
 
-        check_refused(state, 2, 2, NULL, -EINVAL, "broker.id=1, the configuration 2");
-        check_refused(state, 2, 1, "cluster-B", -EINVAL, "cluster.id=cluster-A, ZooKeeper cluster-B");
+        check_refused(state, 2, 2, NULL, -EINVAL, "broker.id=1, but the configuration has 2");
+        check_refused(state, 2, 1, "cluster-B", -EINVAL, "cluster.id=cluster-A, but ZooKeeper has cluster-B");
         m = open_manager(state, 2);
         assert_string_equal(log_manager_cluster_id(m), "cluster-A");
         log_manager_free(m);

@@ -102,7 +102,7 @@ static void L1_only_zero_lets_it_go(void **state)
         v = decide_on(CONTROLLER_INCOMPLETE, 1);
         assert_waits(&v, "1 leader partition remains");
         v = decide_on(CONTROLLER_DRAINING, 0);
-        assert_waits(&v, "leaves the in-sync sets");
+        assert_waits(&v, "is leaving the ISRs");
         assert_true(decide_on(CONTROLLER_DRAINED, 0).allow);
         assert_true(decide_on(CONTROLLER_CLUSTER_STOP, 7).allow);
 }
@@ -116,13 +116,13 @@ static void another_broker_or_an_unsafe_moment_is_waited_for(void **state)
                 false);
 
         (void)state;
-        assert_waits(&v, "broker 1 goes first (down)");
+        assert_waits(&v, "broker 1 holds the drain slot (down)");
         slot.broker = 2; /* its own, which another sidecar has begun a moment ago */
         v = decide(
                 &(struct controller_result){
                         .http_status = 429, .slot_held = true, .slot = &slot, .message = ""},
                 false);
-        assert_waits(&v, "has begun");
+        assert_waits(&v, "has started");
         v = decide(
                 &(struct controller_result){
                         .http_status = 429, .unsafe = true, .blocked_total = 4, .message = ""},
@@ -150,12 +150,12 @@ static void L5_silence_is_not_waited_for_without_end(void **state)
         struct gate_silence s = {0};
 
         (void)state;
-        assert_waits(&v, "no controller answers");
+        assert_waits(&v, "no controller is responding");
         v = decide(&down, false);
-        assert_waits(&v, "no controller answers");
+        assert_waits(&v, "no controller is responding");
         v = decide(NULL, true);
         assert_true(v.allow);
-        assert_non_null(strstr(v.message, "without a hand-over"));
+        assert_non_null(strstr(v.message, "without a drain"));
 
         for (int64_t at = 1000; at < 61000; at += 5000)
                 assert_false(gate_silence_note(&s, false, 60000, at));

@@ -56,7 +56,7 @@ class Gate(SidecarCase):
     def evict_answered(self):
         """The gate waits two seconds for a controller, and may have missed one on a busy machine."""
         while not (answer := self.evict())["allowed"]:
-            if "no controller answers" not in answer["status"]["message"]:
+            if "no controller is responding" not in answer["status"]["message"]:
                 break
         return answer
 
@@ -114,9 +114,9 @@ class Gate(SidecarCase):
         self.set("NO_CONTROLLER_BUDGET", "300ms")
         self.open_gate()
         answer = self.evict()
-        self.assertIn("no controller answers", answer["status"]["message"])
+        self.assertIn("no controller is responding", answer["status"]["message"])
         answer = wait_until("the pod may go", lambda: (a := self.evict())["allowed"] and a)
-        self.assertIn("without a hand-over", answer["warnings"][0])
+        self.assertIn("without a drain", answer["warnings"][0])
 
     def test_L8_a_controller_behind_any_number_of_hanging_brokers_is_found(self):
         """Not finding it would be worse than slow: after a while the pod would go without a hand-over."""
@@ -125,7 +125,7 @@ class Gate(SidecarCase):
         self.set("ADMIN_CONNECT_TIMEOUT", "10s")
         self.set("ADMIN_REQUEST_TIMEOUT", "10s")  # the gate waits for less: three of them fit into one question
         self.open_gate()
-        self.assertIn("no controller answers", self.evict()["status"]["message"])
+        self.assertIn("no controller is responding", self.evict()["status"]["message"])
         self.assertIn("leader partitions remain", self.evict_answered()["status"]["message"])
         self.assertIn("leader partitions remain", self.evict_answered()["status"]["message"])
 

@@ -167,9 +167,9 @@ class ProbesTest(SidecarCase):
         ca = Authority(self.dir)
         cert, key = ca.issue("server")
         for settings, words in (
-                ({"cert": cert}, ["http.tls.cert.file", "go together"]),
+                ({"cert": cert}, ["http.tls.cert.file", "set both"]),
                 ({"cert": cert, "key": "/nonexistent"}, ["http.tls.key.file", "/nonexistent", "No such file"]),
-                ({"cert": cert, "key": ca.key}, ["http.tls.key.file", "not the key of the certificate"]),
+                ({"cert": cert, "key": ca.key}, ["http.tls.key.file", "does not match the certificate"]),
                 ({"cert": key, "key": key}, ["http.tls.cert.file", "PEM certificates"])):
             arguments = [f"--set=http.tls.{name}.file={path}" for name, path in settings.items()]
             p = self.spawn(self.programs[1], "--check-config", "--set=http.listener=127.0.0.1:1", *arguments,

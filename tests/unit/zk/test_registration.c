@@ -390,7 +390,7 @@ static void an_owner_that_changes_while_we_wait_ends_the_wait(void **state)
         wait_until(called, &second);
 
         assert_int_equal(second.r, -EEXIST);
-        assert_non_null(strstr(second.error, "while we waited"));
+        assert_non_null(strstr(second.error, "during the wait"));
         client_free(a);
         client_free(b);
         client_free(third);
