@@ -1,4 +1,4 @@
-# /etc/stepdown/broker.yaml; every key with its default: stepdown-broker --help-config
+# /etc/stepdown/broker.yaml; to list all keys and defaults: stepdown-broker --help-config
 broker.id: 1
 listeners: PLAINTEXT://10.0.0.11:9092
 admin.listener: 10.0.0.11:9644

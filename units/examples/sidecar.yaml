@@ -1,5 +1,5 @@
-# /etc/stepdown/sidecar.yaml; every key with its default: stepdown-sidecar --help
+# /etc/stepdown/sidecar.yaml; to list all keys and defaults: stepdown-sidecar --help
 broker.id: 1
-# This host's own broker first; more of them let a drain go on when that one hangs.
+# List the local broker first. The others let a drain continue if it is unresponsive.
 admin.endpoints: http://10.0.0.11:9644,http://10.0.0.12:9644,http://10.0.0.13:9644
 drain.deadline: 25min
