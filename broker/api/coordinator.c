@@ -16,9 +16,9 @@ struct coordinator {
 };
 
 /* Brokers of another kind coordinate what they keep in topics of their own: where there is one the client
- * finds them when it asks again, somebody else (docs/kafka-peers.md). Else groups are told that it is this
- * broker (groups.c), and transactions, which nobody can do anything for, that there is none: who is told to
- * ask again does so for ever, and says nothing to its user. */
+ * finds them when it asks again, somebody else (docs/operating/migration.md). Else groups are told that it is
+ * this broker (groups.c), and transactions, which nobody can do anything for, that there is none: who is told
+ * to ask again does so for ever, and says nothing to its user. */
 static void find(struct api_request *r, int8_t key_type, struct coordinator *ret)
 {
         const char *topic = key_type == KEY_TYPE_GROUP ? API_GROUPS_TOPIC : "__transaction_state";

@@ -1,8 +1,9 @@
 /* Clients that keep a partition at a broker which does not lead it.
  *
  * Old librdkafka (2.0.2 in Debian 12) compares what Metadata says with the leader that it knows of, not with
- * the broker where it keeps the partition. When the two have come apart (docs/decisions/0013), it is refused
- * here for ever, asks who leads, and hears no news. To learn that nobody leads, for once, makes it let go.
+ * the broker where it keeps the partition. When the two have come apart (docs/internals/decisions/0013), it
+ * is refused here for ever, asks who leads, and hears no news. To learn that nobody leads, for once, makes it
+ * let go.
  *
  * Remembers refusals in a table of fixed size: who falls out is noticed a little later. [any thread] */
 #pragma once

@@ -2,7 +2,7 @@
  *
  * Under systemd (JOURNAL_STREAM is stderr) each event goes to the journal with its fields; on a terminal
  * as text; otherwise as one JSON object a line on stderr. Event names ("drain-started") are stable and
- * documented in docs/events.md; the field MESSAGE is for people.
+ * documented in docs/reference/log-events.md; the field MESSAGE is for people.
  *
  *     slog_info("drain-started", "drain started", SL_INT("broker", id), SL_STR("drain_id", d));
  */

@@ -1,4 +1,5 @@
-/* One JSON object with the members that the sidecar's record has (docs/events.md); see the header. */
+/* One JSON object with the members that the sidecar's record has (docs/reference/log-events.md); see the
+ * header. */
 #include "server/handover_record.h"
 
 #include <errno.h>

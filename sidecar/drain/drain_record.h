@@ -1,5 +1,5 @@
-/* What remains of a drain: journal events with fixed MESSAGE_IDs (docs/events.md) and the result file (L6,
- * D12). */
+/* What remains of a drain: journal events with fixed MESSAGE_IDs (docs/reference/log-events.md) and the
+ * result file (L6, D12). */
 #pragma once
 
 #include "drain/drain_status.h"

@@ -2,7 +2,8 @@
  *
  * Once the broker has restarted, or its drain was undone, and all its replicas are in sync, it receives the
  * partitions whose preferred replica it is, in bounded batches. Nothing moves while any broker drains. A
- * crash triggers no return (docs/decisions/0004, 0005). Controller thread; internal to controller/. */
+ * crash triggers no return (docs/internals/decisions/0004, 0005). Controller thread; internal to controller/.
+ */
 #pragma once
 
 struct controller;

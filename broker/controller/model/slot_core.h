@@ -6,10 +6,10 @@
  *          |                        '---------------- undone (DELETE), bounced ------------------>  |
  *          '---- the lease ran out: from everywhere ----------- in every ISR of its partitions -----'
  *
- * One broker at a time, with two exceptions (docs/decisions). In a stop of the whole cluster, asked for as
- * such or recognised because every broker asks within SLOT_STOP_WINDOW_MS, nobody waits. And who is stopped
- * by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it is told
- * who was first, and ends when that one is back, or when it must.
+ * One broker at a time, with two exceptions (docs/internals/decisions). In a stop of the whole cluster, asked
+ * for as such or recognised because every broker asks within SLOT_STOP_WINDOW_MS, nobody waits. And who is
+ * stopped by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it is
+ * told who was first, and ends when that one is back, or when it must.
  *
  * Only requests with STOP_INTENT_STOP count toward recognising a cluster shutdown.
  *
