@@ -20,6 +20,11 @@ add_project_arguments(cc.get_supported_arguments([
     ]), language: 'c')
 add_project_arguments('-D_GNU_SOURCE', '-DSTEPDOWN_VERSION="@0@"'.format(meson.project_version()), language: 'c')
 
+if get_option('b_ndebug') != 'false'
+    # Some variables and functions are used only by assertions.
+    add_project_arguments('-Wno-unused', '-Wno-unused-parameter', language: 'c')
+endif
+
 add_project_arguments('-fstack-protector-strong', language: 'c')
 add_project_link_arguments('-Wl,-z,relro,-z,now', language: 'c')
 # FORTIFY needs optimization and hides calls from the sanitizers. A level set by the compiler or in CFLAGS is kept.

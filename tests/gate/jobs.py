@@ -3,6 +3,7 @@
 import os
 import shlex
 import shutil
+import signal
 import subprocess
 import tempfile
 import time
@@ -61,7 +62,7 @@ def run(job, log_path):
         status = execute(job, scratch, log)
         result = job.count(status, report.read_text(errors="replace") if report.exists() else "")
         print(f"check: {result} in {time.monotonic() - began:.0f} s", file=log)
-        if result.failed and os.listdir(scratch):
+        if result.failed and status != 128 + signal.SIGINT and os.listdir(scratch):
             print(f"check: kept {scratch}", file=log)
         else:
             subprocess.run(["rm", "-rf", "--one-file-system", scratch], stderr=log, check=False)

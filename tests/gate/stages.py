@@ -57,7 +57,8 @@ EXPECTED_S = {
     "cluster/test_kills": 100, "cluster/test_recovery": 90, "cluster/test_outage": 90, "cluster/test_sessions": 85,
     "cluster/test_disks": 75, "cluster/test_lifecycle": 70, "cluster/test_roll": 90, "cluster/test_slot": 70,
     "cluster/test_controller_faults": 60, "kubernetes/test_pod_life": 120, "peers/test_kafka_peer": 120,
-    "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 90, "systemd/test_restart_all": 60,
+    "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
+    "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "docs/test_commands": 60,
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2}
@@ -70,7 +71,7 @@ def build(directory, *options, cc="gcc"):
 def meson(directory, suite, without=None):
     name = f"{suite}-without-{without}" if without else suite
     command = ["meson", "test", "-C", directory, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier=4",
-               "--num-processes=3", f"--logbase={name}", f"--suite={suite}"]
+               "--num-processes=4", f"--logbase={name}", f"--suite={suite}"]
     command += [f"--no-suite={without}"] if without else []
     env = {**SANITIZERS, "MALLOC_PERTURB_": "165"}  # meson would choose a random byte
     if suite == "lint":

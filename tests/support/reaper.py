@@ -68,10 +68,12 @@ def main():
         if number != signal.SIGINT:  # that one a terminal sends to everybody
             send(signal.SIGINT)
         interrupts.append(number)
+        signal.alarm(2 * CLEANING_S)  # for a command that ignores SIGINT
 
     # The command does not inherit these: it hears SIGINT even where a shell has its background commands ignore it.
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, interrupt)
+    signal.signal(signal.SIGALRM, lambda *_: send(signal.SIGKILL))
     command = subprocess.Popen(sys.argv[1:])
     while True:  # others end, too, and are buried here
         pid, status = os.wait()

@@ -13,7 +13,8 @@ fake_broker = executable('fake_broker', 'fake_broker.c', 'wire_json.c',
 zookeeper_helper = meson.current_source_dir() / '../../support/zookeeper'
 foreach name : ['cases', 'throttle', 'tools', 'topics']
     test('cli/' + name, system_python,
-        args: [files('test_' + name + '_cli.py'), cli_exe, fake_broker, zookeeper_helper], suite: 'unit', timeout: 180)
+        args: [files('test_' + name + '_cli.py'), cli_exe, fake_broker, zookeeper_helper],
+        suite: ['unit', 'slow'], priority: 1, timeout: 180)
 endforeach
 test('cli/state-changes', system_python, args: [files('test_state_changes_cli.py'), cli_exe],
     suite: 'unit', timeout: 60)

@@ -23,6 +23,6 @@ foreach name : ['controller', 'drain', 'drain_history', 'foreign', 'in_flight', 
         executable('test_controller_' + name, 'test_' + name + '.c', dependencies: cluster_fixture_dep,
             link_args: controller_wrap_args),
         args: [meson.current_source_dir() / '../../support/zookeeper'],
-        suite: 'unit', protocol: 'exitcode', timeout: 180)
+        suite: ['unit', 'slow'], priority: 1, protocol: 'exitcode', timeout: 180)
 endforeach
 executable('bench_controller_scale', 'bench_scale.c', dependencies: cluster_fixture_dep, build_by_default: false)
