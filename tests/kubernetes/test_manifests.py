@@ -85,7 +85,7 @@ class Image(unittest.TestCase):
     def test_it_has_the_packages_that_a_host_gets(self):
         """tests/systemd compares those with what the programs load."""
         containerfile = (c.ROOT / "manifests" / "Containerfile").read_text(encoding="utf-8").replace("\\\n", " ")
-        operations = (c.ROOT / "docs" / "OPERATIONS.md").read_text(encoding="utf-8")
+        operations = (c.ROOT / "docs" / "operating" / "install.md").read_text(encoding="utf-8")
         stage = containerfile.partition(" AS stepdown\n")[2]
         packages = re.search(r"apt-get install -y --no-install-recommends\s+([^&]*)&&", stage)[1]
         self.assertEqual(set(packages.split()), set(re.search(r"(?m)^# apt-get install (.*)$", operations)[1].split()))

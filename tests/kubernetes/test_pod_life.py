@@ -127,7 +127,7 @@ class Native(PodCase):
 
 
 class Faults(PodCase):
-    """docs/stop-cases.md, in a pod. Another broker holds the drain slot, so that the drain under way does not end by itself."""
+    """tests/stop-cases.md, in a pod. Another broker holds the drain slot, so that the drain under way does not end by itself."""
 
     settings = {"broker.yaml": {"zookeeper.session.timeout.ms": 6000}}
 

@@ -25,7 +25,7 @@ class Roll(ClusterCase):
         cls.kube.up()
 
     def apply(self):
-        """The StatefulSet, its budget, and a user who may do what docs/kubernetes.md says `stepdown roll` needs."""
+        """The StatefulSet, its budget, and a user who may do what docs/operating/kubernetes.md says `stepdown roll` needs."""
         core, apps = f"/api/v1/namespaces/{NAMESPACE}", f"/apis/apps/v1/namespaces/{NAMESPACE}"
         rbac = f"/apis/rbac.authorization.k8s.io/v1/namespaces/{NAMESPACE}"
         self.kube.must("POST", "/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})

@@ -8,7 +8,7 @@
  * Every action of a broker, the controller, ZooKeeper or the network is one atomic step that may be taken whenever its
  * guard holds: a request that is late or lost is a step that is not taken. Each -DNO_… takes one guard away, and the
  * checker must then find a violation; test_model.py says in which bound. The names of the guards are those of
- * docs/correctness.md. Bounds: RECORDS ever produced, EPOCHS of leadership, FAULTS of any kind.
+ * docs/internals/replication.md. Bounds: RECORDS ever produced, EPOCHS of leadership, FAULTS of any kind.
  *
  *   NO_VERSION       a leader's ISR write checks no version
  *   NO_FENCE         a controller that was replaced writes from what it last knew

@@ -8,8 +8,8 @@
  * controller is replaced; somebody drains a broker. After each step sim_check() looks at the whole. Logs
  * survive a killed process, as the page cache does; sim_storage.c adds the ways to lose data.
  *
- * A guard is a rule that the safety of the whole rests on (docs/correctness.md). Each can be taken away, and
- * then a schedule must be found that breaks an invariant. */
+ * A guard is a rule that the safety of the whole rests on (docs/internals/replication.md). Each can be taken
+ * away, and then a schedule must be found that breaks an invariant. */
 #pragma once
 
 #include "controller/model/election_core.h"

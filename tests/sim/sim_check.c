@@ -1,5 +1,5 @@
-/* What must hold after each step; the numbers are those of the invariants in docs/correctness.md and of its
- * sources: a message that is committed once stays, everywhere where it could be needed. */
+/* What must hold after each step; the numbers are those of the invariants in docs/internals/replication.md
+ * and of its sources: a message that is committed once stays, everywhere where it could be needed. */
 #include "sim.h"
 
 void check_that(struct sim *s, bool holds, const char *invariant)

@@ -1,6 +1,6 @@
 """A host whose broker has a unit of its own, as another user, that knows nothing of us; and what our drop-in makes of it.
 
-Mixed into a HostsCase. The operator's steps are those of docs/OPERATIONS.md, as they stand there.
+Mixed into a HostsCase. The operator's steps are those of docs/operating/other-brokers.md, as they stand there.
 """
 
 import re
@@ -20,8 +20,9 @@ StateDirectory=kafka
 
 
 def commands(heading):
-    """The blocks of commands in a section of docs/OPERATIONS.md, and in those below it."""
-    text = (c.ROOT / "docs" / "OPERATIONS.md").read_text(encoding="utf-8")
+    """The blocks of commands in a section of a page in docs/operating, and in its subsections."""
+    pages = (page.read_text(encoding="utf-8") for page in (c.ROOT / "docs" / "operating").glob("*.md"))
+    (text,) = (page for page in pages if f"# {heading}\n" in page)
     # A comment in a block is no heading.
     text = re.sub(r"(?ms)^```.*?^```", lambda m: m.group().replace("\n#", "\n\0"), text)
     level, body = re.search(rf"(?ms)^(#+) {re.escape(heading)}\n(.*)", text).groups()

@@ -1,4 +1,4 @@
-"""What goes wrong while a broker is stopped, and what becomes of the stop: docs/stop-cases.md, case by case (L6, L10)."""
+"""What goes wrong while a broker is stopped, and what becomes of the stop: tests/stop-cases.md, case by case (L6, L10)."""
 
 import unittest
 
