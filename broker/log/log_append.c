@@ -357,7 +357,7 @@ int partition_log_append_follower(struct partition_log *l, const uint8_t *data, 
         int64_t now_ms = clock_real_ms(), base = atomic_load_explicit(&l->end_offset, memory_order_relaxed);
         struct log_append_info info = {.first_offset = base, .last_offset = base - 1, .max_timestamp = -1};
         struct group g = {.data = data, .len = 0, .n = 0};
-        size_t whole;
+        size_t whole = 0;
         int r;
 
         if (atomic_load(&l->failed))

@@ -148,7 +148,7 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
 
         if (code != KAFKA_NONE)
                 return code;
-        (void)getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
+        (void)!getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
         r.brokers = brokers;
         r.start_index = start[0];
         r.start_shift = start[1];

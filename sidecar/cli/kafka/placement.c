@@ -92,7 +92,7 @@ void placement_random_start(struct assignment_request *r)
 {
         uint32_t start[2] = {0, 0};
 
-        (void)getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
+        (void)!getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
         r->start_index = start[0];
         r->start_shift = start[1];
 }

@@ -36,7 +36,7 @@ static struct ctx_topic *add(const char *name, int32_t n)
 
         assert_non_null(rows);
         z.id.bytes[0] = 1;
-        (void)snprintf((char *)z.id.bytes, sizeof(z.id.bytes), "%s", name);
+        (void)snprintf((char *)z.id.bytes, sizeof(z.id.bytes), "%.15s", name);
         for (int32_t i = 0; i < n; i++)
                 rows[i] = (struct znode_assignment){.partition = i, .replicas = replicas, .n_replicas = 3};
         assert_int_equal(ctx_topic_add(&ctx, name, &z, &t), 0);
