@@ -11,7 +11,7 @@ foreach unit : ['stepdown-broker.service', 'stepdown-sidecar.service']
         install: true, install_dir: unit_dir)
 endforeach
 
-# For units that are not ours: copied by who wants them (docs/OPERATIONS.md).
+# For units that are not ours: copied by who wants them (docs/operating/other-brokers.md).
 dropin_dir = get_option('prefix') / get_option('datadir') / 'stepdown' / 'dropins'
 configure_file(input: 'dropins/kafka.conf.in', output: 'kafka.conf', configuration: unit_paths, install: true,
     install_dir: dropin_dir)

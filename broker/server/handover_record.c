@@ -1,4 +1,4 @@
-/* One JSON object with the members that the sidecar's record has (docs/reference/log-events.md); see the
+/* One JSON object with the members that the sidecar's record has (docs/reference/admin-api.md); see the
  * header. */
 #include "server/handover_record.h"
 

@@ -1,7 +1,7 @@
 /* What a drain looks like from outside: one snapshot, one JSON schema for the control socket, `--json` and
  * the result file (L11), one line for people. No state of its own; any thread.
  *
- * Members of the JSON object (docs/reference/log-events.md): drain_id broker epoch state verdict why message
+ * Members of the JSON object (docs/reference/admin-api.md): drain_id broker epoch state verdict why message
  * remaining initial moved leaders rf1_led blocked blocked_total controller rate seconds deadline_in_seconds
  * stalled reason requested_by started_at ended_at slot intent affected_topics. A count that is not known is
  * null, never 0 (L1). */
