@@ -64,8 +64,6 @@ class Readme(unittest.TestCase):
     def test_the_readme_lists_every_page(self):
         text = (c.ROOT / "README.md").read_text(encoding="utf-8")
         for page in (c.ROOT / "docs").rglob("*.md"):
-            if page.read_text(encoding="utf-8").startswith("## "):
-                continue  # a section of another page
             target = page.parent if page.parent.name == "decisions" else page
             self.assertIn(f"({target.relative_to(c.ROOT)})", text)
 

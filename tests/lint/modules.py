@@ -12,7 +12,7 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/internals/modules.md"
+PAGE = ROOT / "docs/internals/architecture.md"
 
 
 def read_table():
