@@ -54,11 +54,11 @@ REAL_KUBERNETES = ("test_real", "test_roll")
 
 # Approximate seconds of the slow files, from the last line of their logs. They affect only the starting order.
 EXPECTED_S = {
-    "cluster/test_kills": 100, "cluster/test_recovery": 90, "cluster/test_outage": 90, "cluster/test_sessions": 85,
+    "cluster/test_kills": 100, "cluster/test_recovery": 50, "cluster/test_outage": 90, "cluster/test_sessions": 85,
     "cluster/test_disks": 75, "cluster/test_lifecycle": 70, "cluster/test_roll": 90, "cluster/test_slot": 70,
     "cluster/test_controller_faults": 60, "kubernetes/test_pod_life": 120, "peers/test_kafka_peer": 120,
     "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
-    "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "docs/test_commands": 60,
+    "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "cluster/test_protocol": 40,
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2}
