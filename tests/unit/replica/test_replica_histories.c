@@ -1,6 +1,7 @@
-/* Random histories of two brokers: leaders change, records are deleted, old segments go, processes are killed
- * and come back, disks are full for a while. Whatever has happened, who follows ends with its leader's log.
- * STEPDOWN_SEED, STEPDOWN_RUNS: others, more. Linked with --wrap=pwrite64, write and rename. */
+/* Random histories of two brokers: leaders change, also uncleanly, records are deleted, old segments go,
+ * processes are killed and come back, disks are full for a while. Whatever has happened, who follows ends
+ * with its leader's log. STEPDOWN_SEED, STEPDOWN_RUNS: others, more. Linked with --wrap=pwrite64, write and
+ * rename. */
 #include "replica_pair.h"
 
 #include <errno.h>
@@ -105,7 +106,9 @@ static void ask_for_small_segments(struct node *n, bool retain)
         log.cleanup = retain ? CLEANUP_DELETE : 0;
         log.index_interval_bytes = 100;
         assert_int_equal(
-                replica_manager_set_topic_config(n->rm, TOPIC, &(struct replica_topic_config){.log = &log}),
+                replica_manager_set_topic_config(
+                        n->rm, TOPIC,
+                        &(struct replica_topic_config){.unclean_leader_election = true, .log = &log}),
                 0);
 }
 
