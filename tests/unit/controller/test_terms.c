@@ -40,7 +40,8 @@ static bool one_is_held(void *userdata)
 
 static bool in_term(void *userdata)
 {
-        return one_in_office(NULL) && cluster_epoch_znode(c) >= *(int32_t *)userdata;
+        /* The epoch first: otherwise the controller in office may be that of the previous term. */
+        return cluster_epoch_znode(c) >= *(int32_t *)userdata && one_in_office(NULL);
 }
 
 /* Whoever is in office loses it; the next term has begun when this returns. */
