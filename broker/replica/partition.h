@@ -124,6 +124,8 @@ int16_t partition_apply(struct partition *p, const struct partition_assignment *
                         struct partition_effects *ret_effects);
 /* Loaded at start, of this topic or without anything in it, and not named by any LeaderAndIsr since. */
 bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id);
+/* Whether it is a follower in an earlier epoch than @leader_epoch. */
+bool partition_follows_before(struct partition *p, int32_t leader_epoch);
 /* StopReplica: lead and follow nothing; the HW stays known (KAFKA-858). @leader_epoch -1, -2: always; else
  * FENCED_LEADER_EPOCH when ours is newer; equal is accepted (KAFKA-13972). */
 int16_t partition_stop(struct partition *p, int32_t leader_epoch);

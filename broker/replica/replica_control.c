@@ -467,6 +467,10 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
         if (ids_contain(s->replicas.items, s->replicas.n, m->options.broker_id))
                 return;
         p = s->leader >= 0 ? replica_find(m, t->topic_name, s->partition_index) : NULL;
+        /* A broker without a session misses its StopReplica, too. It would follow for ever and never be in
+         * sync. */
+        if (p && partition_follows_before(p, s->leader_epoch))
+                (void)stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, false});
         if (!p || uuid_is_zero(&t->topic_id) || !partition_is_unclaimed(p, &t->topic_id))
                 return;
         error = stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, true});

@@ -363,6 +363,22 @@ static void metadata_alone_deletes_no_replica_in_use(void **state)
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);
 }
 
+static void a_follower_that_was_reassigned_during_a_lost_session_stops_lagging(void **state)
+{
+        static const int32_t others[] = {2, 3};
+        struct node *n = *state;
+        struct replica_counts counts;
+
+        for (int32_t epoch = 5; epoch <= 6; epoch++) {
+                assert_int_equal(lai(n, &(struct lai){.leader = 2, .epoch = epoch, .controller_epoch = 100}),
+                                 KAFKA_NONE);
+                told_of_replicas(n, TOPIC, others, 2); /* in epoch 6: only a newer state counts */
+                replica_manager_get_counts(n->rm, &counts);
+                assert_int_equal(counts.lagging, epoch == 6);
+                assert_true(has_log(n));
+        }
+}
+
 static void losing_leadership_answers_who_waits(void **state)
 {
         struct node *n = *state;
@@ -822,6 +838,7 @@ int main(void)
                 TEST(a_stopped_replica_keeps_its_hw),
                 TEST(a_replica_that_went_to_others_during_its_absence_is_deleted),
                 TEST(metadata_alone_deletes_no_replica_in_use),
+                TEST(a_follower_that_was_reassigned_during_a_lost_session_stops_lagging),
                 TEST(a_lost_checkpoint_costs_no_record),
                 TEST(shutting_down_answers_everybody),
         };
