@@ -276,6 +276,7 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
                 .force = json_is_true(json_object_get(request, "force")),
                 .cluster_stop = json_is_true(json_object_get(request, "cluster_shutdown")),
                 .main_pid = int_of(request, "main_pid", 0),
+                .invocation_id = text_of(request, "invocation_id"),
         };
         const char *wrong = wrong_broker(s, request);
         int r;

@@ -35,6 +35,7 @@ struct drain_run {
 
         bool replace, cluster_stop, force;
         int64_t main_pid; /* 0: no service is being stopped */
+        char invocation_id[INVOCATION_ID_SIZE];
         int64_t started_real_ms, ended_real_ms;
         int64_t before_ms; /* how long it had gone on when this process took it up */
         struct drain_status status;
@@ -262,12 +263,23 @@ static bool acknowledged_zero(const struct drain_run *run)
                run->core.remaining == 0;
 }
 
+static void set_service(struct drain_run *run, const struct drain_job *job)
+{
+        run->main_pid = job->main_pid;
+        text_copy(run->invocation_id, sizeof(run->invocation_id),
+                  job->invocation_id ? job->invocation_id : "");
+}
+
 /* The configuration is of another host when the broker that it names is none of our processes, or when ours
  * says that it is another one. */
 static bool is_wrong_host(const struct drain_run *run, const struct broker_answer *a)
 {
         enum main_process whose = main_process_is(run->main_pid, a->pid, a->started_real_ms);
 
+        /* Exact where both are known. Process IDs and ages can coincide on identical hosts. */
+        if (run->main_pid > 0 && run->invocation_id[0] && a->invocation_id[0])
+                whose = strcmp(run->invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
+                                                                          : MAIN_PROCESS_OTHER;
         return whose == (a->broker == run->broker ? MAIN_PROCESS_OTHER : MAIN_PROCESS_OWN);
 }
 
@@ -486,7 +498,8 @@ static int join(struct drain_run *run, const struct drain_job *job)
         run->force |= job->force;
         run->status.intent = MAX(run->status.intent, job->intent);
         run->cluster_stop |= job->cluster_stop;
-        run->main_pid = job->main_pid > 0 ? job->main_pid : run->main_pid;
+        if (job->main_pid > 0)
+                set_service(run, job);
         set_params(run, job->deadline_ms, &params);
         drain_prolong(&run->core, &params, clock_mono_ms());
         run->core.params.single = run->force ? DRAIN_SINGLE_IGNORE : run->core.params.single;
@@ -513,7 +526,7 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
         run->force = job->force;
         run->status.intent = job->intent;
         run->cluster_stop = job->cluster_stop;
-        run->main_pid = job->main_pid;
+        set_service(run, job);
         run->status.controller = -1;
         run->ended_real_ms = 0;
         run->started_real_ms = job->started_real_ms > 0 ? job->started_real_ms : clock_real_ms();

@@ -19,12 +19,13 @@ struct drain_job {
         const char *drain_id; /* NULL: one is made up */
         const char *reason, *requested_by;
         enum stop_intent intent;
-        int64_t epoch;           /* DRAIN_UNKNOWN: that of the broker as it is now */
-        int64_t deadline_ms;     /* from now; 0: as configured */
-        int64_t started_real_ms; /* of a drain that is taken up again; 0: now */
-        bool replace;            /* take the slot from whoever holds it; with a reason */
-        bool force;              /* D4: safe or not; with a reason */
-        bool cluster_stop;       /* D8: all of the cluster is being stopped */
+        int64_t epoch;             /* DRAIN_UNKNOWN: that of the broker as it is now */
+        int64_t deadline_ms;       /* from now; 0: as configured */
+        int64_t started_real_ms;   /* of a drain that is taken up again; 0: now */
+        bool replace;              /* take the slot from whoever holds it; with a reason */
+        bool force;                /* D4: safe or not; with a reason */
+        bool cluster_stop;         /* D8: all of the cluster is being stopped */
+        const char *invocation_id; /* of the unit whose main process is @main_pid; may be NULL */
         int64_t main_pid; /* of the broker's service, which is being stopped: nobody else is drained; 0: none
                              is */
 };

@@ -232,6 +232,7 @@ int api_parse_broker(const char *body, size_t len, struct broker_answer *ret)
             get_int(o, "epoch", DRAIN_UNKNOWN, INT64_MAX, DRAIN_UNKNOWN, &a.epoch) < 0 ||
             get_int(o, "pid", 0, INT32_MAX, 0, &a.pid) < 0 ||
             get_int(o, "started_ms", 0, MAX_WALL_MS, 0, &a.started_real_ms) < 0 ||
+            get_text(o, "invocation_id", a.invocation_id, sizeof(a.invocation_id)) < 0 ||
             get_text(o, "state", a.state, sizeof(a.state)) < 0 ||
             get_text(o, "zookeeper", zookeeper, sizeof(zookeeper)) < 0)
                 return -EBADMSG;

@@ -49,11 +49,14 @@ struct drain_answer {
         const struct affected_topics *affected; /* NULL if not reported */
 };
 
+#define INVOCATION_ID_SIZE 33
+
 struct broker_answer {
         int32_t broker, leaders, leaders_rf1, controller;
-        int64_t epoch;           /* DRAIN_UNKNOWN: not registered */
-        int64_t pid;             /* 0 if not told */
-        int64_t started_real_ms; /* that process; 0 if not told */
+        int64_t epoch;                          /* DRAIN_UNKNOWN: not registered */
+        int64_t pid;                            /* 0 if not told */
+        int64_t started_real_ms;                /* that process; 0 if not told */
+        char invocation_id[INVOCATION_ID_SIZE]; /* of its systemd unit; empty if unknown */
         bool in_sync, zookeeper_down;
         bool fenced;    /* or nothing is said of its lease */
         bool no_epochs; /* its kind has none: nothing can be read from a missing one */

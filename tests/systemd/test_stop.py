@@ -102,11 +102,7 @@ class Stops(HostsCase):
         self.assertIn("Shutdown status: complete", self.journal(2))
 
     def test_a_sidecar_yaml_of_another_host_drains_nobody_else(self):
-        """It was copied and not adapted. What tells two processes apart is their age, too."""
-        started = lambda i: self.view("/v1/broker", i)["started_ms"] / 1000
-        c.wait_for("broker 1 is older than one that starts now", lambda: time.time() - started(1) > 12, interval=0.2)
-        self.systemctl(2, "restart", BROKER)
-        self.wait_in_sync()
+        """It was copied and not adapted."""
         self.addCleanup(self.systemctl, 2, "restart", SIDECAR)  # when it has its own file again
         self.rewrite(2, "sidecar.yaml", lambda _: (self.cluster.root(1) / "etc" / "stepdown" / "sidecar.yaml").read_text())
         self.systemctl(2, "restart", SIDECAR)

@@ -206,8 +206,10 @@ static json_t *request_json(const struct session *s, const char *op)
         }
         if (o)
                 (void)json_object_set_new(o, "intent", json_string(stop_intent_name(s->o->intent)));
-        if (o && s->o->main_pid > 0)
+        if (o && s->o->main_pid > 0) {
                 (void)json_object_set_new(o, "main_pid", json_integer(s->o->main_pid));
+                (void)json_object_set_new(o, "invocation_id", json_string(getenv("INVOCATION_ID")));
+        }
         if (o && s->o->cluster_stop)
                 (void)json_object_set_new(o, "cluster_shutdown", json_true());
         if (o && s->o->broker >= 0)
@@ -281,6 +283,7 @@ static int start_direct(struct session *s)
                 .intent = s->o->intent,
                 .cluster_stop = s->o->cluster_stop,
                 .main_pid = s->o->main_pid,
+                .invocation_id = getenv("INVOCATION_ID"),
         };
         int r;
 

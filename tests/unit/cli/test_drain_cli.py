@@ -358,7 +358,8 @@ class DrainTest(SidecarCase):
         an_hour_ago = int(time.time() * 1000) - 3600000
         main = self.main_process()
         own = {"pid": main.pid, "started_ms": int(time.time() * 1000)}
-        for told, broker_id in (({"pid": 4711, "started_ms": an_hour_ago}, "1"), ({"pid": 4711, "started_ms": an_hour_ago}, "-1"), (own, "2")):
+        twin = {**own, "invocation_id": "4567"}  # the same process ID and age on another host
+        for told, broker_id in (({"pid": 4711, "started_ms": an_hour_ago}, "1"), ({"pid": 4711, "started_ms": an_hour_ago}, "-1"), (own, "2"), (twin, "1")):
             self.fake(leaders=4, **told)
             self.set("BROKER_ID", broker_id)
             for with_sidecar in (False, True):
@@ -376,7 +377,8 @@ class DrainTest(SidecarCase):
         """In a container of its own the broker has another process id; and clocks are set."""
         main = self.main_process()
         now = int(time.time() * 1000)
-        for told in ({"pid": 1, "started_ms": now}, {"pid": main.pid, "started_ms": now - 3600000}, {"pid": main.pid, "started_ms": now}):
+        for told in ({"pid": 1, "started_ms": now}, {"pid": main.pid, "started_ms": now - 3600000}, {"pid": main.pid, "started_ms": now},
+                     {"pid": 1, "started_ms": now - 3600000, "invocation_id": "0123"}):
             self.fake(leaders=4, **told)
             self.assertEqual(self.finish(self.drain("--wait", env=self.exec_stop(main)))[0], 0)
             os.unlink(self.dir + "/notify")
