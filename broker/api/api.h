@@ -15,6 +15,7 @@ struct arena;
 struct create_topics_request;
 struct describe_configs_request;
 struct describe_configs_response;
+struct group_coordinator;
 struct metadata_cache;
 struct replica_manager;
 
@@ -24,6 +25,7 @@ struct api_env {
         struct replica_manager *replicas;
         struct metadata_cache *metadata;
         struct controller *controller;
+        struct group_coordinator *groups;
         int32_t broker_id;
         bool auto_create_topics;
         int64_t slow_request_ms; /* an answer that takes longer is reported */
@@ -31,6 +33,8 @@ struct api_env {
         /* Ask the active controller, wherever it is, to create these topics; nobody waits for the answer (the
          * client asks for the metadata again). @req is valid during the call. [any thread] */
         void (*auto_create)(const struct create_topics_request *req, void *userdata);
+        /* A client needs __consumer_offsets. [any thread] */
+        void (*want_offsets_topic)(void *userdata);
         /* Have the configuration of these topics ready, then call @fn on the control loop, at once or later
          * (KAFKA-9769). Called on the control loop. -ENOMEM: @fn is not called. */
         int (*prepare_topics)(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),

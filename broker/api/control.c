@@ -196,6 +196,7 @@ static int run_turn(struct api_request *r, struct turns *t, struct turn *turn)
         if (e < 0)
                 return e;
         t->res->error_code = res.error_code;
+        t->res->coordinators_loading = res.coordinators_loading;
         for (int32_t i = 0; i < res.topics.n; i++)
                 memcpy(turn->first[i], res.topics.items[i].partition_errors.items,
                        (size_t)res.topics.items[i].partition_errors.n * sizeof(*turn->first[i]));

@@ -1,75 +1,98 @@
 /* FindCoordinator (10) and InitProducerId (22). */
 #include "api/request.h"
 
+#include "base/clock.h"
+#include "group/coordinator.h"
 #include "replica/metadata_cache.h"
 #include "wire/allocate_producer_ids.h"
 #include "wire/find_coordinator.h"
 #include "wire/init_producer_id.h"
+#include "wire/internal_topics.h"
 
 enum { KEY_TYPE_GROUP, KEY_TYPE_TRANSACTION };
 
-/* What a client is told of one key, or of each. */
-struct coordinator {
-        int16_t error;
-        struct metadata_broker broker;
-        struct wire_str message;
-};
+#define NO_TRANSACTIONS "this cluster does not support transactions: produce without a transactional.id"
 
-/* Brokers of another kind coordinate what they keep in topics of their own: where there is one the client
- * finds them when it asks again, somebody else (docs/operating/migration.md). Else groups are told that it is
- * this broker (groups.c), and transactions, which nobody can do anything for, that there is none: who is told
- * to ask again does so for ever, and says nothing to its user. */
-static void find(struct api_request *r, int8_t key_type, struct coordinator *ret)
+static int16_t find_group_coordinator(const struct api_env *env, struct wire_str group_id,
+                                      struct metadata_broker *ret)
 {
-        const char *topic = key_type == KEY_TYPE_GROUP ? API_GROUPS_TOPIC : "__transaction_state";
+        int32_t n = group_coordinator_partitions(env->groups);
+        struct metadata_leader leader = {.leader_id = -1};
 
-        *ret = (struct coordinator){.broker = {.id = -1, .port = -1}, .message = WIRE_NULL_STR};
-        if (key_type != KEY_TYPE_GROUP && key_type != KEY_TYPE_TRANSACTION) {
-                ret->error = KAFKA_INVALID_REQUEST;
-        } else if (api_coordinated_elsewhere(r, topic)) {
-                ret->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
-        } else if (key_type == KEY_TYPE_TRANSACTION) {
-                api_report_uncoordinated(r);
-                ret->error = KAFKA_INVALID_REQUEST;
-                ret->message = wire_str(API_UNCOORDINATED);
-        } else if (!metadata_cache_broker(r->api->env.metadata, r->api->env.broker_id, &ret->broker)) {
-                ret->error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+        if (n == OFFSETS_TOPIC_UNKNOWN)
+                env->want_offsets_topic(env->userdata);
+        else if (n == OFFSETS_TOPIC_DEFERRED)
+                leader.leader_id = env->broker_id;
+        else if (!metadata_cache_leader(env->metadata, wire_str(OFFSETS_TOPIC),
+                                        internal_topic_partition_for(group_id, n), &leader))
+                return KAFKA_COORDINATOR_NOT_AVAILABLE;
+        return metadata_cache_broker(env->metadata, leader.leader_id, ret) ? KAFKA_NONE
+                                                                           : KAFKA_COORDINATOR_NOT_AVAILABLE;
+}
+
+/* In a mixed cluster the client retries until it asks an Apache Kafka broker. Otherwise the error is final,
+ * because clients retry COORDINATOR_NOT_AVAILABLE forever and in silence. */
+static int16_t refuse_transactions(struct api_request *r, struct wire_str *ret_message)
+{
+        struct metadata_cache *m = r->api->env.metadata;
+        int64_t suppressed;
+
+        if (metadata_cache_is_filling(m, clock_mono_ms()) ||
+            metadata_cache_partition_count(m, wire_str(TRANSACTIONS_TOPIC)) > 0)
+                return KAFKA_COORDINATOR_NOT_AVAILABLE;
+        if (slog_gate_pass(&r->api->uncoordinated, clock_mono_ms(), &suppressed))
+                slog_notice("coordinator-refused", NO_TRANSACTIONS, SL_STR("peer", r->net->peer),
+                            SL_STR("client", r->client), SL_INT("suppressed", suppressed));
+        *ret_message = wire_str(NO_TRANSACTIONS);
+        return KAFKA_INVALID_REQUEST;
+}
+
+static struct find_coordinator_response_coordinator find(struct api_request *r, int8_t key_type,
+                                                         struct wire_str key)
+{
+        struct find_coordinator_response_coordinator c = {.key = key,
+                                                          .node_id = -1,
+                                                          .port = -1,
+                                                          .error_code = KAFKA_INVALID_REQUEST,
+                                                          .error_message = WIRE_NULL_STR};
+        struct metadata_broker broker;
+
+        if (key_type == KEY_TYPE_GROUP)
+                c.error_code = find_group_coordinator(&r->api->env, key, &broker);
+        else if (key_type == KEY_TYPE_TRANSACTION)
+                c.error_code = refuse_transactions(r, &c.error_message);
+        if (c.error_code == KAFKA_NONE) {
+                c.node_id = broker.id;
+                c.host = wire_str(arena_strndup(&r->arena, broker.host, strlen(broker.host)));
+                c.port = broker.port;
         }
+        return c;
 }
 
 void api_handle_find_coordinator(struct api_request *r)
 {
         const struct find_coordinator_request *req = r->body;
         struct find_coordinator_response *res = api_response_new(r);
-        int32_t n = MAX(req->coordinator_keys.n, 0);
-        struct coordinator c;
 
         if (res)
-                res->coordinators.items =
-                        arena_alloc(&r->arena, (size_t)n + 1, sizeof(*res->coordinators.items));
+                res->coordinators.items = WIRE_NEW(&r->arena, find_coordinator_response_coordinator,
+                                                   (size_t)req->coordinator_keys.n);
         if (!res || !res->coordinators.items) {
                 api_abort(r);
                 return;
         }
-        find(r, req->key_type, &c);
         if (r->header.api_version < 4) {
-                res->error_code = c.error;
-                res->error_message = c.message;
-                res->node_id = c.broker.id;
-                res->host = wire_str(c.broker.host);
-                res->port = c.broker.port;
-        } else {
-                res->coordinators.n = n; /* the answers are in there, and nothing beside them */
+                const struct find_coordinator_response_coordinator c = find(r, req->key_type, req->key);
+
+                res->error_code = c.error_code;
+                res->error_message = c.error_message;
+                res->node_id = c.node_id;
+                res->host = c.host;
+                res->port = c.port;
         }
-        for (int32_t i = 0; i < res->coordinators.n; i++)
-                res->coordinators.items[i] = (struct find_coordinator_response_coordinator){
-                        .key = req->coordinator_keys.items[i],
-                        .node_id = c.broker.id,
-                        .host = wire_str(c.broker.host),
-                        .port = c.broker.port,
-                        .error_code = c.error,
-                        .error_message = c.message,
-                };
+        for (int32_t i = 0; i < req->coordinator_keys.n; i++)
+                res->coordinators.items[res->coordinators.n++] =
+                        find(r, req->key_type, req->coordinator_keys.items[i]);
         api_reply(r, res);
 }
 

@@ -1,167 +1,68 @@
-/* OffsetCommit (8), OffsetFetch (9) and JoinGroup (11), as far as they go without a coordinator of groups.
- *
- * A client that has a group.id asks for its coordinator also when it needs no group: librdkafka's consumers
- * always have one, and with assign() they read where they left off, and commit when they close. They are to
- * work, and to close without a wait. So every broker says that it is the coordinator, tells that nothing has
- * been committed, which is so, and refuses for good what would need one: to commit, and to join. */
+/* The group APIs, which run on the coordinator's loop. */
 #include "api/request.h"
 
-#include <errno.h>
+#include "group/coordinator.h"
+#include "wire/consumer_group_describe.h"
+#include "wire/describe_groups.h"
 
-#include "base/clock.h"
-#include "replica/metadata_cache.h"
-#include "wire/join_group.h"
-#include "wire/offset_commit.h"
-#include "wire/offset_fetch.h"
+#define GROUP_OPERATIONS (1 << 3 | 1 << 6 | 1 << 8) /* Read, Delete, Describe */
 
-#define NOTHING_COMMITTED (-1)
-
-void api_report_uncoordinated(struct api_request *r)
+static void add_authorized_operations(struct group_call *c)
 {
-        int64_t suppressed;
+        const struct describe_groups_request *classic_req = c->request;
+        const struct consumer_group_describe_request *consumer_req = c->request;
+        struct describe_groups_response *classic = c->response;
+        struct consumer_group_describe_response *consumer = c->response;
 
-        if (slog_gate_pass(&r->api->uncoordinated, clock_mono_ms(), &suppressed))
-                slog_notice("coordinator-refused", API_UNCOORDINATED, SL_STR("peer", r->net->peer),
-                            SL_STR("client", r->client), SL_INT("suppressed", suppressed));
-}
-
-bool api_coordinated_elsewhere(struct api_request *r, const char *topic)
-{
-        struct metadata_cache *m = r->api->env.metadata;
-
-        return metadata_cache_is_filling(m, clock_mono_ms()) ||
-               metadata_cache_partition_count(m, wire_str(topic)) > 0;
-}
-
-/* Whoever took this broker for the coordinator before there was one must not hear that nothing has been
- * committed: it would begin anew. */
-static int16_t group_error(struct api_request *r)
-{
-        return api_coordinated_elsewhere(r, API_GROUPS_TOPIC) ? KAFKA_NOT_COORDINATOR : KAFKA_INVALID_REQUEST;
-}
-
-void api_handle_join_group(struct api_request *r)
-{
-        struct join_group_response *res = api_response_new(r);
-
-        if (res) {
-                res->error_code = group_error(r);
-                if (res->error_code == KAFKA_INVALID_REQUEST)
-                        api_report_uncoordinated(r);
+        for (int32_t i = 0; i < c->n_parts; i++) {
+                if (c->key == KEY_DESCRIBE_GROUPS && classic_req->include_authorized_operations)
+                        classic->groups.items[i].authorized_operations = GROUP_OPERATIONS;
+                if (c->key == KEY_CONSUMER_GROUP_DESCRIBE && consumer_req->include_authorized_operations)
+                        consumer->groups.items[i].authorized_operations = GROUP_OPERATIONS;
         }
-        api_reply(r, res);
 }
 
-/* --- commit --- */
-
-static int refuse_commit(struct arena *a, const struct offset_commit_request_topic *from, int16_t error,
-                         struct offset_commit_response_topic *to)
+static void on_done(struct group_request *q)
 {
-        size_t n = (size_t)MAX(from->partitions.n, 0);
+        add_authorized_operations(&q->call);
+        api_reply(q->userdata, q->call.failed ? NULL : q->call.response);
+}
 
-        to->name = from->name;
-        to->partitions.items = WIRE_NEW(a, offset_commit_response_partition, n);
-        if (!to->partitions.items)
-                return -ENOMEM;
-        to->partitions.n = (int32_t)n;
-        for (size_t i = 0; i < n; i++) {
-                to->partitions.items[i].partition_index = from->partitions.items[i].partition_index;
-                to->partitions.items[i].error_code = error;
+/* As Kafka shows it: "/10.0.0.7". */
+static struct wire_str client_host(struct group_call *c, const char *peer)
+{
+        size_t len = strcspn(peer + (*peer == '['), *peer == '[' ? "]" : ":");
+        char *host = group_call_alloc(c, len + 2, 1);
+
+        if (host) {
+                host[0] = '/';
+                memcpy(host + 1, peer + (*peer == '['), len);
         }
-        return 0;
+        return wire_str(host);
 }
 
-void api_handle_offset_commit(struct api_request *r)
+void api_handle_group(struct api_request *r)
 {
-        const struct offset_commit_request *req = r->body;
-        struct offset_commit_response *res = api_response_new(r);
-        size_t n = (size_t)MAX(req->topics.n, 0);
-        int16_t error = group_error(r);
+        struct group_request *q = arena_alloc(&r->arena, 1, sizeof(*q));
 
-        if (res)
-                res->topics.items = WIRE_NEW(&r->arena, offset_commit_response_topic, n);
-        if (!res || !res->topics.items) {
+        if (!q) {
                 api_abort(r);
                 return;
         }
-        for (size_t i = 0; i < n; i++)
-                if (refuse_commit(&r->arena, &req->topics.items[i], error,
-                                  &res->topics.items[res->topics.n++]) < 0) {
-                        api_abort(r);
-                        return;
-                }
-        api_reply(r, res);
-}
-
-/* --- fetch --- */
-
-static int tell_nothing(struct arena *a, const struct offset_fetch_request_topic *from, int16_t error,
-                        struct offset_fetch_response_topic *to)
-{
-        size_t n = (size_t)MAX(from->partition_indexes.n, 0);
-
-        to->name = from->name;
-        to->partitions.items = WIRE_NEW(a, offset_fetch_response_partition, n);
-        if (!to->partitions.items)
-                return -ENOMEM;
-        to->partitions.n = (int32_t)n;
-        for (size_t i = 0; i < n; i++) {
-                to->partitions.items[i].partition_index = from->partition_indexes.items[i];
-                to->partitions.items[i].committed_offset = NOTHING_COMMITTED;
-                to->partitions.items[i].error_code = error;
-        }
-        return 0;
-}
-
-/* Of all topics (null) there is nothing to tell either. */
-static struct offset_fetch_response_topic *
-tell_topics(struct arena *a, const struct offset_fetch_request_topic *from, int32_t n, int16_t error)
-{
-        struct offset_fetch_response_topic *to = WIRE_NEW(a, offset_fetch_response_topic, (size_t)MAX(n, 0));
-
-        for (int32_t i = 0; to && i < n; i++)
-                if (tell_nothing(a, &from[i], error, &to[i]) < 0)
-                        return NULL;
-        return to;
-}
-
-static int tell_groups(struct arena *a, const struct offset_fetch_request *req, int16_t error,
-                       struct offset_fetch_response *res)
-{
-        size_t n = (size_t)MAX(req->groups.n, 0);
-
-        res->groups.items = WIRE_NEW(a, offset_fetch_response_group, n);
-        if (!res->groups.items)
-                return -ENOMEM;
-        res->groups.n = (int32_t)n;
-        for (size_t i = 0; i < n; i++) {
-                const struct offset_fetch_request_group *from = &req->groups.items[i];
-                struct offset_fetch_response_group *to = &res->groups.items[i];
-
-                to->group_id = from->group_id;
-                to->error_code = error;
-                to->topics.items = tell_topics(a, from->topics.items, from->topics.n, error);
-                to->topics.n = MAX(from->topics.n, 0);
-                if (!to->topics.items)
-                        return -ENOMEM;
-        }
-        return 0;
-}
-
-/* Up to v7 the request is about one group, from v8 on about several. */
-void api_handle_offset_fetch(struct api_request *r)
-{
-        const struct offset_fetch_request *req = r->body;
-        struct offset_fetch_response *res = api_response_new(r);
-        int16_t error = api_coordinated_elsewhere(r, API_GROUPS_TOPIC) ? KAFKA_NOT_COORDINATOR : KAFKA_NONE;
-
-        if (res)
-                res->topics.items = tell_topics(&r->arena, req->topics.items, req->topics.n, error);
-        if (!res || !res->topics.items || tell_groups(&r->arena, req, error, res) < 0) {
+        q->done = on_done;
+        q->userdata = r;
+        q->call = (struct group_call){
+                .key = r->header.api_key,
+                .version = r->header.api_version,
+                .request = r->body,
+                .client_id = r->header.client_id.len > 0 ? r->header.client_id : wire_str(""),
+                .arena = &r->arena,
+        };
+        q->call.client_host = client_host(&q->call, r->net->peer);
+        if (q->call.key == KEY_JOIN_GROUP || q->call.key == KEY_SYNC_GROUP)
+                r->patience_ms = INT32_MAX; /* they wait for other members */
+        if (group_call_prepare(&q->call) < 0)
                 api_abort(r);
-                return;
-        }
-        res->error_code = res->groups.n > 0 ? KAFKA_NONE : error;
-        res->topics.n = MAX(req->topics.n, 0);
-        api_reply(r, res);
+        else
+                group_coordinator_submit(r->api->env.groups, q);
 }

@@ -8,6 +8,7 @@
 #include "replica/metadata_cache.h"
 #include "wire/create_topics.h"
 #include "wire/describe_cluster.h"
+#include "wire/internal_topics.h"
 #include "wire/metadata.h"
 
 /* Ask for the missing topics to be created and tell the client to come again (LEADER_NOT_AVAILABLE). */
@@ -29,7 +30,9 @@ static void create_missing(struct api_request *r, struct metadata_response *res)
                 if (t->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION || t->name.len < 0)
                         continue;
                 t->error_code = KAFKA_LEADER_NOT_AVAILABLE;
-                if (auto_create_wants(&r->api->auto_create, t->name, now_ms))
+                if (wire_str_equal(t->name, OFFSETS_TOPIC))
+                        r->api->env.want_offsets_topic(r->api->env.userdata);
+                else if (auto_create_wants(&r->api->auto_create, t->name, now_ms))
                         topics[n++] = (struct create_topics_request_topic){
                                 .name = t->name, .num_partitions = -1, .replication_factor = -1};
         }

@@ -78,17 +78,6 @@ void api_reply_parts(struct api_request *r, struct buf *out, const struct net_pa
 void api_reply_nothing(struct api_request *r); /* acks=0 */
 void api_abort(struct api_request *r);         /* close the connection */
 
-/* What nobody here does, as clients are told, and the broker's log says: some clients show the number of an
- * error only. */
-#define API_UNCOORDINATED                                                                                    \
-        "this cluster does not support consumer groups or transactions: consume with assign(), and produce " \
-        "without a transactional.id"
-void api_report_uncoordinated(struct api_request *r);
-
-/* Are there brokers of another kind that coordinate what they keep in @topic, or may there be? */
-bool api_coordinated_elsewhere(struct api_request *r, const char *topic);
-#define API_GROUPS_TOPIC "__consumer_offsets"
-
 /* Room for a response in the request's arena, with the schema's defaults; NULL on out of memory. */
 void *api_response_new(struct api_request *r);
 
@@ -116,9 +105,7 @@ void api_handle_create_topics(struct api_request *r);
 void api_handle_delete_topics(struct api_request *r);
 void api_handle_delete_records(struct api_request *r);
 void api_handle_find_coordinator(struct api_request *r);
-void api_handle_join_group(struct api_request *r);
-void api_handle_offset_commit(struct api_request *r);
-void api_handle_offset_fetch(struct api_request *r);
+void api_handle_group(struct api_request *r);
 void api_handle_init_producer_id(struct api_request *r);
 void api_handle_allocate_producer_ids(struct api_request *r);
 void api_handle_leader_and_isr(struct api_request *r);

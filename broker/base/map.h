@@ -35,3 +35,8 @@ void *map_remove_str(struct map *m, const char *key);
 void *map_get_int(const struct map *m, int64_t key);
 int map_put_int(struct map *m, int64_t key, void *value) must_check;
 void *map_remove_int(struct map *m, int64_t key);
+
+/* Runs the next statement for each value, as `type *var`. @m may be NULL. */
+#define map_for_each(type, var, m)                                                                           \
+        for (size_t var##_cursor = 0, var##_once = 1; var##_once; var##_once = 0)                            \
+                for (__typeof__(type) *var; (m) && map_next((m), &var##_cursor, NULL, NULL, (void **)&var);)

@@ -6,6 +6,8 @@
 #include <pthread.h>
 #include <string.h>
 
+#include "base/text.h"
+
 #define FIRST_BUCKET_US 100
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
@@ -51,6 +53,31 @@ void metric_observe_us(struct metric *m, int64_t us)
         metric_add(m, us);
 }
 
+void metric_set_rows(struct metric *m, struct buf *rows)
+{
+        pthread_mutex_lock(&lock);
+        buf_done(&m->rows);
+        m->rows = buf_take(rows);
+        pthread_mutex_unlock(&lock);
+}
+
+/* Replacing bad bytes could give two series the same labels, and Prometheus rejects invalid UTF-8. */
+int metrics_escape_label(const char *text, size_t len, struct buf *out)
+{
+        cleanup_with(freep) char *printable = calloc(1, len + 1);
+        int r = 0;
+
+        if (!printable)
+                return -ENOMEM;
+        text_copy(printable, len + 1, text);
+        if (strlen(text) != len || strcmp(printable, text) != 0)
+                return -EINVAL;
+        for (size_t i = 0; r == 0 && i < len; i++)
+                r = text[i] == '"' || text[i] == '\\' ? buf_printf(out, "\\%c", text[i])
+                                                      : buf_append(out, &text[i], 1);
+        return r;
+}
+
 /* Seconds without floating point, so that no locale or rounding gets in: 52428800 -> "52.4288". */
 static int print_seconds(struct buf *out, int64_t us)
 {
@@ -69,7 +96,7 @@ static int print_header(struct buf *out, const struct metric *m)
         static const char *const type_names[] = {
                 [METRIC_T_COUNTER] = "counter",     [METRIC_T_GAUGE] = "gauge",
                 [METRIC_T_HISTOGRAM] = "histogram", [METRIC_T_CALLBACK] = "gauge",
-                [METRIC_T_SECONDS] = "counter",
+                [METRIC_T_SECONDS] = "counter",     [METRIC_T_TABLE] = "gauge",
         };
         int r;
 
@@ -141,7 +168,9 @@ int metrics_print(struct buf *out)
                 if (strcmp(previous, m->name) != 0)
                         r = print_header(out, m);
                 previous = m->name;
-                if (r == 0)
+                if (r == 0 && m->type == METRIC_T_TABLE)
+                        r = buf_append(out, m->rows.data, m->rows.len);
+                else if (r == 0)
                         r = m->type == METRIC_T_HISTOGRAM ? print_histogram(out, m) : print_value(out, m);
         }
         pthread_mutex_unlock(&lock);

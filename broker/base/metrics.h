@@ -18,6 +18,7 @@ enum metric_type {
         METRIC_T_HISTOGRAM,
         METRIC_T_CALLBACK, /* a gauge */
         METRIC_T_SECONDS,  /* a counter that is read, in microseconds, and printed in seconds */
+        METRIC_T_TABLE,    /* gauges whose labels change; see metric_set_rows() */
 };
 
 #define METRIC_BUCKETS 20 /* histogram: powers of two of 100 µs … 52 s, in microseconds, and +Inf */
@@ -29,6 +30,7 @@ struct metric {
         _Atomic int64_t bucket[METRIC_BUCKETS + 1];
         int64_t (*read)(void *userdata); /* the last two: safe on any thread; must not call into metrics */
         void *userdata;
+        struct buf rows;
         struct metric *next;
 };
 
@@ -38,6 +40,8 @@ struct metric {
         static struct metric var = {.type = METRIC_T_GAUGE, .name = metric_name, .help = metric_help}
 #define METRIC_HISTOGRAM(var, metric_name, metric_help)                                                      \
         static struct metric var = {.type = METRIC_T_HISTOGRAM, .name = metric_name, .help = metric_help}
+#define METRIC_TABLE(var, metric_name, metric_help)                                                          \
+        static struct metric var = {.type = METRIC_T_TABLE, .name = metric_name, .help = metric_help}
 
 /* Rows with the same name are printed together. @m must outlive its registration; registering twice is
  * harmless. */
@@ -52,4 +56,8 @@ static inline void metric_set(struct metric *m, int64_t v)
         atomic_store_explicit(&m->value, v, memory_order_relaxed);
 }
 void metric_observe_us(struct metric *m, int64_t us);
+/* Replaces all sample lines of a table. Takes over @rows. */
+void metric_set_rows(struct metric *m, struct buf *rows);
+/* Appends @text as a label value. -EINVAL: it is not printable UTF-8; -ENOMEM. */
+int metrics_escape_label(const char *text, size_t len, struct buf *out) must_check;
 int metrics_print(struct buf *out) must_check; /* [any thread] */

@@ -103,6 +103,44 @@ static const struct config_row rows[] = {
         {"delete.topic.enable", CONFIG_BOOL, AT(delete_topic_enable), "true",
          .help = "Allow topic deletion."},
 
+        {"group.min.session.timeout.ms", CONFIG_DURATION_MS, AT(groups.min_session_timeout_ms), "6000", 1,
+         INT32_MAX, .help = "Shortest session timeout that a classic group member may request."},
+        {"group.max.session.timeout.ms", CONFIG_DURATION_MS, AT(groups.max_session_timeout_ms), "1800000", 1,
+         INT32_MAX, .help = "Longest session timeout that a classic group member may request."},
+        {"group.initial.rebalance.delay.ms", CONFIG_DURATION_MS, AT(groups.initial_rebalance_delay_ms),
+         "3000", 0, INT32_MAX,
+         .help = "Time that an empty classic group waits for more members before it rebalances."},
+        {"group.max.size", CONFIG_INT32, AT(groups.max_size), "5000", 1, INT32_MAX,
+         .help = "Maximum members of a classic group."},
+        {"group.consumer.session.timeout.ms", CONFIG_DURATION_MS, AT(groups.consumer_session_timeout_ms),
+         "45000", 1, INT32_MAX, .help = "Session timeout with group.protocol=consumer."},
+        {"group.consumer.heartbeat.interval.ms", CONFIG_DURATION_MS,
+         AT(groups.consumer_heartbeat_interval_ms), "5000", 1, INT32_MAX,
+         .help = "Heartbeat interval with group.protocol=consumer."},
+        {"group.consumer.max.size", CONFIG_INT32, AT(groups.consumer_max_size), "5000", 1, INT32_MAX,
+         .help = "Maximum members of a group with group.protocol=consumer."},
+        {"group.coordinator.max.groups", CONFIG_INT32, AT(groups.max_groups), "200000", 1, INT32_MAX,
+         .help = "Number of groups at which this broker rejects new ones."},
+        {"group.coordinator.max.bytes", CONFIG_INT64, AT(groups.max_bytes), "1073741824", 1, INT64_MAX,
+         .help = "Memory for group state at which this broker rejects new groups, members and offsets."},
+        {"group.lag.interval.ms", CONFIG_DURATION_MS, AT(group_lag_interval_ms), "15000", 0, DAY_MS,
+         .help = "Update interval of the per-group metrics; 0 disables them."},
+        {"offset.metadata.max.bytes", CONFIG_INT32, AT(groups.offset_metadata_max_bytes), "4096", 0,
+         INT32_MAX, .help = "Maximum metadata size of a committed offset."},
+        {"offsets.commit.timeout.ms", CONFIG_DURATION_MS, AT(groups.commit_timeout_ms), "5000", 1, INT32_MAX,
+         .help = "Time that a group request waits for replication."},
+        {"offsets.retention.minutes", CONFIG_INT64, AT(groups.retention_minutes), "10080", 1, INT32_MAX,
+         .help = "Retention of offsets after a group becomes empty or stops committing to a topic it left."},
+        {"offsets.retention.check.interval.ms", CONFIG_DURATION_MS, AT(groups.retention_check_interval_ms),
+         "600000", 1, INT32_MAX, .help = "Check interval for expired offsets."},
+        {"offsets.topic.num.partitions", CONFIG_INT32, AT(offsets_topic_num_partitions), "50", 1, 10000,
+         .help = "Partition count with which __consumer_offsets is created."},
+        {"offsets.topic.replication.factor", CONFIG_INT32, AT(offsets_topic_replication_factor), "3", 1, 128,
+         .help = "Replication factor of __consumer_offsets. With fewer brokers, replicas are added as "
+                 "brokers join."},
+        {"offsets.topic.segment.bytes", CONFIG_INT64, AT(offsets_topic_segment_bytes), "104857600", 1048576,
+         INT32_MAX, .help = "Segment size with which __consumer_offsets is created."},
+
         {"controlled.shutdown.enable", CONFIG_BOOL, AT(controlled_shutdown_enable), "true",
          .help = "Transfer leadership before exiting (controlled shutdown)."},
         {"controlled.shutdown.max.retries", CONFIG_INT32, AT(controlled_shutdown_max_retries), "3", 1, 1000,
@@ -350,6 +388,12 @@ static int check_admin(const struct broker_config *c, char **ret_error)
 
 static int check_times(const struct broker_config *c, char **ret_error)
 {
+        if (c->groups.min_session_timeout_ms > c->groups.max_session_timeout_ms)
+                return fail(ret_error,
+                            "group.min.session.timeout.ms must not exceed group.max.session.timeout.ms");
+        if (c->groups.consumer_heartbeat_interval_ms >= c->groups.consumer_session_timeout_ms)
+                return fail(ret_error, "group.consumer.heartbeat.interval.ms must be below "
+                                       "group.consumer.session.timeout.ms");
         if (c->replica_fetch_wait_max_ms < c->replica_lag_time_max_ms)
                 return 0;
         return fail(ret_error,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/config.h"
+#include "group/options.h"
 
 #define NUM_NETWORK_THREADS_MAX 64
 
@@ -29,6 +30,10 @@ struct broker_config {
         int64_t drain_slot_lease_ms;
         int32_t leader_imbalance_percentage;
         bool auto_create_topics, unclean_leader_election, delete_topic_enable;
+
+        struct group_options groups;
+        int32_t offsets_topic_num_partitions, offsets_topic_replication_factor;
+        int64_t offsets_topic_segment_bytes, group_lag_interval_ms;
 
         bool controlled_shutdown_enable;
         int32_t controlled_shutdown_max_retries;

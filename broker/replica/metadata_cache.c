@@ -332,6 +332,8 @@ static int apply_partition(struct metadata_cache *m, struct wire_str name, const
 
         if (name.len < 1 || s->partition_index < 0)
                 return 0; /* nothing a client could ask for */
+        m->topics_version += !t || s->leader == LEADER_DELETED || !uuid_equal(id, &t->id) ||
+                             !metadata_find_partition(t, s->partition_index);
         if (s->leader == LEADER_DELETED) {
                 if (t && !another)
                         remove_partition(m, t, s->partition_index);
@@ -388,6 +390,31 @@ int metadata_cache_apply(struct metadata_cache *m, const struct update_metadata_
         if (m->first_ms == 0)
                 m->first_ms = clock_mono_ms();
         m->filled = m->filled || (r == 0 && count_partitions(req) < UPDATE_METADATA_MAX_PARTITIONS);
+        pthread_rwlock_unlock(&m->lock);
+        return r;
+}
+
+uint64_t metadata_cache_topics_version(struct metadata_cache *m)
+{
+        uint64_t version;
+
+        pthread_rwlock_rdlock(&m->lock);
+        version = m->topics_version;
+        pthread_rwlock_unlock(&m->lock);
+        return version;
+}
+
+int metadata_cache_each_topic(struct metadata_cache *m,
+                              int (*fn)(struct wire_str name, const struct uuid *id, int32_t n_partitions,
+                                        void *userdata),
+                              void *userdata)
+{
+        int r = 0;
+
+        pthread_rwlock_rdlock(&m->lock);
+        map_for_each (struct cached_topic, t, m->topics)
+                if (r >= 0)
+                        r = fn((struct wire_str){t->name, t->name_len}, &t->id, t->n_partitions, userdata);
         pthread_rwlock_unlock(&m->lock);
         return r;
 }

@@ -99,5 +99,13 @@ void metadata_cache_get_counts(struct metadata_cache *m, struct metadata_counts 
 void metadata_cache_each(struct metadata_cache *m,
                          void (*fn)(const struct metadata_partition *p, void *userdata), void *userdata);
 
+/* Changes whenever a topic or partition appears or disappears. */
+uint64_t metadata_cache_topics_version(struct metadata_cache *m);
+/* Like metadata_cache_each(), for topics. Stops at and returns a negative result of @fn. */
+int metadata_cache_each_topic(struct metadata_cache *m,
+                              int (*fn)(struct wire_str name, const struct uuid *id, int32_t n_partitions,
+                                        void *userdata),
+                              void *userdata) must_check;
+
 /* Kafka's rule for names: 1–249 of [a-zA-Z0-9._-], not "." or "..". */
 bool topic_name_valid(struct wire_str name);

@@ -29,6 +29,7 @@ struct metadata_cache {
         bool filled;                     /* everything there was to tell then has been told */
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
+        uint64_t topics_version;
         struct map *topics;    /* name -> struct cached_topic */
         struct map *topic_ids; /* uuid -> struct cached_topic */
 };

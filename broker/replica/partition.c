@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "wire/error.h"
+#include "wire/internal_topics.h"
 
 /* A producer has several requests under way. When the first is refused (no leader yet, too few in sync) and
  * that changes before the next one arrives, here or at another broker, the next one finds a gap in front of
@@ -52,6 +53,12 @@ static void note_refusal(struct partition *p, int16_t error)
         p->refusal_ms = clock_mono_ms();
 }
 
+void partition_set_loading(struct partition *p, bool loading)
+{
+        atomic_fetch_add(p->env->n_loading, (int)loading - (int)p->loading);
+        p->loading = loading;
+}
+
 void partition_set_role(struct partition *p, enum replica_role role)
 {
         enum replica_role old = p->role;
@@ -67,6 +74,10 @@ void partition_set_role(struct partition *p, enum replica_role role)
                 leader_done(&p->leader);
         if (role != REPLICA_FOLLOWER)
                 p->caught_up = p->truncation_refused = false;
+        if (p->coordinated && (old == REPLICA_LEADER) != (role == REPLICA_LEADER)) {
+                partition_set_loading(p, role == REPLICA_LEADER);
+                p->env->internal_changed(p->env->userdata, p->index);
+        }
         partition_verify(p);
         if (old != role)
                 slog_debug("replica-role", "a replica changed its role", SL_STR("topic", p->topic),
@@ -97,6 +108,8 @@ void partition_take_effects(struct partition *p, const struct leader_effects *e,
         p->hw = p->leader.hw;
         if (e->hw_moved)
                 partition_changed(p);
+        if (e->hw_moved && p->coordinated)
+                p->env->internal_changed(p->env->userdata, p->index);
         ret->hw_moved |= e->hw_moved;
         ret->settled |= e->start_moved;
         ret->propose |= e->propose;
@@ -145,6 +158,7 @@ int partition_new(const struct partition_env *env, const char *topic, int32_t in
                 return r;
         p->env = env;
         p->index = index;
+        p->coordinated = env->internal_changed && strcmp(topic, OFFSETS_TOPIC) == 0;
         p->log = log;
         p->leader_id = p->leader_epoch = p->partition_epoch = -1;
         p->min_isr = 1;
@@ -445,8 +459,8 @@ int16_t partition_leader_error(const struct partition *p, bool lease)
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
-static void append_locked(struct partition *p, uint8_t *data, size_t len, struct partition_append *ret,
-                          struct partition_effects *effects)
+void partition_append_locked(struct partition *p, uint8_t *data, size_t len, struct partition_append *ret,
+                             struct partition_effects *effects)
 {
         struct log_append_info info;
         struct leader_effects e;
@@ -515,7 +529,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                 ret->error = refused_before(p, data, len);
         if (ret->error == KAFKA_NONE) {
                 p->leader.may_commit = lease;
-                append_locked(p, data, len, ret, ret_effects);
+                partition_append_locked(p, data, len, ret, ret_effects);
         }
         if (ret->error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
                 ret->error = judge_gap(p);

@@ -27,6 +27,9 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         bool (*lease_valid)(void *userdata); /* NULL: always (F2) */
         /* A replica has gone offline. Called under its lock: only to post. NULL allowed. */
         void (*went_offline)(void *userdata);
+        /* See replica_ops. Under the partition's lock. NULL allowed. */
+        void (*internal_changed)(void *userdata, int32_t partition);
+        _Atomic int32_t *n_loading; /* partitions with `loading` set */
         void *userdata;
 };
 
@@ -34,6 +37,7 @@ struct partition {
         char topic[TOPIC_NAME_SIZE];
         int32_t index;
         const struct partition_env *env;
+        bool coordinated; /* of __consumer_offsets */
         _Atomic int refs;
         struct purgatory_key produce_key, fetch_key;
         pthread_rwlock_t
@@ -65,6 +69,7 @@ struct partition {
         bool syncs;     /* the topic wants every record synced before it is acknowledged */
         bool caught_up; /* follower: reached the leader's HW since it follows */
         bool adding;    /* a reassignment is adding this replica */
+        bool loading;   /* leader: its coordinator is not serving yet */
         /* Truncation below the high watermark: follower_may_truncate(). */
         bool unclean_enabled, truncation_refused;
         int32_t unclean_epoch;

@@ -8,6 +8,9 @@ static inline void partition_changed(struct partition *p)
         atomic_fetch_add_explicit(&p->changes, 1, memory_order_release);
 }
 void partition_set_role(struct partition *p, enum replica_role role);
+void partition_set_loading(struct partition *p, bool loading);
+void partition_append_locked(struct partition *p, uint8_t *data, size_t len, struct partition_append *ret,
+                             struct partition_effects *effects);
 void partition_go_offline(struct partition *p, int r);
 bool partition_lease_valid(const struct partition *p); /* without the lock: calls out */
 void partition_take_effects(struct partition *p, const struct leader_effects *e,

@@ -305,6 +305,7 @@ int replica_manager_leader_and_isr(struct replica_manager *m, const struct leade
                                     orders[i].state->adding_replicas.n, m->options.broker_id);
         carry_out_all(m, req, orders, n, true);
         carry_out_all(m, req, orders, n, false);
+        ret->coordinators_loading = atomic_load(&m->n_loading) > 0;
         hand_over_said(m);
         return 0;
 }
@@ -491,6 +492,9 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
         r = metadata_cache_apply(m->metadata, req, version);
         if (r < 0)
                 return r;
+        if (m->ops.metadata_changed)
+                m->ops.metadata_changed(m->ops.userdata);
+        ret->coordinators_loading = atomic_load(&m->n_loading) > 0;
         for (int32_t i = 0; i < req->ungrouped_partition_states.n; i++)
                 say_metadata(m, req, req->ungrouped_partition_states.items[i].topic_name,
                              &req->ungrouped_partition_states.items[i]);

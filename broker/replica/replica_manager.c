@@ -183,6 +183,13 @@ static void went_offline(void *userdata)
                 m->ops.replica_offline(m->ops.userdata);
 }
 
+static void internal_changed(void *userdata, int32_t partition)
+{
+        const struct replica_manager *m = userdata;
+
+        m->ops.internal_changed(m->ops.userdata, partition);
+}
+
 static bool lease_valid(void *userdata)
 {
         const struct replica_manager *m = userdata;
@@ -364,6 +371,8 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
                                         .confirmation_ms = o->confirmation_ms,
                                         .lease_valid = lease_valid,
                                         .went_offline = went_offline,
+                                        .internal_changed = ops->internal_changed ? internal_changed : NULL,
+                                        .n_loading = &m->n_loading,
                                         .userdata = m};
         m->offline_task = (struct loop_task){.fn = on_offline, .userdata = m};
         m->disks_task = (struct loop_task){.fn = on_disks, .userdata = m};

@@ -77,6 +77,11 @@ struct replica_ops {
         /* The last log directory has failed: no replica here can be served until the broker is started anew.
          * Once, on a thread of the manager: only to post. NULL allowed. */
         void (*all_dirs_failed)(void *userdata);
+        /* This broker gained or lost the leadership of a partition of __consumer_offsets, or its high
+         * watermark moved. With the partition's lock held: only to post. NULL allowed. */
+        void (*internal_changed)(void *userdata, int32_t partition);
+        /* The metadata cache was updated. Control thread. NULL allowed. */
+        void (*metadata_changed)(void *userdata);
         /* Where broker @id listens for other brokers, if LeaderAndIsr's live leaders didn't say. NULL
          * allowed. */
         bool (*broker_endpoint)(void *userdata, int32_t id, char host[METADATA_HOST_SIZE],

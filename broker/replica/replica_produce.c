@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "log/segment.h"
+#include "wire/internal_topics.h"
 #include "wire/produce.h"
 #include "wire/record_batch.h"
 
@@ -135,6 +136,7 @@ static struct wire_str explanation(int16_t error)
                 {KAFKA_INVALID_TIMESTAMP,
                  "a record's timestamp is farther from now than the topic's "
                  "message.timestamp.before.max.ms or message.timestamp.after.max.ms"},
+                {KAFKA_INVALID_TOPIC_EXCEPTION, "only the group coordinator writes to this topic"},
                 {KAFKA_MESSAGE_TOO_LARGE, "the batch is larger than the topic's max.message.bytes"},
                 {KAFKA_INVALID_TXN_STATE, "this cluster does not support transactions"},
         };
@@ -328,7 +330,9 @@ static void append_one(struct produce_op *op, struct produce_status *s,
 {
         struct partition_append a;
 
-        s->out->error_code = check_batch(from->records, op->call.version);
+        s->out->error_code = wire_str_equal(s->topic, OFFSETS_TOPIC)
+                                     ? KAFKA_INVALID_TOPIC_EXCEPTION
+                                     : check_batch(from->records, op->call.version);
         if (s->out->error_code != KAFKA_NONE)
                 return;
         s->p = replica_find(op->m, s->topic, from->index);

@@ -168,6 +168,22 @@ static void replica_offline(void *userdata)
         dir_report_wanted(s->dir_report);
 }
 
+static void internal_changed(void *userdata, int32_t partition)
+{
+        struct server *s = userdata;
+
+        if (s->groups)
+                group_coordinator_notify(s->groups, partition);
+}
+
+static void metadata_changed(void *userdata)
+{
+        struct server *s = userdata;
+
+        offsets_topic_on_metadata(s->offsets_topic);
+        group_coordinator_notify(s->groups, -1);
+}
+
 static void on_disks_lost(void *userdata)
 {
         server_fail(userdata,
@@ -294,7 +310,14 @@ static void on_auto_created(int r, const void *response, struct arena *arena, vo
         }
 }
 
-static void auto_create(const struct create_topics_request *req, void *userdata)
+static void want_offsets_topic(void *userdata)
+{
+        struct server *s = userdata;
+
+        offsets_topic_want(s->offsets_topic);
+}
+
+void server_auto_create(const struct create_topics_request *req, void *userdata)
 {
         struct server *s = userdata;
 
@@ -378,6 +401,8 @@ void server_fill_replica_ops(struct server *s, struct replica_ops *ret)
                 .lease_valid = lease_valid,
                 .replica_offline = replica_offline,
                 .all_dirs_failed = all_dirs_failed,
+                .internal_changed = internal_changed,
+                .metadata_changed = metadata_changed,
                 .broker_endpoint = broker_endpoint,
                 .state_change = broker_state_change,
         };
@@ -401,11 +426,13 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .control_loop = s->control_loop,
                 .replicas = s->replicas,
                 .metadata = s->metadata,
+                .groups = s->groups,
                 .controller = s->controller,
                 .broker_id = s->config->broker_id,
                 .auto_create_topics = s->config->auto_create_topics,
                 .slow_request_ms = s->config->slow_request_ms,
-                .auto_create = auto_create,
+                .auto_create = server_auto_create,
+                .want_offsets_topic = want_offsets_topic,
                 .prepare_topics = prepare_topics,
                 .describe_configs = server_describe_configs,
                 .ask_controller = server_ask_controller,

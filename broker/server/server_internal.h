@@ -4,15 +4,18 @@
 #include "admin/admin.h"
 #include "api/api.h"
 #include "base/slog.h"
+#include "group/coordinator.h"
 #include "server/blocking.h"
 #include "config/broker_configs.h"
 #include "controller/controller.h"
 #include "server/controller_link.h"
 #include "server/dir_report.h"
+#include "server/group_lag.h"
 #include "server/handover_record.h"
 #include "log/log_manager.h"
 #include "net/net.h"
 #include "replica/replica_manager.h"
+#include "server/offsets_topic.h"
 #include "server/restore_probe.h"
 #include "server/server.h"
 #include "server/session_core.h"
@@ -54,6 +57,11 @@ struct server {
         struct log_manager *logs;
         struct metadata_cache *metadata;
         struct replica_manager *replicas;
+        struct loop *group_loop;
+        bool group_loop_running;
+        struct group_coordinator *groups;
+        struct group_lag *group_lag;
+        struct offsets_topic *offsets_topic;
         struct zk *zk;
         struct restore_probe *restore_probe;
         struct topic_configs *topic_configs;
@@ -115,6 +123,7 @@ void server_fail(struct server *s, const char *what, int r);
 void server_status(struct server *s, const char *status); /* STATUS= of the unit */
 
 /* server.c: what the modules may ask of us */
+void server_auto_create(const struct create_topics_request *req, void *userdata);
 void server_fill_replica_ops(struct server *s, struct replica_ops *ret);
 void server_fill_controller_ops(struct server *s, struct controller_ops *ret);
 void server_fill_api_env(struct server *s, struct api_env *ret);

@@ -8,6 +8,7 @@
 #include "base/fs.h"
 #include "base/processors.h"
 #include "base/slog.h"
+#include "wire/internal_topics.h"
 
 static void log_defaults(const struct broker_config *c, struct log_config *ret)
 {
@@ -116,6 +117,23 @@ static int start_replicas(struct server *s)
         return replica_manager_new(&o, &ops, s->logs, s->metadata, &s->replicas);
 }
 
+static int start_groups(struct server *s)
+{
+        int r = loop_new("groups", &s->group_loop);
+
+        if (r == 0)
+                r = group_coordinator_new(s->group_loop, &s->config->groups, s->replicas, s->metadata,
+                                          &s->groups);
+        if (r == 0)
+                r = group_lag_new(s, &s->group_lag);
+        if (r == 0)
+                r = offsets_topic_new(s, &s->offsets_topic);
+        if (r == 0)
+                r = loop_thread_start(s->group_loop);
+        s->group_loop_running = r == 0;
+        return r;
+}
+
 static int new_zookeeper(struct server *s)
 {
         struct zk_options o = {
@@ -161,16 +179,19 @@ static int start_controller(struct server *s)
 static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
 {
         struct server *s = userdata;
+        struct log_config log = c->log;
         const struct replica_topic_config config = {
                 .unclean_leader_election = c->unclean_leader_election
                                                    ? strcmp(c->unclean_leader_election, "true") == 0
                                                    : s->config->unclean_leader_election,
                 .min_isr = c->min_insync_replicas,
-                .log = &c->log,
+                .log = &log,
                 .leader_throttled = c->leader_throttled,
                 .follower_throttled = c->follower_throttled,
         };
 
+        if (strcmp(topic, OFFSETS_TOPIC) == 0)
+                offsets_topic_adjust_config(s->offsets_topic, &log);
         if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
                 slog_warning("topic-config-lost",
                              "not enough memory for a topic's configuration; using the defaults",
@@ -376,6 +397,8 @@ static int start_modules(struct server *s, char **ret_error)
         if (r < 0)
                 return say(ret_error, r, "cannot start with zookeeper.connect", s->config->zookeeper_connect);
         r = start_replicas(s);
+        if (r == 0)
+                r = start_groups(s);
         if (r == 0)
                 r = start_controller(s);
         if (r == 0)

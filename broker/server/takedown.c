@@ -76,6 +76,19 @@ static void close_listeners(struct server *s)
         s->n_net_running = 0;
 }
 
+/* After the replicas and listeners, which post to its loop. */
+static void stop_groups(struct server *s)
+{
+        if (s->group_loop_running) {
+                (void)!loop_call(s->group_loop, do_nothing, NULL);
+                loop_stop(s->group_loop);
+                loop_thread_join(s->group_loop);
+        }
+        s->group_lag = group_lag_free(s->group_lag);
+        s->groups = group_coordinator_free(s->groups);
+        s->group_loop = loop_free(s->group_loop);
+}
+
 static void stop_serving(struct server *s)
 {
         atomic_store(&s->broker_epoch, -1);
@@ -86,6 +99,7 @@ static void stop_serving(struct server *s)
         if (s->replicas)
                 replica_manager_shutdown(s->replicas);
         close_listeners(s);
+        stop_groups(s);
         s->link = controller_link_free(s->link);
         s->producer_ids = producer_ids_free(s->producer_ids);
         next_step(s);
@@ -105,6 +119,7 @@ static void free_modules(struct server *s)
         for (int i = 0; i < s->n_net_loops; i++)
                 s->net_loops[i] = loop_free(s->net_loops[i]);
         s->topic_configs = topic_configs_free(s->topic_configs);
+        s->offsets_topic = offsets_topic_free(s->offsets_topic);
         s->broker_configs = broker_configs_free(s->broker_configs);
         s->api = api_free(s->api); /* answers the controller's requests that nobody served any more */
         s->replicas = replica_manager_free(s->replicas);

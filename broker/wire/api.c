@@ -11,29 +11,38 @@
 #include "wire/alter_partition.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/api_versions.h"
+#include "wire/consumer_group_describe.h"
+#include "wire/consumer_group_heartbeat.h"
 #include "wire/controlled_shutdown.h"
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
+#include "wire/delete_groups.h"
 #include "wire/delete_records.h"
 #include "wire/delete_topics.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_configs.h"
+#include "wire/describe_groups.h"
 #include "wire/describe_log_dirs.h"
 #include "wire/elect_leaders.h"
 #include "wire/fetch.h"
 #include "wire/find_coordinator.h"
+#include "wire/heartbeat.h"
 #include "wire/incremental_alter_configs.h"
 #include "wire/init_producer_id.h"
 #include "wire/join_group.h"
 #include "wire/leader_and_isr.h"
+#include "wire/leave_group.h"
+#include "wire/list_groups.h"
 #include "wire/list_offsets.h"
 #include "wire/list_partition_reassignments.h"
 #include "wire/metadata.h"
 #include "wire/offset_commit.h"
+#include "wire/offset_delete.h"
 #include "wire/offset_fetch.h"
 #include "wire/offset_for_leader_epoch.h"
 #include "wire/produce.h"
 #include "wire/stop_replica.h"
+#include "wire/sync_group.h"
 #include "wire/update_metadata.h"
 
 #define API(key_, name_, advertise_min_, advertise_max_, serve_min_, serve_max_, message)                    \
@@ -57,6 +66,11 @@ static const struct wire_api apis[] = {
         API(KEY_OFFSET_FETCH, "OffsetFetch", 1, 9, 1, 9, offset_fetch),
         API(KEY_FIND_COORDINATOR, "FindCoordinator", 0, 6, 0, 6, find_coordinator),
         API(KEY_JOIN_GROUP, "JoinGroup", 0, 9, 0, 9, join_group),
+        API(KEY_HEARTBEAT, "Heartbeat", 0, 4, 0, 4, heartbeat),
+        API(KEY_LEAVE_GROUP, "LeaveGroup", 0, 5, 0, 5, leave_group),
+        API(KEY_SYNC_GROUP, "SyncGroup", 0, 5, 0, 5, sync_group),
+        API(KEY_DESCRIBE_GROUPS, "DescribeGroups", 0, 6, 0, 6, describe_groups),
+        API(KEY_LIST_GROUPS, "ListGroups", 0, 5, 0, 5, list_groups),
         API(KEY_API_VERSIONS, "ApiVersions", 0, 4, 0, 4, api_versions),
         API(KEY_CREATE_TOPICS, "CreateTopics", 2, 7, 2, 7, create_topics),
         API(KEY_DELETE_TOPICS, "DeleteTopics", 1, 6, 1, 6, delete_topics),
@@ -67,15 +81,19 @@ static const struct wire_api apis[] = {
         API(KEY_ALTER_CONFIGS, "AlterConfigs", 0, 2, 0, 2, alter_configs),
         API(KEY_DESCRIBE_LOG_DIRS, "DescribeLogDirs", 0, 4, 0, 4, describe_log_dirs),
         API(KEY_CREATE_PARTITIONS, "CreatePartitions", 0, 3, 0, 3, create_partitions),
+        API(KEY_DELETE_GROUPS, "DeleteGroups", 0, 3, 0, 3, delete_groups),
         API(KEY_ELECT_LEADERS, "ElectLeaders", 0, 2, 0, 2, elect_leaders),
         API(KEY_INCREMENTAL_ALTER_CONFIGS, "IncrementalAlterConfigs", 0, 1, 0, 1, incremental_alter_configs),
         API(KEY_ALTER_PARTITION_REASSIGNMENTS, "AlterPartitionReassignments", 0, 1, 0, 1,
             alter_partition_reassignments),
         API(KEY_LIST_PARTITION_REASSIGNMENTS, "ListPartitionReassignments", 0, 0, 0, 0,
             list_partition_reassignments),
+        API(KEY_OFFSET_DELETE, "OffsetDelete", 0, 0, 0, 0, offset_delete),
         API(KEY_ALTER_PARTITION, "AlterPartition", 0, 3, 0, 3, alter_partition),
         API(KEY_DESCRIBE_CLUSTER, "DescribeCluster", 0, 1, 0, 1, describe_cluster),
         API(KEY_ALLOCATE_PRODUCER_IDS, "AllocateProducerIds", 0, 0, 0, 0, allocate_producer_ids),
+        API(KEY_CONSUMER_GROUP_HEARTBEAT, "ConsumerGroupHeartbeat", 0, 1, 0, 1, consumer_group_heartbeat),
+        API(KEY_CONSUMER_GROUP_DESCRIBE, "ConsumerGroupDescribe", 0, 1, 0, 1, consumer_group_describe),
 };
 
 const struct wire_api *wire_api_find(int16_t key)

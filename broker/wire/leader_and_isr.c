@@ -82,6 +82,7 @@ static const struct wire_field leader_and_isr_response_fields[] = {
         FIELD(leader_and_isr_response, error_code, INT16, 0, LAST),
         ARRAY_OF(leader_and_isr_response, partition_errors, leader_and_isr_response_partition_error, 0, 4),
         ARRAY_OF(leader_and_isr_response, topics, leader_and_isr_response_topic, 5, LAST),
+        FIELD(leader_and_isr_response, coordinators_loading, BOOL, 4, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_message leader_and_isr_response_wire =
         MESSAGE(leader_and_isr_response, "LeaderAndIsrResponse", 4, 0, 7, 4);

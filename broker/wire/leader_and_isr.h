@@ -70,6 +70,7 @@ struct leader_and_isr_response {
         int16_t error_code;
         WIRE_ARRAY(struct leader_and_isr_response_partition_error) partition_errors; /* v0-4 */
         WIRE_ARRAY(struct leader_and_isr_response_topic) topics;                     /* v5+ */
+        bool coordinators_loading; /* Stepdown's tagged field, v4+ */
 };
 
 extern const struct wire_struct log_report_wire;

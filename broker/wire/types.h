@@ -36,3 +36,26 @@ static inline bool wire_str_equal(struct wire_str a, const char *s)
 {
         return a.len >= 0 && (size_t)a.len == strlen(s) && memcmp(a.data, s, (size_t)a.len) == 0;
 }
+
+/* Orders by length, then by bytes. Null sorts before the empty string. */
+static inline int wire_str_compare(struct wire_str a, struct wire_str b)
+{
+        if (a.len != b.len)
+                return a.len < b.len ? -1 : 1;
+        return a.len > 0 ? memcmp(a.data, b.data, (size_t)a.len) : 0;
+}
+
+static inline bool wire_str_same(struct wire_str a, struct wire_str b)
+{
+        return wire_str_compare(a, b) == 0;
+}
+
+static inline struct wire_str wire_bytes_as_str(struct wire_bytes b)
+{
+        return (struct wire_str){.data = (const char *)b.data, .len = b.len};
+}
+
+static inline struct wire_bytes wire_str_as_bytes(struct wire_str s)
+{
+        return (struct wire_bytes){.data = (const uint8_t *)s.data, .len = s.len};
+}

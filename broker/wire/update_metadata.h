@@ -58,6 +58,7 @@ extern const struct wire_message update_metadata_request_wire;
 
 struct update_metadata_response {
         int16_t error_code;
+        bool coordinators_loading; /* Stepdown's tagged field, v6+ */
 };
 
 extern const struct wire_message update_metadata_response_wire;

@@ -8,11 +8,13 @@
 #include "api/api.h"
 #include "base/slog.h"
 #include "controller/controller.h"
+#include "group/coordinator.h"
 #include "kit.h"
 #include "net/net_internal.h"
 #include "replica/replica_manager.h"
 #include "wire/codec.h"
 #include "wire/describe_configs.h"
+#include "wire/internal_topics.h"
 #include "wire/leader_and_isr.h"
 #include "wire/produce.h"
 #include "wire/record_batch.h"
@@ -25,6 +27,7 @@ struct fuzz_core {
         struct metadata_cache *metadata;
         struct replica_manager *replicas;
         struct controller *controller;
+        struct group_coordinator *groups;
         struct api *api;
         struct net_server *server;
         int64_t next_id;
@@ -35,6 +38,11 @@ struct fuzz_core {
 static void auto_create(const struct create_topics_request *req, void *userdata)
 {
         (void)req;
+        (void)userdata;
+}
+
+static void want_offsets_topic(void *userdata)
+{
         (void)userdata;
 }
 
@@ -228,6 +236,7 @@ static void open_replicas(struct fuzz_core *c)
         lead(c, "t", 0, 1);
         lead(c, "t", 1, 1);
         lead(c, "f", 0, 2);
+        lead(c, OFFSETS_TOPIC, 0, 1);
         tell_metadata(c);
         fill(c);
 }
@@ -237,16 +246,26 @@ static void open_api(struct fuzz_core *c)
         const struct controller_options co = {.broker_id = 1};
         struct api_env env = {.auto_create_topics = true,
                               .auto_create = auto_create,
+                              .want_offsets_topic = want_offsets_topic,
                               .prepare_topics = prepare_topics,
                               .describe_configs = describe_configs,
                               .ask_controller = ask_controller,
                               .new_producer_id = new_producer_id,
                               .new_producer_ids = new_producer_ids,
                               .userdata = c};
+        const struct group_options go = {.max_session_timeout_ms = INT32_MAX,
+                                         .max_size = 9,
+                                         .consumer_max_size = 9,
+                                         .max_groups = 9,
+                                         .max_bytes = 1 << 20,
+                                         .retention_check_interval_ms = INT32_MAX};
         struct net_ops ops = {.on_request = api_on_request};
 
         FUZZ_CHECK(controller_new(&co, NULL, &c->controller) == 0 && controller_start(c->controller) == 0);
         FUZZ_CHECK(loop_new("fuzz", &c->loop) == 0);
+        FUZZ_CHECK(group_coordinator_new(c->loop, &go, c->replicas, c->metadata, &c->groups) == 0);
+        group_coordinator_set_partitions(c->groups, 1);
+        env.groups = c->groups;
         env.control_loop = c->loop;
         env.replicas = c->replicas;
         env.metadata = c->metadata;
@@ -284,6 +303,8 @@ struct fuzz_core *fuzz_core_free(struct fuzz_core *c)
         controller_stop(c->controller);
         fuzz_core_run(c);
         c->server = net_server_free(c->server);
+        fuzz_core_run(c);
+        c->groups = group_coordinator_free(c->groups);
         c->api = api_free(c->api);
         c->loop = loop_free(c->loop);
         c->controller = controller_free(c->controller);

@@ -9,6 +9,7 @@ fuzz_targets = {
     'cli_file': cli_dep,
     'config': [broker_dep, sidecar_dep],
     'drain_body': admin_dep,
+    'group': group_rig_dep,
     'log_checkpoint': log_dep,
     'log_decompress': log_dep,
     'log_index': log_dep,

@@ -6,3 +6,6 @@ exe = executable('test_sim',
 sanitized = get_option('b_sanitize') != 'none'
 test('sim', exe, suite: 'sim', protocol: 'exitcode', timeout: 120,
     args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=10000'] : [])
+
+exe = executable('test_sim_groups', 'test_groups.c', dependencies: [group_rig_dep, cmocka_dep])
+test('sim/groups', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: sanitized ? ['STEPDOWN_SIM_RUNS=200'] : [])

@@ -16,6 +16,7 @@
 #include "controller/drain/drain_history.h"
 #include "controller/drain/drain_internal.h"
 #include "wire/error.h"
+#include "wire/internal_topics.h"
 
 #define MAX_STOPPING 500  /* replicas stopped, or being stopped, that are still in an ISR */
 #define STEP_SHARE   4    /* pause this many times as long as the last step took */
@@ -291,6 +292,28 @@ static bool all_told(struct controller *c, struct drain *d)
         return loop_now_ms(c->loop) - d->telling_since_ms > TELL_MS;
 }
 
+/* Whether the groups that the broker may have coordinated are served again. An empty UpdateMetadata asks a
+ * loading broker for news. */
+static bool coordinators_serve(struct controller *c, struct drain *d)
+{
+        const struct ctx_topic *t = ctx_topic(&c->ctx, OFFSETS_TOPIC);
+        bool serve = true;
+
+        for (int32_t i = 0; t && d->state != DRAIN_DRAINED && i < t->n_partitions; i++) {
+                struct ctx_partition *p = t->partitions[i];
+                const struct ctx_broker *leader =
+                        p && ctx_slot(p, d->b->id) ? ctx_broker(&c->ctx, p->leader) : NULL;
+
+                if (!leader || leader == d->b || !leader->sender ||
+                    !sender_coordinators_loading(leader->sender))
+                        continue;
+                serve = false;
+                if (sender_idle(leader->sender))
+                        sender_brokers_changed(leader->sender);
+        }
+        return serve;
+}
+
 static void set_state(struct controller *c, struct drain *d, enum drain_state to, const struct step *st)
 {
         enum drain_state from = d->state;
@@ -332,7 +355,7 @@ static void drain_step(struct controller *c, struct drain *d)
         if (st.stops_wanted && d->stop_cursor >= d->b->n_hosted)
                 d->stop_cursor = 0; /* some were passed by, or have to be asked again */
         feed(c, d);
-        st.totals.told = st.totals.moving > 0 || all_told(c, d);
+        st.totals.told = st.totals.moving > 0 || (all_told(c, d) && coordinators_serve(c, d));
         if (st.totals.moving > 0)
                 d->telling_since_ms = 0;
         /* Drained is drained: writes of other things that its partitions are in do not undo it. */

@@ -321,7 +321,8 @@ void sender_brokers_changed(struct sender *s);
 void sender_tell_refused(struct controller *c);
 void sender_kick(struct sender *s);         /* send if something waits and nothing is under way */
 void sender_kick_all(struct controller *c); /* new leaders' brokers first, draining ones last (D6) */
-bool sender_told(const struct sender *s);   /* no LeaderAndIsr waits or is under way */
+bool sender_coordinators_loading(const struct sender *s);
+bool sender_told(const struct sender *s); /* no LeaderAndIsr waits or is under way */
 bool sender_idle(const struct sender *s);
 int64_t sender_waits_since_ms(const struct sender *s); /* loop clock: for an answer; 0: it does not */
 size_t sender_untold(const struct sender *s);          /* partitions of which it still has to hear */

@@ -57,6 +57,7 @@ struct sender {
         bool brokers_due;             /* the set of live brokers changed */
         bool full_due;                /* no LeaderAndIsr was acknowledged yet */
         bool sent_brokers, sent_full; /* what the request in flight settles */
+        bool coordinators_loading;    /* according to its last response */
         bool refused;                 /* of some replica the broker could not take its role */
         int64_t refusal_pause_ms, refusal_over_ms; /* loop clock: then it is told again */
         int64_t since_ms; /* loop clock: the request that is not answered yet was first sent; 0: none */
@@ -192,6 +193,11 @@ void sender_brokers_changed(struct sender *s)
 bool sender_told(const struct sender *s)
 {
         return s->queue[KIND_LAI].count == 0 && !(s->n_items > 0 && s->kind == KIND_LAI) && !s->full_due;
+}
+
+bool sender_coordinators_loading(const struct sender *s)
+{
+        return s->coordinators_loading;
 }
 
 int64_t sender_waits_since_ms(const struct sender *s)
@@ -344,6 +350,7 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                 if (slot)
                         changed |= settle_role(s, s->items[i], slot);
         }
+        s->coordinators_loading = res->coordinators_loading;
         if (!s->refused)
                 s->refusal_pause_ms = 0;
         s->full_due = s->full_due && !s->sent_full;
@@ -399,6 +406,9 @@ static void settle(struct sender *s, const void *response)
                 changed = settle_lai(s, response);
         else if (s->kind == KIND_STOP)
                 settle_stop(s, response);
+        else
+                s->coordinators_loading =
+                        ((const struct update_metadata_response *)response)->coordinators_loading;
         unref_items(c, s);
         s->acked[s->kind] = s->taken;
         s->attempts = 0;

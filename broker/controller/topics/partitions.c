@@ -11,6 +11,7 @@
 #include "controller/topics/topics_internal.h"
 #include "wire/create_partitions.h"
 #include "wire/error.h"
+#include "wire/internal_topics.h"
 
 #define MAX_PARTITIONS PARTITIONS_MAX_PER_REQUEST /* a topic */
 #define PATIENCE_MS    5000 /* then a broker that does not acknowledge is not waited for any longer */
@@ -98,6 +99,12 @@ static int16_t check_topic(struct controller *c, const struct grow_item *it, cha
         if (!t || t->deleting || t->n_partitions == 0 || !t->partitions[0]) {
                 (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "The topic '%s' does not exist.", it->topic);
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        }
+        if (strcmp(it->topic, OFFSETS_TOPIC) == 0) {
+                (void)snprintf(error, ASSIGNMENT_TEXT_SIZE,
+                               "cannot add partitions to %s: groups would lose their committed offsets",
+                               OFFSETS_TOPIC);
+                return KAFKA_INVALID_TOPIC_EXCEPTION;
         }
         for (int32_t i = 0; i < t->n_partitions; i++)
                 if (t->partitions[i] && (t->partitions[i]->reassigning || t->partitions[i]->want)) {

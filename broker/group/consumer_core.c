@@ -1,0 +1,128 @@
+/* How the members of a KIP-848 group converge on their targets, and their timeouts. */
+#include "group/consumer.h"
+
+#include <assert.h>
+
+const char *consumer_state_name(const struct consumer *c)
+{
+        if (map_count(c->members) == 0)
+                return "Empty";
+        if (c->epoch != c->target_epoch)
+                return "Assigning";
+        map_for_each (struct consumer_member, m, c->members)
+                if (m->progress.state != MEMBER_STABLE || m->progress.epoch != c->target_epoch)
+                        return "Reconciling";
+        return "Stable";
+}
+
+static void start_revocation(struct group *g, struct consumer_member *m)
+{
+        m->revoke_end_ms = group_env(g)->now_ms + m->metadata.rebalance_timeout_ms;
+        group_wake_by(g, m->revoke_end_ms);
+}
+
+void consumer_start_session(struct group *g, struct consumer_member *m)
+{
+        m->session_end_ms = group_env(g)->now_ms + group_env(g)->options.consumer_session_timeout_ms;
+        group_wake_by(g, m->session_end_ms);
+        if (m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms == 0)
+                start_revocation(g, m);
+}
+
+static bool may_own_any(const struct partition_set *owned, struct partition_set set)
+{
+        return set.n > 0 && (!owned || partition_set_count_common(set, *owned) > 0);
+}
+
+static size_t count_holders(struct group *g, const struct partition_id *id)
+{
+        return shard_tally(g->shard, g->consumer->holders, id, sizeof(*id), 0);
+}
+
+/* The member has nothing left to revoke: it enters the target epoch with the partitions that are free. */
+static void acquire(struct group *g, const struct consumer_member *m, struct member_progress *next)
+{
+        next->epoch = g->consumer->target_epoch;
+        if (next->epoch != m->progress.epoch)
+                next->previous_epoch = m->progress.epoch;
+        next->assigned.n = next->revoking.n = 0;
+        for (int32_t i = 0; i < m->target.n; i++) {
+                const struct partition_id *id = &m->target.items[i].id;
+                const struct held_partition *kept = partition_set_find(m->progress.assigned, id);
+
+                if (kept)
+                        next->assigned.items[next->assigned.n++] = *kept;
+                else if (count_holders(g, id) == (partition_set_find(m->progress.revoking, id) != NULL))
+                        next->assigned.items[next->assigned.n++] = (struct held_partition){*id, next->epoch};
+        }
+        next->state = next->assigned.n == m->target.n ? MEMBER_STABLE : MEMBER_UNRELEASED;
+}
+
+static void check_step(struct group *g, const struct consumer_member *m, const struct member_progress *next)
+{
+        assert((next->state == MEMBER_UNREVOKED) == (next->revoking.n > 0));
+        assert(next->epoch ==
+               (next->state == MEMBER_UNREVOKED ? m->progress.epoch : g->consumer->target_epoch));
+        for (int32_t i = 0; i < next->assigned.n; i++) {
+                const struct partition_id *id = &next->assigned.items[i].id;
+
+                assert(partition_set_find(m->target, id));
+                assert(count_holders(g, id) == 0 || partition_set_find(m->progress.assigned, id) ||
+                       partition_set_find(m->progress.revoking, id));
+        }
+}
+
+bool consumer_reconcile(struct group *g, struct consumer_member *m, const struct partition_set *owned)
+{
+        const struct member_progress *now = &m->progress;
+        struct member_progress next = {
+                .epoch = now->epoch, .previous_epoch = now->previous_epoch, .state = MEMBER_UNREVOKED};
+        bool changed;
+
+        if ((now->state == MEMBER_STABLE && now->epoch == g->consumer->target_epoch) ||
+            may_own_any(owned, now->revoking))
+                return false;
+        next.assigned = partition_set_new(g->shard, (size_t)m->target.n);
+        next.revoking = partition_set_new(g->shard, (size_t)now->assigned.n);
+        if (g->shard->failed)
+                return false;
+        for (int32_t i = 0; i < now->assigned.n; i++) {
+                struct partition_set *to = partition_set_find(m->target, &now->assigned.items[i].id)
+                                                   ? &next.assigned
+                                                   : &next.revoking;
+
+                to->items[to->n++] = now->assigned.items[i];
+        }
+        if (may_own_any(owned, next.revoking))
+                start_revocation(g, m);
+        else
+                acquire(g, m, &next);
+        check_step(g, m, &next);
+        changed = !partition_set_equal(now->assigned, next.assigned);
+        if (changed || next.epoch != now->epoch || next.state != now->state)
+                consumer_store_progress(g, m, &next);
+        return changed;
+}
+
+void consumer_evict(struct group *g, struct consumer_member *m, const char *reason)
+{
+        consumer_raise_epoch(g, reason, m->id);
+        consumer_store_removal(g, m);
+}
+
+void consumer_on_timer(struct group *g)
+{
+        map_for_each (struct consumer_member, m, g->consumer->members) {
+                bool revoking = m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms < m->session_end_ms;
+                int64_t deadline_ms = revoking ? m->revoke_end_ms : m->session_end_ms;
+
+                if (deadline_ms > group_env(g)->now_ms) {
+                        group_wake_by(g, deadline_ms);
+                        continue;
+                }
+                group_env(g)->expired_members++;
+                consumer_evict(g, m,
+                               revoking ? "partitions not revoked within the rebalance timeout"
+                                        : "session timeout");
+        }
+}

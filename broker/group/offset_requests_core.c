@@ -1,0 +1,204 @@
+/* OffsetCommit and OffsetFetch. */
+#include "group/classic.h"
+#include "group/consumer.h"
+#include "group/offsets.h"
+#include "group/requests.h"
+#include "wire/offset_commit.h"
+#include "wire/offset_fetch.h"
+
+#define OFFSET_RECORD_OVERHEAD_BYTES 48
+
+/* KIP-1251: a commit may cross a heartbeat response, so an older epoch is good for partitions that the member
+ * has held since then. */
+static bool held_since(const struct group *g, const struct consumer_member *m,
+                       const struct offset_commit_request_topic *t, int32_t epoch)
+{
+        const struct catalog_topic *topic = catalog_find(group_env(g)->catalog, t->name);
+
+        for (int32_t i = 0; topic && i < t->partitions.n; i++) {
+                const struct partition_id id = {topic->id, t->partitions.items[i].partition_index};
+                const struct held_partition *held = partition_set_find(m->progress.assigned, &id);
+
+                if (!held)
+                        held = partition_set_find(m->progress.revoking, &id);
+                if (!held || held->epoch > epoch)
+                        return false;
+        }
+        return true;
+}
+
+static int16_t check_consumer_committer(const struct group *g, const struct offset_commit_request *req,
+                                        int16_t version)
+{
+        const struct consumer_member *m = find_named(g->consumer->members, req->member_id);
+        int32_t epoch = req->generation_id_or_member_epoch;
+
+        if (!m)
+                return KAFKA_UNKNOWN_MEMBER_ID;
+        if (version < 9)
+                return KAFKA_UNSUPPORTED_VERSION;
+        for (int32_t i = 0; epoch != m->progress.epoch && i < req->topics.n; i++)
+                if (epoch > m->progress.epoch || !held_since(g, m, &req->topics.items[i], epoch))
+                        return KAFKA_STALE_MEMBER_EPOCH;
+        return KAFKA_NONE;
+}
+
+static int16_t check_committer(struct group *g, const struct offset_commit_request *req, int16_t version)
+{
+        struct classic_member *m;
+        int16_t error;
+
+        /* Admin clients and consumers with assign() commit without a generation. */
+        if (req->generation_id_or_member_epoch < 0 && group_size(g) == 0)
+                return KAFKA_NONE;
+        if (!g)
+                return version >= 9 ? KAFKA_GROUP_ID_NOT_FOUND : KAFKA_ILLEGAL_GENERATION;
+        if (g->consumer)
+                return check_consumer_committer(g, req, version);
+        error = classic_identify(g, req->member_id, req->group_instance_id,
+                                 req->generation_id_or_member_epoch, &m);
+        if (error != KAFKA_NONE)
+                return error;
+        if (g->classic->state == CLASSIC_COMPLETING)
+                return KAFKA_REBALANCE_IN_PROGRESS;
+        classic_renew_session(g, m);
+        return KAFKA_NONE;
+}
+
+static int64_t commit_bytes(const struct offset_commit_request *req)
+{
+        int64_t bytes = 0;
+
+        for (int32_t i = 0; i < req->topics.n; i++) {
+                const struct offset_commit_request_topic *t = &req->topics.items[i];
+
+                for (int32_t k = 0; k < t->partitions.n; k++)
+                        bytes += OFFSET_RECORD_OVERHEAD_BYTES + req->group_id.len + t->name.len +
+                                 t->partitions.items[k].committed_metadata.len;
+        }
+        return bytes;
+}
+
+static int16_t commit(struct group *g, struct wire_str topic, const struct offset_commit_request_partition *p,
+                      int64_t retention_ms)
+{
+        struct group_env *env = group_env(g);
+        const struct committed *old = offsets_find(g, topic, p->partition_index);
+        const struct offset_commit_value v = {
+                .offset = p->committed_offset,
+                .leader_epoch = p->committed_leader_epoch,
+                .metadata = p->committed_metadata.len > 0 ? p->committed_metadata : wire_str(""),
+                .commit_timestamp = env->real_ms,
+                .expire_timestamp =
+                        retention_ms < 0 ? -1 : env->real_ms + MIN(retention_ms, INT64_MAX - env->real_ms),
+        };
+
+        if (!catalog_has_partition(env->catalog, topic, p->partition_index))
+                return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (v.metadata.len > env->options.offset_metadata_max_bytes)
+                return KAFKA_OFFSET_METADATA_TOO_LARGE;
+        if ((!old || v.metadata.len > (old->metadata ? old->metadata->len : 0)) &&
+            !shard_has_room(g->shard, g))
+                return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+        offsets_store(g, topic, p->partition_index, &v);
+        env->commits++;
+        return KAFKA_NONE;
+}
+
+int16_t handle_commit(struct shard *s, struct group *g, struct group_part *p)
+{
+        const struct offset_commit_request *req = p->call->request;
+        struct offset_commit_response *res = p->call->response;
+        int16_t error = check_committer(g, req, p->call->version);
+
+        if (error != KAFKA_NONE)
+                return error;
+        if (commit_bytes(req) > GROUP_COMMIT_MAX_BYTES || (!g && !shard_has_room(s, NULL)))
+                return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+        g = group_get(s, p->group_id);
+        for (int32_t i = 0; g && i < req->topics.n; i++) {
+                const struct offset_commit_request_topic *t = &req->topics.items[i];
+
+                for (int32_t k = 0; k < t->partitions.n; k++)
+                        res->topics.items[i].partitions.items[k].error_code =
+                                commit(g, t->name, &t->partitions.items[k], req->retention_time_ms);
+        }
+        return KAFKA_NONE;
+}
+
+static void fetch_one(struct group_call *call, const struct committed *c,
+                      struct offset_fetch_response_partition *to)
+{
+        if (!c)
+                return;
+        to->partition_index = c->partition;
+        to->committed_offset = c->offset;
+        to->committed_leader_epoch = c->leader_epoch;
+        if (c->metadata)
+                to->metadata = group_call_copy(call, *c->metadata);
+}
+
+static void fetch_named(struct group_call *call, const struct group *g,
+                        struct offset_fetch_response_topic *topics, int32_t n)
+{
+        for (int32_t i = 0; i < n; i++)
+                for (int32_t k = 0; k < topics[i].partitions.n; k++) {
+                        struct offset_fetch_response_partition *to = &topics[i].partitions.items[k];
+
+                        fetch_one(call, offsets_find(g, topics[i].name, to->partition_index), to);
+                }
+}
+
+static int32_t fetch_all(struct group_call *call, const struct group *g,
+                         struct offset_fetch_response_topic **ret)
+{
+        int32_t n = 0;
+
+        *ret = CALL_NEW(call, offset_fetch_response_topic, g->n_topics);
+        for (int32_t i = 0; !call->failed && i < g->n_topics; i++) {
+                const struct topic_offsets *from = g->topics[i];
+                struct offset_fetch_response_topic *to = &(*ret)[n++];
+
+                to->name = group_call_copy(call, from->name);
+                to->partitions.items = CALL_NEW(call, offset_fetch_response_partition, from->n);
+                for (int32_t k = 0; !call->failed && k < from->n; k++)
+                        fetch_one(call, &from->items[k], &to->partitions.items[to->partitions.n++]);
+        }
+        return n;
+}
+
+static int16_t fetch_group(struct group_call *call, const struct group *g,
+                           const struct offset_fetch_request_group *req,
+                           struct offset_fetch_response_group *res)
+{
+        if (g->consumer && (req->member_id.len > 0 || req->member_epoch >= 0)) {
+                const struct consumer_member *m = find_named(g->consumer->members, req->member_id);
+
+                if (!m)
+                        return KAFKA_UNKNOWN_MEMBER_ID;
+                if (req->member_epoch != m->progress.epoch)
+                        return KAFKA_STALE_MEMBER_EPOCH;
+        }
+        if (req->topics.n < 0)
+                res->topics.n = fetch_all(call, g, &res->topics.items);
+        else
+                fetch_named(call, g, res->topics.items, res->topics.n);
+        return KAFKA_NONE;
+}
+
+int16_t handle_fetch(struct shard *s, struct group *g, struct group_part *p)
+{
+        const struct offset_fetch_request *req = p->call->request;
+        struct offset_fetch_response *res = p->call->response;
+
+        (void)s;
+        if (!g)
+                return KAFKA_NONE;
+        if (p->call->version >= 8)
+                return fetch_group(p->call, g, &req->groups.items[p->index], &res->groups.items[p->index]);
+        if (req->topics.n < 0)
+                res->topics.n = fetch_all(p->call, g, &res->topics.items);
+        else
+                fetch_named(p->call, g, res->topics.items, res->topics.n);
+        return KAFKA_NONE;
+}

@@ -1,0 +1,134 @@
+#include "fixture.h"
+
+#define ALL 0x3f
+
+static const struct consumer_group_heartbeat_response *send_beat(struct rig *r,
+                                                                 struct consumer_group_heartbeat_request req)
+{
+        return rig_send(r, KEY_CONSUMER_GROUP_HEARTBEAT, 1, &req)->response;
+}
+
+static const struct consumer_group_heartbeat_response *beat(struct rig *r, const char *id, int32_t epoch,
+                                                            unsigned owned)
+{
+        return send_beat(r, rig_beat_request(r, wire_str(id), epoch, owned));
+}
+
+static const struct consumer_group_heartbeat_response *static_beat(struct rig *r, const char *id,
+                                                                   int32_t epoch)
+{
+        struct consumer_group_heartbeat_request req = rig_beat_request(r, wire_str(id), epoch, 0);
+
+        req.instance_id = wire_str("instance");
+        return send_beat(r, req);
+}
+
+/* Returns what "x" keeps when "y" joins. */
+static unsigned start_revocation(struct rig *r)
+{
+        assert_int_equal(rig_mask(beat(r, "x", 0, 0)->assignment), ALL);
+        assert_int_equal(rig_mask(beat(r, "y", 0, 0)->assignment), 0);
+        return rig_mask(beat(r, "x", 1, ALL)->assignment);
+}
+
+static void a_partition_moves_only_after_its_owner_released_it(void **state)
+{
+        unsigned kept = start_revocation(*state);
+
+        rig_move(*state, true);
+        assert_int_equal(rig_mask(beat(*state, "y", 2, 0)->assignment), 0);
+        assert_int_equal(beat(*state, "x", 1, kept)->member_epoch, 2);
+        assert_int_equal(rig_mask(beat(*state, "y", 2, 0)->assignment), ALL & ~kept);
+}
+
+static void the_previous_epoch_is_accepted_only_for_partitions_still_held(void **state)
+{
+        unsigned kept = start_revocation(*state);
+
+        beat(*state, "x", 1, kept);
+        assert_int_equal(beat(*state, "x", 1, kept)->member_epoch, 2);
+        assert_int_equal(beat(*state, "x", 1, ALL)->error_code, KAFKA_FENCED_MEMBER_EPOCH);
+        assert_error(rig_commit(*state, wire_str("x"), 1, __builtin_ctz(kept), 1), KAFKA_NONE);
+        assert_error(rig_commit(*state, wire_str("x"), 1, __builtin_ctz(~kept), 1), KAFKA_STALE_MEMBER_EPOCH);
+}
+
+static void a_member_that_does_not_revoke_is_removed_at_the_rebalance_timeout(void **state)
+{
+        start_revocation(*state);
+        for (int64_t ms = 0; ms < RIG_REBALANCE_MS; ms += 1000) {
+                assert_int_equal(beat(*state, "x", 1, ALL)->error_code, KAFKA_NONE);
+                assert_int_equal(rig_mask(beat(*state, "y", 2, 0)->assignment), 0);
+                rig_advance(*state, 1000);
+        }
+        assert_int_equal(rig_mask(beat(*state, "y", 2, 0)->assignment), ALL);
+}
+
+static void a_static_member_returns_without_a_rebalance(void **state)
+{
+        const struct consumer_group_heartbeat_response *res;
+
+        static_beat(*state, "x", 0);
+        assert_int_equal(static_beat(*state, "y", 0)->error_code, KAFKA_UNRELEASED_INSTANCE_ID);
+        assert_int_equal(static_beat(*state, "x", -2)->member_epoch, -2);
+        res = static_beat(*state, "y", 0);
+        assert_int_equal(res->member_epoch, 1);
+        assert_int_equal(rig_mask(res->assignment), ALL);
+        rig_move(*state, true);
+        assert_int_equal(static_beat(*state, "x", 1)->error_code, KAFKA_FENCED_INSTANCE_ID);
+}
+
+static void a_regex_follows_new_topics_and_partitions(void **state)
+{
+        struct consumer_group_heartbeat_request req = rig_beat_request(*state, wire_str("x"), 0, 0);
+
+        req.subscribed_topic_names.n = -1;
+        req.subscribed_topic_regex = wire_str("(a");
+        assert_int_equal(send_beat(*state, req)->error_code, KAFKA_INVALID_REGULAR_EXPRESSION);
+        req.subscribed_topic_regex = wire_str("x*");
+        assert_int_equal(send_beat(*state, req)->assignment->topic_partitions.n, 0);
+        req.subscribed_topic_regex = wire_str("(^x*)|(^\\w+)");
+        req.member_epoch = send_beat(*state, req)->member_epoch;
+        rig_set_topics(*state, 7, 1);
+        assert_int_equal(send_beat(*state, req)->assignment->topic_partitions.n, 2);
+        assert_int_equal(rig_mask(send_beat(*state, req)->assignment), 0x7f);
+}
+
+static void only_an_empty_group_changes_its_protocol(void **state)
+{
+        const struct join_group_request join = rig_join_request(NOBODY, "instance");
+
+        beat(*state, "x", 0, 0);
+        assert_error(rig_commit(*state, wire_str("x"), 1, 0, 42), KAFKA_NONE);
+        assert_error(rig_send(*state, KEY_JOIN_GROUP, 9, &join), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+        beat(*state, "x", -1, 0);
+        assert_error(rig_send(*state, KEY_JOIN_GROUP, 9, &join), UNANSWERED);
+        assert_int_equal(beat(*state, "x", 0, 0)->error_code, KAFKA_GROUP_ID_NOT_FOUND);
+        assert_int_equal(rig_committed(*state, 0), 42);
+}
+
+static void a_full_group_and_an_unknown_assignor_are_rejected(void **state)
+{
+        struct consumer_group_heartbeat_request req = rig_beat_request(*state, wire_str("y"), 0, 0);
+        struct rig *r = *state;
+
+        r->env.options.consumer_max_size = 1;
+        beat(r, "x", 0, 0);
+        assert_int_equal(send_beat(r, req)->error_code, KAFKA_GROUP_MAX_SIZE_REACHED);
+        req.server_assignor = wire_str("sticky");
+        assert_int_equal(send_beat(r, req)->error_code, KAFKA_UNSUPPORTED_ASSIGNOR);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                rig_test(a_partition_moves_only_after_its_owner_released_it),
+                rig_test(the_previous_epoch_is_accepted_only_for_partitions_still_held),
+                rig_test(a_member_that_does_not_revoke_is_removed_at_the_rebalance_timeout),
+                rig_test(a_static_member_returns_without_a_rebalance),
+                rig_test(a_regex_follows_new_topics_and_partitions),
+                rig_test(only_an_empty_group_changes_its_protocol),
+                rig_test(a_full_group_and_an_unknown_assignor_are_rejected),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
