@@ -37,17 +37,17 @@ static inline bool wire_str_equal(struct wire_str a, const char *s)
         return a.len >= 0 && (size_t)a.len == strlen(s) && memcmp(a.data, s, (size_t)a.len) == 0;
 }
 
-/* Orders by length, then by bytes. Null sorts before the empty string. */
+/* Byte order. Null sorts before the empty string. */
 static inline int wire_str_compare(struct wire_str a, struct wire_str b)
 {
-        if (a.len != b.len)
-                return a.len < b.len ? -1 : 1;
-        return a.len > 0 ? memcmp(a.data, b.data, (size_t)a.len) : 0;
+        int order = a.len > 0 && b.len > 0 ? memcmp(a.data, b.data, (size_t)MIN(a.len, b.len)) : 0;
+
+        return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
 }
 
 static inline bool wire_str_same(struct wire_str a, struct wire_str b)
 {
-        return wire_str_compare(a, b) == 0;
+        return a.len == b.len && wire_str_compare(a, b) == 0;
 }
 
 static inline struct wire_str wire_bytes_as_str(struct wire_bytes b)

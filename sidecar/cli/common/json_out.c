@@ -1,3 +1,4 @@
+#include "base/text.h"
 #include "cli/common/json_out.h"
 
 #include <errno.h>
@@ -17,7 +18,17 @@ static struct {
 
 json_t *json_out_str(struct wire_str s)
 {
-        return s.len < 0 ? json_null() : json_stringn(s.data ? s.data : "", (size_t)s.len);
+        json_t *j = s.len < 0 ? json_null() : json_stringn(s.data ? s.data : "", (size_t)s.len);
+        cleanup_with(freep) char *raw = NULL, *valid = NULL;
+
+        if (j || !s.data)
+                return j;
+        /* Clients can choose IDs that are not UTF-8. */
+        raw = strndup(s.data, (size_t)s.len);
+        valid = raw ? malloc((size_t)s.len + 1) : NULL;
+        if (valid)
+                text_copy(valid, (size_t)s.len + 1, raw);
+        return json_string(valid);
 }
 
 json_t *json_out_ids(const int32_t *ids, int32_t n)

@@ -31,13 +31,16 @@ struct cluster_options {
          "connect to ZooKeeper instead of the brokers",                                                      \
          0,                                                                                                  \
          0},                                                                                                 \
-                {"bootstrap",                                                                                \
-                 CLI_STRING,                                                                                 \
-                 offsetof(type, m.bootstrap),                                                                \
-                 "HOST:PORT,…",                                                                              \
-                 "bootstrap brokers, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",       \
-                 0,                                                                                          \
-                 0},                                                                                         \
+                CLUSTER_KAFKA_OPTIONS(type, m)
+/* The same without --zookeeper. */
+#define CLUSTER_KAFKA_OPTIONS(type, m)                                                                       \
+        {"bootstrap",                                                                                        \
+         CLI_STRING,                                                                                         \
+         offsetof(type, m.bootstrap),                                                                        \
+         "HOST:PORT,…",                                                                                      \
+         "bootstrap brokers, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",               \
+         0,                                                                                                  \
+         0},                                                                                                 \
                 {"timeout",                                                                                  \
                  CLI_DURATION_MS,                                                                            \
                  offsetof(type, m.timeout_ms),                                                               \

@@ -1,0 +1,229 @@
+#include "cli/groups/group_reset.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/parse.h"
+#include "cli/common/json_out.h"
+#include "cli/common/table.h"
+#include "cli/groups/group_view.h"
+#include "wire/error.h"
+#include "wire/offset_commit.h"
+
+static int count_targets(const struct reset_options *o)
+{
+        return o->to_earliest + o->to_latest + !!o->to_offset + !!o->shift_by + !!o->to_datetime +
+               (o->by_duration_ms >= 0);
+}
+
+bool reset_options_given(const struct reset_options *o)
+{
+        return count_targets(o) > 0 || o->topics.n > 0 || o->all_topics || o->execute || o->dry_run;
+}
+
+/* Milliseconds since 1970, or a negative number. */
+static int64_t parse_datetime(const char *text)
+{
+        struct tm tm = {0};
+        const char *at = strptime(text, "%Y-%m-%d", &tm);
+        int day = tm.tm_mday;
+        int64_t ms = 0;
+
+        if (at && (*at == 'T' || *at == ' '))
+                at = strptime(at + 1, "%H:%M", &tm);
+        if (at && *at == ':')
+                at = strptime(at + 1, "%S", &tm);
+        if (at && *at == '.')
+                for (int scale = 100; isdigit((unsigned char)*++at); scale /= 10)
+                        ms += (*at - '0') * scale;
+        if (at && *at)
+                at = strptime(at, "%z", &tm);
+        ms -= tm.tm_gmtoff * 1000;
+        ms += timegm(&tm) * 1000;
+        return at && !*at && tm.tm_mday == day ? ms : -1;
+}
+
+const char *reset_parse(const struct reset_options *o, struct reset_target *ret)
+{
+        const char *number = o->to_offset ? o->to_offset : o->shift_by;
+
+        if (count_targets(o) != 1)
+                return "specify one of --to-earliest, --to-latest, --to-offset, --shift-by, --to-datetime "
+                       "and --by-duration";
+        if (o->all_topics == (o->topics.n > 0))
+                return "specify either --topic or --all-topics";
+        if (o->execute && o->dry_run)
+                return "specify either --execute or --dry-run";
+        *ret = (struct reset_target){o->shift_by ? RESET_SHIFT : RESET_TO_OFFSET,
+                                     o->to_latest ? INT64_MAX : 0};
+        if (number &&
+            parse_int64(number + (*number == '+'), o->to_offset ? 0 : INT64_MIN, INT64_MAX, &ret->value) < 0)
+                return o->shift_by ? "--shift-by needs a whole number"
+                                   : "--to-offset needs a non-negative number";
+        if (o->by_duration_ms >= 0)
+                *ret = (struct reset_target){RESET_TO_TIME,
+                                             MAX(clock_real_ms() - o->by_duration_ms, INT64_C(0))};
+        if (o->to_datetime)
+                *ret = (struct reset_target){RESET_TO_TIME, parse_datetime(o->to_datetime)};
+        return o->to_datetime && ret->value < 0 ? "--to-datetime needs a time such as 2030-01-31T14:00:00Z"
+                                                : NULL;
+}
+
+static int select_partition(struct cluster *c, struct group_view *v, const struct metadata_response_topic *t,
+                            int32_t partition)
+{
+        return group_view_add(c, v,
+                              (struct group_row){{t->name, partition, false, OFFSET_UNKNOWN}, NULL, true});
+}
+
+static int select_topic(struct cluster *c, struct group_view *v, const char *argument)
+{
+        char *numbers = arena_strndup(&c->arena, argument, strlen(argument)), *name = strsep(&numbers, ":");
+        const struct metadata_response_topic *t;
+        struct metadata_response *m;
+        int r = name ? cluster_metadata(c, name, &m) : -ENOMEM;
+        int32_t partition;
+
+        if (r < 0)
+                return r;
+        t = cluster_topic(m, name);
+        if (!t || t->error_code != KAFKA_NONE)
+                return group_fail(c, "topic '%s' %s%s", name, t ? "is not available: " : "does not exist",
+                                  t ? kafka_error_name(t->error_code) : "");
+        for (int32_t i = 0; r == 0 && !numbers && i < t->partitions.n; i++)
+                r = select_partition(c, v, t, t->partitions.items[i].partition_index);
+        for (const char *number; r == 0 && (number = strsep(&numbers, ","));) {
+                if (parse_int32(number, 0, t->partitions.n - 1, &partition) < 0)
+                        return group_fail(c, "topic '%s' has partitions 0 to %d, not '%s'", name,
+                                          t->partitions.n - 1, number);
+                r = select_partition(c, v, t, partition);
+        }
+        return r;
+}
+
+static int select_rows(struct cluster *c, const char *group, const struct reset_options *o,
+                       struct group_view *v)
+{
+        int r = group_view_load(c, group, v);
+        struct group_row *rows;
+        size_t n = 0;
+
+        for (size_t i = 0; r == 0 && i < o->topics.n; i++)
+                r = select_topic(c, v, o->topics.items[i]);
+        group_view_merge(v);
+        rows = (struct group_row *)v->rows.data;
+        for (size_t i = 0; i < group_view_size(v); i++)
+                if (rows[i].selected || o->all_topics)
+                        rows[n++] = rows[i];
+        v->rows.len = n * sizeof(*rows);
+        return r == 0 && n == 0
+                       ? group_fail(c, "group '%s' has no committed offsets; name a topic with --topic",
+                                    group)
+                       : r;
+}
+
+static int plan(struct cluster *c, const struct group_view *v, struct reset_target target,
+                struct offset_lookup **ret)
+{
+        const struct group_row *rows = (struct group_row *)v->rows.data;
+        struct offset_lookup *starts, *ends, *times = NULL;
+        int r = group_view_look_up(c, v, TIMESTAMP_EARLIEST, &starts);
+
+        if (r == 0)
+                r = group_view_look_up(c, v, TIMESTAMP_LATEST, &ends);
+        if (r == 0 && target.kind == RESET_TO_TIME)
+                r = group_view_look_up(c, v, target.value, &times);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < group_view_size(v); i++) {
+                const struct offset_lookup *now = &rows[i].committed;
+                int64_t offset = !times ? target.value : times[i].offset < 0 ? INT64_MAX : times[i].offset;
+
+                if (!starts[i].answered || !ends[i].answered || (times && !times[i].answered))
+                        return group_fail(c, "the leader of %s-%d is unavailable; no offset was changed",
+                                          now->topic.data, now->partition);
+                if (target.kind == RESET_SHIFT && now->offset < 0)
+                        return group_fail(c, "%s-%d has no committed offset to shift; no offset was changed",
+                                          now->topic.data, now->partition);
+                if (target.kind == RESET_SHIFT)
+                        offset = now->offset + MIN(offset, INT64_MAX - now->offset);
+                ends[i].offset = MAX(starts[i].offset, MIN(offset, ends[i].offset));
+        }
+        *ret = ends;
+        return 0;
+}
+
+static int16_t commit_error(const void *response)
+{
+        const struct offset_commit_response *res = response;
+
+        for (int32_t i = 0; i < res->topics.n; i++)
+                for (int32_t k = 0; k < res->topics.items[i].partitions.n; k++)
+                        if (res->topics.items[i].partitions.items[k].error_code != KAFKA_NONE)
+                                return res->topics.items[i].partitions.items[k].error_code;
+        return KAFKA_NONE;
+}
+
+static int commit(struct cluster *c, const char *group, const struct offset_lookup *offsets, size_t n)
+{
+        struct offset_commit_request_partition *partitions =
+                WIRE_NEW(&c->arena, offset_commit_request_partition, n);
+        struct offset_commit_request req;
+        void *res;
+
+        wire_init(&offset_commit_request_wire, &req);
+        req.group_id = wire_str(group);
+        req.topics.items = WIRE_NEW(&c->arena, offset_commit_request_topic, n);
+        if (!partitions || !req.topics.items)
+                return -ENOMEM;
+        for (size_t i = 0; i < n; i++) {
+                if (i == 0 || !wire_str_same(offsets[i].topic, offsets[i - 1].topic))
+                        req.topics.items[req.topics.n++] =
+                                (struct offset_commit_request_topic){offsets[i].topic, {&partitions[i], 0}};
+                req.topics.items[req.topics.n - 1].partitions.n++;
+                partitions[i].partition_index = offsets[i].partition;
+                partitions[i].committed_offset = offsets[i].offset;
+        }
+        return group_ask(c, group, &(struct group_query){KEY_OFFSET_COMMIT, 8, &req, commit_error}, &res);
+}
+
+static void print_plan(const struct cluster *c, const char *group, const struct group_view *v,
+                       const struct offset_lookup *offsets, bool executed)
+{
+        const struct group_row *rows = (struct group_row *)v->rows.data;
+        json_auto_t *table = json_array();
+
+        for (size_t i = 0; i < group_view_size(v); i++)
+                json_array_append_new(table, json_pack("{s:o, s:i, s:o, s:I}", "topic",
+                                                       json_out_str(offsets[i].topic), "partition",
+                                                       offsets[i].partition, "old_offset",
+                                                       offset_to_json(rows[i].committed.offset), "new_offset",
+                                                       (json_int_t)offsets[i].offset));
+        if (c->o->json) {
+                json_out_print(json_pack("{s:o, s:b, s:O}", "group", json_out_str(wire_str(group)),
+                                         "executed", executed, "partitions", table));
+                return;
+        }
+        TABLE_PRINT(table, "topic", "partition", "old_offset", "new_offset");
+        if (!executed)
+                printf("\nDry run. To apply it, %sadd --execute.%s\n",
+                       json_array_size(v->members) > 0 ? "stop the group's consumers and " : "",
+                       v->summary ? "" : " The group does not exist and would be created.");
+}
+
+int reset_run(struct cluster *c, const char *group, const struct reset_options *o, struct reset_target target)
+{
+        cleanup_with(group_view_done) struct group_view v = {0};
+        struct offset_lookup *offsets = NULL;
+        int r = select_rows(c, group, o, &v);
+
+        if (r == 0)
+                r = plan(c, &v, target, &offsets);
+        if (offsets && o->execute)
+                r = commit(c, group, offsets, group_view_size(&v));
+        if (offsets && r == 0)
+                print_plan(c, group, &v, offsets, o->execute);
+        return r;
+}

@@ -1,0 +1,23 @@
+/* stepdown groups reset-offsets. Errors as in group_client.h. */
+#pragma once
+
+#include "cli/groups/group_client.h"
+
+struct reset_options {
+        struct cli_list topics; /* "NAME" or "NAME:0,1" */
+        bool all_topics, to_earliest, to_latest, execute, dry_run;
+        const char *to_offset, *shift_by, *to_datetime;
+        int64_t by_duration_ms; /* -1: not given */
+};
+
+struct reset_target {
+        enum { RESET_TO_OFFSET, RESET_SHIFT, RESET_TO_TIME } kind;
+        int64_t value;
+};
+
+bool reset_options_given(const struct reset_options *o);
+/* Returns NULL, or what is wrong with the options. */
+const char *reset_parse(const struct reset_options *o, struct reset_target *ret);
+/* Prints the plan, after committing it if o->execute is set. Offsets are clamped to the log's range. */
+int reset_run(struct cluster *c, const char *group, const struct reset_options *o, struct reset_target target)
+        must_check;
