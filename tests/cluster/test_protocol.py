@@ -11,6 +11,7 @@ import unittest
 
 import cluster as c
 import kafka_wire as k
+from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase, is_closed
 from kafka_link import Link
 from processes import cpu_seconds
@@ -19,7 +20,7 @@ NONE, OFFSET_OUT_OF_RANGE, CORRUPT, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEA
 TOO_LARGE, INVALID_TOPIC, INVALID_ACKS, UNSUPPORTED_VERSION, TOPIC_EXISTS = 10, 17, 21, 35, 36
 INVALID_PARTITIONS, INVALID_FACTOR, INVALID_ASSIGNMENT, INVALID_CONFIG, INVALID_REQUEST = 37, 38, 39, 40, 42
 OLD_FORMAT, POLICY, OUT_OF_ORDER, OLD_EPOCH, INVALID_TXN_STATE = 43, 44, 45, 47, 48
-NOT_AVAILABLE, NOT_COORDINATOR, MISMATCHED_ENDPOINT = 15, 16, 114
+MEMBER_ID_REQUIRED, MISMATCHED_ENDPOINT = 79, 114
 SESSION_NOT_FOUND, FENCED_EPOCH, UNKNOWN_EPOCH, BAD_CODEC, INVALID_RECORD, UNKNOWN_ID = 70, 74, 75, 76, 87, 100
 
 NEVER_MS = 3600000  # longer than a link waits for an answer
@@ -590,6 +591,8 @@ class Tools(OneBroker):
 
 
 class Coordinators(OneBroker):
+    config = {**OneBroker.config, "group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 1}
+
     def test_producer_ids_differ(self):
         ids = set()
         for version in range(0, 6):
@@ -628,33 +631,26 @@ class Coordinators(OneBroker):
         r.i32()
         self.assertNotEqual(r.i16(), NONE)
 
-    def test_a_group_cannot_be_joined_but_its_offsets_are_known_to_be_none(self):
-        """Every consumer of librdkafka has a group.id and asks, also with assign(): it is to read, and to close at once."""
-        c.wait_for("all topics are known", lambda: self.find_coordinator(3, 0)[0] == NONE)
+    def test_a_group_commits_and_joins_in_every_version(self):
+        self.cluster.create_topic("t", 4, 1)
+        serving_coordinator(self.cluster, "g")
+        for version in range(1, 10):
+            self.assertEqual(self.committed(version), [("t", [(3, -1, NONE)])])
+        for version in range(2, 10):
+            self.assertEqual(self.commit(version), [("t", [(3, NONE)])])
+        for version in range(1, 10):
+            self.assertEqual(self.committed(version), [("t", [(3, 7, NONE)])])
         for version in range(0, 7):
             self.assertEqual(self.find_coordinator(version, 0), (NONE, None, self.broker.address))
         for version in range(0, 10):
             f = k.is_flexible(11, version)
-            body = k.string("g", f) + k.i32(10000) + (k.i32(10000) if version >= 1 else b"") + k.string("", f)
+            body = k.string(f"g{version}", f) + k.i32(10000) + (k.i32(10000) if version >= 1 else b"") + k.string("", f)
             body += (k.string(None, f) if version >= 5 else b"") + k.string("consumer", f)
             body += k.array([k.string("range", f) + k.data(b"", f) + k.tags(f)], f) + (k.string(None, f) if version >= 8 else b"")
             r = self.link.ask(11, version, body + k.tags(f))
             if version >= 2:
                 r.i32()
-            self.assertEqual(r.i16(), INVALID_REQUEST)
-        for version in range(2, 10):
-            self.assertEqual(self.commit(version), [("t", [(3, INVALID_REQUEST)])])
-        for version in range(1, 10):
-            self.assertEqual(self.committed(version), [("t", [(3, -1, NONE)])])
-
-    def test_who_has_offsets_elsewhere_does_not_hear_that_there_are_none(self):
-        """Apache Kafka's brokers in the cluster have made their topic: a consumer that is told "none" begins anew."""
-        self.cluster.create_topic("__consumer_offsets", 1, 1)
-        self.addCleanup(self.cluster.client, "topics", "delete", "--topic", "__consumer_offsets", "--bootstrap", self.cluster.bootstrap)
-        c.wait_for("it is known", lambda: self.find_coordinator(3, 0)[0] == NOT_AVAILABLE)
-        self.assertEqual(self.commit(8), [("t", [(3, NOT_COORDINATOR)])])
-        for version in range(1, 10):
-            self.assertEqual(self.committed(version, NOT_COORDINATOR), [("t", [(3, -1, NOT_COORDINATOR)])])
+            self.assertEqual(r.i16(), NONE if version < 4 else MEMBER_ID_REQUIRED)
 
     def commit(self, version):
         f = k.is_flexible(8, version)
@@ -667,7 +663,7 @@ class Coordinators(OneBroker):
             r.i32()
         return r.array(lambda: (r.string(), r.array(lambda: (r.i32(), r.i16(), r.tags())[:2]), r.tags())[:2])
 
-    def committed(self, version, error=NONE):
+    def committed(self, version):
         f = k.is_flexible(9, version)
         topics = k.array([k.string("t", f) + k.array([k.i32(3)], f) + k.tags(f)], f)
         body = k.string("g", f) + (k.string(None, f) + k.i32(-1) if version >= 9 else b"") + topics
@@ -688,10 +684,10 @@ class Coordinators(OneBroker):
         if version >= 3:
             r.i32()
         if version < 8:
-            topics, told = read(), r.i16() if version >= 2 else error
+            topics, told = read(), r.i16() if version >= 2 else NONE
         else:
             _, topics, told, _ = r.array(lambda: (r.string(), read(), r.i16(), r.tags()))[0]
-        self.assertEqual(told, error)
+        self.assertEqual(told, NONE)
         return topics
 
     def test_the_cluster_is_described(self):
