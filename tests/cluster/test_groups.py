@@ -3,12 +3,13 @@
 import signal
 import unittest
 
+from kafka.admin import ConfigResource
+
 import cluster as c
 import kafka_wire as k
 from group_link import NOT_AVAILABLE, NOT_COORDINATOR, OFFSETS_TOPIC, RETRIABLE, GroupLink, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka import KafkaAdminClient
-from kafka.admin import ConfigResource
 
 INVALID_TOPIC = 17
 
@@ -28,7 +29,8 @@ class GroupCase(ClusterCase):
         """Creates a topic in which this test's group has committed offset 7."""
         self.cluster.create_topic(name, partitions, 1)
         link = self.link()
-        c.wait_for("the coordinator knows the topic", lambda: link.commit(name, dict.fromkeys(range(partitions), 7)) == 0)
+        c.wait_for("the coordinator knows the topic",
+                   lambda: link.commit(name, dict.fromkeys(range(partitions), 7)) == 0)
         return name
 
     def wait_replicas(self, n):
@@ -63,10 +65,12 @@ class Moves(GroupCase):
         old = self.coordinator()
         links = [self.link(b) for b in self.cluster.brokers if b is not old]
         old.kill(missed=True)
-        answers = c.wait_for("a broker answers", lambda: [a for x in links if (a := x.committed(topic))[0] not in RETRIABLE])
+        answers = c.wait_for("a broker answers",
+                             lambda: [a for x in links if (a := x.committed(topic))[0] not in RETRIABLE])
         self.assertEqual(answers, [(0, 7)])
 
     def test_a_coordinator_stops_cleanly_with_a_waiting_member(self):
+        """KAFKA-4523"""
         old = self.coordinator()
         first, second = self.link(old), self.link(old)
         member = first.join_alone("t")
@@ -111,7 +115,7 @@ class WithoutZooKeeper(GroupCase):
         self.wait_replicas(3)
         coordinator = self.coordinator()
         self.cluster.stop_zookeeper()
-        c.wait_for("the lease ends", lambda: coordinator.request("GET", "/v1/broker")[1]["lease_valid"] is False, interval=0.2)
+        c.wait_for("the lease ends", lambda: not coordinator.request("GET", "/v1/broker")[1]["lease_valid"], 90, 0.2)
         link = self.link()
         self.assertEqual(link.commit(topic, {0: 8}, *link.join_alone(topic)), 0)
         self.assertEqual(link.committed(topic), (0, 8))

@@ -252,11 +252,7 @@ const struct cli_verb cli_verb_groups = {
         .n_options = ARRAY_SIZE(options),
         .exits =
                 (const struct cli_exit_row[]){
-                        {CLI_OK, ""},
-                        {CLI_FAILED, "the group or topic does not exist, or the group has members"},
-                        {CLI_USAGE, ""},
-                        {CLI_UNAVAILABLE, ""},
-                        {0, NULL}},
+                        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL}},
         .run = run,
         .actions = "list|describe|reset-offsets|delete",
 };

@@ -135,7 +135,7 @@ static int plan(struct cluster *c, const struct group_view *v, struct reset_targ
                 r = group_view_look_up(c, v, TIMESTAMP_LATEST, &ends);
         if (r == 0 && target.kind == RESET_TO_TIME)
                 r = group_view_look_up(c, v, target.value, &times);
-        if (r < 0)
+        if (r != 0)
                 return r;
         for (size_t i = 0; i < group_view_size(v); i++) {
                 const struct offset_lookup *now = &rows[i].committed;

@@ -88,7 +88,7 @@ static void requests_and_responses_of_an_api_agree(void **state)
                 assert_true(a->advertise_max == -1 || a->advertise_max == a->serve_max);
                 assert_memory_equal(wire_name(a->request), a->name, strlen(a->name));
         }
-        assert_null(wire_api_find(12)); /* between two that are known */
+        assert_null(wire_api_find(52)); /* between two that are known */
         assert_null(wire_api_find(-1));
         assert_null(wire_api_find(INT16_MAX));
 }
