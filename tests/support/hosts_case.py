@@ -59,6 +59,17 @@ class HostsCase(unittest.TestCase):
         self.wait_in_sync()
         self.spread()
 
+    def _callTestMethod(self, method):
+        """Shows the hosts as a failure left them, before the cleanups change them."""
+        try:
+            method()
+        except Exception:
+            for i in self.cluster.ids:
+                script = "systemctl list-jobs; journalctl --sync; journalctl -n 60 -o short-precise --no-hostname"
+                print(f"--- host {i}: {self.cluster.state(i)} ---\n{self.sh(i, script).stdout}")
+            print(self.cluster.get("/v1/cluster"), flush=True)
+            raise
+
     def wait_in_sync(self):
         """And the controller knows each broker in its present life: of one that was killed and started it need not have heard."""
 
@@ -89,6 +100,10 @@ class HostsCase(unittest.TestCase):
 
     def sh(self, i, script, check=False):
         return self.cluster.exec(i, "sh", "-c", script, check=check)
+
+    def is_off(self, i):
+        """A failing command proves nothing: a shutdown kills one, and the next can still succeed."""
+        return self.cluster.hosts("is-off", f"h{i}", check=False).returncode == 0
 
     def systemctl(self, i, *args, check=True):
         return self.cluster.exec(i, "systemctl", *args, check=check)

@@ -10,9 +10,6 @@ class RestartAll(HostsCase):
     def everywhere(self, *args):
         return [self.in_background(i, "systemctl", *args) for i in self.cluster.ids]
 
-    def is_off(self, i):
-        return self.sh(i, "true").returncode != 0
-
     def boot_if_off(self, i):
         if self.is_off(i):
             self.cluster.hosts("boot", f"h{i}")

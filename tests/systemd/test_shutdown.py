@@ -9,14 +9,14 @@ from hosts_case import BROKER, SIDECAR, HostsCase
 
 class Shutdown(HostsCase):
     def wait_off(self, i):
-        c.wait_for("the host is off", lambda: self.sh(i, "true").returncode != 0, interval=0.1)
+        c.wait_for("the host is off", lambda: self.is_off(i), interval=0.1)
 
     def boot(self, i):
         self.cluster.hosts("boot", f"h{i}")
 
     def reboot(self, i, *args):
         """A test that fails must not leave a host that is off."""
-        self.addCleanup(lambda: self.sh(i, "true").returncode == 0 or self.boot(i))
+        self.addCleanup(lambda: self.is_off(i) and self.boot(i))
         return self.in_background(i, "systemctl", "reboot", *args)
 
     def test_a_reboot_drains_first_and_the_broker_comes_back_by_itself(self):
