@@ -1,6 +1,6 @@
 """Run a rolling restart of three brokers under load, and verify that no message is lost.
 
-Clients produce (acks=all, idempotent) and consume numbered messages throughout. Each broker is
+Clients produce (acks=all, idempotent) numbered messages and consume them in a group. Each broker is
 restarted with `systemctl restart`, which waits until the broker has transferred its leadership.
 The demo fails unless every acknowledged message is consumed in order.
 
@@ -132,7 +132,7 @@ class Load:
         self.log = open(directory / "load.log", "w+", encoding="utf-8")
         self.process = subprocess.Popen(
             [
-                *(str(build / "tests" / "support" / "loadgen"), "--bootstrap", bootstrap, "--topic", TOPIC),
+                *(str(build / "tests" / "support" / "loadgen"), "--bootstrap", bootstrap, "--topic", TOPIC, "--group", "demo"),
                 *("--partitions", str(partitions), "--rate", str(rate), "--stats-file", str(self.stats_file)),
             ],
             stdin=subprocess.DEVNULL,
@@ -340,7 +340,7 @@ class Demo:
         print()
         print(
             f"demo: acked={t['acked']} lost={t['lost']} out_of_order={t['out_of_order']} duplicated={t['duplicated']} "
-            f"drains={drains} remaining={remaining} max_gap_ms={t['max_gap_ms']}"
+            f"drains={drains} remaining={remaining} max_gap_ms={t['max_gap_ms']} rebalances={t['rebalances']}"
         )
         bad = t["lost"] != "0" or t["out_of_order"] != "0" or int(t["acked"]) == 0 or t.get("failed", "0") != "0"
         if not self.o.unclean:

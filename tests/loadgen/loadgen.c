@@ -152,9 +152,9 @@ static int finish(struct run *run, int64_t began_ms)
                               (int64_t)run->damaged);
         printf("loadgen: acked=%" PRId64 " failed=%" PRId64 " consumed=%" PRId64 " lost=%" PRId64
                " out_of_order=%" PRId64 " duplicated=%" PRId64 " max_gap_ms=%" PRId64 " gap_p50_ms=%" PRId64
-               " gap_p99_ms=%" PRId64 "\n",
+               " gap_p99_ms=%" PRId64 " rebalances=%" PRId64 "\n",
                t.acked, t.failed, t.consumed, t.lost, t.out_of_order, t.duplicated, ms(t.max_gap_us),
-               ms(t.gap_p50_us), ms(t.gap_p99_us));
+               ms(t.gap_p50_us), ms(t.gap_p99_us), MAX(run->assignments - 1, INT64_C(0)));
         if (t.lost > 0 || t.out_of_order > 0 || run->damaged > 0)
                 return EXIT_HARM;
         return run->producer_failed || run->consumer_failed ? EXIT_CANNOT : EXIT_FINE;

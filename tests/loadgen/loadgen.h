@@ -73,7 +73,7 @@ void partitions_done(struct partitions *p);
 /* --- loadgen_options.c --- */
 struct options {
         const char *bootstrap, *topic, *stats_file, *codec, *acks, *only, *only_file, *debug, *gaps_file;
-        const char *state_file;
+        const char *state_file, *group;
         int64_t partitions, rate, duration_ms, size, interval_ms, drain_timeout_ms, delivery_timeout_ms;
         int64_t linger_ms, leader_query_ms, retry_backoff_ms, mock;
         const char *idempotence;
@@ -116,6 +116,7 @@ struct run {
         rd_kafka_t *producer, *consumer;
         _Atomic bool stop_producing, producer_done, producer_failed, stop_consuming, consumer_failed;
         _Atomic int64_t damaged;
+        _Atomic int64_t assignments;  /* that the group has given to the consumer */
         struct partitions partitions; /* what is written and read */
         _Atomic int64_t *positions;   /* next offset to read, by partition number */
         struct client_states states;
@@ -124,6 +125,8 @@ struct run {
 rd_kafka_t *producer_new(struct run *run);
 void *producer_main(void *run);
 rd_kafka_t *consumer_new(struct run *run);
+void consumer_on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t event,
+                           rd_kafka_topic_partition_list_t *partitions, void *run);
 void *consumer_main(void *run);
 /* Has the consumer read every partition to the end it has now? Asks the brokers for it. */
 bool consumer_caught_up(struct run *run);

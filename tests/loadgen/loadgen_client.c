@@ -84,6 +84,8 @@ rd_kafka_t *client_new(rd_kafka_type_t type, const struct property *properties, 
                 rd_kafka_conf_set_log_cb(conf, log_nothing);
         if (dr)
                 rd_kafka_conf_set_dr_msg_cb(conf, dr);
+        if (type == RD_KAFKA_CONSUMER)
+                rd_kafka_conf_set_rebalance_cb(conf, consumer_on_rebalance);
         rd_kafka_conf_set_stats_cb(conf, on_statistics);
         rd_kafka_conf_set_opaque(conf, opaque);
         rk = rd_kafka_new(type, conf, error, sizeof(error)); /* takes conf over when it succeeds */

@@ -1,4 +1,4 @@
-/* Reads every partition from its beginning, without a group: nothing here depends on a coordinator. */
+/* Reads every partition from its beginning. Only with --group does that depend on a coordinator. */
 #include <stdio.h>
 
 #include "loadgen.h"
@@ -10,6 +10,7 @@ rd_kafka_t *consumer_new(struct run *run)
         const struct property properties[] = {
                 {"bootstrap.servers", run->bootstrap},
                 {"client.id", "loadgen-consumer"},
+                {"group.id", run->options.group},
                 {"check.crcs", "true"},
                 {"auto.offset.reset",
                  "earliest"}, /* after a truncation all is read again: doubles, not silence */
@@ -73,9 +74,8 @@ static void consume(struct run *run, rd_kafka_queue_t *queue)
         }
 }
 
-void *consumer_main(void *userdata)
+static void consume_assigned(struct run *run)
 {
-        struct run *run = userdata;
         rd_kafka_topic_t *topic = rd_kafka_topic_new(run->consumer, run->options.topic, NULL);
         rd_kafka_queue_t *queue = rd_kafka_queue_new(run->consumer);
 
@@ -90,6 +90,46 @@ void *consumer_main(void *userdata)
                 rd_kafka_queue_destroy(queue);
         if (topic)
                 rd_kafka_topic_destroy(topic);
+}
+
+void consumer_on_rebalance(rd_kafka_t *rk, rd_kafka_resp_err_t event,
+                           rd_kafka_topic_partition_list_t *partitions, void *userdata)
+{
+        bool assigned = event == RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS;
+        struct run *run = userdata;
+
+        run->assignments += assigned;
+        if (rd_kafka_assign(rk, assigned ? partitions : NULL) != RD_KAFKA_RESP_ERR_NO_ERROR)
+                run->consumer_failed = true;
+}
+
+static void consume_in_group(struct run *run)
+{
+        rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(1);
+
+        rd_kafka_topic_partition_list_add(topics, run->options.topic, RD_KAFKA_PARTITION_UA);
+        run->consumer_failed =
+                rd_kafka_poll_set_consumer(run->consumer) || rd_kafka_subscribe(run->consumer, topics);
+        rd_kafka_topic_partition_list_destroy(topics);
+        while (!run->stop_consuming && !run->consumer_failed) {
+                rd_kafka_message_t *m = rd_kafka_consumer_poll(run->consumer, 50);
+
+                if (m && m->partition < run->partitions.end)
+                        take(run, m);
+                if (m)
+                        rd_kafka_message_destroy(m);
+        }
+        (void)rd_kafka_consumer_close(run->consumer); /* the result does not depend on its last commit */
+}
+
+void *consumer_main(void *userdata)
+{
+        struct run *run = userdata;
+
+        if (run->options.group)
+                consume_in_group(run);
+        else
+                consume_assigned(run);
         return NULL;
 }
 

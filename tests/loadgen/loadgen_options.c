@@ -23,6 +23,7 @@ struct row {
 static const struct row rows[] = {
         {"bootstrap", "H:P[,…]", OPT_TEXT, AT(bootstrap), NULL, 0, 0, NULL, "brokers to start from"},
         {"topic", "T", OPT_TEXT, AT(topic), NULL, 0, 0, NULL, "topic to write to and read back"},
+        {"group", "G", OPT_TEXT, AT(group), NULL, 0, 0, NULL, "read as a member of this consumer group"},
         {"partitions", "N", OPT_INT, AT(partitions), "0", 0, 1000000, NULL,
          "write partitions 0 … N-1, in turn (0: all the topic has)"},
         {"only", "P[,…]", OPT_TEXT, AT(only), NULL, 0, 0, NULL, "write just these partitions: 3,7,10-19"},
