@@ -16,7 +16,7 @@ from faults import SESSION_S, Faults, describe, plan
 from life import Elections
 from loaded_cluster import LoadedCluster, require
 from network import NamespacedCluster
-from workloads import WORKLOADS
+from workloads import MIN_ISR, WORKLOADS
 
 
 def broker_config(broker):
@@ -25,6 +25,8 @@ def broker_config(broker):
         "replica.lag.time.max.ms": 4000,
         "replica.high.watermark.checkpoint.interval.ms": 500,
         "log.flush.offset.checkpoint.interval.ms": 3000,
+        "offsets.topic.num.partitions": 2,
+        "min.insync.replicas": MIN_ISR,
         "log.segment.bytes": 32768,
         "state.change.log": str(broker.dir / "state-change.log"),  # outside the disk that faults damage
     }

@@ -12,7 +12,7 @@ import network
 from faults import FAULTS, plan
 from harness import ClusterCase
 from loaded_cluster import LoadedCluster
-from workloads import Idle, Stream, Workload
+from workloads import Commits, Idle, Stream, Workload
 
 SEEDS = (1, 3, 11, 14, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
 STEPS = 3
@@ -52,6 +52,13 @@ class Checks(ClusterCase):
             c.wait_for("every broker knows the topic", lambda w=workload: self.known_everywhere(w.topic))
             with self.assertRaisesRegex(c.ClusterError, r"lost ([1-9]\d*) of \1 acknowledged records"):
                 workload.verify()
+
+    def test_a_lost_commit_is_detected(self):
+        commits = Commits(self.cluster)
+        commits.last = 5
+        commits.start()
+        with self.assertRaisesRegex(c.ClusterError, "read offset -1 with error 0 after 5"):
+            commits.verify()
 
     def known_everywhere(self, topic):
         return all(b"partition 0," in subprocess.check_output(["kcat", "-b", b.address, "-L", "-m", "60", "-t", topic])

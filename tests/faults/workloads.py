@@ -1,9 +1,13 @@
 """Clients that run through the faults and check their own guarantees. To add one, list it in WORKLOADS."""
 
+import contextlib
+import itertools
 import struct
 import subprocess
+import threading
 
 import cluster as c
+from group_link import OFFSETS_TOPIC, RETRIABLE, GroupLink, serving_coordinator
 from harness import Load
 from traffic import check_totals
 
@@ -108,4 +112,61 @@ class Idle(Workload):
         self.record_loss(len(set(range(self.acked)) - set(map(int, self.read_all("%s\n").split()))))
 
 
-WORKLOADS = (Stream, Idle)
+class Commits(Workload):
+    """Commits ever higher offsets, and before each reads the last one back from whichever broker answers."""
+
+    topic, group = OFFSETS_TOPIC, "commits"
+
+    def __init__(self, cluster):
+        super().__init__(cluster)
+        self.offsets, self.last, self.wrong = itertools.count(), -1, []
+        self.unanswered = set()
+        self.stopping = threading.Event()
+        self.thread = threading.Thread(target=self.run, daemon=True)
+
+    def start(self):
+        serving_coordinator(self.cluster, self.group)
+        self.thread.start()
+
+    def read_back(self, link):
+        error, offset = link.committed(Stream.topic)
+        if error not in RETRIABLE and offset < self.last and offset not in self.unanswered:
+            self.wrong.append(f"read offset {offset} with error {error} after {self.last} was acknowledged")
+        return error == 0
+
+    def commit_to(self, broker):
+        # A commit whose connection is abandoned can arrive after a later one, and then rightly wins.
+        with contextlib.suppress(OSError, EOFError), GroupLink(broker, self.group, timeout=2) as link:
+            while not self.stopping.wait(0.05) and self.read_back(link):
+                self.unanswered.add(offset := next(self.offsets))
+                if link.commit(Stream.topic, {0: offset}) == 0:
+                    self.acked, self.last = self.acked + 1, offset
+                self.unanswered.remove(offset)
+
+    def run(self):
+        while not self.stopping.wait(0.05):
+            for broker in list(self.cluster.brokers):
+                self.commit_to(broker)
+
+    def on_healthy(self):
+        before = self.acked
+        c.wait_for("a commit is acknowledged", lambda: self.acked > before)
+
+    def verify(self):
+        self.stopping.set()
+        self.thread.join()
+
+        def read():
+            with GroupLink(serving_coordinator(self.cluster, self.group), self.group) as link:
+                return self.read_back(link)
+
+        c.wait_for("the last commit is read", read)
+        self.lost = len(self.wrong)
+        if self.wrong:
+            raise c.ClusterError(f"committed offsets were lost: {self.wrong[0]}")
+
+    def close(self):
+        self.stopping.set()
+
+
+WORKLOADS = (Stream, Idle, Commits)

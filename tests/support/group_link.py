@@ -9,8 +9,11 @@ LOADING, NOT_AVAILABLE, NOT_COORDINATOR = RETRIABLE = (14, 15, 16)
 
 
 class GroupLink(Link):
-    def __init__(self, broker, group):
-        super().__init__(broker, timeout=60)
+    def __init__(self, broker, group, timeout=60):
+        super().__init__(broker, timeout)
+        self.use(group)
+
+    def use(self, group):
         self.group = k.string(group)
 
     def coordinator(self):
@@ -46,6 +49,9 @@ class GroupLink(Link):
         head = self.group + k.i32(generation) + k.string(member)
         assert self.ask(14, 0, head + k.array([k.string(member) + k.data(assignment)])).i16() == 0
         return generation, member
+
+    def leave(self, member):
+        return self.ask(13, 0, self.group + k.string(member)).i16()
 
     def heartbeat(self, generation, member):
         return self.ask(12, 0, self.group + k.i32(generation) + k.string(member)).i16()
