@@ -216,3 +216,15 @@ groups:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} left"
           description: A full disk rejects writes and stops replication. Lower retention.ms of the largest topics.
           runbook: docs/operating/troubleshooting.md#a-disk-is-full
+
+      - alert: StepdownGroupFallsBehind
+        expr: >-
+          max by (job, group, topic) (stepdown_group_lag) > 1000
+          and max by (job, group, topic) (stepdown_group_lag) > max by (job, group, topic) (stepdown_group_lag offset 10m)
+          and on (job, group) max_over_time(stepdown_group_members[6h]) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Group {{ $labels.group }} is falling behind on {{ $labels.topic }}"
+          description: Its consumers are slow or down. `stepdown groups describe` shows which.
+          runbook: docs/operating/troubleshooting.md#a-consumer-group-falls-behind

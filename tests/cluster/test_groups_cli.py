@@ -69,6 +69,7 @@ class Groups(ClusterCase):
         self.group('a"b')
         row = r'stepdown_group_lag{group="a\"b",topic="t"}'
         c.wait_for("the lag is published", lambda: self.cluster[1].metric(row) == 6)
+        self.assertEqual(self.cluster[1].metric(r'stepdown_group_members{group="a\"b"}'), 0)
         self.text("delete", 'a"b')
         self.assertIn("does not exist", self.text("describe", 'a"b', status=1))
         c.wait_for("the series is gone", lambda: self.cluster[1].metric(row) is None)

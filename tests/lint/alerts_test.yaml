@@ -55,3 +55,23 @@ tests:
               description: The broker still led partitions. See last-stop.json on that host.
               runbook: docs/operating/troubleshooting.md#verdicts
       - {eval_time: 30m, alertname: StepdownDrainIncomplete, exp_alerts: []}
+
+  - name: lag grows across a coordinator move, is steady, or belongs to an abandoned group
+    interval: 1m
+    input_series:
+      - {series: 'stepdown_group_lag{job="a", instance="b1", group="slow", topic="t"}', values: '2000+100x19 stale'}
+      - {series: 'stepdown_group_lag{job="a", instance="b2", group="slow", topic="t"}', values: '_x20 4000+100x20'}
+      - {series: 'stepdown_group_members{job="a", group="slow"}', values: '1x5 0x35'}
+      - {series: 'stepdown_group_lag{job="a", group="steady", topic="t"}', values: '5000x40'}
+      - {series: 'stepdown_group_members{job="a", group="steady"}', values: '1x40'}
+      - {series: 'stepdown_group_lag{job="a", group="abandoned", topic="t"}', values: '2000+100x40'}
+      - {series: 'stepdown_group_members{job="a", group="abandoned"}', values: '0x40'}
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: StepdownGroupFallsBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, group: slow, topic: t}
+            exp_annotations:
+              summary: Group slow is falling behind on t
+              description: Its consumers are slow or down. `stepdown groups describe` shows which.
+              runbook: docs/operating/troubleshooting.md#a-consumer-group-falls-behind

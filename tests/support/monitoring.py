@@ -62,8 +62,8 @@ def is_exported(name, metrics):
     return metrics.get(name) is False or (base != name and metrics.get(base) is True)
 
 
-# These have series only while a fault lasts; the test of that fault checks them.
-ONLY_IN_FAULTS = {"stepdown_controller_partition_waiting"}
+# These have series only while a fault lasts or a group exists; the tests of those check them.
+TRANSIENT = {"stepdown_controller_partition_waiting", "stepdown_group_lag", "stepdown_group_members"}
 
 
 def missing(program, text):
@@ -71,7 +71,7 @@ def missing(program, text):
     lines, metrics = text.splitlines(), exported_by(program)
     return sorted({
         f"{name} {label}={value}"
-        for name, labels in wanted() if is_exported(name, metrics) and name not in ONLY_IN_FAULTS
+        for name, labels in wanted() if is_exported(name, metrics) and name not in TRANSIENT
         for label, values in (labels or {"": [""]}).items()
         for value in values
         if not any(re.match(name + r"[ {]", line) and (not label or f'{label}="{value}"' in line) for line in lines)
