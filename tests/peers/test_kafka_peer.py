@@ -15,12 +15,15 @@ from pathlib import Path
 import cluster as c
 import kafka_peer
 import kafka_wire as k
+from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import Load, connect, read_frame
 from zk_client import ZooKeeperClient
 
 TOPIC, PARTITIONS = "shared", 6
-STEPDOWN = {"replica.lag.time.max.ms": 4000, "controlled.shutdown.retry.backoff.ms": 500}
+GROUPS = {"offsets.topic.num.partitions": 3, "offsets.topic.replication.factor": 3, "group.initial.rebalance.delay.ms": 0}
+STEPDOWN = {**GROUPS, "replica.lag.time.max.ms": 4000, "controlled.shutdown.retry.backoff.ms": 500}
 KAFKA = {
+    **GROUPS,
     "replica.lag.time.max.ms": 4000,
     "controlled.shutdown.retry.backoff.ms": 500,
     "min.insync.replicas": 2,
@@ -218,6 +221,31 @@ class UnderStepdown(PeerCase):
             self.assertEqual(status, 200, body)
             self.prefer(1, 2, 3)
             self.assert_nothing_lost(load)
+
+    def test_a_live_group_moves_between_both_kinds_of_coordinator(self):
+        kafka = self.kafka
+        names = [f"gr\u00fcppe-\U0001f600-{i}" for i in range(3)]
+        group = next(name for name in names if serving_coordinator(self.cluster, name) is kafka)
+        self.wait_in_sync(OFFSETS_TOPIC)
+        with GroupLink(kafka, group) as link:
+            member = link.join_alone(TOPIC)
+            self.assertEqual(link.commit(TOPIC, {0: 5}, *member), 0)
+
+        admin = self.cluster[1]
+        drain = ("drain", "--socket", "", "--endpoints", f"http://{admin.host}:{admin.admin_port}", "--broker", kafka.id)
+        self.stepdown(*drain, "--wait")
+        c.wait_for("Stepdown coordinates", lambda: serving_coordinator(self.cluster, group) is not kafka)
+        with GroupLink(serving_coordinator(self.cluster, group), group) as link:
+            self.assertEqual((link.heartbeat(*member), link.committed(TOPIC)), (0, (0, 5)))
+            self.assertEqual(link.leave(member[1]), 0)
+            member = link.join_alone(TOPIC)
+            self.assertEqual(link.commit(TOPIC, {0: 6}, *member), 0)
+
+        self.stepdown(*drain, "--undo")
+        c.wait_for("Kafka coordinates again", lambda: serving_coordinator(self.cluster, group) is kafka, interval=0.2)
+        with GroupLink(kafka, group) as link:
+            self.assertEqual((link.heartbeat(*member), link.committed(TOPIC)), (0, (0, 6)))
+        self.delete(OFFSETS_TOPIC, kafka)
 
     def test_apache_kafka_hands_over_at_sigterm_and_comes_back(self):
         """R42: ControlledShutdown v3 of Apache Kafka, carried out by our controller."""

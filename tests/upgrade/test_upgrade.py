@@ -2,6 +2,7 @@
 
 import os
 import signal
+import subprocess
 import sys
 import unittest
 from pathlib import Path
@@ -11,6 +12,7 @@ sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in 
 import cluster as c
 import release
 from controller_history import History
+from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import ClusterCase
 from loaded_cluster import LoadedCluster
 from workloads import Idle, Stream
@@ -27,7 +29,7 @@ class ReleasedCluster(c.Cluster):
     broker_class = ReleasedBroker
 
 
-class RollingUpgrade(ClusterCase):
+class UpgradeCase(ClusterCase):
     cluster_class = ReleasedCluster
 
     @classmethod
@@ -39,6 +41,56 @@ class RollingUpgrade(ClusterCase):
         super().setUpClass()
         cls.new = cls.cluster.build
 
+
+class GroupUpgradeCase(UpgradeCase):
+    brokers = 2
+    sidecars = False
+    config = {**UpgradeCase.config, "controlled.shutdown.enable": "false"}
+
+    def kcat(self, *args, data=b""):
+        return subprocess.check_output(["kcat", "-b", self.cluster.bootstrap, *args], input=data, timeout=90)
+
+    def upgrade(self, broker):
+        broker.stop()
+        broker.build = self.new
+        self.start_stopped()
+
+    def assert_commits(self):
+        def committed():
+            with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
+                return link.commit("t", {0: 1}) == 0 and link.committed("t") == (0, 1)
+
+        c.wait_for("the group commits", committed)
+        c.wait_for("its offsets are replicated",
+                   lambda: {len(p["isr"]) for p in self.cluster.partitions(OFFSETS_TOPIC) or []} == {2})
+
+
+class GroupsDuringUpgrade(GroupUpgradeCase):
+    def test_assign_keeps_working_and_groups_start_after_the_last_broker(self):
+        self.cluster.create_topic("t", 1, 2)
+        self.kcat("-P", "-t", "t", data=b"v")
+        self.upgrade(self.cluster[1])
+        for broker in self.cluster.brokers:
+            with GroupLink(broker, "g") as link:
+                self.assertEqual(c.wait_for("it names a coordinator", link.coordinator), broker.id)
+                self.assertEqual(link.committed("t"), (0, -1))
+        stored = ("-o", "stored", "-Xgroup.id=g", "-Xauto.offset.reset=earliest")
+        self.assertEqual(self.kcat("-C", "-t", "t", "-e", *stored), b"v\n")
+        self.assertFalse(self.cluster.partitions(OFFSETS_TOPIC))
+        self.upgrade(self.cluster[2])
+        self.assert_commits()
+
+
+class AutoCreatedOffsetsTopic(GroupUpgradeCase):
+    def test_it_is_adopted_despite_foreign_records(self):
+        self.cluster.create_topic("t", 1, 2)
+        self.kcat("-P", "-t", OFFSETS_TOPIC, data=b"not an offset")
+        for broker in self.cluster.brokers:
+            self.upgrade(broker)
+        self.assert_commits()
+
+
+class RollingUpgrade(UpgradeCase):
     def setUp(self):
         self.loaded = LoadedCluster(self.cluster, (Stream, Idle))
         for workload in self.loaded.workloads:
