@@ -1,0 +1,18 @@
+"""The base of versus_kafka's benchmarks. round(number) returns a dictionary of figures."""
+
+from confluent_kafka.admin import AdminClient, NewTopic
+
+import cluster as c
+
+
+class Benchmark:
+    def __init__(self, cluster, args):
+        self.cluster, self.args = cluster, args
+        self.client_config = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
+        self.admin = AdminClient(self.client_config)
+
+    def create(self, topic, assignment):
+        new = NewTopic(topic, len(assignment), replica_assignment=assignment, config={"min.insync.replicas": "2"})
+        self.admin.create_topics([new])[topic].result()
+        c.wait_for(f"every broker has created {topic}", lambda: all(
+            len(list((b.dir / "data").glob(f"{topic}-*"))) == len(assignment) for b in self.cluster.brokers))
