@@ -241,13 +241,16 @@ static void replay_member(struct group *g, const struct group_metadata_value *v,
 
 void classic_replay(struct group *g, const struct group_metadata_value *v)
 {
+        struct classic *c;
+
         classic_free(g);
-        if (!v || !classic_get(g))
+        c = v ? classic_get(g) : NULL;
+        if (!c)
                 return;
         g->changed_real_ms = v->current_state_timestamp;
-        g->classic->generation = v->generation;
+        c->generation = v->generation;
         classic_set_protocol(g, v->protocol_type, v->protocol);
         for (int32_t i = 0; v->protocol.len >= 0 && i < v->members.n; i++)
                 replay_member(g, v, &v->members.items[i]);
-        g->classic->state = map_count(g->classic->members) > 0 ? CLASSIC_STABLE : CLASSIC_EMPTY;
+        c->state = map_count(c->members) > 0 ? CLASSIC_STABLE : CLASSIC_EMPTY;
 }

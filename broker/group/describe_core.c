@@ -31,7 +31,7 @@ static struct wire_str protocol_type_of(const struct group *g)
 
 static bool passes(struct wire_str value, const struct wire_str *filter, int32_t n)
 {
-        for (int32_t i = 0; i < n; i++)
+        for (int32_t i = 0; value.len > 0 && i < n; i++)
                 if (filter[i].len == value.len &&
                     strncasecmp(filter[i].data, value.data, (size_t)value.len) == 0)
                         return true;

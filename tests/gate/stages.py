@@ -59,6 +59,7 @@ EXPECTED_S = {
     "cluster/test_controller_faults": 60, "kubernetes/test_pod_life": 120, "peers/test_kafka_peer": 120,
     "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
     "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "cluster/test_protocol": 40,
+    "clients/test_debian": 50,
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2}
@@ -108,6 +109,7 @@ def build_stages():
         stage("build-types", "every meson build type", types, ALL_ONLY),
         stage("build-release", "the last release, from git", [Job("build", [*prepare, "release"], support)]),
         stage("fetch-kafka", "Apache Kafka's jars", [Job("fetch", [SETUP, "kafka"])]),
+        stage("fetch-clients", "clients from their registries", [Job("fetch", ["tests/clients/install"])]),
         stage("fetch-schemas", "the Kubernetes API schemas", [Job("fetch", [*prepare, "schemas"], support)]),
         stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])], ALL_ONLY),
         stage("fetch-kubernetes", "the Kubernetes programs", [Job("fetch", [SETUP, "kubernetes"], timeout_s=7200)]),
@@ -155,6 +157,7 @@ def end_to_end_stages(seed):
         # With --all, the peers stage runs this file.
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               modes=("default",), may_skip=False),
+        stage("clients-debian", "consumer groups with Debian's clients", python("clients", ["test_debian"])),
         stage("docs", "the links and commands in the docs", python("docs")),
     ]
 
@@ -175,6 +178,8 @@ def long_stages():
         stage("cluster-tsan", "a cluster under TSan",
               python("cluster", ["test_drain"], directory="build-tsan", env=sanitized), "build-tsan"),
         stage("peers", "every test with Apache Kafka 3.9", python("peers", in_memory=False), "fetch-kafka"),
+        stage("clients", "eight clients, Kafka's tools and the clients' own suites",
+              python("clients", without=["test_debian"]), "fetch-clients", may_skip=False),
         # One test of the manifests needs kubectl.
         stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
               python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False),

@@ -1,0 +1,101 @@
+"""Consumer groups with clients from the package registries, and with Apache Kafka 4.4's tools."""
+
+import subprocess
+import unittest
+
+import cluster as c
+from conformance import (
+    HERE,
+    PYTHON_CONSUMER,
+    Group,
+    assert_conform,
+    assert_roll_is_unnoticed,
+    directory_from,
+    installed,
+    java,
+)
+from harness import ClusterCase
+
+KIP_848 = "group.protocol=consumer"
+
+
+def confluent():
+    package = directory_from(c.SUPPORT / "setup", "python", "confluent-kafka")
+    return ["env", f"PYTHONPATH={package}", *PYTHON_CONSUMER, "confluent-kafka"]
+
+
+class Clients(ClusterCase):
+    sidecars = False
+
+    def test_clients_subscribe_rebalance_commit_and_resume(self):
+        node = ["sh", "-c", 'PATH=$PATH:$0/toolchains/bin NODE_PATH=$0/kafkajs/node_modules exec node "$@"']
+        python = ["env", f"PYTHONPATH={installed()}/python", *PYTHON_CONSUMER]
+        programs = {
+            "java": java("GroupConsumer"),
+            "confluent-kafka": confluent(),
+            "kafkajs": [*node, installed(), HERE / "consumer.js"],
+            **{n: [*python, n] for n in ("kafka-python", "aiokafka")},
+            **{n: [installed() / "go-consumer", n] for n in ("franz-go", "sarama", "kafka-go")},
+        }
+        assert_conform(self, [Group(self.cluster, name, program) for name, program in programs.items()])
+
+    def test_other_protocols_and_assignors(self):
+        assert_conform(self, [
+            Group(self.cluster, "java-regex", java("GroupConsumer"), KIP_848, regex=True),
+            Group(self.cluster, "java-range", java("GroupConsumer"), KIP_848, "group.remote.assignor=range"),
+            Group(self.cluster, "confluent-regex", confluent(), KIP_848, regex=True),
+            Group(self.cluster, "cooperative", confluent(), "partition.assignment.strategy=cooperative-sticky"),
+        ])
+
+
+class Restarts(ClusterCase):
+    sidecars = False
+
+    def test_static_members_restart_without_a_rebalance(self):
+        def rebalances():
+            return sum(b.metric("stepdown_group_rebalances_total") for b in self.cluster.brokers)
+
+        for protocol in ("classic", "consumer"):
+            with Group(self.cluster, protocol, java("GroupConsumer"), f"group.protocol={protocol}") as group:
+                first = group.start("group.instance.id=one")
+                group.wait_balanced(1)
+                before = rebalances()
+                first.stop()
+                group.start("group.instance.id=one")
+                group.produce()
+                group.wait_read()
+                self.assertEqual(rebalances(), before)
+
+    def test_the_consumer_protocol_does_not_rebalance_in_a_rolling_restart(self):
+        assert_roll_is_unnoticed(self, Group(self.cluster, "rolled", java("GroupConsumer"), KIP_848, partitions=24))
+
+
+class Tools(ClusterCase):
+    brokers = 1
+    sidecars = False
+
+    def tool(self, name, arguments):
+        command = [*java(f"org.apache.kafka.tools.{name}"), "--bootstrap-server", self.cluster.bootstrap]
+        r = subprocess.run(command + arguments.split(), capture_output=True, text=True, timeout=120, check=False)
+        self.assertEqual(r.returncode, 0, r.stdout + r.stderr[-2000:])
+        return r.stdout
+
+    def test_kafkas_consumer_tools_work(self):
+        Group(self.cluster, "t", [], partitions=1).produce()
+        groups = "consumer.group.ConsumerGroupCommand"
+        for name, arguments, expected in (
+            ("consumer.ConsoleConsumer", "--topic t --group a --from-beginning --max-messages 4", "^0\n1\n2\n3\n$"),
+            ("VerifiableConsumer", "--topic t --group-id b --group-protocol consumer --max-messages 10",
+             '"offset":10.*"success":true'),
+            ("ConsumerPerformance", "--topic t --group c --num-records 10 --timeout 60000", ", 10, "),
+            (groups, "--list --type consumer", r"\nb +Consumer\s*$"),
+            (groups, "--describe --all-groups", r"(?s)a +t +0 +4 +10 +6 .*b +t +0 +10 +10 +0 "),
+            (groups, "--reset-offsets --group a --topic t --shift-by 2 --execute", "a +t +0 +6"),
+            (groups, "--delete-offsets --group a --topic t", "Successful"),
+            (groups, "--delete --group b", "was successful"),
+        ):
+            self.assertRegex(self.tool(name, arguments), expected)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,121 @@
+"""The clients' own test suites. Only tests that expected_failures.txt lists may fail. The suites run in a network
+namespace with only loopback, and their logs stay in the build directory."""
+
+import collections
+import ctypes
+import json
+import os
+import re
+import subprocess
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+
+import cluster as c
+from conformance import HERE, installed
+from group_link import serving_coordinator
+from harness import PATIENT, ClusterCase
+from host_cluster import CLONE_NEWNET
+
+
+def setUpModule():
+    installed()
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        raise unittest.SkipTest("creating a network namespace needs root")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+class Suite(ClusterCase):
+    brokers = 1
+    sidecars = False
+    config = {**PATIENT, "num.partitions": 4}
+
+    def setUp(self):
+        serving_coordinator(self.cluster, "any")
+
+    def execute(self, name, command, directory, **env):
+        """Returns the exit status and the output."""
+        log = self.cluster.build / "suites" / f"{name}.log"
+        log.parent.mkdir(exist_ok=True)
+        with log.open("w") as out:
+            status = subprocess.call(["timeout", "-s", "KILL", "900", *command], cwd=installed() / directory,
+                                     env={**os.environ, **env}, stdin=subprocess.DEVNULL, stdout=out, stderr=out)
+        return status, log.read_text(errors="replace")
+
+    def judge(self, suite, outcomes):
+        rows = [line.split("#")[0].split() for line in (HERE / "expected_failures.txt").read_text().splitlines()]
+        expected = {name for row in rows if row[:1] == [suite] for name in row[1:]}
+        counts = collections.Counter(outcomes.values())
+        print(f"\n{suite}: {dict(counts)}", flush=True)
+        self.assertGreater(counts["passed"], counts["failed"])
+        unexpected = sorted({name for name, outcome in outcomes.items() if outcome == "failed"} - expected)
+        self.assertFalse(unexpected, f"see {self.cluster.build}/suites")
+
+
+class Librdkafka(Suite):
+    brokers = 3
+    config = {**Suite.config, "default.replication.factor": 3, "group.min.session.timeout.ms": 1000}
+
+    def run_suite(self, protocol):
+        config = self.dir / "test.conf"
+        config.write_text(f"bootstrap.servers={self.cluster.bootstrap}\n")
+
+        def outcome(number):
+            # -L and -E leave out the tests of the client's mock broker and of its network emulator.
+            status, output = self.execute(
+                f"librdkafka-{protocol}-{number}", ["./test-runner", "-p1", "-L", "-E"], "librdkafka/tests",
+                TESTS=number, LD_LIBRARY_PATH="../src:../src-cpp", RDKAFKA_TEST_CONF=str(config),
+                TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=protocol)
+            return "failed" if status else "passed" if re.search(rf"\| {number}\S+ +\|.*PASSED", output) else "skipped"
+
+        numbers = sorted({path.name[:4] for path in (installed() / "librdkafka/tests").glob("0???-*.c*")}, reverse=True)
+        with ThreadPoolExecutor(16) as pool:
+            self.judge("librdkafka", dict(zip(numbers, pool.map(outcome, numbers), strict=True)))
+
+    def test_classic_protocol(self):
+        self.run_suite("classic")
+
+    def test_consumer_protocol(self):
+        self.run_suite("consumer")
+
+
+class KafkaPython(Suite):
+    def test_suite(self):
+        files = [f"test/integration/test_{name}_integration.py" for name in ("admin", "consumer", "producer")]
+        _, output = self.execute(
+            "kafka-python", ["/usr/bin/python3", "-m", "pytest", "-v", "-o", "addopts=", "--timeout=120", *files],
+            "kafka-python", PYTHONPATH=str(installed() / "python"), KAFKA_ROOT=str(self.dir), KAFKA_VERSION="3.9.0",
+            KAFKA_URI=f"kafka://{self.cluster.bootstrap}")
+        self.assertIn("[100%]", output)
+        results = re.findall(r"(?m)^test/\S+::(\S+) (PASSED|FAILED|ERROR|SKIPPED)", output)
+        self.judge("kafka-python", {name: result.lower().replace("error", "failed") for name, result in results})
+
+
+class BrokerOnDefaultPort(c.Broker):
+    def configure(self, extra):
+        super().configure({**extra, "listeners": "PLAINTEXT://127.0.0.1:9092",
+                           "advertised.listeners": "PLAINTEXT://localhost:9092"})
+        (self.dir / "ports.json").write_text(json.dumps({**self.settings, "kafka": 9092}))
+
+
+class ClusterOnDefaultPort(c.Cluster):
+    broker_class = BrokerOnDefaultPort
+
+
+class KafkaGo(Suite):
+    cluster_class = ClusterOnDefaultPort
+    config = {**PATIENT, "message.max.bytes": 100000000}
+
+    def test_suite(self):
+        def outcome(name):
+            command = ["./suite", "-test.v", "-test.timeout=300s", "-test.parallel=16", f"-test.run=^{name}$"]
+            status, output = self.execute(f"kafka-go-{name}", command, "kafka-go", KAFKA_SKIP_NETTEST="1",
+                                          KAFKA_VERSION="3.7.0")
+            return "failed" if status else "skipped" if f"--- SKIP: {name} " in output else "passed"
+
+        names = self.execute("kafka-go", ["./suite", "-test.list=^Test"], "kafka-go")[1].split()
+        with ThreadPoolExecutor(4) as pool:
+            self.judge("kafka-go", dict(zip(names, pool.map(outcome, names), strict=True)))
+
+
+if __name__ == "__main__":
+    unittest.main()
