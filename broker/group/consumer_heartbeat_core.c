@@ -4,6 +4,10 @@
 #include "group/requests.h"
 #include "wire/consumer_group_heartbeat.h"
 
+/* librdkafka can omit the rebalance timeout and its partitions when it rejoins right after leaving. Rejecting
+ * that would be fatal for the consumer. */
+#define DEFAULT_REBALANCE_TIMEOUT_MS 300000
+
 struct refusal {
         int16_t error;
         const char *message;
@@ -22,8 +26,8 @@ static const char *find_invalid_field(const struct consumer_group_heartbeat_requ
         if (req->member_epoch < EPOCH_LEAVE_STATIC ||
             (req->member_epoch == EPOCH_LEAVE_STATIC && req->instance_id.len < 0))
                 return "the member epoch is invalid";
-        if (joins && (req->rebalance_timeout_ms < 0 || req->topic_partitions.n != 0))
-                return "a joining member must send a rebalance timeout and an empty list of partitions";
+        if (joins && req->topic_partitions.n > 0)
+                return "a joining member must own no partitions";
         if (joins && req->subscribed_topic_names.n < 0 && req->subscribed_topic_regex.len < 0)
                 return "a joining member must send topic names or a regular expression";
         return NULL;
@@ -173,8 +177,10 @@ static struct consumer_member *update_member(struct group *g, const struct group
 {
         const struct consumer_group_heartbeat_request *req = call->request;
         const struct consumer_member *m = find_named(g->consumer->members, id);
-        struct member_metadata_value v = {
-                .instance_id = req->instance_id, .rack_id = WIRE_NULL_STR, .server_assignor = WIRE_NULL_STR};
+        struct member_metadata_value v = {.instance_id = req->instance_id,
+                                          .rack_id = WIRE_NULL_STR,
+                                          .rebalance_timeout_ms = DEFAULT_REBALANCE_TIMEOUT_MS,
+                                          .server_assignor = WIRE_NULL_STR};
         bool reassign = !m, changed;
 
         if (m)
@@ -280,7 +286,9 @@ int16_t handle_consumer_heartbeat(struct shard *s, struct group *g, struct group
         struct consumer_group_heartbeat_response *res = p->call->response;
         struct consumer_member *m = consumer_find_member(g, req->member_id, req->instance_id);
         const struct partition_set reported = owned_partitions(s, req),
-                                   *owned = req->topic_partitions.n >= 0 ? &reported : NULL;
+                                   *owned = req->topic_partitions.n >= 0 || req->member_epoch == EPOCH_JOIN
+                                                    ? &reported
+                                                    : NULL;
         struct refusal refusal = check_request(s, p->call);
 
         if (refusal.error == KAFKA_NONE)

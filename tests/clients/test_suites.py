@@ -6,19 +6,20 @@ import ctypes
 import json
 import os
 import re
+import shlex
 import subprocess
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import cluster as c
-from conformance import HERE, installed
+from conformance import HERE, installed, java
 from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase
 from host_cluster import CLONE_NEWNET
 
 
 def setUpModule():
-    installed()
+    java("")  # downloads what is missing
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
         raise unittest.SkipTest("creating a network namespace needs root")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
@@ -53,21 +54,30 @@ class Suite(ClusterCase):
 
 class Librdkafka(Suite):
     brokers = 3
-    config = {**Suite.config, "default.replication.factor": 3, "group.min.session.timeout.ms": 1000}
+    # In 0113, a member that exceeds max.poll.interval.ms sends no leave request, and the test allows 16 s.
+    config = {**Suite.config, "default.replication.factor": 3, "group.min.session.timeout.ms": 1000,
+              "group.consumer.session.timeout.ms": 10000}
 
     def run_suite(self, protocol):
         config = self.dir / "test.conf"
         config.write_text(f"bootstrap.servers={self.cluster.bootstrap}\n")
+        topics = self.dir / "bin/kafka-topics.sh"
+        topics.parent.mkdir(exist_ok=True)
+        topics.write_text(f'#!/bin/sh\nexec {shlex.join(java("org.apache.kafka.tools.TopicCommand"))} "$@"\n')
+        topics.chmod(0o755)
 
-        def outcome(number):
+        def outcome(name):
+            number, _, subtests = name.partition(":")
             # -L and -E leave out the tests of the client's mock broker and of its network emulator.
             status, output = self.execute(
-                f"librdkafka-{protocol}-{number}", ["./test-runner", "-p1", "-L", "-E"], "librdkafka/tests",
+                f"librdkafka-{protocol}-{name}", ["./test-runner", "-p1", "-L", "-E"], "librdkafka/tests",
                 TESTS=number, LD_LIBRARY_PATH="../src:../src-cpp", RDKAFKA_TEST_CONF=str(config),
-                TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=protocol)
-            return "failed" if status else "passed" if re.search(rf"\| {number}\S+ +\|.*PASSED", output) else "skipped"
+                TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=protocol, SUBTESTS=subtests,
+                KAFKA_PATH=str(self.dir), BROKERS=self.cluster.bootstrap)
+            return "failed" if status else "passed" if re.search(rf" {number}\S+ +\|.*PASSED", output) else "skipped"
 
         numbers = sorted({path.name[:4] for path in (installed() / "librdkafka/tests").glob("0???-*.c*")}, reverse=True)
+        numbers += ["0081:DeleteGroups", "0081:ConsumerGroup"]  # 0081 ends at its first failure, before these
         with ThreadPoolExecutor(16) as pool:
             self.judge("librdkafka", dict(zip(numbers, pool.map(outcome, numbers), strict=True)))
 

@@ -9,6 +9,8 @@ from pathlib import Path
 
 sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in ("faults", "soak"))
 
+from kafka import KafkaConsumer, TopicPartition
+
 import cluster as c
 import release
 from controller_history import History
@@ -74,8 +76,11 @@ class GroupsDuringUpgrade(GroupUpgradeCase):
             with GroupLink(broker, "g") as link:
                 self.assertEqual(c.wait_for("it names a coordinator", link.coordinator), broker.id)
                 self.assertEqual(link.committed("t"), (0, -1))
-        stored = ("-o", "stored", "-Xgroup.id=g", "-Xauto.offset.reset=earliest")
-        self.assertEqual(self.kcat("-C", "-t", "t", "-e", *stored), b"v\n")
+        consumer = KafkaConsumer(bootstrap_servers=self.cluster[1].address, group_id="g", api_version=(2, 5),
+                                 auto_offset_reset="earliest", enable_auto_commit=False, consumer_timeout_ms=90000)
+        consumer.assign([TopicPartition("t", 0)])
+        self.assertEqual(next(consumer).value, b"v")
+        consumer.close()
         self.assertFalse(self.cluster.partitions(OFFSETS_TOPIC))
         self.upgrade(self.cluster[2])
         self.assert_commits()

@@ -93,6 +93,14 @@ static void a_regex_follows_new_topics_and_partitions(void **state)
         assert_int_equal(rig_mask(send_beat(*state, req)->assignment), 0x7f);
 }
 
+static void a_join_without_timeout_and_partitions_is_accepted(void **state)
+{
+        struct consumer_group_heartbeat_request req = rig_beat_request(*state, wire_str("x"), 0, 0);
+
+        req.rebalance_timeout_ms = req.topic_partitions.n = -1;
+        assert_int_equal(rig_mask(send_beat(*state, req)->assignment), ALL);
+}
+
 static void only_an_empty_group_changes_its_protocol(void **state)
 {
         const struct join_group_request join = rig_join_request(NOBODY, "instance");
@@ -126,6 +134,7 @@ int main(void)
                 rig_test(a_member_that_does_not_revoke_is_removed_at_the_rebalance_timeout),
                 rig_test(a_static_member_returns_without_a_rebalance),
                 rig_test(a_regex_follows_new_topics_and_partitions),
+                rig_test(a_join_without_timeout_and_partitions_is_accepted),
                 rig_test(only_an_empty_group_changes_its_protocol),
                 rig_test(a_full_group_and_an_unknown_assignor_are_rejected),
         };
