@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "replica/replica_manager.h"
 
 /* What a request may allocate while it is decoded: counts are bounded by the frame, but structs are larger
  * than their bytes on the wire, names of one byte by a factor of sixteen. */
@@ -218,6 +219,17 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
         TAKE_PTR(r);
 }
 
+/* Consumers send FindCoordinator behind a long-polling Fetch. If its response comes later than librdkafka's
+ * retry of a commit, that client can keep dropping the new coordinator until its session times out. */
+static void wait_turn(struct api *a, struct net_request *net, int16_t key)
+{
+        net_request_wait_turn(net);
+        if (key != KEY_FIND_COORDINATOR)
+                return;
+        net_request_mark_urgent(net);
+        replica_manager_hurry(a->env.replicas, net->connection);
+}
+
 void api_on_request(struct net_request *net, void *userdata)
 {
         struct api *a = userdata;
@@ -249,7 +261,7 @@ void api_on_request(struct net_request *net, void *userdata)
                 return;
         }
         if (handler->when == API_IN_TURN && !net_request_is_next(net))
-                net_request_wait_turn(net);
+                wait_turn(a, net, h.api_key);
         else
                 dispatch(a, net, &h, header_len, desc, handler);
 }

@@ -150,6 +150,13 @@ static bool is_abandoned(void *userdata)
         return net_request_abandoned(r->net);
 }
 
+static bool is_hurried(void *userdata)
+{
+        const struct api_request *r = userdata;
+
+        return net_request_delays_urgent(r->net);
+}
+
 static size_t response_room(void *userdata)
 {
         const struct api_request *r = userdata;
@@ -165,6 +172,8 @@ static struct replica_call call_of(struct api_request *r, replica_done_fn fn)
                 .on_done = fn,
                 .is_abandoned = is_abandoned,
                 .response_room = response_room,
+                .is_hurried = is_hurried,
+                .connection = r->net->connection,
                 .userdata = r,
         };
 }

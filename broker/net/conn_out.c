@@ -196,6 +196,16 @@ bool net_request_abandoned(const struct net_request *r)
         return atomic_load(&r->conn->gone);
 }
 
+void net_request_mark_urgent(struct net_request *r)
+{
+        atomic_store(&r->conn->urgent_id, r->id);
+}
+
+bool net_request_delays_urgent(const struct net_request *r)
+{
+        return r->id < atomic_load(&r->conn->urgent_id);
+}
+
 bool net_request_is_next(const struct net_request *r)
 {
         return r->conn->requests.next == &r->node;

@@ -100,6 +100,10 @@ bool net_request_is_next(const struct net_request *r);
 /* Instead of answering, inside on_request(): hand @r on once more when it is the next. For
  * answers that would be out of date when those before them have left. */
 void net_request_wait_turn(struct net_request *r);
+/* Inside on_request(): the requests ahead of @r on its connection should end soon. */
+void net_request_mark_urgent(struct net_request *r);
+/* [any thread] Until @r is answered: is an urgent request waiting behind it? */
+bool net_request_delays_urgent(const struct net_request *r);
 /* Inside on_request(): the frame becomes the caller's, who frees it before on_request() returns
  * although @r goes on waiting. It is no longer counted. */
 struct buf net_request_take_frame(struct net_request *r);

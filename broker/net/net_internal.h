@@ -120,6 +120,7 @@ struct net_conn {
         struct list requests; /* net_request.node, in order of arrival, until the answer has left */
         int n_requests;
         _Atomic size_t unsent_bytes; /* memory of responses not yet handed to the kernel */
+        _Atomic uint64_t urgent_id;  /* of its latest urgent request */
         _Atomic bool gone;           /* closed; for handlers */
 
         int64_t active_ms, frame_since_ms, frame_active_ms, sent_ms, ending_since_ms;

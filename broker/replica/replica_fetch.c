@@ -129,6 +129,8 @@ static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key 
 
         if (op->session && fetch_session_more(op))
                 return true;
+        if (op->call.is_hurried && op->call.is_hurried(op->call.userdata))
+                return true;
         if (!op->session && hint && is_satisfied_by(op, hint, lease))
                 return true;
         if (!op->session && hint && op->min_bytes <= 1)
@@ -355,12 +357,22 @@ static bool begin_all(struct fetch_op *op)
         return answer || bytes >= op->min_bytes;
 }
 
+static struct purgatory_key *connection_key(struct replica_manager *m, uint64_t connection)
+{
+        return &m->connection_keys[connection % ARRAY_SIZE(m->connection_keys)];
+}
+
+void replica_manager_hurry(struct replica_manager *m, uint64_t connection)
+{
+        (void)purgatory_check(connection_key(m, connection));
+}
+
 /* Of a session one key stands for all partitions. */
 static int wait_for(struct fetch_op *op)
 {
         int64_t wait_ms = MIN((int64_t)op->max_wait_ms, op->throttled_ms);
 
-        op->waits = arena_alloc(&op->arena, op->n_parts + 1, sizeof(*op->waits));
+        op->waits = arena_alloc(&op->arena, op->n_parts + 2, sizeof(*op->waits));
         if (!op->waits)
                 return -ENOMEM;
         if (op->session)
@@ -369,6 +381,8 @@ static int wait_for(struct fetch_op *op)
                 if (op->parts[i]->p)
                         op->waits[op->n_waits++].key = &op->parts[i]->p->fetch_key;
         }
+        if (op->replica_id < 0 && op->call.is_hurried)
+                op->waits[op->n_waits++].key = connection_key(op->m, op->call.connection);
         if (op->session && op->replica_id >= 0) {
                 bool rests = fetch_session_at_rest(op);
 

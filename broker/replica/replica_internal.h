@@ -45,6 +45,8 @@ struct replica_manager {
         struct loop_timer *isr_tick, *isr_retry, *hw_checkpoint, *retention, *recovery_points, *compaction,
                 *flush_timer, *count;
         struct purgatory *produce, *fetch, *deletions;
+        struct purgatory_key
+                connection_keys[128]; /* consumer fetches also wait under that of their connection */
         struct fetchers *fetchers;
         struct fetch_sessions *sessions;
         struct slog_gate timeouts, appends_failed;

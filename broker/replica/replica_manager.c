@@ -387,6 +387,8 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
         (void)pthread_rwlock_init(&m->map_lock, NULL); /* neither fails on Linux: no resources are taken */
         (void)pthread_mutex_init(&m->isr_lock, NULL);
         (void)pthread_mutex_init(&m->flush_lock, NULL);
+        for (size_t i = 0; i < ARRAY_SIZE(m->connection_keys); i++)
+                (void)!purgatory_key_init(&m->connection_keys[i]);
         throttle_init(&m->throttles[THROTTLE_LEADER], THROTTLE_LEADER);
         throttle_init(&m->throttles[THROTTLE_FOLLOWER], THROTTLE_FOLLOWER);
         replica_isr_register_metrics();
@@ -544,6 +546,8 @@ struct replica_manager *replica_manager_free(struct replica_manager *m)
         free_values(m->partitions, true);
         free_values(m->endpoints, false);
         free_values(m->topic_configs, false);
+        for (size_t i = 0; i < ARRAY_SIZE(m->connection_keys); i++)
+                purgatory_key_done(&m->connection_keys[i]);
         throttle_done(&m->throttles[THROTTLE_LEADER]);
         throttle_done(&m->throttles[THROTTLE_FOLLOWER]);
         pthread_mutex_destroy(&m->isr_lock);

@@ -168,6 +168,9 @@ struct replica_call {
         bool (*is_abandoned)(void *userdata);
         /* How large an answer there is memory for. NULL: any. */
         size_t (*response_room)(void *userdata);
+        /* Should a waiting fetch return now? Asked after replica_manager_hurry(@connection). NULL: never. */
+        bool (*is_hurried)(void *userdata);
+        uint64_t connection;
         bool may_lend; /* can it send records out of files? */
         void *userdata;
 };
@@ -180,6 +183,7 @@ void replica_manager_produce(struct replica_manager *m, const struct produce_req
  * (KIP-227), see fetch_session.h. */
 void replica_manager_fetch(struct replica_manager *m, const struct fetch_request *req,
                            const struct replica_call *call);
+void replica_manager_hurry(struct replica_manager *m, uint64_t connection);
 
 /* Answered when the logs of all live replicas begin where they should, or the request's time is over. */
 void replica_manager_delete_records(struct replica_manager *m, const struct delete_records_request *req,

@@ -28,7 +28,7 @@ def setUpModule():
 class Suite(ClusterCase):
     brokers = 1
     sidecars = False
-    config = {**PATIENT, "num.partitions": 4}
+    config = {**PATIENT, "num.partitions": 4, "group.min.session.timeout.ms": 1000}
 
     def setUp(self):
         serving_coordinator(self.cluster, "any")
@@ -55,8 +55,7 @@ class Suite(ClusterCase):
 class Librdkafka(Suite):
     brokers = 3
     # In 0113, a member that exceeds max.poll.interval.ms sends no leave request, and the test allows 16 s.
-    config = {**Suite.config, "default.replication.factor": 3, "group.min.session.timeout.ms": 1000,
-              "group.consumer.session.timeout.ms": 10000}
+    config = {**Suite.config, "default.replication.factor": 3, "group.consumer.session.timeout.ms": 10000}
 
     def run_suite(self, protocol):
         config = self.dir / "test.conf"

@@ -80,6 +80,16 @@ class Moves(GroupCase):
         self.assertEqual(second.receive(11, 0)[1].i16(), NOT_COORDINATOR)
         self.assertIn('"to":"stopped"', old.log.splitlines()[-1])
 
+    def test_find_coordinator_ends_the_long_poll_ahead_of_it(self):
+        self.place("idle", [[1]], min_isr=1)
+        link = self.link(self.cluster[1])
+        c.wait_for("the leader serves", lambda: link.offset("idle", -1)[0] == 0)
+        for session in ((0, -1), (0, 0)):
+            link.send(1, 11, k.fetch_body(11, [("idle", [(0, 0, 1000)])], max_wait=600000, session=session))
+            link.send(10, 0, link.group)
+            link.receive(1, 11)
+            self.assertEqual(link.receive(10, 0)[1].i16(), 0)
+
     def test_a_deleted_topic_loses_its_offsets(self):
         topic = self.committed_topic("deleted")
         link = self.link()

@@ -15,7 +15,7 @@ PARTITIONS, REPLICAS, MIN_ISR = 4, 3, 2
 
 
 class Workload:
-    """Every method raises ClusterError for a broken guarantee. `acked` and `lost` count records."""
+    """Every method raises ClusterError for a broken guarantee. `acked` and `lost` count records or commits."""
 
     topic = None
 
