@@ -44,7 +44,7 @@ class Suite(ClusterCase):
 
     def judge(self, suite, outcomes):
         rows = [line.split("#")[0].split() for line in (HERE / "expected_failures.txt").read_text().splitlines()]
-        expected = {name for row in rows if row[:1] == [suite] for name in row[1:]}
+        expected = {name for row in rows if row and suite.startswith(row[0]) for name in row[1:]}
         counts = collections.Counter(outcomes.values())
         print(f"\n{suite}: {dict(counts)}", flush=True)
         self.assertGreater(counts["passed"], counts["failed"])
@@ -78,7 +78,7 @@ class Librdkafka(Suite):
         numbers = sorted({path.name[:4] for path in (installed() / "librdkafka/tests").glob("0???-*.c*")}, reverse=True)
         numbers += ["0081:DeleteGroups", "0081:ConsumerGroup"]  # 0081 ends at its first failure, before these
         with ThreadPoolExecutor(16) as pool:
-            self.judge("librdkafka", dict(zip(numbers, pool.map(outcome, numbers), strict=True)))
+            self.judge(f"librdkafka-{protocol}", dict(zip(numbers, pool.map(outcome, numbers), strict=True)))
 
     def test_classic_protocol(self):
         self.run_suite("classic")
