@@ -9,13 +9,12 @@ from pathlib import Path
 
 sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in ("faults", "soak"))
 
-from kafka import KafkaConsumer, TopicPartition
-
 import cluster as c
 import release
 from controller_history import History
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import ClusterCase
+from kafka import KafkaConsumer, TopicPartition
 from loaded_cluster import LoadedCluster
 from workloads import Idle, Stream
 from zk_client import ZooKeeperClient
