@@ -20,7 +20,8 @@ struct classic *classic_get(struct group *g)
                               .supporters = map_new()};
         if (!c->members || !c->instances || !c->invited || !c->supporters)
                 classic_free(g);
-        return shard_checked(g->shard, g->classic);
+        g->shard->failed |= !g->classic;
+        return g->classic;
 }
 
 void classic_free(struct group *g)
