@@ -72,7 +72,7 @@ class CoordinatorLoad(Benchmark):
 
     def __init__(self, cluster, args):
         super().__init__(cluster, args)
-        self.create("t", [[1]] * args.per_group)
+        self.create("t", [[1, 2, 3]] * args.per_group)
         # "Aa" and "BB" have the same Java hash code.
         names = map("".join, itertools.product(("Aa", "BB"), repeat=17))
         self.groups = list(itertools.islice(names, args.offsets // args.per_group))
