@@ -187,7 +187,15 @@ class PeerCase(unittest.TestCase):
                 self.assertGreater(s["leader_epoch"], epochs[s["partition"]])
 
     def restart(self, broker, load):
-        broker.start()
+        if isinstance(broker, kafka_peer.KafkaBroker):
+            # Until its first UpdateMetadata, Kafka reports every topic as unknown, which librdkafka 2.0 treats as final.
+            c.freeze(load.process.pid)
+            broker.start()
+            args = ("topics", "list", "--topic", TOPIC, "--bootstrap", broker.address)
+            c.wait_for("Kafka knows the topic", lambda: self.cluster.client(*args).stdout.count("leader: ") == PARTITIONS)
+            load.process.send_signal(signal.SIGCONT)
+        else:
+            broker.start()
         self.wait_in_sync()
         load.wait_acked(200)
 
