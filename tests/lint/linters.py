@@ -7,6 +7,7 @@
 import re
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -48,15 +49,17 @@ def shellcheck():
 
 def clang_tidy(build):
     """Headers are checked through the files that include them."""
-    files, status = sources("c"), 0
+    files = sources("c")
     headers = "|".join(["^$", *(re.escape(name) + "$" for name in files if name.endswith(".h"))])
     command = ["clang-tidy-14", "--quiet", "-p", Path(build).resolve(), f"--header-filter={headers}", "--extra-arg=-w"]
-    for name in files:
-        if name.endswith(".c"):
-            # The analyzer does not know that a failed cmocka assertion ends the test.
-            checks = ["--checks=-clang-analyzer-*"] if name.startswith("tests/unit/") else []
-            status |= subprocess.call([*command, *checks, name], cwd=ROOT)
-    return status
+
+    def check(name):
+        # The analyzer does not know that a failed cmocka assertion ends the test.
+        checks = ["--checks=-clang-analyzer-*"] if name.startswith("tests/unit/") else []
+        return subprocess.call([*command, *checks, name], cwd=ROOT) != 0
+
+    with ThreadPoolExecutor(2) as pool:
+        return int(sum(pool.map(check, (name for name in files if name.endswith(".c")))) > 0)
 
 
 if __name__ == "__main__":
