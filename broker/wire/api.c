@@ -10,19 +10,25 @@
 #include "wire/alter_configs.h"
 #include "wire/alter_partition.h"
 #include "wire/alter_partition_reassignments.h"
+#include "wire/alter_user_scram_credentials.h"
 #include "wire/api_versions.h"
 #include "wire/consumer_group_describe.h"
 #include "wire/consumer_group_heartbeat.h"
 #include "wire/controlled_shutdown.h"
+#include "wire/create_acls.h"
 #include "wire/create_partitions.h"
 #include "wire/create_topics.h"
+#include "wire/delete_acls.h"
 #include "wire/delete_groups.h"
 #include "wire/delete_records.h"
 #include "wire/delete_topics.h"
+#include "wire/describe_acls.h"
+#include "wire/describe_client_quotas.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_configs.h"
 #include "wire/describe_groups.h"
 #include "wire/describe_log_dirs.h"
+#include "wire/describe_user_scram_credentials.h"
 #include "wire/elect_leaders.h"
 #include "wire/fetch.h"
 #include "wire/find_coordinator.h"
@@ -41,6 +47,8 @@
 #include "wire/offset_fetch.h"
 #include "wire/offset_for_leader_epoch.h"
 #include "wire/produce.h"
+#include "wire/sasl_authenticate.h"
+#include "wire/sasl_handshake.h"
 #include "wire/stop_replica.h"
 #include "wire/sync_group.h"
 #include "wire/update_metadata.h"
@@ -71,15 +79,20 @@ static const struct wire_api apis[] = {
         API(KEY_SYNC_GROUP, "SyncGroup", 0, 5, 0, 5, sync_group),
         API(KEY_DESCRIBE_GROUPS, "DescribeGroups", 0, 6, 0, 6, describe_groups),
         API(KEY_LIST_GROUPS, "ListGroups", 0, 5, 0, 5, list_groups),
+        API(KEY_SASL_HANDSHAKE, "SaslHandshake", 0, 1, 0, 1, sasl_handshake),
         API(KEY_API_VERSIONS, "ApiVersions", 0, 4, 0, 4, api_versions),
         API(KEY_CREATE_TOPICS, "CreateTopics", 2, 7, 2, 7, create_topics),
         API(KEY_DELETE_TOPICS, "DeleteTopics", 1, 6, 1, 6, delete_topics),
         API(KEY_DELETE_RECORDS, "DeleteRecords", 0, 2, 0, 2, delete_records),
         API(KEY_INIT_PRODUCER_ID, "InitProducerId", 0, 5, 0, 5, init_producer_id),
         API(KEY_OFFSET_FOR_LEADER_EPOCH, "OffsetForLeaderEpoch", 2, 4, 2, 4, offset_for_leader_epoch),
+        API(KEY_DESCRIBE_ACLS, "DescribeAcls", 0, 3, 0, 3, describe_acls),
+        API(KEY_CREATE_ACLS, "CreateAcls", 0, 3, 0, 3, create_acls),
+        API(KEY_DELETE_ACLS, "DeleteAcls", 0, 3, 0, 3, delete_acls),
         API(KEY_DESCRIBE_CONFIGS, "DescribeConfigs", 1, 4, 1, 4, describe_configs),
         API(KEY_ALTER_CONFIGS, "AlterConfigs", 0, 2, 0, 2, alter_configs),
         API(KEY_DESCRIBE_LOG_DIRS, "DescribeLogDirs", 0, 4, 0, 4, describe_log_dirs),
+        API(KEY_SASL_AUTHENTICATE, "SaslAuthenticate", 0, 2, 0, 2, sasl_authenticate),
         API(KEY_CREATE_PARTITIONS, "CreatePartitions", 0, 3, 0, 3, create_partitions),
         API(KEY_DELETE_GROUPS, "DeleteGroups", 0, 3, 0, 3, delete_groups),
         API(KEY_ELECT_LEADERS, "ElectLeaders", 0, 2, 0, 2, elect_leaders),
@@ -89,6 +102,11 @@ static const struct wire_api apis[] = {
         API(KEY_LIST_PARTITION_REASSIGNMENTS, "ListPartitionReassignments", 0, 0, 0, 0,
             list_partition_reassignments),
         API(KEY_OFFSET_DELETE, "OffsetDelete", 0, 0, 0, 0, offset_delete),
+        API(KEY_DESCRIBE_CLIENT_QUOTAS, "DescribeClientQuotas", 0, 1, 0, 1, describe_client_quotas),
+        API(KEY_DESCRIBE_USER_SCRAM_CREDENTIALS, "DescribeUserScramCredentials", 0, 0, 0, 0,
+            describe_user_scram_credentials),
+        API(KEY_ALTER_USER_SCRAM_CREDENTIALS, "AlterUserScramCredentials", 0, 0, 0, 0,
+            alter_user_scram_credentials),
         API(KEY_ALTER_PARTITION, "AlterPartition", 0, 3, 0, 3, alter_partition),
         API(KEY_DESCRIBE_CLUSTER, "DescribeCluster", 0, 1, 0, 1, describe_cluster),
         API(KEY_ALLOCATE_PRODUCER_IDS, "AllocateProducerIds", 0, 0, 0, 0, allocate_producer_ids),

@@ -8,6 +8,7 @@ foreach name, fixture : {
         'golden': [],
         'record_batch': [wire_fill],
         'rules': [],
+        'split': [],
         'tables': [wire_fill],
     }
     exe = executable('test_wire_' + name, 'test_' + name + '.c', link_with: fixture, dependencies: [wire_dep, cmocka_dep])

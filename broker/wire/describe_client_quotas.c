@@ -1,0 +1,42 @@
+#include "wire/describe_client_quotas.h"
+#include "wire/table.h"
+
+static const struct wire_field describe_client_quotas_request_component_fields[] = {
+        FIELD(describe_client_quotas_request_component, entity_type, STRING, 0, LAST),
+        FIELD(describe_client_quotas_request_component, match_type, INT8, 0, LAST),
+        FIELD(describe_client_quotas_request_component, match, STRING, 0, LAST, NULL_FROM(0)),
+};
+const struct wire_struct describe_client_quotas_request_component_wire =
+        STRUCT_TABLE(describe_client_quotas_request_component);
+
+static const struct wire_field describe_client_quotas_request_fields[] = {
+        ARRAY_OF(describe_client_quotas_request, components, describe_client_quotas_request_component, 0,
+                 LAST),
+        FIELD(describe_client_quotas_request, strict, BOOL, 0, LAST),
+};
+const struct wire_message describe_client_quotas_request_wire =
+        MESSAGE(describe_client_quotas_request, "DescribeClientQuotasRequest", 48, 0, 1, 1);
+
+static const struct wire_field describe_client_quotas_response_entity_fields[] = {
+        FIELD(describe_client_quotas_response_entity, entity_type, STRING, 0, LAST),
+        FIELD(describe_client_quotas_response_entity, entity_name, STRING, 0, LAST, NULL_FROM(0)),
+};
+const struct wire_struct describe_client_quotas_response_entity_wire =
+        STRUCT_TABLE(describe_client_quotas_response_entity);
+
+static const struct wire_field describe_client_quotas_response_entry_fields[] = {
+        ARRAY_OF(describe_client_quotas_response_entry, entity, describe_client_quotas_response_entity, 0,
+                 LAST),
+};
+const struct wire_struct describe_client_quotas_response_entry_wire =
+        STRUCT_TABLE(describe_client_quotas_response_entry);
+
+static const struct wire_field describe_client_quotas_response_fields[] = {
+        FIELD(describe_client_quotas_response, throttle_time_ms, INT32, 0, LAST),
+        FIELD(describe_client_quotas_response, error_code, INT16, 0, LAST),
+        FIELD(describe_client_quotas_response, error_message, STRING, 0, LAST, NULL_FROM(0)),
+        ARRAY_OF(describe_client_quotas_response, entries, describe_client_quotas_response_entry, 0, LAST,
+                 NULL_FROM(0)),
+};
+const struct wire_message describe_client_quotas_response_wire =
+        MESSAGE(describe_client_quotas_response, "DescribeClientQuotasResponse", 48, 0, 1, 1);
