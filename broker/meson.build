@@ -2,6 +2,7 @@
 broker_lib = static_library('broker', files(
         'config/broker_configs.c',
         'config/config.c',
+        'config/listeners.c',
         'config/settings.c',
         'config/topic_configs.c',
         'server/ask_controller.c',
@@ -11,6 +12,7 @@ broker_lib = static_library('broker', files(
         'server/dir_report.c',
         'server/group_lag.c',
         'server/handover_record.c',
+        'server/listening.c',
         'server/offsets_topic.c',
         'server/peers.c',
         'server/restore_probe.c',

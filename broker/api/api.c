@@ -1,9 +1,11 @@
-/* The table of handlers, and the way a frame takes through it. */
+/* The path of a frame to its handler, and of the response back. */
 #include "api/request.h"
 
 #include <errno.h>
 #include <stdio.h>
 
+#include "api/guards.h"
+#include "api/session.h"
 #include "base/clock.h"
 #include "base/slog.h"
 #include "replica/replica_manager.h"
@@ -17,47 +19,6 @@
 /* Of requests without records, half a million partitions. */
 #define SHORT_MAX_BYTES ((size_t)16 * 1024 * 1024)
 
-static const struct api_handler handlers[] = {
-        {KEY_PRODUCE, API_AT_ONCE, api_handle_produce},
-        {KEY_FETCH, API_AT_ONCE, api_handle_fetch},
-        {KEY_LIST_OFFSETS, API_IN_TURN, api_handle_list_offsets},
-        {KEY_METADATA, API_IN_TURN, api_handle_metadata},
-        {KEY_LEADER_AND_ISR, API_ON_CONTROL_LOOP, api_handle_leader_and_isr},
-        {KEY_STOP_REPLICA, API_ON_CONTROL_LOOP, api_handle_stop_replica},
-        {KEY_UPDATE_METADATA, API_ON_CONTROL_LOOP, api_handle_update_metadata},
-        {KEY_CONTROLLED_SHUTDOWN, API_AT_ONCE, api_handle_controlled_shutdown},
-        {KEY_OFFSET_COMMIT, API_AT_ONCE, api_handle_group},
-        {KEY_OFFSET_FETCH, API_AT_ONCE, api_handle_group},
-        {KEY_FIND_COORDINATOR, API_IN_TURN, api_handle_find_coordinator},
-        {KEY_JOIN_GROUP, API_AT_ONCE, api_handle_group},
-        {KEY_HEARTBEAT, API_AT_ONCE, api_handle_group},
-        {KEY_LEAVE_GROUP, API_AT_ONCE, api_handle_group},
-        {KEY_SYNC_GROUP, API_AT_ONCE, api_handle_group},
-        {KEY_DESCRIBE_GROUPS, API_AT_ONCE, api_handle_group},
-        {KEY_LIST_GROUPS, API_AT_ONCE, api_handle_group},
-        {KEY_API_VERSIONS, API_AT_ONCE, api_handle_api_versions},
-        {KEY_CREATE_TOPICS, API_AT_ONCE, api_handle_create_topics},
-        {KEY_DELETE_TOPICS, API_AT_ONCE, api_handle_delete_topics},
-        {KEY_DELETE_RECORDS, API_AT_ONCE, api_handle_delete_records},
-        {KEY_INIT_PRODUCER_ID, API_AT_ONCE, api_handle_init_producer_id},
-        {KEY_OFFSET_FOR_LEADER_EPOCH, API_IN_TURN, api_handle_offset_for_leader_epoch},
-        {KEY_DESCRIBE_CONFIGS, API_AT_ONCE, api_handle_describe_configs},
-        {KEY_ALTER_CONFIGS, API_AT_ONCE, api_handle_alter_configs},
-        {KEY_DESCRIBE_LOG_DIRS, API_IN_TURN, api_handle_describe_log_dirs},
-        {KEY_CREATE_PARTITIONS, API_AT_ONCE, api_handle_create_partitions},
-        {KEY_DELETE_GROUPS, API_AT_ONCE, api_handle_group},
-        {KEY_ELECT_LEADERS, API_AT_ONCE, api_handle_elect_leaders},
-        {KEY_INCREMENTAL_ALTER_CONFIGS, API_AT_ONCE, api_handle_incremental_alter_configs},
-        {KEY_ALTER_PARTITION_REASSIGNMENTS, API_AT_ONCE, api_handle_alter_reassignments},
-        {KEY_LIST_PARTITION_REASSIGNMENTS, API_AT_ONCE, api_handle_list_reassignments},
-        {KEY_OFFSET_DELETE, API_AT_ONCE, api_handle_group},
-        {KEY_ALTER_PARTITION, API_AT_ONCE, api_handle_alter_partition},
-        {KEY_DESCRIBE_CLUSTER, API_IN_TURN, api_handle_describe_cluster},
-        {KEY_ALLOCATE_PRODUCER_IDS, API_AT_ONCE, api_handle_allocate_producer_ids},
-        {KEY_CONSUMER_GROUP_HEARTBEAT, API_AT_ONCE, api_handle_group},
-        {KEY_CONSUMER_GROUP_DESCRIBE, API_AT_ONCE, api_handle_group},
-};
-
 /* Only records make a request large: everything else that long is a mistake, or an attempt to keep the loop
  * busy. The controller's requests are as long as the cluster is large. */
 static bool may_be_long(const struct api_handler *h)
@@ -67,9 +28,9 @@ static bool may_be_long(const struct api_handler *h)
 
 static const struct api_handler *find_handler(int16_t key)
 {
-        for (size_t i = 0; i < ARRAY_SIZE(handlers); i++)
-                if (handlers[i].key == key)
-                        return &handlers[i];
+        for (size_t i = 0; i < api_n_handlers; i++)
+                if (api_handlers[i].key == key)
+                        return &api_handlers[i];
         return NULL;
 }
 
@@ -78,6 +39,7 @@ static struct api_request *api_request_free(struct api_request *r)
         if (!r)
                 return NULL;
         arena_done(&r->arena);
+        arena_done(&r->denied.arena);
         free(r);
         return NULL;
 }
@@ -88,7 +50,7 @@ static struct net_request *request_end(struct api_request *r)
         struct net_request *net = r->net;
         int64_t us = clock_mono_us() - net->received_us;
 
-        metric_observe_us(&r->api->latency[r->handler - handlers], us);
+        metric_observe_us(&r->api->latency[r->handler - api_handlers], us);
         api_trace_end(r, us);
         (void)api_request_free(r);
         return net;
@@ -96,9 +58,13 @@ static struct net_request *request_end(struct api_request *r)
 
 int api_encode(struct api_request *r, const void *response, struct buf *out, struct wire_gaps *gaps)
 {
-        int e = response ? wire_encode_response_around(r->desc->response, r->header.api_version,
-                                                       r->header.correlation_id, response, out, gaps)
-                         : -ENOMEM;
+        int e;
+
+        if (response && r->denied.n > 0)
+                response = wire_split_merge(&r->denied, response);
+        e = response ? wire_encode_response_around(r->desc->response, r->header.api_version,
+                                                   r->header.correlation_id, response, out, gaps)
+                     : -ENOMEM;
 
         if (e < 0 && response)
                 slog_error("response-encode-failed", "cannot encode a response; closing the connection",
@@ -146,7 +112,8 @@ void *api_response_new(struct api_request *r)
 /* What a request takes of the heap beside its frame, until it is answered. */
 static void charge_memory(struct api_request *r, const struct arena *arena)
 {
-        net_request_charge(r->net, sizeof(*r->net) + sizeof(*r) + arena->held_bytes);
+        net_request_charge(r->net,
+                           sizeof(*r->net) + sizeof(*r) + arena->held_bytes + r->denied.arena.held_bytes);
 }
 
 struct api_input api_take_input(struct api_request *r)
@@ -178,6 +145,22 @@ static void refuse(struct api *a, struct net_request *net, const char *what,
         net_request_abort(net);
 }
 
+static void authorize_and_handle(struct api_request *r)
+{
+        r->arena.limit_bytes = REQUEST_ARENA_MAX_BYTES;
+        r->denied = (struct wire_split){.api = r->desc, .version = r->header.api_version};
+        arena_init(&r->denied.arena, REQUEST_ARENA_MAX_BYTES);
+        if (!r->handler->guard(r))
+                return;
+        charge_memory(r, &r->arena);
+        if (r->handler->when == API_ON_CONTROL_LOOP) {
+                r->task = (struct loop_task){.fn = run_on_control_loop, .userdata = r};
+                loop_post_task(r->api->env.control_loop, &r->task);
+        } else {
+                r->handler->handle(r);
+        }
+}
+
 /* The request is known and its version served: decode the body and hand it on. */
 static void dispatch(struct api *a, struct net_request *net, const struct wire_request_header *h,
                      size_t header_len, const struct wire_api *desc, const struct api_handler *handler)
@@ -196,6 +179,8 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
         r->header = *h;
         r->desc = desc;
         r->handler = handler;
+        r->listener = api_listener_of(net);
+        r->session = *net->session;
         api_trace_begin(r);
         r->body = arena_alloc(&r->arena, 1, wire_struct_size(desc->request));
         e = r->body ? wire_decode(desc->request, h->api_version, net->frame.data + header_len,
@@ -208,15 +193,7 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
                        h);
                 return;
         }
-        r->arena.limit_bytes = REQUEST_ARENA_MAX_BYTES;
-        charge_memory(r, &r->arena);
-        if (handler->when == API_ON_CONTROL_LOOP) {
-                r->task = (struct loop_task){.fn = run_on_control_loop, .userdata = r};
-                loop_post_task(a->env.control_loop, &TAKE_PTR(r)->task);
-                return;
-        }
-        handler->handle(r);
-        TAKE_PTR(r);
+        authorize_and_handle(TAKE_PTR(r));
 }
 
 /* Consumers send FindCoordinator behind a long-polling Fetch. If its response comes later than librdkafka's
@@ -230,9 +207,9 @@ static void wait_turn(struct api *a, struct net_request *net, int16_t key)
         replica_manager_hurry(a->env.replicas, net->connection);
 }
 
-void api_on_request(struct net_request *net, void *userdata)
+static void route(struct api *a, struct net_request *net)
 {
-        struct api *a = userdata;
+        const char *objection;
         struct wire_request_header h = {0};
         const struct api_handler *handler;
         const struct wire_api *desc;
@@ -260,10 +237,19 @@ void api_on_request(struct net_request *net, void *userdata)
                 refuse(a, net, "request exceeds the size limit of its API; closing the connection", &h);
                 return;
         }
-        if (handler->when == API_IN_TURN && !net_request_is_next(net))
+        objection = session_objection(net, h.api_key);
+        if (objection)
+                refuse(a, net, objection, &h);
+        else if (handler->when == API_IN_TURN && !net_request_is_next(net))
                 wait_turn(a, net, h.api_key);
         else
                 dispatch(a, net, &h, header_len, desc, handler);
+}
+
+void api_on_request(struct net_request *net, void *userdata)
+{
+        if (session_begin(userdata, net))
+                route(userdata, net);
 }
 
 static bool is_number(struct wire_str s)
@@ -300,12 +286,14 @@ int api_new(const struct api_env *env, struct api **ret)
         list_init(&a->control_queue);
         a->control_paused = true;
         strays_init(&a->strays);
-        a->latency = calloc(ARRAY_SIZE(handlers), sizeof(*a->latency));
-        a->labels = calloc(ARRAY_SIZE(handlers), sizeof(*a->labels));
+        session_metrics_register();
+        guard_metrics_register();
+        a->latency = calloc(api_n_handlers, sizeof(*a->latency));
+        a->labels = calloc(api_n_handlers, sizeof(*a->labels));
         if (!a->latency || !a->labels || auto_create_init(&a->auto_create) < 0)
                 return -ENOMEM;
-        for (size_t i = 0; i < ARRAY_SIZE(handlers); i++) {
-                const struct wire_api *d = wire_api_find(handlers[i].key);
+        for (size_t i = 0; i < api_n_handlers; i++) {
+                const struct wire_api *d = wire_api_find(api_handlers[i].key);
 
                 (void)snprintf(a->labels[i], sizeof(a->labels[i]), "api=\"%s\"", d ? d->name : "unknown");
                 a->latency[i] = (struct metric){.type = METRIC_T_HISTOGRAM,
@@ -323,7 +311,7 @@ struct api *api_free(struct api *a)
         if (!a)
                 return NULL;
         api_control_drop(a);
-        for (size_t i = 0; a->latency && a->labels && i < ARRAY_SIZE(handlers); i++)
+        for (size_t i = 0; a->latency && a->labels && i < api_n_handlers; i++)
                 if (a->latency[i].name)
                         metrics_unregister(&a->latency[i]);
         auto_create_done(&a->auto_create);

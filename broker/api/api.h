@@ -18,6 +18,17 @@ struct describe_configs_response;
 struct group_coordinator;
 struct metadata_cache;
 struct replica_manager;
+struct security_store;
+
+/* The userdata of a network listener. NULL stands for a plain inter-broker listener. */
+struct api_listener {
+        const char *name;
+        bool secondary;      /* not the listener that this broker uses to reach others */
+        bool clients_only;   /* controller and replica requests are denied */
+        unsigned mechanisms; /* 1 << enum sasl_mechanism; 0: no SASL */
+        const char *plain_jaas;
+        int64_t max_reauth_ms;
+};
 
 /* What the handlers need from the rest of the broker; server.c fills it in. Everything outlives the api. */
 struct api_env {
@@ -26,6 +37,9 @@ struct api_env {
         struct metadata_cache *metadata;
         struct controller *controller;
         struct group_coordinator *groups;
+        struct security_store *security;
+        bool authorizes;
+        const char *super_users;
         int32_t broker_id;
         bool auto_create_topics;
         int64_t slow_request_ms; /* an answer that takes longer is reported */
@@ -83,3 +97,4 @@ void api_control_resume(struct api *a);
 
 /* on_request of the net servers (struct net_ops). @userdata: struct api. */
 void api_on_request(struct net_request *r, void *userdata);
+void api_free_session(void *session); /* their free_session */

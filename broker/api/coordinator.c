@@ -1,6 +1,7 @@
 /* FindCoordinator (10) and InitProducerId (22). */
 #include "api/request.h"
 
+#include "api/guards.h"
 #include "base/clock.h"
 #include "group/coordinator.h"
 #include "replica/metadata_cache.h"
@@ -57,13 +58,24 @@ static struct find_coordinator_response_coordinator find(struct api_request *r, 
                                                           .error_message = WIRE_NULL_STR};
         struct metadata_broker broker;
 
-        if (key_type == KEY_TYPE_GROUP)
+        if (key_type == KEY_TYPE_GROUP && !api_authorize(r, ACL_DESCRIBE, ACL_GROUP, key))
+                c.error_code = KAFKA_GROUP_AUTHORIZATION_FAILED;
+        else if (key_type == KEY_TYPE_TRANSACTION &&
+                 !api_authorize(r, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, key))
+                c.error_code = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        else if (key_type == KEY_TYPE_GROUP)
                 c.error_code = find_group_coordinator(&r->api->env, key, &broker);
         else if (key_type == KEY_TYPE_TRANSACTION)
                 c.error_code = refuse_transactions(r, &c.error_message);
         if (c.error_code == KAFKA_NONE) {
+                struct wire_str host = wire_str(arena_strndup(&r->arena, broker.host, strlen(broker.host)));
+
+                if (!api_translate_endpoint(r, broker.id, &host, &broker.port)) {
+                        c.error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
+                        return c;
+                }
                 c.node_id = broker.id;
-                c.host = wire_str(arena_strndup(&r->arena, broker.host, strlen(broker.host)));
+                c.host = host;
                 c.port = broker.port;
         }
         return c;

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "api/guards.h"
 #include "base/clock.h"
 #include "log/segment.h"
 #include "replica/replica_manager.h"
@@ -56,14 +57,18 @@ static void on_produced(struct replica_response *res, void *userdata)
 {
         struct api_request *r = userdata;
 
-        if (res && res->failed)
-                note_produce_refusals(r, res->body);
+        if (res && res->failed) {
+                struct produce_response *body = (struct produce_response *)res->body;
+
+                note_produce_refusals(r, body);
+                api_translate_hints(r, body->node_endpoints.items, &body->node_endpoints.n);
+        }
         if (!r->silent) {
                 reply_with(r, res);
                 return;
         }
         /* acks=0 has no response; closing the connection is the only way to tell of a failure (R46). */
-        if (!res || res->failed)
+        if (!res || res->failed || r->denied.n > 0)
                 api_abort(r);
         else
                 api_reply_nothing(r);
@@ -124,12 +129,17 @@ static void on_fetched(struct replica_response *res, void *userdata)
         struct api_request *r = userdata;
         struct wire_gaps gaps = {.min_len = MIN_PART_BYTES};
         struct net_part *items = NULL;
-        const void *body = res && make_room(res, &gaps, &items) == 0 ? res->body : NULL;
+        struct fetch_response *body =
+                res && make_room(res, &gaps, &items) == 0 ? (struct fetch_response *)res->body : NULL;
         struct net_parts parts;
         struct buf out = {0};
 
         if (res && res->failed)
                 note_fetch_refusals(r, res->body);
+        if (body) {
+                api_translate_hints(r, body->node_endpoints.items, &body->node_endpoints.n);
+                guard_note_fetch_session(r, body->session_id);
+        }
         if (api_encode(r, body, &out, &gaps) < 0) {
                 (void)replica_response_free(res);
                 return;
@@ -199,7 +209,7 @@ void api_handle_fetch(struct api_request *r)
         const struct fetch_request *req = r->body;
         struct api_input in = api_take_input(r);
 
-        call.may_lend = true;
+        call.may_lend = !r->net->encrypted;
         r->patience_ms = req->max_wait_ms;
         replica_manager_fetch(m, req, &call);
         api_input_done(&in);

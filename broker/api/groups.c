@@ -1,30 +1,13 @@
 /* The group APIs, which run on the coordinator's loop. */
 #include "api/request.h"
 
+#include "api/guards.h"
 #include "group/coordinator.h"
-#include "wire/consumer_group_describe.h"
-#include "wire/describe_groups.h"
-
-#define GROUP_OPERATIONS (1 << 3 | 1 << 6 | 1 << 8) /* Read, Delete, Describe */
-
-static void add_authorized_operations(struct group_call *c)
-{
-        const struct describe_groups_request *classic_req = c->request;
-        const struct consumer_group_describe_request *consumer_req = c->request;
-        struct describe_groups_response *classic = c->response;
-        struct consumer_group_describe_response *consumer = c->response;
-
-        for (int32_t i = 0; i < c->n_parts; i++) {
-                if (c->key == KEY_DESCRIBE_GROUPS && classic_req->include_authorized_operations)
-                        classic->groups.items[i].authorized_operations = GROUP_OPERATIONS;
-                if (c->key == KEY_CONSUMER_GROUP_DESCRIBE && consumer_req->include_authorized_operations)
-                        consumer->groups.items[i].authorized_operations = GROUP_OPERATIONS;
-        }
-}
 
 static void on_done(struct group_request *q)
 {
-        add_authorized_operations(&q->call);
+        if (!q->call.failed)
+                filter_groups(q->userdata, &q->call);
         api_reply(q->userdata, q->call.failed ? NULL : q->call.response);
 }
 
@@ -61,8 +44,12 @@ void api_handle_group(struct api_request *r)
         q->call.client_host = client_host(&q->call, r->net->peer);
         if (q->call.key == KEY_JOIN_GROUP || q->call.key == KEY_SYNC_GROUP)
                 r->patience_ms = INT32_MAX; /* they wait for other members */
-        if (group_call_prepare(&q->call) < 0)
+        if (group_call_prepare(&q->call) < 0) {
                 api_abort(r);
-        else
-                group_coordinator_submit(r->api->env.groups, q);
+                return;
+        }
+        for (int32_t i = 0; i < q->call.n_parts; i++)
+                q->call.parts[i].denied =
+                        !api_authorize(r, r->handler->operation, ACL_GROUP, q->call.parts[i].group_id);
+        group_coordinator_submit(r->api->env.groups, q);
 }

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "api/guards.h"
 #include "base/clock.h"
 #include "replica/metadata_cache.h"
 #include "wire/create_topics.h"
@@ -29,6 +30,10 @@ static void create_missing(struct api_request *r, struct metadata_response *res)
 
                 if (t->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION || t->name.len < 0)
                         continue;
+                if (!api_authorize_creation(r, t->name)) {
+                        t->error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+                        continue;
+                }
                 t->error_code = KAFKA_LEADER_NOT_AVAILABLE;
                 if (wire_str_equal(t->name, OFFSETS_TOPIC))
                         r->api->env.want_offsets_topic(r->api->env.userdata);
@@ -66,7 +71,7 @@ static void tell_strays(struct api_request *r, struct metadata_response_topic *t
         }
 }
 
-/* Kafka's AclOperation, as bits: without an authorizer everybody may do whatever there is to do. */
+/* Kafka's AclOperation, as bits. */
 enum {
         MAY_READ = 1 << 3,
         MAY_WRITE = 1 << 4,
@@ -84,13 +89,22 @@ enum {
                          MAY_ALTER_CONFIGS | MAY_WRITE_IDEMPOTENTLY,
 };
 
-static void tell_rights(const struct metadata_request *req, struct metadata_response *res)
+static int32_t cluster_rights(struct api_request *r)
+{
+        int32_t allowed = api_allowed(r, THE_CLUSTER);
+
+        return allowed & MAY_DESCRIBE ? allowed & ALL_OF_CLUSTER : 0;
+}
+
+static void tell_rights(struct api_request *r, const struct metadata_request *req,
+                        struct metadata_response *res)
 {
         if (req->include_cluster_authorized_operations)
-                res->cluster_authorized_operations = ALL_OF_CLUSTER;
+                res->cluster_authorized_operations = cluster_rights(r);
         for (int32_t i = 0; req->include_topic_authorized_operations && i < res->topics.n; i++)
                 if (res->topics.items[i].error_code == KAFKA_NONE)
-                        res->topics.items[i].topic_authorized_operations = ALL_OF_TOPIC;
+                        res->topics.items[i].topic_authorized_operations =
+                                ALL_OF_TOPIC & api_allowed(r, ACL_TOPIC, res->topics.items[i].name);
 }
 
 void api_handle_metadata(struct api_request *r)
@@ -103,13 +117,15 @@ void api_handle_metadata(struct api_request *r)
                 api_abort(r);
                 return;
         }
+        filter_metadata(r, res);
+        api_translate_metadata(r, res);
         /* Before v4 the request had no word about it and creation was implied. */
         if (r->api->env.auto_create_topics && req->topics.n > 0 &&
             (r->header.api_version < 4 || req->allow_auto_topic_creation))
                 create_missing(r, res);
         if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
                 metadata_admit_filling(res);
-        tell_rights(req, res);
+        tell_rights(r, req, res);
         if (r->header.api_version < STRAYS_METADATA_END && strays_any(&r->api->strays, clock_mono_ms())) {
                 for (int32_t i = 0; i < res->topics.n; i++)
                         tell_strays(r, &res->topics.items[i], clock_mono_ms());
@@ -119,10 +135,11 @@ void api_handle_metadata(struct api_request *r)
 
 #define ENDPOINTS_OF_BROKERS 1 /* 2: of KRaft's controllers, which there are none of */
 
-static int copy_brokers(struct arena *a, const struct metadata_response *from,
+static int copy_brokers(struct api_request *r, struct metadata_response *from,
                         struct describe_cluster_response *to)
 {
-        to->brokers.items = arena_alloc(a, (size_t)from->brokers.n + 1, sizeof(*to->brokers.items));
+        api_translate_metadata(r, from);
+        to->brokers.items = arena_alloc(&r->arena, (size_t)from->brokers.n + 1, sizeof(*to->brokers.items));
         if (!to->brokers.items)
                 return -ENOMEM;
         to->brokers.n = from->brokers.n;
@@ -145,14 +162,14 @@ void api_handle_describe_cluster(struct api_request *r)
 
         wire_init(&metadata_request_wire, &all);
         if (!res || metadata_cache_fill_response(r->api->env.metadata, &all, 12, &r->arena, &m) < 0 ||
-            copy_brokers(&r->arena, &m, res) < 0) {
+            copy_brokers(r, &m, res) < 0) {
                 api_abort(r);
                 return;
         }
         res->cluster_id = m.cluster_id.len >= 0 ? m.cluster_id : wire_str("");
         res->controller_id = m.controller_id;
         if (req->include_cluster_authorized_operations)
-                res->cluster_authorized_operations = ALL_OF_CLUSTER;
+                res->cluster_authorized_operations = cluster_rights(r);
         if (req->endpoint_type != ENDPOINTS_OF_BROKERS) {
                 res->error_code = KAFKA_MISMATCHED_ENDPOINT_TYPE;
                 res->error_message =

@@ -7,11 +7,13 @@
 #include "api/api.h"
 #include "api/auto_create.h"
 #include "api/strays.h"
+#include "auth/acl.h"
 #include "base/arena.h"
 #include "base/metrics.h"
 #include "base/slog.h"
 #include "wire/codec.h"
 #include "wire/error.h"
+#include "wire/split.h"
 
 struct api_request {
         struct api *api;
@@ -19,6 +21,10 @@ struct api_request {
         struct wire_request_header header;
         const struct wire_api *desc;
         const struct api_handler *handler;
+        const struct api_listener *listener;
+        struct api_session *session;
+        struct wire_split denied;
+        uint32_t acl_version; /* under which a fetch was authorized */
         struct arena arena;
         void *body;          /* the decoded request, in the arena; points into the frame */
         bool silent;         /* acks=0 */
@@ -37,9 +43,21 @@ enum api_when {
 
 struct api_handler {
         int16_t key;
+        bool (*guard)(struct api_request *r); /* see guards.h */
+        enum acl_operation operation;
         enum api_when when;
         void (*handle)(struct api_request *r);
 };
+
+extern const struct api_handler api_handlers[];
+extern const size_t api_n_handlers;
+
+static inline const struct api_listener *api_listener_of(const struct net_request *net)
+{
+        static const struct api_listener plain = {.name = "PLAINTEXT"};
+
+        return net->listener ? net->listener : &plain;
+}
 
 /* A request for the control loop arrived there. */
 void api_control_enqueue(struct api_request *r);
@@ -58,11 +76,19 @@ struct api {
         struct list control_queue; /* struct api_request; control loop only */
         bool control_busy, control_running, control_paused;
         struct api_commander commander; /* control loop only */
-        struct slog_gate refusals, freed, slow, uncoordinated;
+        struct slog_gate refusals, freed, slow, uncoordinated, failed_logins, denials;
         struct strays strays; /* [any thread] */
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */
 };
+
+/* --- endpoints.c --- */
+struct metadata_response;
+struct node_endpoint;
+/* false: that broker lacks the client's listener. */
+bool api_translate_endpoint(struct api_request *r, int32_t broker_id, struct wire_str *host, int32_t *port);
+void api_translate_hints(struct api_request *r, struct node_endpoint *nodes, int32_t *n);
+void api_translate_metadata(struct api_request *r, struct metadata_response *res);
 
 /* --- trace.c --- */
 void api_trace_begin(struct api_request *r);
@@ -105,6 +131,9 @@ void api_handle_create_topics(struct api_request *r);
 void api_handle_delete_topics(struct api_request *r);
 void api_handle_delete_records(struct api_request *r);
 void api_handle_find_coordinator(struct api_request *r);
+void api_handle_acls(struct api_request *r);
+void api_handle_describe_quotas(struct api_request *r);
+void api_handle_users(struct api_request *r);
 void api_handle_group(struct api_request *r);
 void api_handle_init_producer_id(struct api_request *r);
 void api_handle_allocate_producer_ids(struct api_request *r);

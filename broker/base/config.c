@@ -5,6 +5,7 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -31,6 +32,7 @@ struct loader {
         const char *path, *env_prefix;
         struct setting *settings; /* one a row */
         char *error;
+        void *target;
 };
 
 static int fail(struct loader *l, const char *fmt, ...) printf_like(2, 3);
@@ -63,7 +65,7 @@ static int find_row(struct loader *l, const char *origin, const char *key, size_
         const char *near;
 
         for (size_t i = 0; i < l->n_rows; i++)
-                if (strcmp(l->rows[i].key, key) == 0) {
+                if (fnmatch(l->rows[i].key, key, 0) == 0) {
                         *ret = i;
                         return 0;
                 }
@@ -84,6 +86,12 @@ static int set_text(struct loader *l, size_t row, const char *origin, const char
         l->settings[row].text = TAKE_PTR(t);
         l->settings[row].origin = TAKE_PTR(o);
         return 0;
+}
+
+static int add_prefixed(struct loader *l, size_t row, const char *key, const char *text)
+{
+        return buf_printf((struct buf *)((char *)l->target + l->rows[row].offset), "%s%c%s%c", key, '\0',
+                          text, '\0');
 }
 
 /* --- the file --- */
@@ -194,6 +202,17 @@ static int read_value(struct loader *l, struct yaml_reader *y, const char *key, 
         }
 }
 
+static int read_prefixed(struct loader *l, struct yaml_reader *y, size_t row)
+{
+        cleanup_with(freep) char *key = strdup(scalar_text(y));
+        cleanup_with(buf_donep) struct buf value = {0};
+        int r = key ? read_value(l, y, key, &value) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        return buf_cstr(&value) ? add_prefixed(l, row, key, buf_cstr(&value)) : -ENOMEM;
+}
+
 static int read_pair(struct loader *l, struct yaml_reader *y)
 {
         cleanup_with(buf_donep) struct buf value = {0};
@@ -207,6 +226,8 @@ static int read_pair(struct loader *l, struct yaml_reader *y)
         r = find_row(l, y->origin, scalar_text(y), &row);
         if (r < 0)
                 return r;
+        if (l->rows[row].type == CONFIG_PREFIXED)
+                return read_prefixed(l, y, row);
         s = &l->settings[row];
         if (s->text)
                 return fail(l, "%s: '%s' is already set in line %zu; remove one of them", y->origin,
@@ -337,6 +358,13 @@ static int read_override(struct loader *l, const char *override)
         r = find_row(l, "--set", key, &row);
         if (r < 0)
                 return r;
+        if (config_key_is_secret(key))
+                return fail(l,
+                            "--set %s: other users can read process arguments; put secrets in the "
+                            "configuration file",
+                            key);
+        if (l->rows[row].type == CONFIG_PREFIXED)
+                return add_prefixed(l, row, key, equals + 1);
         return set_text(l, row, "--set", equals + 1);
 }
 
@@ -461,6 +489,7 @@ static const struct {
         [CONFIG_BOOL] = {"bool", store_bool},
         [CONFIG_DURATION_MS] = {"duration", store_duration},
         [CONFIG_ENUM] = {"choice", store_enum},
+        [CONFIG_PREFIXED] = {"text", NULL},
 };
 
 static int missing(struct loader *l, const struct config_row *row)
@@ -480,6 +509,8 @@ static int store_all(struct loader *l, void *target)
                 const char *text = s->text ? s->text : row->default_text;
                 int r;
 
+                if (row->type == CONFIG_PREFIXED)
+                        continue;
                 if (!text)
                         return missing(l, row);
                 r = types[row->type].store(l, row, s->text ? s->origin : "default", text,
@@ -515,7 +546,8 @@ static int load(struct loader *l, const char *const *overrides, void *target)
 int config_load(const struct config_row *rows, size_t n_rows, const char *path, const char *env_prefix,
                 const char *const *overrides, void *target, char **ret_error)
 {
-        struct loader l = {.rows = rows, .n_rows = n_rows, .path = path, .env_prefix = env_prefix};
+        struct loader l = {
+                .rows = rows, .n_rows = n_rows, .path = path, .env_prefix = env_prefix, .target = target};
         int r;
 
         l.settings = calloc(n_rows, sizeof(*l.settings));
@@ -541,6 +573,8 @@ void config_done(const struct config_row *rows, size_t n_rows, void *target)
 
                         free(*p);
                         *p = NULL;
+                } else if (rows[i].type == CONFIG_PREFIXED) {
+                        buf_done((struct buf *)((char *)target + rows[i].offset));
                 }
 }
 
@@ -565,7 +599,8 @@ size_t config_row_text(const struct config_row *row, const void *target, char *o
                 n = snprintf(out, size, "%s", row->choices[*(const int *)at]);
                 break;
         default:
-                text = *(char *const *)at;
+                text = row->type == CONFIG_PREFIXED || config_key_is_secret(row->key) ? NULL
+                                                                                      : *(char *const *)at;
                 n = snprintf(out, size, "%s", text ? text : "");
                 break;
         }

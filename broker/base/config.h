@@ -17,6 +17,7 @@ enum config_type {
         CONFIG_BOOL,        /* bool */
         CONFIG_DURATION_MS, /* int64_t; "30s" or a bare number of milliseconds */
         CONFIG_ENUM,        /* int; one of `choices`, the index is stored */
+        CONFIG_PREFIXED,    /* struct buf of "key\0value\0", later ones winning; the row's key ends in '*' */
 };
 
 struct config_row {
@@ -49,3 +50,5 @@ size_t config_row_text(const struct config_row *row, const void *target, char *o
 void config_nearer(const char *key, const char *candidate, size_t *best, const char **found);
 /* Whether the name of @key includes a unit, such as "ms" or "bytes". */
 bool config_key_has_unit(const char *key);
+/* Whether the value of @key must stay out of process arguments and responses. */
+bool config_key_is_secret(const char *key);

@@ -104,3 +104,9 @@ void config_nearer(const char *key, const char *candidate, size_t *best, const c
         *best = d;
         *found = candidate;
 }
+
+bool config_key_is_secret(const char *key)
+{
+        return strcasestr(key, ".password") || strcasestr(key, ".jaas.config") ||
+               strcasestr(key, ".keystore.key");
+}

@@ -84,7 +84,8 @@ static bool kclient_expire(struct kclient *c, int64_t now_ms, struct list *finis
                         break;
                 if (!waiting) {
                         c->n_inflight--;
-                        stuck |= q->stage == KREQ_SENT || q->written > 0;
+                        stuck |= q->stage == KREQ_SENT || q->written > 0 ||
+                                 c->tls; /* TLS may hold a part of it */
                 }
                 kreq_finish(q, waiting && c->last_error ? c->last_error : -ETIMEDOUT, finished);
         }

@@ -45,6 +45,8 @@ int kclient_request(struct kclient *c, const struct wire_api *api, int16_t versi
                     int64_t timeout_ms, kclient_fn fn, void *userdata) must_check;
 /* Drop the connection now: requests sent but unanswered fail with -ECONNRESET, queued ones stay. */
 void kclient_disconnect(struct kclient *c);
+/* Why a login on this thread last failed, which gives requests -EKEYREJECTED (see login.h). */
+const char *kclient_login_error(void);
 bool kclient_connected(const struct kclient *c);
 
 /* Blocking one-shot for command lines: connects, asks, decodes into @arena, closes. -errno as above, but it

@@ -10,9 +10,22 @@
 #include "base/slog.h"
 #include "client/kclient_internal.h"
 
+#define LOGIN_TIMEOUT_MS 10000
+
+static _Thread_local struct reason login_error;
+
+static int kclient_on_ready(struct loop *l, int fd, uint32_t events, void *userdata);
+
+const char *kclient_login_error(void)
+{
+        return login_error.text;
+}
+
 static void kclient_close_socket(struct kclient *c)
 {
         c->source = loop_fd_remove(c->source);
+        c->login = login_finish(c->login, NULL);
+        c->tls = tls_stream_free(c->tls);
         closep(&c->fd);
         c->fd = -1;
         c->events = 0;
@@ -74,13 +87,47 @@ void kclient_lost(struct kclient *c, struct list *finished)
         kclient_kick(c);
 }
 
+static int kclient_start_login(struct kclient *c)
+{
+        int done_fd, r;
+
+        c->source = loop_fd_remove(c->source);
+        c->connect_due_ms = clock_mono_ms() + LOGIN_TIMEOUT_MS;
+        r = login_start(c->fd, c->host, c->client_id, &c->login, &done_fd);
+        return r < 0 ? r : loop_add_fd(c->loop, done_fd, EPOLLIN, kclient_on_ready, c, &c->source);
+}
+
+static int kclient_end_login(struct kclient *c)
+{
+        static struct slog_gate gate;
+        struct login_result res;
+        int64_t suppressed;
+
+        c->source = loop_fd_remove(c->source);
+        c->login = login_finish(c->login, &res);
+        c->tls = res.tls;
+        c->renew_ms = res.lifetime_ms > 0 ? clock_mono_ms() + res.lifetime_ms * 4 / 5 + 1 : 0;
+        if (res.error == 0)
+                return loop_add_fd(c->loop, c->fd, c->events, kclient_on_ready, c, &c->source);
+        login_error = res.why;
+        if (!c->fail_fast && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
+                slog_warning("login-failed", "cannot establish a secure connection to a broker; retrying",
+                             SL_STR("host", c->host), SL_INT("port", c->port), SL_STR("why", res.why.text),
+                             SL_INT("suppressed", suppressed));
+        return res.error;
+}
+
 static int kclient_finish_connect(struct kclient *c)
 {
         socklen_t len = sizeof(int);
         int error = 0;
 
-        if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0)
+        if (c->login)
+                error = -kclient_end_login(c);
+        else if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0)
                 return -errno;
+        else if (error == 0 && login_is_needed())
+                return kclient_start_login(c);
         if (error != 0)
                 return -error;
         kclient_set_state(c, KC_CONNECTED);
@@ -163,7 +210,7 @@ void kclient_attempt_failed(struct kclient *c, int error)
         assert(c->state == KC_CONNECTING);
         c->last_error = error;
         kclient_close_socket(c);
-        c->addr = c->addr->ai_next;
+        c->addr = error == -EKEYREJECTED ? NULL : c->addr->ai_next; /* keep the informative error */
         kclient_connect_next(c);
 }
 

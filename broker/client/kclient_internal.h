@@ -13,6 +13,7 @@
 #pragma once
 
 #include "client/kclient.h"
+#include "client/login.h"
 #include "client/resolve.h"
 
 enum kclient_state { KC_IDLE, KC_RESOLVING, KC_CONNECTING, KC_CONNECTED, KC_BACKOFF, KC_CLOSED, N_KC_STATES };
@@ -47,6 +48,9 @@ struct kclient {
 
         int fd;
         struct loop_fd *source;
+        struct login *login; /* while KC_CONNECTING, after TCP; `source` then waits for its end */
+        struct tls_stream *tls;
+        int64_t renew_ms; /* when to reconnect because the SASL session ends; 0: never */
         uint32_t events;
         struct resolve *resolving;
         struct addrinfo *addrs, *addr; /* all of this attempt, and the one being tried */

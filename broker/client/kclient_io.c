@@ -83,15 +83,17 @@ void kclient_send(struct kclient *c)
 
         if (c->broken)
                 return;
-        kclient_admit(c);
+        if (c->renew_ms == 0 || clock_mono_ms() < c->renew_ms)
+                kclient_admit(c);
+        else if (c->n_inflight == 0)
+                kclient_break(c, -EKEYEXPIRED);
         while (!list_empty(&c->sending)) {
-                struct msghdr m = {.msg_iov = iov, .msg_iovlen = kclient_gather(c, iov)};
-                ssize_t n = sendmsg(c->fd, &m, MSG_NOSIGNAL | MSG_DONTWAIT);
+                size_t n_iov = kclient_gather(c, iov);
+                /* TLS reports a write only as a whole, and a request that has left must not be sent again. */
+                ssize_t n = stream_write(c->fd, c->tls, iov, c->tls ? 1 : n_iov, 0);
 
-                if (n < 0 && errno == EINTR)
-                        continue;
-                if (n < 0 && errno != EAGAIN)
-                        kclient_break(c, -errno);
+                if (n < 0 && n != -EAGAIN)
+                        kclient_break(c, (int)n);
                 if (n < 0)
                         break;
                 kclient_wrote(c, (size_t)n);
@@ -216,9 +218,9 @@ int kclient_on_readable(struct kclient *c, struct list *finished)
         r = buf_reserve(&c->in, READ_BYTES);
         if (r < 0)
                 return r;
-        n = recv(c->fd, c->in.data + c->in.len, READ_BYTES, MSG_DONTWAIT);
+        n = stream_read(c->fd, c->tls, &(struct iovec){c->in.data + c->in.len, READ_BYTES}, 1);
         if (n < 0)
-                return errno == EAGAIN || errno == EINTR ? 0 : -errno;
+                return n == -EAGAIN ? 0 : (int)n;
         if (n == 0)
                 return -ECONNRESET;
         c->in.len += (size_t)n;

@@ -33,9 +33,9 @@ static const struct config_row rows[] = {
          .help = "Alternative to broker.id: a name that ends in '-' and the ID, such as a StatefulSet pod "
                  "name (stepdown-2)."},
         {"listeners", CONFIG_STRING, AT(listeners), "PLAINTEXT://127.0.0.1:9092",
-         .help = "Listener for clients and brokers: PLAINTEXT://host:port; no host: all addresses."},
+         .help = "Up to 8 comma-separated listeners, each NAME://host:port; no host: all addresses."},
         {"advertised.listeners", CONFIG_STRING, AT(advertised_listeners), "",
-         .help = "Address advertised to clients and brokers; empty: listeners. Required if listeners binds "
+         .help = "Addresses advertised to clients and brokers; empty: listeners. Required if listeners binds "
                  "all addresses."},
         {"admin.listener", CONFIG_STRING, AT(admin_listener), "127.0.0.1:9644",
          .help = "host:port of the admin HTTP listener (drain, health, metrics); no host: all addresses. "
@@ -80,6 +80,73 @@ static const struct config_row rows[] = {
          "500", 1, 3600000,
          .help = "With reconnect: maximum random delay before the first attempt. Later delays grow to 20 "
                  "times this."},
+
+        {"listener.security.protocol.map", CONFIG_STRING, AT(listener_protocol_map), "",
+         .help = "NAME:PROTOCOL pairs for listeners that are not named PLAINTEXT, SSL, SASL_PLAINTEXT or "
+                 "SASL_SSL."},
+        {"inter.broker.listener.name", CONFIG_STRING, AT(inter_broker_listener), "",
+         .help = "Listener for replication and controller requests; empty: the only listener, or PLAINTEXT."},
+        {"security.inter.broker.protocol", CONFIG_STRING, AT(inter_broker_protocol), "",
+         .help = "Alternative to inter.broker.listener.name for a listener named after its protocol."},
+        {"inter.broker.accepted.listener.names", CONFIG_STRING, AT(inter_broker_accepted), "",
+         .help = "Other listeners that accept broker requests while a rolling restart changes the "
+                 "inter-broker listener."},
+        {"listener.name.*", CONFIG_PREFIXED, AT(listener_overrides), "",
+         .help = "listener.name.NAME.KEY overrides an ssl.* key, sasl.enabled.mechanisms, "
+                 "[MECHANISM.]sasl.jaas.config or connections.max.reauth.ms for one listener. Not read from "
+                 "the environment."},
+        {"ssl.keystore.type", CONFIG_STRING, AT(security.keystore_type), "",
+         .help = "PEM or PKCS12; empty: detect it."},
+        {"ssl.keystore.location", CONFIG_STRING, AT(security.tls.keystore_location), "",
+         .help = "File with the private key and certificate chain. TLS files are reloaded on SIGHUP and "
+                 "within 10 s of a change."},
+        {"ssl.keystore.password", CONFIG_STRING, AT(security.tls.keystore_password), "",
+         .help = "Password of a PKCS12 key store."},
+        {"ssl.keystore.certificate.chain", CONFIG_STRING, AT(security.tls.certificate_pem), "",
+         .help = "PEM certificate chain, instead of a file."},
+        {"ssl.keystore.key", CONFIG_STRING, AT(security.tls.key_pem), "",
+         .help = "PEM private key, instead of a file."},
+        {"ssl.certificate.location", CONFIG_STRING, AT(security.tls.certificate_location), "",
+         .help = "PEM certificate chain file, instead of a key store."},
+        {"ssl.key.location", CONFIG_STRING, AT(security.tls.key_location), "",
+         .help = "PEM private key file for ssl.certificate.location."},
+        {"ssl.key.password", CONFIG_STRING, AT(security.tls.key_password), "",
+         .help = "Password of an encrypted private key."},
+        {"ssl.truststore.type", CONFIG_STRING, AT(security.truststore_type), "",
+         .help = "PEM or PKCS12; empty: detect it."},
+        {"ssl.truststore.location", CONFIG_STRING, AT(security.tls.truststore_location), "",
+         .help = "File with the trusted CAs."},
+        {"ssl.truststore.password", CONFIG_STRING, AT(security.tls.truststore_password), "",
+         .help = "Password of a PKCS12 trust store."},
+        {"ssl.truststore.certificates", CONFIG_STRING, AT(security.tls.truststore_pem), "",
+         .help = "Trusted CAs in PEM, instead of a file."},
+        {"ssl.client.auth", CONFIG_STRING, AT(security.tls.client_auth), "none",
+         .help = "Client certificates: none, requested or required."},
+        {"ssl.endpoint.identification.algorithm", CONFIG_STRING, AT(security.tls.endpoint_identification),
+         "https", .help = "https: verify the host names of other brokers; empty: do not."},
+        {"sasl.enabled.mechanisms", CONFIG_STRING, AT(security.enabled_mechanisms), "",
+         .help = "Any of PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512."},
+        {"sasl.mechanism.inter.broker.protocol", CONFIG_STRING, AT(inter_broker_mechanism), "",
+         .help = "Mechanism with which this broker authenticates to others."},
+        {"sasl.jaas.config", CONFIG_STRING, AT(security.jaas), "",
+         .help = "JAAS entry with this broker's username and password, and a user_NAME option for each PLAIN "
+                 "user."},
+        {"connections.max.reauth.ms", CONFIG_STRING, AT(security.max_reauth_ms), "0",
+         .help = "Time within which SASL clients must re-authenticate; 0: never."},
+        {"connection.authentication.timeout.ms", CONFIG_DURATION_MS, AT(authentication_timeout_ms), "10000",
+         100, DAY_MS, .help = "Time limit for a TLS handshake, and again for SASL authentication."},
+        {"authorizer.class.name", CONFIG_STRING, AT(authorizer), "",
+         .help = "AclAuthorizer or StandardAuthorizer, with or without Kafka's package name, enforces ACLs; "
+                 "empty: allow everything."},
+        {"super.users", CONFIG_STRING, AT(super_users), "",
+         .help = "Semicolon-separated principals that ACLs do not restrict. Include the brokers."},
+        {"allow.everyone.if.no.acl.found", CONFIG_BOOL, AT(allow_if_no_acl), "false",
+         .help = "Allow everything on resources that no ACL covers."},
+        {"zookeeper.digest.file", CONFIG_STRING, AT(zookeeper_digest_file), "",
+         .help = "File with USER:PASSWORD for ZooKeeper's digest authentication, the same on all brokers."},
+        {"zookeeper.set.acl", CONFIG_BOOL, AT(zookeeper_set_acl), "false",
+         .help = "Create znodes that only this ZooKeeper user can change, and credentials that only it can "
+                 "read."},
 
         {"num.partitions", CONFIG_INT32, AT(num_partitions), "1", 1, 100000,
          .help = "Default partition count for new topics."},
@@ -263,31 +330,6 @@ static const struct config_row rows[] = {
 
 /* --- what the keys must satisfy together --- */
 
-/* "host:port", "[v6]:port", or ":port" for every address (*host is then ""). */
-static int parse_address(const char *s, struct listener *ret)
-{
-        int64_t port;
-        int r;
-
-        if (s[0] != ':')
-                return parse_host_port(s, ret->host, &ret->port);
-        r = parse_int64(s + 1, 0, UINT16_MAX, &port);
-        if (r < 0)
-                return r;
-        ret->host[0] = '\0';
-        ret->port = (uint16_t)port;
-        return 0;
-}
-
-int listener_parse(const char *s, struct listener *ret)
-{
-        static const char scheme[] = "PLAINTEXT://";
-
-        if (strncmp(s, scheme, sizeof(scheme) - 1) != 0)
-                return -EINVAL;
-        return parse_address(s + sizeof(scheme) - 1, ret);
-}
-
 bool listener_is_wildcard(const struct listener *l)
 {
         return l->host[0] == '\0' || strcmp(l->host, "0.0.0.0") == 0 || strcmp(l->host, "::") == 0 ||
@@ -333,38 +375,24 @@ static int take_id(struct broker_config *c, char **ret_error)
         return 0;
 }
 
-static int not_a_listener(const char *key, const char *value, char **ret_error)
+static int check_listeners(struct broker_config *c, char **ret_error)
 {
-        if (strchr(value, ','))
-                return fail(ret_error, "%s: '%s' names more than one listener; only one is supported", key,
-                            value);
-        if (strstr(value, "://") && strncmp(value, "PLAINTEXT://", 12) != 0)
-                return fail(ret_error, "%s: '%s': PLAINTEXT is the only supported security protocol", key,
-                            value);
-        return fail(ret_error, "%s: '%s' is not of the form PLAINTEXT://host:port", key, value);
-}
+        struct reason why;
 
-/* What is told to others must be an address that others can use: "every address" is none. */
-static int check_listeners(const struct broker_config *c, char **ret_error)
-{
-        struct listener l, advertised;
-
-        if (listener_parse(c->listeners, &l) < 0)
-                return not_a_listener("listeners", c->listeners, ret_error);
-        if (c->advertised_listeners[0] == '\0') {
-                if (!listener_is_wildcard(&l))
-                        return 0;
-                return fail(
-                        ret_error,
-                        "listeners: '%s' listens on every address; set advertised.listeners to the address "
-                        "that clients and brokers should use, such as PLAINTEXT://this-host.example:%u",
-                        c->listeners, l.port);
-        }
-        if (listener_parse(c->advertised_listeners, &advertised) < 0)
-                return not_a_listener("advertised.listeners", c->advertised_listeners, ret_error);
-        if (listener_is_wildcard(&advertised))
-                return fail(ret_error, "advertised.listeners: '%s' is not a routable address; specify a host",
-                            c->advertised_listeners);
+        if (listeners_resolve(c, &c->named, &why) < 0)
+                return fail(ret_error, "%s", why.text);
+        if (is_set(c->authorizer) &&
+            !list_has("AclAuthorizer,kafka.security.authorizer.AclAuthorizer,StandardAuthorizer,org.apache."
+                      "kafka.metadata.authorizer.StandardAuthorizer",
+                      ',', c->authorizer))
+                return fail(ret_error, "authorizer.class.name: '%s' is not supported; use AclAuthorizer",
+                            c->authorizer);
+        if (strstr(c->super_users, ",User:") || strstr(c->super_users, ", User:") ||
+            (is_set(c->super_users) && !strchr(c->super_users, ':')))
+                return fail(ret_error, "super.users: write User:NAME;User:NAME, with semicolons");
+        if (is_set(c->authorizer) && !is_set(c->super_users) && !c->allow_if_no_acl)
+                return fail(ret_error,
+                            "authorizer.class.name is set: add the brokers' principal to super.users");
         return 0;
 }
 
@@ -372,12 +400,12 @@ static int check_admin(const struct broker_config *c, char **ret_error)
 {
         struct listener l;
 
-        if (parse_address(c->admin_listener, &l) < 0)
+        if (listener_parse_address(c->admin_listener, &l) < 0)
                 return fail(ret_error, "admin.listener: '%s' is not of the form host:port",
                             c->admin_listener);
         if (c->admin_advertised[0] == '\0')
                 return 0;
-        if (parse_address(c->admin_advertised, &l) < 0)
+        if (listener_parse_address(c->admin_advertised, &l) < 0)
                 return fail(ret_error, "admin.advertised: '%s' is not of the form host:port",
                             c->admin_advertised);
         if (listener_is_wildcard(&l))
@@ -405,14 +433,13 @@ static int check_times(const struct broker_config *c, char **ret_error)
 void broker_config_admin(const struct broker_config *c, struct listener *ret_listen,
                          struct listener *ret_advertised)
 {
-        struct listener kafka;
-        const char *told = c->advertised_listeners[0] ? c->advertised_listeners : c->listeners;
+        const struct listener kafka = broker_config_inter_broker(c)->advertised;
 
         *ret_listen = *ret_advertised = (struct listener){0};
-        if (parse_address(c->admin_listener, ret_listen) < 0 || listener_parse(told, &kafka) < 0)
+        if (listener_parse_address(c->admin_listener, ret_listen) < 0)
                 return; /* broker_config_load() has refused it */
         if (c->admin_advertised[0] != '\0') {
-                (void)!parse_address(c->admin_advertised, ret_advertised);
+                (void)!listener_parse_address(c->admin_advertised, ret_advertised);
                 return;
         }
         *ret_advertised = *ret_listen;

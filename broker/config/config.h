@@ -1,7 +1,9 @@
 /* The broker's configuration: Kafka's key names where Kafka has the key (docs/man/stepdown-broker.yaml.5). */
 #pragma once
 
+#include "base/buf.h"
 #include "base/config.h"
+#include "config/listeners.h"
 #include "group/options.h"
 
 #define NUM_NETWORK_THREADS_MAX 64
@@ -13,6 +15,14 @@ struct broker_config {
         int32_t broker_id;
         char *broker_name; /* "": broker_id was given */
         char *listeners, *advertised_listeners;
+        char *listener_protocol_map, *inter_broker_listener, *inter_broker_protocol, *inter_broker_accepted,
+                *inter_broker_mechanism;
+        struct security_settings security;
+        struct buf listener_overrides;
+        struct listeners named; /* resolved from the members above */
+        int64_t authentication_timeout_ms;
+        char *authorizer, *super_users, *zookeeper_digest_file;
+        bool allow_if_no_acl, zookeeper_set_acl;
         char *admin_listener, *admin_advertised, *admin_token_file;
         char *admin_tls_cert_file, *admin_tls_key_file, *admin_tls_client_ca_file;
         char *log_dirs;
@@ -64,11 +74,10 @@ struct broker_config {
         int64_t connections_max_idle_ms, socket_frame_timeout_ms, slow_request_ms;
 };
 
-/* An address of listeners (without "PLAINTEXT://") or of admin.listener. */
-struct listener {
-        char host[256]; /* "": every address */
-        uint16_t port;
-};
+static inline const struct named_listener *broker_config_inter_broker(const struct broker_config *c)
+{
+        return &c->named.items[c->named.inter_broker];
+}
 
 /* Load from @path (NULL: defaults and overrides only). *ret_error is a sentence for people. */
 int broker_config_load(const char *path, const char *const *overrides, struct broker_config *ret,
@@ -78,8 +87,6 @@ void broker_config_print_help(void);
 /* The table of keys, and the row of one; NULL: there is none. */
 const struct config_row *broker_config_rows(size_t *ret_n);
 const struct config_row *broker_config_row(const char *key);
-/* -EINVAL: not of the form, or a security protocol other than PLAINTEXT. */
-int listener_parse(const char *s, struct listener *ret) must_check;
 bool listener_is_wildcard(const struct listener *l);
 bool listener_is_loopback(const struct listener *l);
 /* Where the admin listener is opened, and where others are told that it is. Port 0: the kernel's choice. */

@@ -22,6 +22,7 @@ struct group_part {
         int32_t index;
         struct wire_str group_id;
         int16_t *error; /* its error code in the response; NULL if there are only partition errors */
+        bool denied;    /* by the authorizer */
         struct list node;
         int64_t required_offset, deadline_ms; /* while the response waits for replication */
 };

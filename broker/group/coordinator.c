@@ -217,7 +217,12 @@ static void on_request(void *userdata)
         if (r->call.key == KEY_LIST_GROUPS)
                 list_groups(c, &r->call);
         for (int32_t i = 0; i < r->call.n_parts; i++)
-                route(c, &r->call.parts[i]);
+                if (r->call.parts[i].denied) {
+                        group_part_refuse(&r->call.parts[i], KAFKA_GROUP_AUTHORIZATION_FAILED);
+                        r->unanswered--;
+                } else {
+                        route(c, &r->call.parts[i]);
+                }
         end_event(c);
         if (--r->unanswered == 0)
                 r->done(r);

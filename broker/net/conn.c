@@ -29,6 +29,8 @@ struct net_conn *conn_unref(struct net_conn *c)
                 return NULL;
         assert(c->fd < 0 && list_empty(&c->requests));
         (void)pthread_mutex_destroy(&c->lock);
+        if (c->session)
+                c->server->ops.free_session(c->session);
         (void)server_unref(c->server);
         free(c);
         return NULL;
@@ -77,11 +79,13 @@ void conn_close(struct net_conn *c, enum close_reason why)
         c->worker->n_sending -= !!(c->events & EPOLLOUT);
 
         c->source = loop_fd_remove(c->source);
+        c->tls = tls_stream_free(c->tls);
         closep(&c->fd);
         c->fd = -1;
         list_remove(&c->worker_node);
         list_remove(&c->partial_node);
         list_remove(&c->keeping_node);
+        list_remove(&c->stranger_node);
         list_remove(&c->ending_node);
         buf_done(&c->frame);
         buf_done(&c->stash);
@@ -174,7 +178,7 @@ static int conn_step(struct net_conn *c, bool readable, bool from_task)
         pthread_mutex_unlock(&c->lock);
 
         conn_collect(c, false, from_task);
-        failed = conn_input(c, readable);
+        failed = conn_input(c, readable || stream_has_input(c->tls));
         do {
                 conn_collect(c, true, false);
                 if (c->state == CONN_CLOSED)
@@ -189,7 +193,7 @@ static int conn_step(struct net_conn *c, bool readable, bool from_task)
         conn_update_timers(c);
         conn_charge_stash(c);
         conn_update_paused(c);
-        if (c->stash.len > 0 && conn_is_open_to(c))
+        if ((c->stash.len > 0 || stream_has_input(c->tls)) && conn_is_open_to(c))
                 conn_post(c); /* the socket may stay silent: come back for what is already here */
         return conn_update_events(c);
 }
@@ -229,7 +233,7 @@ static void conn_on_task(void *userdata)
         conn_work(c, false, true);
 }
 
-struct net_conn *conn_new(struct net_worker *w, int fd, const char *peer, uint64_t number)
+struct net_conn *conn_new(struct net_worker *w, const struct net_arrival *a)
 {
         struct net_conn *c = calloc(1, sizeof(*c));
 
@@ -240,19 +244,23 @@ struct net_conn *conn_new(struct net_worker *w, int fd, const char *peer, uint64
                 .loop = w->loop,
                 .worker = w,
                 .server = w->server,
-                .fd = fd,
-                .number = number,
+                .fd = a->fd,
+                .tls = a->tls,
+                .listener = a->listener,
+                .born_ms = loop_now_ms(w->loop),
+                .number = a->number,
                 .on_trial = atomic_load(&w->server->n_conns) > w->server->limits.max_connections,
                 .events = EPOLLIN,
                 .active_ms = loop_now_ms(w->loop),
                 .task = {.fn = conn_on_task, .userdata = c},
         };
-        (void)snprintf(c->peer, sizeof(c->peer), "%s", peer);
+        (void)snprintf(c->peer, sizeof(c->peer), "%s", a->peer);
         list_init(&c->requests);
         list_init(&c->done);
         list_init(&c->partial_node);
         list_init(&c->keeping_node);
         list_init(&c->ending_node);
+        list_init(&c->stranger_node);
         list_init(&c->queue_node);
         list_init(&c->paused_node);
         buf_init(&c->stash, NET_SCRATCH_BYTES);
@@ -260,13 +268,17 @@ struct net_conn *conn_new(struct net_worker *w, int fd, const char *peer, uint64
                 free(c);
                 return NULL;
         }
-        if (loop_add_fd(w->loop, fd, c->events, conn_on_ready, c, &c->source) < 0) {
+        if (loop_add_fd(w->loop, c->fd, c->events, conn_on_ready, c, &c->source) < 0) {
                 (void)pthread_mutex_destroy(&c->lock);
                 free(c);
                 return NULL;
         }
         (void)server_ref(c->server);
         list_push_back(&w->conns, &c->worker_node);
+        if (c->listener->options.authenticates) {
+                list_push_back(&w->strangers, &c->stranger_node);
+                worker_tick_soon(w);
+        }
         metric_add(&net_metrics[NET_CONNECTIONS], 1);
         conn_update_timers(c);
         return c;

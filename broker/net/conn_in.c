@@ -10,6 +10,8 @@
 #include "base/slog.h"
 #include "net/net_internal.h"
 
+#define TLS_HANDSHAKE_START 0x1603
+
 static _Atomic uint64_t next_request_id = 1;
 
 bool conn_has_turn(const struct net_conn *c)
@@ -28,15 +30,24 @@ static uint32_t read_be32(const uint8_t p[static 4])
         return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
 }
 
+static size_t max_frame_bytes(const struct net_conn *c)
+{
+        return list_linked(&c->stranger_node) ? NET_UNAUTHENTICATED_FRAME_BYTES
+                                              : c->server->limits.max_frame_bytes;
+}
+
 static int conn_refuse_length(struct net_conn *c, int32_t length)
 {
         int64_t suppressed;
 
         if (slog_gate_pass(&c->worker->gate_length, loop_now_ms(c->loop), &suppressed))
-                slog_warning("net-frame-refused", "invalid request size; closing the connection",
-                             SL_STR("peer", c->peer), SL_INT("length", length),
-                             SL_INT("max_bytes", c->server->limits.max_frame_bytes),
-                             SL_INT("suppressed", suppressed));
+                slog_warning(
+                        "net-frame-refused",
+                        length >> 16 == TLS_HANDSHAKE_START
+                                ? "received TLS on a plaintext port; check the client's security.protocol"
+                                : "invalid request size; closing the connection",
+                        SL_STR("peer", c->peer), SL_INT("length", length),
+                        SL_INT("max_bytes", max_frame_bytes(c)), SL_INT("suppressed", suppressed));
         return CONN_FAIL(CLOSE_BAD_LENGTH);
 }
 
@@ -68,6 +79,10 @@ static int conn_deliver(struct net_conn *c)
         list_remove(&c->partial_node);
         r->conn = conn_ref(c);
         r->peer = c->peer;
+        r->listener = c->listener->options.userdata;
+        r->session = &c->session;
+        r->subject = tls_stream_subject(c->tls);
+        r->encrypted = c->tls;
         r->connection = c->number;
         r->received_us = clock_mono_us();
         r->id = atomic_fetch_add_explicit(&next_request_id, 1, memory_order_relaxed);
@@ -92,7 +107,7 @@ static ssize_t feed_prefix(struct net_conn *c, const uint8_t *data, size_t len)
                 return (ssize_t)n;
 
         length = (int32_t)read_be32(c->prefix);
-        if (length <= 0 || (size_t)length > c->server->limits.max_frame_bytes)
+        if (length <= 0 || (size_t)length > max_frame_bytes(c))
                 return conn_refuse_length(c, length);
         c->frame_len = (size_t)length;
         buf_init(&c->frame, c->frame_len);
@@ -196,9 +211,9 @@ static int conn_receive(struct net_conn *c)
         r = conn_prepare_read(c, iov);
         if (r < 0)
                 return r;
-        n = readv(c->fd, iov, r);
+        n = stream_read(c->fd, c->tls, iov, r);
         if (n < 0)
-                return errno == EAGAIN || errno == EINTR ? 0 : CONN_FAIL(CLOSE_ERROR);
+                return n == -EAGAIN ? 0 : CONN_FAIL(CLOSE_ERROR);
         if (n == 0)
                 return conn_eof(c);
 

@@ -143,22 +143,22 @@ static void conn_sent(struct net_conn *c, size_t n)
 static ssize_t conn_write(struct net_conn *c)
 {
         struct iovec iov[FLUSH_IOVS];
-        struct msghdr m = {.msg_iov = iov};
+        size_t n_iov;
         struct net_part file;
         off_t position;
         ssize_t n;
 
-        m.msg_iovlen = conn_gather(c, iov, FLUSH_IOVS, &file);
-        if (m.msg_iovlen == 0 && file.len == 0)
+        n_iov = conn_gather(c, iov, FLUSH_IOVS, &file);
+        if (n_iov == 0 && file.len == 0)
                 return 0;
         position = (off_t)file.position;
-        do /* what precedes a piece of a file goes with it */
-                n = m.msg_iovlen > 0
-                            ? sendmsg(c->fd, &m, MSG_NOSIGNAL | MSG_DONTWAIT | (file.len > 0 ? MSG_MORE : 0))
-                            : sendfile(c->fd, file.fd, &position, file.len);
-        while (n < 0 && errno == EINTR);
+        assert(!c->tls || file.len == 0);
+        if (n_iov > 0) /* what precedes a piece of a file goes with it */
+                n = stream_write(c->fd, c->tls, iov, n_iov, file.len > 0 ? MSG_MORE : 0);
+        else if ((n = sendfile(c->fd, file.fd, &position, file.len)) < 0)
+                n = -errno;
         if (n < 0)
-                return errno == EAGAIN ? 0 : CONN_FAIL(CLOSE_ERROR);
+                return n == -EAGAIN || n == -EINTR ? 0 : CONN_FAIL(CLOSE_ERROR);
         return n > 0 ? n : CONN_FAIL(CLOSE_ERROR); /* the file has been cut */
 }
 
@@ -194,6 +194,18 @@ void net_request_charge(struct net_request *r, size_t bytes)
 bool net_request_abandoned(const struct net_request *r)
 {
         return atomic_load(&r->conn->gone);
+}
+
+void net_request_authenticated(struct net_request *r)
+{
+        list_remove(&r->conn->stranger_node);
+}
+
+void net_request_make_last(struct net_request *r)
+{
+        if (r->conn->state == CONN_OPEN)
+                conn_set_state(r->conn, CONN_DRAINING);
+        conn_ending(r->conn);
 }
 
 void net_request_mark_urgent(struct net_request *r)

@@ -20,6 +20,7 @@
 
 #include "base/buf.h"
 #include "base/loop.h"
+#include "transport/tls.h"
 
 struct net_server;
 struct net_conn;
@@ -48,6 +49,10 @@ struct net_request {
         const char *peer;      /* "127.0.0.1:40312", valid until answered */
         uint64_t connection;   /* those accepted later have a higher number */
         void *userdata;        /* the handler's own */
+        const void *listener;  /* the userdata of its listener */
+        void **session;        /* the handler's state for the connection; see net_ops.free_session */
+        const char *subject;   /* of the client's verified certificate, or NULL; valid inside on_request() */
+        bool encrypted;        /* then the answer cannot have parts in files */
         /* private */
         struct list node, done_node;
         struct buf response;
@@ -65,9 +70,21 @@ struct net_limits {
         int max_inflight, max_connections; /* at least two in flight are granted */
         int reserved_connections;          /* beyond max_connections, for who may exceed it */
         int64_t frame_timeout_ms, idle_timeout_ms, stall_timeout_ms;
+        int64_t authentication_timeout_ms; /* for the TLS handshake, and again for SASL */
+};
+
+#define NET_LISTENERS_MAX               8
+#define NET_UNAUTHENTICATED_FRAME_BYTES 16384
+
+struct net_listener_options {
+        struct tls_context *tls; /* NULL: plaintext */
+        bool authenticates;      /* limit frame size and time until net_request_authenticated() */
+        const void *userdata;
 };
 
 struct net_ops {
+        /* [any thread] When the connection and its requests are gone, if it has a session. */
+        void (*free_session)(void *session);
         /* [connection's loop] Beyond max_connections: may the connection stay whose first request @frame is?
          * NULL: nobody is accepted then. */
         bool (*may_exceed_limit)(const struct buf *frame);
@@ -83,6 +100,10 @@ void net_limits_default(struct net_limits *ret);
 /* Bind and listen. @port 0: the kernel's choice, see net_server_port(). -errno of socket/bind/listen. */
 int net_server_new(struct loop *l, const char *host, uint16_t port, const struct net_limits *limits,
                    const struct net_ops *ops, struct net_server **ret) must_check;
+/* With @host NULL, net_server_new() opens no listener. This adds one, before the loops run, and returns its
+ * port or -errno. All listeners share the limits. */
+int net_server_listen(struct net_server *s, const char *host, uint16_t port,
+                      const struct net_listener_options *o) must_check;
 /* Connections may live on @l as well. Before any of the loops runs. -ENOMEM. */
 int net_server_add_loop(struct net_server *s, struct loop *l) must_check;
 uint16_t net_server_port(const struct net_server *s);
@@ -95,6 +116,10 @@ struct net_server *net_server_free(struct net_server *s);
 DEFINE_FREEP(struct net_server, net_server_free)
 int net_server_connections(const struct net_server *s); /* [any thread] */
 
+/* Inside on_request(): lift the limits of an unauthenticated connection. */
+void net_request_authenticated(struct net_request *r);
+/* Inside on_request(): read nothing more, and close the connection when its answers have left. */
+void net_request_make_last(struct net_request *r);
 /* Inside on_request(): is the answer to @r the next to leave? */
 bool net_request_is_next(const struct net_request *r);
 /* Instead of answering, inside on_request(): hand @r on once more when it is the next. For

@@ -15,6 +15,7 @@
 #include "base/metrics.h"
 #include "base/slog.h"
 #include "net/net.h"
+#include "transport/stream.h"
 
 #define NET_SCRATCH_BYTES     (64 * 1024) /* read at most this much of one connection a wake-up */
 #define NET_SHORT_READ_BYTES  (4 * 1024)  /* where it may have to be put aside while memory is short */
@@ -40,6 +41,8 @@ enum close_reason {
         CLOSE_NO_MEMORY,
         CLOSE_OVER_LIMIT,
         CLOSE_SERVER_STOPPED,
+        CLOSE_HANDSHAKE,
+        CLOSE_UNAUTHENTICATED,
         N_CLOSE_REASONS,
 };
 
@@ -60,16 +63,34 @@ struct net_worker {
         _Atomic int n_conns; /* those on their way to it included */
         struct list
                 conns; /* every open connection, by last activity: the head is the next to be idle too long */
-        struct list partials; /* those in the middle of a frame, by its start */
-        struct list keeping;  /* those that keep request memory and are not read for it */
-        struct list ending;   /* those whose peer has sent its last byte, by when that was seen */
-        int n_sending;        /* those whose peer does not take its answers as fast as they come */
+        struct list partials;  /* those in the middle of a frame, by its start */
+        struct list keeping;   /* those that keep request memory and are not read for it */
+        struct list ending;    /* those whose peer has sent its last byte, by when that was seen */
+        struct list strangers; /* those that have yet to authenticate, oldest first */
+        int n_sending;         /* those whose peer does not take its answers as fast as they come */
         struct loop_timer *tick;
         bool ticking; /* the timer is armed for a look at what is slow, not only at what is idle */
         bool closed;
         struct loop_task close_task;
         struct slog_gate gate_length, gate_pressure;
         uint8_t scratch[NET_SCRATCH_BYTES];
+};
+
+struct net_listener {
+        struct net_server *server;
+        struct net_listener_options options;
+        int fd; /* -1 once accepting has stopped */
+        uint16_t port;
+        struct loop_fd *source;
+};
+
+/* An accepted socket on its way to a worker. */
+struct net_arrival {
+        int fd;
+        struct tls_stream *tls;
+        const struct net_listener *listener;
+        uint64_t number;
+        char peer[NET_PEER_BYTES];
 };
 
 struct net_server {
@@ -82,9 +103,9 @@ struct net_server {
         size_t n_workers;
 
         /* the listener, on the first worker's loop */
-        int fd; /* -1 once accepting has stopped */
-        uint16_t port;
-        struct loop_fd *source;
+        struct net_listener listeners[NET_LISTENERS_MAX];
+        size_t n_listeners;
+        struct handshaker *handshaker;   /* NULL without TLS */
         struct loop_timer *accept_timer; /* armed while accepting is paused for want of descriptors */
         bool accept_failing;
         uint64_t n_accepted;
@@ -98,6 +119,9 @@ struct net_conn {
         struct net_server *server; /* referenced */
         int fd;
         struct loop_fd *source;
+        struct tls_stream *tls;
+        const struct net_listener *listener;
+        void *session;
         uint32_t events;
         enum conn_state state;
         char peer[NET_PEER_BYTES];
@@ -123,8 +147,8 @@ struct net_conn {
         _Atomic uint64_t urgent_id;  /* of its latest urgent request */
         _Atomic bool gone;           /* closed; for handlers */
 
-        int64_t active_ms, frame_since_ms, frame_active_ms, sent_ms, ending_since_ms;
-        struct list worker_node, partial_node, keeping_node, ending_node;
+        int64_t active_ms, frame_since_ms, frame_active_ms, sent_ms, ending_since_ms, born_ms;
+        struct list worker_node, partial_node, keeping_node, ending_node, stranger_node;
         struct list queue_node, paused_node; /* the budget's lock */
 
         pthread_mutex_t
@@ -138,18 +162,26 @@ struct net_conn {
 struct net_server *server_ref(struct net_server *s);
 struct net_server *server_unref(struct net_server *s);
 void server_say_refused(struct net_server *s,
-                        const char *peer); /* [any loop] over the limit of connections */
+                        const char *peer);                      /* [any loop] over the limit of connections */
+void server_admit(struct net_server *s, struct net_arrival *a); /* to a worker, if there is room */
+
+/* handshake.c */
+int handshaker_new(struct net_server *s, struct handshaker **ret) must_check;
+struct handshaker *handshaker_free(struct handshaker *h);
+void handshaker_take(struct handshaker *h, struct net_arrival *a);
 
 /* worker.c */
 int worker_new(struct net_server *s, struct loop *l, struct net_worker **ret) must_check;
-struct net_worker *worker_free(struct net_worker *w);              /* it is closed */
-void worker_close(struct net_worker *w);                           /* end all its connections */
-void worker_adopt(struct net_worker *w, int fd, const char *peer); /* [first loop's thread] takes @fd over */
+struct net_worker *worker_free(struct net_worker *w); /* it is closed */
+void worker_close(struct net_worker *w);              /* end all its connections */
+void worker_adopt(struct net_worker *w,
+                  struct net_arrival *a); /* takes @a over; plaintext: on the first loop */
+void arrival_drop(struct net_arrival *a);
 void worker_tick_soon(struct net_worker *w); /* something is slow: look at it before long */
 
 /* conn.c */
-/* NULL: @fd stays the caller's. */
-struct net_conn *conn_new(struct net_worker *w, int fd, const char *peer, uint64_t number);
+/* NULL: @a stays the caller's. */
+struct net_conn *conn_new(struct net_worker *w, const struct net_arrival *a);
 void conn_close(struct net_conn *c, enum close_reason why);
 void conn_set_state(struct net_conn *c, enum conn_state to);
 void conn_work(struct net_conn *c, bool readable, bool from_task);

@@ -41,6 +41,8 @@ static struct {
         const char *name;
         struct metric closed;
 } close_reasons[N_CLOSE_REASONS] = {
+        CLOSED_ROW(CLOSE_HANDSHAKE, "tls-handshake"),
+        CLOSED_ROW(CLOSE_UNAUTHENTICATED, "unauthenticated"),
         CLOSED_ROW(CLOSE_EOF, "eof"),
         CLOSED_ROW(CLOSE_TRUNCATED, "truncated-frame"),
         CLOSED_ROW(CLOSE_BAD_LENGTH, "bad-length"),

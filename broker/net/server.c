@@ -26,6 +26,7 @@ void net_limits_default(struct net_limits *ret)
                 .frame_timeout_ms = 30 * 1000,
                 .idle_timeout_ms = 10 * 60 * 1000,
                 .stall_timeout_ms = 3 * 1000,
+                .authentication_timeout_ms = 10 * 1000,
         };
 }
 
@@ -58,22 +59,38 @@ static struct net_worker *server_pick(const struct net_server *s)
         return least;
 }
 
-static void server_take_in(struct net_server *s, int accepted, const struct sockaddr_storage *sa)
+void server_admit(struct net_server *s, struct net_arrival *a)
 {
-        cleanup_with(closep) int fd = accepted;
-        char peer[NET_PEER_BYTES];
-
-        addr_format(sa, peer);
-        metric_add(&net_metrics[NET_ACCEPTED], 1);
         if (net_server_connections(s) >= server_room(s)) {
                 net_metrics_closed(CLOSE_OVER_LIMIT);
-                server_say_refused(s, peer);
-                return;
+                server_say_refused(s, a->peer);
+                arrival_drop(a);
+        } else if (a->listener->options.tls && !a->tls) {
+                handshaker_take(s->handshaker, a);
+        } else {
+                worker_adopt(server_pick(s), a);
         }
+}
+
+static void server_take_in(const struct net_listener *l, int fd, const struct sockaddr_storage *sa)
+{
+        struct net_arrival a = {.fd = fd, .listener = l, .number = ++l->server->n_accepted};
+
+        addr_format(sa, a.peer);
+        metric_add(&net_metrics[NET_ACCEPTED], 1);
         /* no option decides whether the connection works: a failure is not worth losing it */
         (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
         (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
-        worker_adopt(server_pick(s), TAKE_FD(fd), peer);
+        server_admit(l->server, &a);
+}
+
+static int server_watch_listeners(struct net_server *s, uint32_t events)
+{
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < s->n_listeners; i++)
+                r = loop_fd_set_events(s->listeners[i].source, events);
+        return r;
 }
 
 /* Out of descriptors or memory: the pending connection stays in the backlog and would wake us for ever, so
@@ -86,7 +103,7 @@ static int server_pause_accepting(struct net_server *s, int error)
                            SL_INT("retry_ms", ACCEPT_PAUSE_MS));
         s->accept_failing = true;
         loop_timer_arm(s->accept_timer, ACCEPT_PAUSE_MS, 0);
-        return loop_fd_set_events(s->source, 0);
+        return server_watch_listeners(s, 0);
 }
 
 static bool accept_error_is_of_one(int error)
@@ -99,7 +116,8 @@ static bool accept_error_is_of_one(int error)
 
 static int server_on_acceptable(struct loop *l, int fd, uint32_t events, void *userdata)
 {
-        struct net_server *s = userdata;
+        const struct net_listener *listener = userdata;
+        struct net_server *s = listener->server;
 
         (void)l;
         (void)events;
@@ -115,7 +133,7 @@ static int server_on_acceptable(struct loop *l, int fd, uint32_t events, void *u
                 if (accepted < 0)
                         return server_pause_accepting(s, -errno);
                 s->accept_failing = false;
-                server_take_in(s, accepted, &sa);
+                server_take_in(listener, accepted, &sa);
         }
         return 0;
 }
@@ -125,7 +143,7 @@ static int server_on_accept_timer(struct loop *l, void *userdata)
         struct net_server *s = userdata;
 
         (void)l;
-        return s->source ? loop_fd_set_events(s->source, EPOLLIN) : 0;
+        return server_watch_listeners(s, EPOLLIN);
 }
 
 struct net_server *server_ref(struct net_server *s)
@@ -160,20 +178,31 @@ int net_server_add_loop(struct net_server *s, struct loop *l)
         return r;
 }
 
-static int server_listen(struct net_server *s, struct loop *l, const char *host, uint16_t port)
+int net_server_listen(struct net_server *s, const char *host, uint16_t port,
+                      const struct net_listener_options *o)
 {
+        struct net_listener *l = &s->listeners[s->n_listeners++];
         int r;
 
-        r = net_server_add_loop(s, l);
-        if (r < 0)
-                return r;
-        r = addr_listen(host, port, &s->fd, &s->port);
-        if (r < 0)
-                return r;
-        r = loop_add_timer(l, server_on_accept_timer, s, &s->accept_timer);
-        if (r < 0)
-                return r;
-        return loop_add_fd(l, s->fd, EPOLLIN, server_on_acceptable, s, &s->source);
+        assert(s->n_listeners <= NET_LISTENERS_MAX);
+        *l = (struct net_listener){.server = s, .options = *o, .fd = -1};
+        r = addr_listen(host, port, &l->fd, &l->port);
+        if (r == 0 && o->tls && !s->handshaker)
+                r = handshaker_new(s, &s->handshaker);
+        if (r == 0)
+                r = loop_add_fd(s->workers[0]->loop, l->fd, EPOLLIN, server_on_acceptable, l, &l->source);
+        return r < 0 ? r : l->port;
+}
+
+static int server_listen(struct net_server *s, struct loop *l, const char *host, uint16_t port)
+{
+        int r = net_server_add_loop(s, l);
+
+        if (r == 0)
+                r = loop_add_timer(l, server_on_accept_timer, s, &s->accept_timer);
+        if (r == 0 && host)
+                r = net_server_listen(s, host, port, &(struct net_listener_options){0});
+        return MIN(r, 0);
 }
 
 int net_server_new(struct loop *l, const char *host, uint16_t port, const struct net_limits *limits,
@@ -187,7 +216,6 @@ int net_server_new(struct loop *l, const char *host, uint16_t port, const struct
         assert(ops->on_request);
         atomic_init(&s->refs, 1);
         s->ops = *ops;
-        s->fd = -1;
         if (limits)
                 s->limits = *limits;
         else
@@ -209,15 +237,18 @@ int net_server_new(struct loop *l, const char *host, uint16_t port, const struct
 
 uint16_t net_server_port(const struct net_server *s)
 {
-        return s->port;
+        return s->listeners[0].port;
 }
 
 void net_server_stop_accepting(struct net_server *s)
 {
-        s->source = loop_fd_remove(s->source);
         s->accept_timer = loop_timer_remove(s->accept_timer);
-        closep(&s->fd);
-        s->fd = -1;
+        for (struct net_listener *l = s->listeners; l < s->listeners + s->n_listeners; l++) {
+                l->source = loop_fd_remove(l->source);
+                closep(&l->fd);
+                l->fd = -1;
+        }
+        s->handshaker = handshaker_free(s->handshaker);
 }
 
 static void on_close(void *userdata)

@@ -40,6 +40,17 @@ static void close_slow(struct net_worker *w, int64_t now_ms)
         }
 }
 
+static void close_strangers(struct net_worker *w, int64_t now_ms)
+{
+        while (!list_empty(&w->strangers)) {
+                struct net_conn *c = list_entry(w->strangers.next, struct net_conn, stranger_node);
+
+                if (now_ms - c->born_ms < w->server->limits.authentication_timeout_ms)
+                        return;
+                conn_close(c, CLOSE_UNAUTHENTICATED);
+        }
+}
+
 /* No more will come, and what is owed does not leave: held by a handler, or not taken. */
 static void close_ending(struct net_worker *w, int64_t now_ms)
 {
@@ -103,12 +114,13 @@ static int on_tick(struct loop *l, void *userdata)
         int64_t now_ms = loop_now_ms(l);
 
         close_slow(w, now_ms);
+        close_strangers(w, now_ms);
         close_idle(w, now_ms);
         close_ending(w, now_ms);
         worker_press(w, now_ms);
         w->ticking = false;
         if (!list_empty(&w->partials) || !list_empty(&w->keeping) || !list_empty(&w->ending) ||
-            w->n_sending > 0)
+            !list_empty(&w->strangers) || w->n_sending > 0)
                 worker_tick_soon(w);
         else
                 sleep_until_idle(w, now_ms);
@@ -123,66 +135,63 @@ static void forget_conn(struct net_worker *w)
         (void)atomic_fetch_sub(&w->server->n_conns, 1);
 }
 
-static void lose_conn(struct net_worker *w, const char *peer)
+void arrival_drop(struct net_arrival *a)
 {
-        forget_conn(w);
-        net_metrics_closed(CLOSE_NO_MEMORY);
-        slog_error("net-connection-failed", "no memory for a connection, closing it", SL_STR("peer", peer));
+        tls_stream_free(a->tls);
+        closep(&a->fd);
 }
 
-static void begin_conn(struct net_worker *w, int accepted, const char *peer, uint64_t number)
+static void lose_conn(struct net_worker *w, struct net_arrival *a)
 {
-        cleanup_with(closep) int fd = accepted;
+        forget_conn(w);
+        arrival_drop(a);
+        net_metrics_closed(CLOSE_NO_MEMORY);
+        slog_error("net-connection-failed", "no memory for a connection, closing it",
+                   SL_STR("peer", a->peer));
+}
 
+static void begin_conn(struct net_worker *w, struct net_arrival *a)
+{
         if (w->closed) {
                 forget_conn(w);
-                return;
-        }
-        if (!conn_new(w, fd, peer, number)) {
-                lose_conn(w, peer);
-                return;
-        }
-        (void)TAKE_FD(fd);
-        if (!loop_timer_armed(w->tick))
+                arrival_drop(a);
+        } else if (!conn_new(w, a)) {
+                lose_conn(w, a);
+        } else if (!loop_timer_armed(w->tick)) {
                 sleep_until_idle(w, loop_now_ms(w->loop));
+        }
 }
 
 struct arrival {
         struct loop_task task;
         struct net_worker *worker; /* its server is referenced */
-        int fd;
-        uint64_t number;
-        char peer[NET_PEER_BYTES];
+        struct net_arrival socket;
 };
 
 static void on_arrival(void *userdata)
 {
         cleanup_with(freep) struct arrival *a = userdata;
 
-        begin_conn(a->worker, a->fd, a->peer, a->number);
+        begin_conn(a->worker, &a->socket);
         (void)server_unref(a->worker->server);
 }
 
-void worker_adopt(struct net_worker *w, int accepted, const char *peer)
+void worker_adopt(struct net_worker *w, struct net_arrival *socket)
 {
-        cleanup_with(closep) int fd = accepted;
-        uint64_t number = ++w->server->n_accepted;
         struct arrival *a;
 
         (void)atomic_fetch_add(&w->n_conns, 1);
         (void)atomic_fetch_add(&w->server->n_conns, 1);
-        if (w == w->server->workers[0]) {
-                begin_conn(w, TAKE_FD(fd), peer, number);
+        if (w == w->server->workers[0] && !socket->tls) {
+                begin_conn(w, socket);
                 return;
         }
         a = malloc(sizeof(*a));
         if (!a) {
-                lose_conn(w, peer);
+                lose_conn(w, socket);
                 return;
         }
-        *a = (struct arrival){
-                .task = {.fn = on_arrival, .userdata = a}, .worker = w, .fd = TAKE_FD(fd), .number = number};
-        (void)snprintf(a->peer, sizeof(a->peer), "%s", peer);
+        *a = (struct arrival){.task = {.fn = on_arrival, .userdata = a}, .worker = w, .socket = *socket};
         (void)server_ref(w->server);
         loop_post_task(w->loop, &a->task);
 }
@@ -198,6 +207,7 @@ int worker_new(struct net_server *s, struct loop *l, struct net_worker **ret)
                 return -ENOMEM;
         w->server = s;
         w->loop = l;
+        list_init(&w->strangers);
         list_init(&w->conns);
         list_init(&w->partials);
         list_init(&w->keeping);

@@ -98,6 +98,7 @@ struct metadata_cache *metadata_cache_free(struct metadata_cache *m)
         (void)map_free(m->topic_ids);
         free(m->brokers);
         free(m->listener);
+        buf_done(&m->endpoints);
         free(m->cluster_id);
         pthread_rwlock_destroy(&m->lock);
         free(m);
@@ -169,6 +170,7 @@ static void set_endpoint(const struct metadata_cache *m, const struct update_met
         if (e) {
                 copy_text(ret->host, sizeof(ret->host), e->host);
                 ret->port = e->port;
+                ret->several_listeners = b->endpoints.n > 1;
         }
 }
 
@@ -177,6 +179,25 @@ static int compare_brokers(const void *a, const void *b)
         const struct metadata_broker *x = a, *y = b;
 
         return x->id < y->id ? -1 : x->id > y->id;
+}
+
+static int apply_endpoints(struct metadata_cache *m, const struct update_metadata_request *req)
+{
+        int r = 0;
+
+        m->endpoints.len = 0;
+        for (int32_t i = 0; i < req->live_brokers.n; i++) {
+                const struct update_metadata_request_live_broker *b = &req->live_brokers.items[i];
+
+                for (int32_t k = 0; r == 0 && k < b->endpoints.n; k++) {
+                        struct cached_endpoint e = {.broker_id = b->id, .port = b->endpoints.items[k].port};
+
+                        copy_text(e.listener, sizeof(e.listener), b->endpoints.items[k].listener);
+                        copy_text(e.host, sizeof(e.host), b->endpoints.items[k].host);
+                        r = buf_append(&m->endpoints, &e, sizeof(e));
+                }
+        }
+        return r;
 }
 
 static int apply_brokers(struct metadata_cache *m, const struct update_metadata_request *req, int16_t version)
@@ -197,7 +218,7 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
         free(m->brokers);
         m->brokers = brokers;
         m->n_brokers = n;
-        return 0;
+        return apply_endpoints(m, req);
 }
 
 static void copy_ids(int32_t **at, const int32_t *ids, int32_t n)
@@ -491,6 +512,25 @@ int32_t metadata_cache_brokers(struct metadata_cache *m, struct metadata_broker 
                 memcpy(ret, m->brokers, (size_t)MIN(n, max) * sizeof(*ret));
         pthread_rwlock_unlock(&m->lock);
         return n;
+}
+
+bool metadata_cache_endpoint(struct metadata_cache *m, int32_t id, const char *listener, struct arena *a,
+                             struct wire_str *ret_host, int32_t *ret_port)
+{
+        const char *host = NULL;
+
+        pthread_rwlock_rdlock(&m->lock);
+        for (size_t i = 0; !host && i < m->endpoints.len / sizeof(struct cached_endpoint); i++) {
+                const struct cached_endpoint *e = (struct cached_endpoint *)m->endpoints.data + i;
+
+                if (e->broker_id == id && strcmp(e->listener, listener) == 0) {
+                        host = arena_strndup(a, e->host, strlen(e->host));
+                        *ret_port = e->port;
+                }
+        }
+        pthread_rwlock_unlock(&m->lock);
+        *ret_host = wire_str(host);
+        return host;
 }
 
 int32_t metadata_cache_controller_id(struct metadata_cache *m)

@@ -23,6 +23,7 @@ struct metadata_broker {
         int32_t id;
         char host[METADATA_HOST_SIZE];
         int32_t port;
+        bool several_listeners;
         char rack[METADATA_RACK_SIZE]; /* "": none */
 };
 
@@ -74,6 +75,9 @@ int metadata_cache_fill_response(struct metadata_cache *m, const struct metadata
 bool metadata_cache_leader(struct metadata_cache *m, struct wire_str topic, int32_t partition,
                            struct metadata_leader *ret);
 bool metadata_cache_broker(struct metadata_cache *m, int32_t id, struct metadata_broker *ret);
+/* A live broker's address on one listener, copied into @a. */
+bool metadata_cache_endpoint(struct metadata_cache *m, int32_t id, const char *listener, struct arena *a,
+                             struct wire_str *ret_host, int32_t *ret_port);
 /* At most @max brokers, ascending by id; returns how many there are. */
 int32_t metadata_cache_brokers(struct metadata_cache *m, struct metadata_broker *ret, int32_t max);
 int32_t metadata_cache_controller_id(struct metadata_cache *m); /* -1: unknown */

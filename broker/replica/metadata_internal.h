@@ -3,6 +3,7 @@
 
 #include <pthread.h>
 
+#include "base/buf.h"
 #include "base/map.h"
 #include "replica/metadata_cache.h"
 
@@ -20,6 +21,11 @@ struct cached_topic {
         char name[];
 };
 
+struct cached_endpoint {
+        int32_t broker_id, port;
+        char listener[64], host[METADATA_HOST_SIZE];
+};
+
 struct metadata_cache {
         pthread_rwlock_t lock; /* all below */
         char *listener;
@@ -29,6 +35,7 @@ struct metadata_cache {
         bool filled;                     /* everything there was to tell then has been told */
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
+        struct buf endpoints; /* struct cached_endpoint, of all listeners */
         uint64_t topics_version;
         struct map *topics;    /* name -> struct cached_topic */
         struct map *topic_ids; /* uuid -> struct cached_topic */

@@ -269,17 +269,20 @@ bool replica_endpoint_of(struct replica_manager *m, int32_t id, struct replica_e
 {
         const struct replica_endpoint *e;
         struct metadata_broker b;
+        bool cached = metadata_cache_broker(m->metadata, id, &b) && b.port >= 1 && b.port <= UINT16_MAX;
 
         pthread_rwlock_rdlock(&m->map_lock);
         e = map_get_int(m->endpoints, id);
         if (e)
                 *ret = *e;
         pthread_rwlock_unlock(&m->map_lock);
-        if (e)
+        /* LeaderAndIsr names the controller's inter-broker listener, which is not ours while a roll switches
+         * it. */
+        if (!(cached && b.several_listeners) &&
+            (e ||
+             (m->ops.broker_endpoint && m->ops.broker_endpoint(m->ops.userdata, id, ret->host, &ret->port))))
                 return true;
-        if (m->ops.broker_endpoint && m->ops.broker_endpoint(m->ops.userdata, id, ret->host, &ret->port))
-                return true;
-        if (!metadata_cache_broker(m->metadata, id, &b) || b.port < 1 || b.port > UINT16_MAX)
+        if (!cached)
                 return false;
         memcpy(ret->host, b.host, sizeof(ret->host));
         ret->port = (uint16_t)b.port;

@@ -103,7 +103,10 @@ static void put(struct item *it, int8_t type, bool read_only, const char *help, 
                 .config_type = type,
                 .documentation = it->d->req->include_documentation && help ? wire_str(help) : WIRE_NULL_STR,
         };
-        if (!it->d->req->include_synonyms)
+        c->is_sensitive = config_key_is_secret(layers[0].name);
+        if (c->is_sensitive)
+                c->value = WIRE_NULL_STR;
+        if (c->is_sensitive || !it->d->req->include_synonyms)
                 return;
         c->synonyms.items = arena_alloc(it->d->a, n, sizeof(*c->synonyms.items));
         for (size_t i = 0; c->synonyms.items && i < n; i++)
@@ -185,7 +188,7 @@ static int describe_broker(struct item *it)
                 struct layer layers[2];
                 size_t n = 0;
 
-                if (!is_asked_for(it, rows[i].key))
+                if (rows[i].type == CONFIG_PREFIXED || !is_asked_for(it, rows[i].key))
                         continue;
                 (void)config_row_text(&rows[i], it->d->s->config, text, sizeof(text));
                 if (!rows[i].default_text || strcmp(rows[i].default_text, text) != 0)

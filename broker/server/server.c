@@ -427,6 +427,9 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .replicas = s->replicas,
                 .metadata = s->metadata,
                 .groups = s->groups,
+                .security = s->security,
+                .authorizes = is_set(s->config->authorizer),
+                .super_users = s->config->super_users,
                 .controller = s->controller,
                 .broker_id = s->config->broker_id,
                 .auto_create_topics = s->config->auto_create_topics,
@@ -464,6 +467,7 @@ void server_reload(struct server *s)
 {
         cleanup_with(freep) char *error = NULL;
 
+        listening_reload(&s->listening, true);
         if (!s->admin)
                 slog_notice("reload-early", "nothing to reload: the admin listener has not started yet");
         else if (admin_reload(s->admin, &error) < 0)
@@ -508,12 +512,7 @@ int server_new(struct loop *control_loop, const struct broker_config *c, struct 
         s->started_real_ms = clock_real_ms();
         atomic_store(&s->broker_epoch, -1);
         atomic_store(&s->known_cluster_id, "");
-        r = listener_parse(c->listeners, &s->listen_at);
-        if (r == 0)
-                r = listener_parse(c->advertised_listeners[0] ? c->advertised_listeners : c->listeners,
-                                   &s->advertised);
-        if (r == 0)
-                r = start_watchdog(s);
+        r = start_watchdog(s);
         if (r == 0)
                 r = server_init_take_down(s);
         if (r == 0)
@@ -541,6 +540,7 @@ struct server *server_free(struct server *s)
         (void)loop_timer_remove(s->attempt_timer);
         (void)loop_timer_remove(s->handover_timer);
         (void)loop_timer_remove(s->deregister_timer);
+        listening_done(&s->listening);
         free(s->work_error);
         free(s);
         return NULL;

@@ -5,6 +5,7 @@
 #include "api/api.h"
 #include "base/slog.h"
 #include "group/coordinator.h"
+#include "security/store.h"
 #include "server/blocking.h"
 #include "config/broker_configs.h"
 #include "controller/controller.h"
@@ -15,6 +16,7 @@
 #include "log/log_manager.h"
 #include "net/net.h"
 #include "replica/replica_manager.h"
+#include "server/listening.h"
 #include "server/offsets_topic.h"
 #include "server/restore_probe.h"
 #include "server/server.h"
@@ -44,7 +46,8 @@ struct server {
         int n_net_loops, n_net_running;
         enum server_state state; /* written on the control loop, read by the HTTP thread */
         int result;
-        struct listener listen_at, advertised;
+        struct listening listening;
+        struct security_store *security;
         char admin_endpoint[300];
         char cluster_id[128];
         const char *_Atomic

@@ -19,6 +19,10 @@
 #include "base/metrics.h"
 #include "base/slog.h"
 
+#define SECURITY_POLL_MS 20
+#define ACCESS_DENIED                                                                                        \
+        "a znode ACL denies this broker access: set zookeeper.digest.file to the credentials that own the "  \
+        "cluster's znodes"
 #define RETRY_MS          500
 #define ATTEMPT_MARGIN_MS 1000
 
@@ -80,8 +84,12 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         s->registering = false;
         if (s->state >= SERVER_STOPPING || res->r == -ECANCELED || res->r == -EOWNERDEAD)
                 return; /* an expiry brings its own event */
-        if (res->r == -EEXIST || res->r == -EBADMSG) {
-                server_fail(s, res->error ? res->error : "registration was rejected", res->r);
+        if (res->r == -EEXIST || res->r == -EBADMSG || res->r == -EPERM) {
+                server_fail(s,
+                            res->r == -EPERM ? ACCESS_DENIED
+                            : res->error     ? res->error
+                                             : "registration was rejected",
+                            res->r);
                 return;
         }
         if (res->r < 0 && s->state != SERVER_STARTING) {
@@ -118,21 +126,27 @@ static void on_registered(const struct zk_registration_result *res, void *userda
 
 static void register_now(struct server *s)
 {
-        struct znode_endpoint endpoint = {
-                .listener = (char *)"PLAINTEXT",
-                .protocol = (char *)"PLAINTEXT",
-                .host = s->advertised.host,
-                .port = s->advertised.port,
-        };
+        const struct listeners *all = &s->config->named;
+        struct znode_endpoint endpoints[LISTENERS_MAX];
         struct znode_broker self = {
-                .endpoints = &endpoint,
-                .n_endpoints = 1,
+                .endpoints = endpoints,
+                .n_endpoints = all->n,
                 .admin_endpoint = s->admin_endpoint,
                 .min_insync_replicas = s->config->min_insync_replicas,
                 .timestamp_ms = clock_real_ms(),
         };
         int r;
 
+        /* The inter-broker listener comes first, for readers that do not know its name. */
+        for (size_t k = 0; k < all->n; k++) {
+                size_t i = (all->inter_broker + k) % all->n;
+
+                endpoints[k] = (struct znode_endpoint){
+                        .listener = (char *)all->items[i].name,
+                        .protocol = (char *)security_protocol_names[all->items[i].protocol],
+                        .host = (char *)all->items[i].advertised.host,
+                        .port = s->listening.items[i].advertised_port};
+        }
         r = zk_register_broker(s->zk, s->control_loop, s->config->broker_id, &self, on_registered, s);
         if (r < 0) {
                 s->registering = false;
@@ -184,6 +198,10 @@ static void on_cluster_id(const struct zk_result *res, void *userdata)
         s->registering = false;
         if (s->state >= SERVER_STOPPING || res->r == -ECANCELED || res->r == -EOWNERDEAD)
                 return;
+        if (res->r == -EPERM) {
+                server_fail(s, ACCESS_DENIED, res->r);
+                return;
+        }
         if (res->r < 0 && res->r != -ENOENT) {
                 loop_timer_arm(s->retry_timer, RETRY_MS, 0);
                 return;
@@ -202,6 +220,10 @@ static void begin_registration(struct server *s)
 {
         if (s->registering || atomic_load(&s->broker_epoch) >= 0)
                 return;
+        if (!security_store_is_ready(s->security)) {
+                loop_timer_arm(s->retry_timer, SECURITY_POLL_MS, 0);
+                return;
+        }
         s->registering = true;
         if (zk_get(s->zk, s->control_loop, ZNODE_CLUSTER_ID, NULL, on_cluster_id, s) < 0) {
                 s->registering = false;
@@ -351,6 +373,8 @@ void server_on_zk_event(enum zk_event e, void *userdata)
                                        e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0);
         switch (e) {
         case ZK_CONNECTED:
+                if (s->security)
+                        security_store_on_connected(s->security);
                 controller_on_session(s->controller, e);
                 on_attempt_connected(s);
                 if (s->state < SERVER_HANDING_OVER)
@@ -409,6 +433,7 @@ void server_connect(struct server *s)
 {
         server_status(s, "Connecting to ZooKeeper");
         loop_timer_arm(s->connect_timer, s->config->zookeeper_connection_timeout_ms, 0);
+        security_store_on_connected(s->security);
         if (zk_is_connected(s->zk)) /* its event may have come before there was somebody to tell */
                 begin_registration(s);
 }

@@ -89,7 +89,7 @@ static int start_replicas(struct server *s)
         struct replica_ops ops;
         int r;
 
-        r = metadata_cache_new("", "PLAINTEXT", &s->metadata);
+        r = metadata_cache_new("", broker_config_inter_broker(c)->name, &s->metadata);
         if (r < 0)
                 return r;
         replica_options_default(&o);
@@ -154,7 +154,7 @@ static int start_controller(struct server *s)
         struct controller_options o = {
                 .broker_id = c->broker_id,
                 .zk = s->zk,
-                .inter_broker_listener = "PLAINTEXT",
+                .inter_broker_listener = broker_config_inter_broker(c)->name,
                 .default_num_partitions = c->num_partitions,
                 .default_replication_factor = (int16_t)c->default_replication_factor,
                 .default_min_insync_replicas = c->min_insync_replicas,
@@ -257,6 +257,12 @@ static int start_helpers(struct server *s)
 
         r = start_configs(s);
         if (r == 0)
+                r = security_store_new(s->zk,
+                                       &(struct security_options){is_set(s->config->authorizer),
+                                                                  s->config->allow_if_no_acl,
+                                                                  s->listening.uses_scram},
+                                       &s->security);
+        if (r == 0)
                 r = producer_ids_new(s->zk, s->control_loop, s->config->broker_id, &s->producer_ids);
         if (r == 0)
                 r = dir_report_new(s->zk, s->control_loop, s->config->broker_id, &s->dir_report);
@@ -320,19 +326,21 @@ static int listen_for_clients(struct server *s, char **ret_error)
         limits.max_queued_response_bytes = (size_t)c->queued_max_response_bytes;
         limits.max_inflight = c->max_inflight_per_connection;
         limits.idle_timeout_ms = c->connections_max_idle_ms;
+        limits.authentication_timeout_ms = c->authentication_timeout_ms;
         limits.frame_timeout_ms = c->socket_frame_timeout_ms;
-        ops = (struct net_ops){
-                .on_request = api_on_request, .may_exceed_limit = api_is_of_broker, .userdata = s->api};
+        ops = (struct net_ops){.on_request = api_on_request,
+                               .free_session = api_free_session,
+                               .may_exceed_limit = api_is_of_broker,
+                               .userdata = s->api};
         r = new_net_loops(s, network_threads(c));
         if (r == 0)
-                r = net_server_new(s->net_loops[0], s->listen_at.host, s->listen_at.port, &limits, &ops,
-                                   &s->net);
+                r = net_server_new(s->net_loops[0], NULL, 0, &limits, &ops, &s->net);
+        if (r == 0)
+                r = listening_open(&s->listening, s->net, s->control_loop);
         for (int i = 1; r == 0 && i < s->n_net_loops; i++)
                 r = net_server_add_loop(s->net, s->net_loops[i]);
         if (r < 0)
                 return say(ret_error, r, "cannot listen on", c->listeners);
-        if (s->advertised.port == 0)
-                s->advertised.port = net_server_port(s->net);
         return start_net_loops(s);
 }
 
@@ -340,7 +348,8 @@ static int listen_for_clients(struct server *s, char **ret_error)
  * while this broker is the controller. */
 static void warn_of_loopback(struct server *s, const struct listener *told)
 {
-        if (listener_is_loopback(told) && !listener_is_loopback(&s->advertised))
+        if (listener_is_loopback(told) &&
+            !listener_is_loopback(&broker_config_inter_broker(s->config)->advertised))
                 slog_warning("admin-not-reachable",
                              "other hosts cannot reach this broker's admin listener: set admin.listener or "
                              "admin.advertised to an address of this host",
@@ -356,11 +365,23 @@ static struct http_files admin_files(const struct broker_config *c)
                                    .token = c->admin_token_file};
 }
 
+static int load_credentials(struct listening *l, const struct broker_config *c, char **ret_error)
+{
+        struct reason why = {"out of memory"};
+        int r = listening_prepare(l, c, &why);
+
+        if (r < 0)
+                *ret_error = strdup(why.text);
+        return r;
+}
+
 int server_check_files(const struct broker_config *c, char **ret_error)
 {
         const struct http_files files = admin_files(c);
+        cleanup_with(listening_done) struct listening l = {0};
+        int r = load_credentials(&l, c, ret_error);
 
-        return http_files_check(&files, ret_error);
+        return r < 0 ? r : http_files_check(&files, ret_error);
 }
 
 static int listen_for_admin(struct server *s, char **ret_error)
@@ -390,7 +411,9 @@ static int start_modules(struct server *s, char **ret_error)
 {
         int r;
 
-        r = open_state_change_log(s, ret_error);
+        r = load_credentials(&s->listening, s->config, ret_error);
+        if (r == 0)
+                r = open_state_change_log(s, ret_error);
         if (r < 0)
                 return r;
         r = new_zookeeper(s); /* before the replicas: their threads ask for its lease from the first moment */

@@ -100,6 +100,8 @@ static void stop_serving(struct server *s)
                 replica_manager_shutdown(s->replicas);
         close_listeners(s);
         stop_groups(s);
+        if (s->security)
+                security_store_stop(s->security);
         s->link = controller_link_free(s->link);
         s->producer_ids = producer_ids_free(s->producer_ids);
         next_step(s);
@@ -115,6 +117,7 @@ static void close_session(struct server *s)
 
 static void free_modules(struct server *s)
 {
+        s->security = security_store_free(s->security);
         s->controller = controller_free(s->controller);
         for (int i = 0; i < s->n_net_loops; i++)
                 s->net_loops[i] = loop_free(s->net_loops[i]);

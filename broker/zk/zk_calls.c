@@ -161,7 +161,7 @@ static int call_children(zhandle_t *zh, struct zk_req *q)
 
 static int call_create(zhandle_t *zh, struct zk_req *q)
 {
-        return zoo_acreate(zh, q->path, q->data, q->data ? (int)q->data_len : -1, &ZOO_OPEN_ACL_UNSAFE,
+        return zoo_acreate(zh, q->path, q->data, q->data ? (int)q->data_len : -1, zk_auth_acl(q->path),
                            q->create_flags, on_path, q);
 }
 
@@ -206,7 +206,7 @@ static int call_multi(zhandle_t *zh, struct zk_req *q)
 
 static int call_create_chroot(zhandle_t *zh, struct zk_req *q)
 {
-        return zoo_acreate(zh, q->path, NULL, -1, &ZOO_OPEN_ACL_UNSAFE, 0, on_path, q);
+        return zoo_acreate(zh, q->path, NULL, -1, zk_auth_acl(q->path), 0, on_path, q);
 }
 
 static int (*const calls[N_REQ_KINDS])(zhandle_t *zh, struct zk_req *q) = {

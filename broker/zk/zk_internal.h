@@ -14,6 +14,7 @@
 #include <zookeeper/zookeeper.h>
 
 #include "zk/zk.h"
+#include "zk/zk_auth.h"
 #include "zk/zk_hosts.h"
 
 /*

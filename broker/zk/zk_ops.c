@@ -224,7 +224,7 @@ static void multi_put(struct zk_req *q, const struct zk_op *op, size_t i, char *
         case ZK_OP_CREATE:
         case ZK_OP_CREATE_EPHEMERAL:
         case ZK_OP_CREATE_SEQUENTIAL:
-                zoo_create_op_init(&q->ops[i], path, data, data_len, &ZOO_OPEN_ACL_UNSAFE,
+                zoo_create_op_init(&q->ops[i], path, data, data_len, zk_auth_acl(path),
                                    create_flags(op->type), NULL, 0);
                 break;
         case ZK_OP_SET:

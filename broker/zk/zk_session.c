@@ -253,6 +253,9 @@ static void open_handle(struct zk *z, char *addresses)
         if (h->zh) {
                 /* -1: no resolution in the IO thread while connected (ZOOKEEPER-1998). */
                 (void)zoo_set_servers_resolution_delay(h->zh, -1);
+                if (*zk_auth_digest())
+                        (void)zoo_add_auth(h->zh, "digest", zk_auth_digest(), (int)strlen(zk_auth_digest()),
+                                           NULL, NULL);
                 z->h = h;
                 zk_set_state(z, ZKS_CONNECTING);
                 z->lost_since_ms = clock_mono_ms();

@@ -26,6 +26,7 @@
 #define ZNODE_LOG_DIR_PREFIX       "/log_dir_event_notification/log_dir_event_"
 #define ZNODE_CONFIG_TOPICS        "/config/topics"
 #define ZNODE_CONFIG_BROKERS       "/config/brokers"
+#define ZNODE_USERS                "/config/users"
 #define ZNODE_CONFIG_CHANGES       "/config/changes"
 #define ZNODE_CONFIG_CHANGE_PREFIX "/config/changes/config_change_"
 #define ZNODE_CLUSTER_ID           "/cluster/id"

@@ -16,13 +16,13 @@ cli_lib = static_library('cli', files(
         'groups/group_reset.c',
         'groups/group_view.c',
         'kafka/cluster.c',
+        'kafka/command_config.c',
         'kafka/config_change.c',
         'kafka/elect_leaders.c',
         'kafka/json_file.c',
         'kafka/kafka_admin.c',
         'kafka/partition_choice.c',
         'kafka/placement.c',
-        'kafka/zk_admin.c',
         'kafka/zk_cluster.c',
         'reassign/cmd_decommission.c',
         'reassign/cmd_reassign.c',
@@ -47,6 +47,9 @@ cli_lib = static_library('cli', files(
         'roll/roll_run.c',
         'roll/roll_show.c',
         'roll/roll_watch.c',
+        'security/cmd_acls.c',
+        'security/cmd_users.c',
+        'security/security_ask.c',
         'topics/cmd_partitions.c',
         'topics/cmd_preferred_election.c',
         'topics/cmd_shutdown_broker.c',
@@ -59,7 +62,7 @@ cli_lib = static_library('cli', files(
         'topics/topics_list.c',
         'verbs.c',
     ), include_directories: inc,
-    dependencies: [sidecar_dep, client_dep, zk_dep, wire_dep, base_dep, json_dep, curl_dep])
+    dependencies: [sidecar_dep, client_dep, security_dep, zk_dep, wire_dep, base_dep, json_dep, curl_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: inc,
     dependencies: [sidecar_dep, zk_dep, wire_dep, base_dep, json_dep])
 

@@ -13,6 +13,8 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_topics,
         &cli_verb_partitions,
         &cli_verb_groups,
+        &cli_verb_users,
+        &cli_verb_acls,
         &cli_verb_reassign,
         &cli_verb_decommission,
         &cli_verb_state_changes,

@@ -259,7 +259,7 @@ static void open_api(struct fuzz_core *c)
                                          .max_groups = 9,
                                          .max_bytes = 1 << 20,
                                          .retention_check_interval_ms = INT32_MAX};
-        struct net_ops ops = {.on_request = api_on_request};
+        struct net_ops ops = {.on_request = api_on_request, .free_session = api_free_session};
 
         FUZZ_CHECK(controller_new(&co, NULL, &c->controller) == 0 && controller_start(c->controller) == 0);
         FUZZ_CHECK(loop_new("fuzz", &c->loop) == 0);
@@ -321,7 +321,10 @@ int fuzz_core_connect(struct fuzz_core *c)
         int fds[2];
 
         FUZZ_CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) == 0);
-        worker_adopt(c->server->workers[0], fds[1], "fuzz");
+        worker_adopt(c->server->workers[0], &(struct net_arrival){.fd = fds[1],
+                                                                  .listener = c->server->listeners,
+                                                                  .number = ++c->server->n_accepted,
+                                                                  .peer = "fuzz"});
         return fds[0];
 }
 

@@ -124,7 +124,10 @@ static void peer_connect(uint32_t i)
         buf_init(&f.peers[i].sent, 0);
         buf_init(&f.peers[i].got, 0);
         FUZZ_CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, fds) == 0);
-        worker_adopt(f.server->workers[0], fds[1], name);
+        struct net_arrival arrival = {.fd = fds[1], .listener = f.server->listeners};
+
+        (void)snprintf(arrival.peer, sizeof(arrival.peer), "%s", name);
+        worker_adopt(f.server->workers[0], &arrival);
         f.peers[i].fd = fds[0];
 }
 

@@ -18,6 +18,7 @@ fuzz_targets = {
     'net_frame': net_dep,
     'record_batch': wire_dep,
     'roll': cli_dep,
+    'security': security_dep,
     'settings': broker_dep,
     'wire_request': wire_dep,
     'wire_response': wire_dep,

@@ -13,6 +13,8 @@ extern const struct cli_verb cli_verb_unclean_election;
 extern const struct cli_verb cli_verb_topics;
 extern const struct cli_verb cli_verb_partitions;
 extern const struct cli_verb cli_verb_groups;
+extern const struct cli_verb cli_verb_users;
+extern const struct cli_verb cli_verb_acls;
 extern const struct cli_verb cli_verb_reassign;
 extern const struct cli_verb cli_verb_decommission;
 extern const struct cli_verb cli_verb_state_changes;

@@ -4,11 +4,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/kafka/command_config.h"
 #include "cli/kafka/zk_cluster.h"
 #include "wire/error.h"
+#include "zk/zk_auth.h"
 
 int cluster_open(struct cluster *c, const char *verb, const struct cluster_options *o)
 {
+        const char *digest_file = o->zookeeper ? getenv("STEPDOWN_ZOOKEEPER_DIGEST_FILE") : NULL;
+        struct reason why = {"out of memory"};
         int r;
 
         memset(c, 0, sizeof(*c));
@@ -19,6 +23,11 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         if (o->zookeeper && o->bootstrap) {
                 (void)fprintf(stderr, "stepdown %s: specify either --zookeeper or --bootstrap, not both\n",
                               verb);
+                return CLI_USAGE;
+        }
+        if (command_config_load(o->command_config, &why) < 0 ||
+            zk_auth_configure(digest_file, digest_file && *digest_file, &why) < 0) {
+                (void)fprintf(stderr, "stepdown %s: %s\n", verb, why.text);
                 return CLI_USAGE;
         }
         if (!o->zookeeper)
@@ -93,6 +102,7 @@ int cluster_fail(const struct cluster *c, int r)
                 return CLI_USAGE;
         case -ENOMEM:
         case -EPERM:
+        case -EKEYREJECTED:
         case -ENOENT:
         case -ESTALE:
         case -EEXIST:

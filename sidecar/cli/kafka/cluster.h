@@ -10,11 +10,11 @@
 
 #include "cli/common/cli.h"
 #include "cli/kafka/kafka_admin.h"
-#include "cli/kafka/zk_admin.h"
+#include "zk/zk_admin.h"
 #include "zk/znode.h"
 
 struct cluster_options {
-        const char *bootstrap, *zookeeper;
+        const char *bootstrap, *zookeeper, *command_config;
         int64_t timeout_ms;
         bool json;
 };
@@ -32,7 +32,13 @@ struct cluster_options {
          0,                                                                                                  \
          0},                                                                                                 \
                 CLUSTER_KAFKA_OPTIONS(type, m)
-/* The same without --zookeeper. */
+#define COMMAND_CONFIG_OPTION(offset)                                                                        \
+        {                                                                                                    \
+                "command-config", CLI_STRING, (offset), "FILE",                                              \
+                        "client.properties with TLS and SASL settings (default: $STEPDOWN_COMMAND_CONFIG)",  \
+                        0, 0                                                                                 \
+        }
+/* CLUSTER_OPTIONS without --zookeeper. */
 #define CLUSTER_KAFKA_OPTIONS(type, m)                                                                       \
         {"bootstrap",                                                                                        \
          CLI_STRING,                                                                                         \
@@ -41,13 +47,13 @@ struct cluster_options {
          "bootstrap brokers, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",               \
          0,                                                                                                  \
          0},                                                                                                 \
-                {"timeout",                                                                                  \
-                 CLI_DURATION_MS,                                                                            \
-                 offsetof(type, m.timeout_ms),                                                               \
-                 "TIME",                                                                                     \
-                 "request timeout (default 30s)",                                                            \
-                 0,                                                                                          \
-                 0},                                                                                         \
+                COMMAND_CONFIG_OPTION(offsetof(type, m.command_config)), {"timeout",                         \
+                                                                          CLI_DURATION_MS,                   \
+                                                                          offsetof(type, m.timeout_ms),      \
+                                                                          "TIME",                            \
+                                                                          "request timeout (default 30s)",   \
+                                                                          0,                                 \
+                                                                          0},                                \
         {                                                                                                    \
                 "json", CLI_FLAG, offsetof(type, m.json), NULL, "print one JSON document", 0, 0              \
         }

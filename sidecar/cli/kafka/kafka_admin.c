@@ -68,6 +68,14 @@ static const char *why_not(const char *host, uint16_t port, int r)
 {
         struct addrinfo *literal = NULL;
 
+        if (r == -EKEYREJECTED)
+                return kclient_login_error();
+        if (r == -ECONNRESET)
+                return "the broker closed the connection; if it requires TLS, a client certificate or SASL, "
+                       "set them with --command-config";
+        if (r == -EBADMSG)
+                return "the response is not Kafka's protocol; if the listener uses TLS, set "
+                       "security.protocol with --command-config";
         if (r != -EHOSTUNREACH)
                 return strerror(-r);
         if (resolve_literal(host, port, &literal) < 0)
@@ -101,9 +109,13 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
                 format_host_port(host, port, at);
                 (void)snprintf(tried, sizeof(tried), "%.200s: %s", at, why_not(host, port, last));
         }
-        (void)snprintf(k->error, sizeof(k->error), "no broker at %.100s responded (last: %.300s)%s",
-                       k->bootstrap, tried[0] ? tried : "the list is empty",
-                       k->guessed ? "; specify a broker with --bootstrap or $STEPDOWN_BOOTSTRAP" : "");
+        if (last == -EKEYREJECTED)
+                (void)snprintf(k->error, sizeof(k->error), "cannot log in to %s", tried);
+        else
+                (void)snprintf(k->error, sizeof(k->error), "no broker at %.100s responded (last: %.300s)%s",
+                               k->bootstrap, tried[0] ? tried : "the list is empty",
+                               k->guessed ? "; specify a broker with --bootstrap or $STEPDOWN_BOOTSTRAP"
+                                          : "");
         return last;
 }
 

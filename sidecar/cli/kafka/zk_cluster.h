@@ -3,7 +3,7 @@
  * sentence is in @error when it is not in zk_admin_error(). */
 #pragma once
 
-#include "cli/kafka/zk_admin.h"
+#include "zk/zk_admin.h"
 #include "wire/metadata.h"
 #include "zk/znode.h"
 

@@ -26,6 +26,7 @@ static const struct cli_option options[] = {
         {"stop-command", CLI_STRING, AT(stop_command), "COMMAND",
          "shell command that stops the brokers once they have no replicas (default: leave them running)", 0,
          0},
+        COMMAND_CONFIG_OPTION(AT(where.command_config)),
         {"bootstrap", CLI_STRING, AT(where.bootstrap), "HOST:PORT,…",
          "brokers to connect to (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)", 0, 0},
         {"timeout", CLI_DURATION_MS, AT(where.timeout_ms), "TIME",

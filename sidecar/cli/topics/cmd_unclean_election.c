@@ -20,6 +20,7 @@ static const struct cli_option options[] = {
         {"topic", CLI_STRING, AT(topic), "TOPIC", "the offline partitions of one topic", 0, 0},
         {"partition", CLI_INT32, AT(partition), "P", "with --topic: only this partition", 0, INT32_MAX},
         {"all", CLI_FLAG, AT(all), NULL, "all offline partitions", 0, 0},
+        COMMAND_CONFIG_OPTION(AT(where.command_config)),
         {"bootstrap", CLI_STRING, AT(where.bootstrap), "HOST:PORT,…",
          "bootstrap brokers (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)", 0, 0},
         {"timeout", CLI_DURATION_MS, AT(where.timeout_ms), "TIME", "request timeout (default 30s)", 0, 0},

@@ -110,6 +110,7 @@ void __wrap_net_request_charge(struct net_request *r, size_t bytes)
 /* --- fixture --- */
 
 struct fixture {
+        void *session;
         struct loop *loop;
         struct api *api;
         int beats;
@@ -141,6 +142,7 @@ static void set_up(struct fixture *f)
 
 static void tear_down(struct fixture *f)
 {
+        api_free_session(f->session);
         f->api = api_free(f->api);
         f->loop = loop_free(f->loop);
         buf_done(&answers.reply);
@@ -186,6 +188,7 @@ static void send_request(struct fixture *f, const int32_t *partitions, int32_t n
         buf_init(&net->frame, 0);
         assert_int_equal(buf_append(&net->frame, frame.data + 4, frame.len - 4), 0); /* without the length */
         net->peer = "test";
+        net->session = &f->session;
         net->connection = f->connection;
         buf_done(&frame);
         arena_done(&a);

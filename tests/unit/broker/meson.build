@@ -2,6 +2,7 @@ foreach name, wrapped : {
     'blocking': [],
     'config': [],
     'controller_link': [],
+    'security': [],
     'session_core': [],
     'settings': [],
     'topic_configs': ['zk_get', 'zk_children', 'zk_delay'],

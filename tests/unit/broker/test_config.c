@@ -65,8 +65,8 @@ static void addresses_of_listeners_are_parsed(void **state)
                                           "PLAINTEXT://h:65536",
                                           "PLAINTEXT://h:-1",
                                           "PLAINTEXT://::1:9092",
-                                          "SSL://h:1",
-                                          "plaintext://h:1",
+                                          "://h:1",
+                                          "A B://h:1",
                                           "PLAINTEXT://:"};
         struct listener l;
 
@@ -159,9 +159,21 @@ static void what_is_wrong_with_a_listener_is_said(void **state)
 
         (void)state;
         LOAD(&l, "listeners=SASL_SSL://h:1");
-        assert_refused(&l, "PLAINTEXT is the only supported security protocol");
+        assert_refused(&l, "set sasl.enabled.mechanisms");
         LOAD(&l, "listeners=PLAINTEXT://h:1,PLAINTEXT://i:2");
-        assert_refused(&l, "more than one listener");
+        assert_refused(&l, "a different name");
+        LOAD(&l, "listeners=INSIDE://h:1");
+        assert_refused(&l, "add INSIDE:PROTOCOL");
+        LOAD(&l, "listeners=A://h:1,B://h:2", "listener.security.protocol.map=a:PLAINTEXT, b:ssl");
+        assert_refused(&l, "set inter.broker.listener.name");
+        LOAD(&l, "listener.name.other.ssl.client.auth=required");
+        assert_refused(&l, "a name from listeners");
+        LOAD(&l, "listener.name.plaintext.ssl.client.aut=required");
+        assert_refused(&l, "unknown key");
+        LOAD(&l, "ssl.key.password=x");
+        assert_refused(&l, "process arguments");
+        LOAD(&l, "super.users=User:a,User:b");
+        assert_refused(&l, "semicolons");
         LOAD(&l, "listeners=h:1");
         assert_refused(&l, "is not of the form PLAINTEXT://host:port");
 }

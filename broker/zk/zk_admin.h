@@ -1,5 +1,5 @@
-/* ZooKeeper for a command line: one session, blocking calls, every wait bounded, a sentence for every
- * failure.
+/* ZooKeeper for a thread that may block: one session, blocking calls, every wait bounded, a sentence for
+ * every failure.
  *
  * Wraps zk/ with a loop that runs only inside these calls. Paths are those of zk/znode.h, relative to the
  * chroot; a chroot that does not exist is not created (a typing error must not leave a znode behind). After a
@@ -19,6 +19,8 @@ struct zk_admin;
  * not of that form; -EHOSTUNREACH. @error has the sentence. */
 int zk_admin_open(const char *connect, int64_t timeout_ms, struct zk_admin **ret,
                   char error[ZK_ADMIN_TEXT_SIZE]) must_check;
+/* Borrows a session instead. While it is disconnected, calls fail immediately with -ENOTCONN. */
+int zk_admin_attach(struct zk *session, struct zk_admin **ret) must_check;
 struct zk_admin *zk_admin_close(struct zk_admin *z); /* accepts NULL, returns NULL */
 DEFINE_FREEP(struct zk_admin, zk_admin_close)
 const char *zk_admin_error(const struct zk_admin *z);
@@ -28,6 +30,7 @@ struct zk_value {
         const char *data; /* NUL-terminated, never NULL when r is 0 */
         size_t len;
         int32_t version;
+        int64_t created_ms;
 };
 /* Read many nodes, pipelined. Values live in @a. 0 when each was read or does not exist, else the first other
  * error. */
@@ -39,5 +42,6 @@ int zk_admin_children(struct zk_admin *z, const char *path, struct arena *a, cha
         must_check;
 /* Creates missing parents. -EEXIST without a sentence. */
 int zk_admin_create(struct zk_admin *z, const char *path, const char *data) must_check;
+int zk_admin_create_parents(struct zk_admin *z, const char *path) must_check;
 int zk_admin_set(struct zk_admin *z, const char *path, const char *data, int32_t version) must_check;
 int zk_admin_multi(struct zk_admin *z, const struct zk_op *ops, size_t n) must_check;

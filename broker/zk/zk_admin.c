@@ -1,4 +1,4 @@
-#include "cli/kafka/zk_admin.h"
+#include "zk/zk_admin.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -17,7 +17,7 @@ struct zk_admin {
         struct loop *loop;
         char *servers, *chroot; /* what stands before and after the first '/' */
         int64_t timeout_ms;
-        bool connected, timed_out;
+        bool connected, timed_out, attached;
         char error[ZK_ADMIN_TEXT_SIZE];
 };
 
@@ -128,11 +128,29 @@ int zk_admin_open(const char *connect, int64_t timeout_ms, struct zk_admin **ret
         return r;
 }
 
+int zk_admin_attach(struct zk *session, struct zk_admin **ret)
+{
+        cleanup_with(zk_admin_closep) struct zk_admin *z = malloc(sizeof(*z));
+        int r;
+
+        if (!z)
+                return -ENOMEM;
+        *z = (struct zk_admin){.zk = session,
+                               .attached = true,
+                               .servers = strdup("zookeeper.connect"),
+                               .chroot = strdup("")};
+        r = z->servers && z->chroot ? loop_new("zk-admin", &z->loop) : -ENOMEM;
+        if (r == 0)
+                *ret = TAKE_PTR(z);
+        return r;
+}
+
 struct zk_admin *zk_admin_close(struct zk_admin *z)
 {
         if (!z)
                 return NULL;
-        z->zk = zk_free(z->zk);
+        if (!z->attached)
+                z->zk = zk_free(z->zk);
         z->loop = loop_free(z->loop);
         free(z->servers);
         free(z->chroot);
@@ -178,6 +196,8 @@ static int full_path(const struct zk_admin *z, const char *path, char out[PATH_S
 {
         int n = snprintf(out, PATH_SIZE, "%s%s", z->chroot, path);
 
+        if (z->attached && !zk_is_connected(z->zk))
+                return -ENOTCONN;
         return n > 0 && n < PATH_SIZE ? 0 : -EINVAL;
 }
 
@@ -222,6 +242,7 @@ static void on_read(const struct zk_result *res, void *userdata)
                 v->data = copy;
                 v->len = res->data_len;
                 v->version = res->stat.version;
+                v->created_ms = res->stat.ctime_ms;
                 if (!copy)
                         v->r = -ENOMEM;
         }
@@ -314,7 +335,7 @@ static int create_once(struct zk_admin *z, const char *path, const char *data)
 }
 
 /* Everything between the chroot and the last component. */
-static int create_parents(struct zk_admin *z, const char *path)
+int zk_admin_create_parents(struct zk_admin *z, const char *path)
 {
         char parent[PATH_SIZE];
         int r = 0;
@@ -332,7 +353,7 @@ int zk_admin_create(struct zk_admin *z, const char *path, const char *data)
 
         r = create_once(z, path, data);
         if (r == -ENOENT) {
-                r = create_parents(z, path);
+                r = zk_admin_create_parents(z, path);
                 if (r == 0)
                         r = create_once(z, path, data);
         }

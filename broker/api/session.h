@@ -1,0 +1,30 @@
+/* Who is on a connection. The identity never changes once it is set, so any thread that holds a request may
+ * read it; the SASL state belongs to the connection's loop. */
+#pragma once
+
+#include "api/request.h"
+#include "auth/sasl.h"
+
+enum session_state { SESSION_NEW, SESSION_EXCHANGING, SESSION_EXCHANGING_RAW, SESSION_AUTHENTICATED };
+
+struct api_session {
+        struct acl_identity identity;
+        bool unrestricted; /* a super user, or there is no authorizer */
+        _Atomic uint64_t
+                fetch_grant; /* the ACL version, and the fetch session that was authorized under it */
+        enum session_state state;
+        enum sasl_mechanism mechanism;
+        struct sasl_users users;
+        struct sasl_exchange *exchange;
+        int64_t expires_ms; /* 0: never */
+};
+
+/* Creates the session if needed. false: the frame is no Kafka request, or cannot be served, and is dealt
+ * with. */
+bool session_begin(struct api *a, struct net_request *net);
+/* Why the connection may not send this API now; NULL if it may. */
+const char *session_objection(const struct net_request *net, int16_t key);
+void session_metrics_register(void);
+
+void api_handle_sasl_handshake(struct api_request *r);
+void api_handle_sasl_authenticate(struct api_request *r);

@@ -1,0 +1,142 @@
+#include "auth/security_settings.h"
+
+#include <ctype.h>
+
+const char *const security_protocol_names[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL", NULL};
+const char *const sasl_mechanism_names[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", NULL};
+
+int find_name(const char *const *names, struct wire_str name)
+{
+        for (int i = 0; name.len > 0 && names[i]; i++)
+                if (strlen(names[i]) == (size_t)name.len &&
+                    strncasecmp(names[i], name.data, (size_t)name.len) == 0)
+                        return i;
+        return -1;
+}
+
+bool list_next_item(const char **list, char separator, struct wire_str *ret)
+{
+        while (**list == separator || isspace((unsigned char)**list))
+                (*list)++;
+        ret->data = *list;
+        *list = strchrnul(*list, separator);
+        ret->len = (int32_t)(*list - ret->data);
+        while (ret->len > 0 && isspace((unsigned char)ret->data[ret->len - 1]))
+                ret->len--;
+        return ret->len > 0;
+}
+
+bool list_has(const char *list, char separator, const char *item)
+{
+        for (struct wire_str s; list_next_item(&list, separator, &s);)
+                if (wire_str_equal(s, item))
+                        return true;
+        return false;
+}
+
+char **security_setting(struct security_settings *s, const char *key, bool client)
+{
+        const struct {
+                const char *key;
+                char **member;
+                bool applies;
+        } rows[] = {
+                {"ssl.keystore.type", &s->keystore_type, true},
+                {"ssl.keystore.location", &s->tls.keystore_location, true},
+                {"ssl.keystore.password", &s->tls.keystore_password, true},
+                {"ssl.keystore.certificate.chain", &s->tls.certificate_pem, true},
+                {"ssl.keystore.key", &s->tls.key_pem, true},
+                {"ssl.certificate.location", &s->tls.certificate_location, true},
+                {"ssl.key.location", &s->tls.key_location, true},
+                {"ssl.key.password", &s->tls.key_password, true},
+                {"ssl.truststore.type", &s->truststore_type, true},
+                {"ssl.truststore.location", &s->tls.truststore_location, true},
+                {"ssl.truststore.password", &s->tls.truststore_password, true},
+                {"ssl.truststore.certificates", &s->tls.truststore_pem, true},
+                {"ssl.endpoint.identification.algorithm", &s->tls.endpoint_identification, true},
+                {"sasl.jaas.config", &s->jaas, true},
+                {"ssl.client.auth", &s->tls.client_auth, !client},
+                {"sasl.enabled.mechanisms", &s->enabled_mechanisms, !client},
+                {"connections.max.reauth.ms", &s->max_reauth_ms, !client},
+                {"plain.sasl.jaas.config", &s->mechanism_jaas[SASL_PLAIN], !client},
+                {"scram-sha-256.sasl.jaas.config", &s->mechanism_jaas[SASL_SCRAM_SHA_256], !client},
+                {"scram-sha-512.sasl.jaas.config", &s->mechanism_jaas[SASL_SCRAM_SHA_512], !client},
+                {"security.protocol", &s->protocol, client},
+                {"sasl.mechanism", &s->mechanism, client},
+                /* librdkafka's names */
+                {"sasl.mechanisms", &s->mechanism, client},
+                {"sasl.username", &s->username, client},
+                {"sasl.password", &s->password, client},
+                {"ssl.ca.location", &s->tls.truststore_location, client},
+        };
+
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+                if (rows[i].applies && strcasecmp(rows[i].key, key) == 0)
+                        return rows[i].member;
+        return NULL;
+}
+
+const char *security_jaas(const struct security_settings *s, enum sasl_mechanism m)
+{
+        return is_set(s->mechanism_jaas[m]) ? s->mechanism_jaas[m] : s->jaas;
+}
+
+int security_settings_check(const struct security_settings *s, struct reason *why)
+{
+        /* Java reads PKCS#12 files under the type JKS, and keytool has written them by default since Java 9.
+         */
+        static const char *const types[] = {"PEM", "PKCS12", "JKS", NULL};
+        char value[JAAS_WORD_SIZE];
+
+        if ((is_set(s->keystore_type) && find_name(types, wire_str(s->keystore_type)) < 0) ||
+            (is_set(s->truststore_type) && find_name(types, wire_str(s->truststore_type)) < 0))
+                return reason_set(why, "ssl.keystore.type and ssl.truststore.type must be PEM or PKCS12");
+        for (enum sasl_mechanism m = 0; m < N_SASL_MECHANISMS; m++)
+                if (jaas_option(security_jaas(s, m), "", "username", value) < 0)
+                        return reason_set(why, "sasl.jaas.config is malformed; write: LoginModule required "
+                                               "username=\"NAME\" password=\"SECRET\";");
+        return 0;
+}
+
+/* Reads a bare or quoted word and the white space around it. */
+static bool read_word(const char **text, char out[JAAS_WORD_SIZE])
+{
+        const char *at = *text + strspn(*text, " \t\r\n");
+        char quote = *at == '"' || *at == '\'' ? *at++ : '\0';
+        size_t n = 0;
+
+        for (; *at && (quote ? *at != quote : !strchr(" \t\r\n=;", *at)); at++) {
+                if (n + 1 == JAAS_WORD_SIZE)
+                        return false;
+                at += quote && at[0] == '\\' && at[1];
+                out[n++] = *at;
+        }
+        out[n] = '\0';
+        if (quote ? *at++ != quote : n == 0)
+                return false;
+        *text = at + strspn(at, " \t\r\n");
+        return true;
+}
+
+int jaas_option(const char *jaas, const char *prefix, const char *name, char value[JAAS_WORD_SIZE])
+{
+        char key[JAAS_WORD_SIZE], other[JAAS_WORD_SIZE];
+        bool found = false;
+
+        if (!is_set(jaas))
+                return 0;
+        if (!read_word(&jaas, key) || !read_word(&jaas, other)) /* the login module and its flag */
+                return -EINVAL;
+        while (*jaas && *jaas != ';') {
+                bool matches;
+
+                if (!read_word(&jaas, key) || *jaas++ != '=')
+                        return -EINVAL;
+                matches =
+                        strncmp(key, prefix, strlen(prefix)) == 0 && strcmp(key + strlen(prefix), name) == 0;
+                if (!read_word(&jaas, matches ? value : other))
+                        return -EINVAL;
+                found |= matches;
+        }
+        return jaas[strspn(jaas, "; \t\r\n")] ? -EINVAL : found;
+}

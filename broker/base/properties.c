@@ -1,0 +1,77 @@
+#include "base/properties.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#define BLANKS          " \t\f"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+/* JSON has the same escapes. A surrogate pair takes two. */
+static int unescape_unicode(char **from, char **to)
+{
+        for (int len = 6; len <= 12 && strnlen(*from, 12) >= (size_t)len; len += 6) {
+                char quoted[16];
+                json_auto_t *j =
+                        json_loadb(quoted, (size_t)snprintf(quoted, sizeof(quoted), "\"%.*s\"", len, *from),
+                                   JSON_DECODE_ANY, NULL);
+
+                if (!j)
+                        continue;
+                *to = mempcpy(*to, json_string_value(j), json_string_length(j));
+                *from += len;
+                return 0;
+        }
+        return -EINVAL;
+}
+
+/* Unescapes up to one of @stops, terminates the word, and returns the stop after moving past it. */
+static int read_until(char **text, const char *stops)
+{
+        static const char letters[] = "tnrf", controls[] = "\t\n\r\f";
+        char *from = *text, *to = *text, stop;
+
+        while (!strchr(stops, *from)) {
+                if (*from != '\\' || from[1] == '\0') {
+                        *to++ = *from++;
+                } else if (from[1] == '\r' || from[1] == '\n') {
+                        from += 2 + (from[1] == '\r' && from[2] == '\n');
+                        from += strspn(from, BLANKS);
+                } else if (from[1] != 'u') {
+                        *to++ = strchr(letters, from[1]) ? controls[strchr(letters, from[1]) - letters]
+                                                         : from[1];
+                        from += 2;
+                } else if (unescape_unicode(&from, &to) < 0) {
+                        return -EINVAL;
+                }
+        }
+        stop = *from;
+        while (to > *text && strchr(BLANKS, to[-1]))
+                to--;
+        *to = '\0';
+        *text = from + (stop != '\0');
+        return stop;
+}
+
+int properties_next(char **text, char **ret_key, char **ret_value)
+{
+        int stop;
+
+        *text += strncmp(*text, BYTE_ORDER_MARK, 3) == 0 ? 3 : 0;
+        for (*text += strspn(*text, BLANKS "\r\n"); **text == '#' || **text == '!';
+             *text += strspn(*text, BLANKS "\r\n"))
+                *text += strcspn(*text, "\r\n");
+        if (**text == '\0')
+                return 0;
+        *ret_key = *text;
+        stop = read_until(text, BLANKS "=:\r\n");
+        *ret_value = strchr(*ret_key, '\0');
+        if (stop <= 0 || stop == '\r' || stop == '\n')
+                return stop < 0 ? stop : 1;
+        *text += strspn(*text, BLANKS);
+        if (stop != '=' && stop != ':' && (**text == '=' || **text == ':'))
+                *text += 1 + strspn(*text + 1, BLANKS);
+        *ret_value = *text;
+        return read_until(text, "\r\n") < 0 ? -EINVAL : 1;
+}

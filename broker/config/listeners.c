@@ -1,0 +1,228 @@
+#include "config/listeners.h"
+
+#include <ctype.h>
+
+#include "base/parse.h"
+#include "config/config.h"
+
+#define ENTRY_SIZE      400
+#define OVERRIDE_PREFIX "listener.name."
+
+int listener_parse_address(const char *s, struct listener *ret)
+{
+        int64_t port;
+
+        if (s[0] != ':')
+                return parse_host_port(s, ret->host, &ret->port);
+        if (parse_int64(s + 1, 0, UINT16_MAX, &port) < 0)
+                return -EINVAL;
+        *ret = (struct listener){.port = (uint16_t)port};
+        return 0;
+}
+
+static size_t name_length(const char *s)
+{
+        size_t n = 0;
+
+        while (isalnum((unsigned char)s[n]) || s[n] == '_' || s[n] == '-')
+                n++;
+        return n < sizeof(((struct named_listener *)0)->name) ? n : 0;
+}
+
+int listener_parse(const char *s, struct listener *ret)
+{
+        size_t n = name_length(s);
+
+        return n > 0 && strncmp(s + n, "://", 3) == 0 ? listener_parse_address(s + n + 3, ret) : -EINVAL;
+}
+
+/* The listener whose name @text starts with, if @next follows it. */
+static struct named_listener *find(struct listeners *all, const char *text, char next)
+{
+        size_t n = name_length(text);
+
+        for (size_t i = 0; text[n] == next && i < all->n; i++)
+                if (strlen(all->items[i].name) == n && strncasecmp(all->items[i].name, text, n) == 0)
+                        return &all->items[i];
+        return NULL;
+}
+
+static bool next_entry(const char **list, char out[ENTRY_SIZE])
+{
+        struct wire_str entry;
+
+        if (!list_next_item(list, ',', &entry))
+                return false;
+        (void)snprintf(out, ENTRY_SIZE, "%.*s", entry.len, entry.data);
+        return true;
+}
+
+static int find_protocol(const char *map, const char *name)
+{
+        char entry[ENTRY_SIZE];
+
+        while (next_entry(&map, entry)) {
+                size_t n = name_length(entry);
+
+                if (n == strlen(name) && strncasecmp(entry, name, n) == 0)
+                        return find_name(security_protocol_names,
+                                         wire_str(entry + n + strspn(entry + n, ": ")));
+        }
+        return find_name(security_protocol_names, wire_str(name));
+}
+
+static int read_bound(const struct broker_config *c, struct listeners *all, struct reason *why)
+{
+        char entry[ENTRY_SIZE];
+
+        for (const char *list = c->listeners; next_entry(&list, entry);) {
+                struct named_listener l = {.settings = c->security};
+                int protocol;
+
+                if (listener_parse(entry, &l.bound) < 0)
+                        return reason_set(why, "listeners: '%s' is not of the form PLAINTEXT://host:port",
+                                          entry);
+                if (find(all, entry, ':') || all->n == LISTENERS_MAX)
+                        return reason_set(
+                                why,
+                                "listeners: '%s': specify at most %d listeners, each with a different name",
+                                entry, LISTENERS_MAX);
+                for (size_t i = 0; i < name_length(entry); i++)
+                        l.name[i] = (char)toupper((unsigned char)entry[i]);
+                protocol = find_protocol(c->listener_protocol_map, l.name);
+                if (protocol < 0)
+                        return reason_set(why,
+                                          "listener.security.protocol.map: add %s:PROTOCOL, with PLAINTEXT, "
+                                          "SSL, SASL_PLAINTEXT or SASL_SSL",
+                                          l.name);
+                l.protocol = (enum security_protocol)protocol;
+                l.advertised = l.bound;
+                all->items[all->n++] = l;
+        }
+        return all->n > 0 ? 0 : reason_set(why, "listeners is empty; specify PLAINTEXT://host:port");
+}
+
+static int read_advertised(const struct broker_config *c, struct listeners *all, struct reason *why)
+{
+        char entry[ENTRY_SIZE];
+
+        for (const char *list = c->advertised_listeners; next_entry(&list, entry);) {
+                struct named_listener *l = find(all, entry, ':');
+                struct listener address;
+
+                if (listener_parse(entry, &address) < 0)
+                        return reason_set(
+                                why, "advertised.listeners: '%s' is not of the form PLAINTEXT://host:port",
+                                entry);
+                if (!l)
+                        return reason_set(why, "advertised.listeners: '%s' must use a name from listeners",
+                                          entry);
+                if (listener_is_wildcard(&address))
+                        return reason_set(
+                                why, "advertised.listeners: '%s' is not a routable address; specify a host",
+                                entry);
+                l->advertised = address;
+        }
+        for (const struct named_listener *l = all->items; l < all->items + all->n; l++)
+                if (listener_is_wildcard(&l->advertised))
+                        return reason_set(why,
+                                          "listeners: '%s' listens on every address; set "
+                                          "advertised.listeners to the address that clients and brokers "
+                                          "should use, such as %s://this-host.example:%u",
+                                          c->listeners, l->name, l->bound.port);
+        return 0;
+}
+
+static int read_inter_broker(const struct broker_config *c, struct listeners *all, struct reason *why)
+{
+        const char *name =
+                is_set(c->inter_broker_listener) ? c->inter_broker_listener : c->inter_broker_protocol;
+        struct named_listener *l = is_set(name)  ? find(all, name, '\0')
+                                   : all->n == 1 ? all->items
+                                                 : find(all, "PLAINTEXT", '\0');
+        char entry[ENTRY_SIZE];
+
+        if (is_set(c->inter_broker_listener) && is_set(c->inter_broker_protocol))
+                return reason_set(why,
+                                  "set either inter.broker.listener.name or security.inter.broker.protocol");
+        if (!l)
+                return reason_set(why, "set inter.broker.listener.name to a name from listeners, such as %s",
+                                  all->items->name);
+        all->inter_broker = (size_t)(l - all->items);
+        l->accepts_brokers = true;
+        for (const char *list = c->inter_broker_accepted; next_entry(&list, entry);) {
+                l = find(all, entry, '\0');
+                if (!l)
+                        return reason_set(
+                                why,
+                                "inter.broker.accepted.listener.names: '%s' is not a name from listeners",
+                                entry);
+                l->accepts_brokers = true;
+        }
+        return 0;
+}
+
+static int read_overrides(const struct buf *pairs, struct listeners *all, struct reason *why)
+{
+        for (size_t at = 0; at < pairs->len;) {
+                char *key = (char *)pairs->data + at, *value = key + strlen(key) + 1, **member;
+                struct named_listener *l = find(all, key + strlen(OVERRIDE_PREFIX), '.');
+
+                if (!l)
+                        return reason_set(
+                                why, "%s: write " OVERRIDE_PREFIX "NAME.KEY with a name from listeners", key);
+                member = security_setting(&l->settings, key + strlen(OVERRIDE_PREFIX) + strlen(l->name) + 1,
+                                          false);
+                if (!member)
+                        return reason_set(why,
+                                          "unknown key '%s'; the man page lists what a listener can override",
+                                          key);
+                *member = value;
+                at += strlen(key) + strlen(value) + 2;
+        }
+        return 0;
+}
+
+static int read_sasl(struct named_listener *l, struct reason *why)
+{
+        char entry[ENTRY_SIZE];
+
+        for (const char *list = l->settings.enabled_mechanisms; next_entry(&list, entry);) {
+                int m = find_name(sasl_mechanism_names, wire_str(entry));
+
+                if (m < 0)
+                        return reason_set(why,
+                                          "sasl.enabled.mechanisms: '%s' is not supported; use PLAIN, "
+                                          "SCRAM-SHA-256 or SCRAM-SHA-512",
+                                          entry);
+                if (m == SASL_PLAIN && !strstr(security_jaas(&l->settings, SASL_PLAIN), "user_"))
+                        return reason_set(why,
+                                          "listener %s enables PLAIN but has no users; add "
+                                          "user_NAME=\"PASSWORD\" to its sasl.jaas.config",
+                                          l->name);
+                l->mechanisms |= 1U << m;
+        }
+        if (l->mechanisms == 0)
+                return reason_set(
+                        why,
+                        "listener %s uses SASL; set sasl.enabled.mechanisms, for example to SCRAM-SHA-512",
+                        l->name);
+        if (parse_duration_ms(l->settings.max_reauth_ms, 1, &l->max_reauth_ms) < 0 ||
+            l->max_reauth_ms > INT32_MAX)
+                return reason_set(
+                        why, "connections.max.reauth.ms must be a duration of at most 24 days, such as 1h");
+        return 0;
+}
+
+int listeners_resolve(const struct broker_config *c, struct listeners *ret, struct reason *why)
+{
+        *ret = (struct listeners){0};
+        if (read_bound(c, ret, why) < 0 || read_advertised(c, ret, why) < 0 ||
+            read_inter_broker(c, ret, why) < 0 || read_overrides(&c->listener_overrides, ret, why) < 0)
+                return -EINVAL;
+        for (struct named_listener *l = ret->items; l < ret->items + ret->n; l++)
+                if (security_settings_check(&l->settings, why) < 0 ||
+                    (PROTOCOL_HAS_SASL(l->protocol) && read_sasl(l, why) < 0))
+                        return -EINVAL;
+        return 0;
+}

@@ -1,0 +1,173 @@
+#include "security/acl_znodes.h"
+
+#include "auth/security_settings.h"
+#include "base/clock.h"
+#include "base/slog.h"
+#include "security/records.h"
+
+#define NOTIFICATION_LIFETIME_MS 900000 /* Kafka brokers must have read them by then */
+
+static size_t parent_path(const struct acl *a, char out[RECORD_PATH_SIZE])
+{
+        return (size_t)snprintf(out, RECORD_PATH_SIZE, "/kafka-acl%s/%s",
+                                a->resource_pattern_type == ACL_PREFIXED ? "-extended/prefixed" : "",
+                                acl_resource_names[a->resource_type]);
+}
+
+static struct wire_str keep(struct arena *a, const char *s)
+{
+        return wire_str(arena_strndup(a, s, strlen(s)));
+}
+
+int acls_decode(const struct acl *resource, const char *text, size_t len, struct arena *a,
+                struct acl_list *ret)
+{
+        json_auto_t *root = len > 0 ? json_loadb(text, len, 0, NULL) : NULL;
+        json_t *entries = json_object_get(root, "acls");
+
+        ret->n = json_array_size(entries);
+        ret->items = arena_alloc(a, ret->n + 1, sizeof(*ret->items));
+        if (!ret->items)
+                return -ENOMEM;
+        for (size_t i = 0; i < ret->n; i++) {
+                const char *principal, *host, *operation, *permission;
+                struct acl *acl = &ret->items[i];
+
+                if (json_unpack(json_array_get(entries, i), "{s:s, s:s, s:s, s:s}", "principal", &principal,
+                                "host", &host, "operation", &operation, "permissionType", &permission) < 0)
+                        return -EBADMSG;
+                *acl = *resource;
+                acl->principal = keep(a, principal);
+                acl->host = keep(a, host);
+                acl->operation = (int8_t)find_name(acl_operation_names, wire_str(operation));
+                acl->permission_type = (int8_t)find_name(acl_permission_names, wire_str(permission));
+                if (!acl->principal.data || !acl->host.data)
+                        return -ENOMEM;
+                if (acl->operation <= ACL_ANY || acl->permission_type <= ACL_ANY)
+                        return -EBADMSG;
+        }
+        return len == 0 || json_is_array(entries) ? 0 : -EBADMSG;
+}
+
+/* A malformed znode may have held a denial, so it denies everything. */
+static int load_resource(struct acl resource, const struct zk_value *v, struct acl_set *set)
+{
+        struct acl_list *list = arena_alloc(&set->arena, 1, sizeof(*list));
+        int r = list && resource.resource_name.data
+                        ? acls_decode(&resource, v->data, v->len, &set->arena, list)
+                        : -ENOMEM;
+
+        if (r == -EBADMSG) {
+                slog_error("acl-malformed",
+                           "an ACL znode is malformed; only super users can use the resource until it is "
+                           "repaired",
+                           SL_STR("resource_type", acl_resource_names[resource.resource_type]),
+                           SL_STR("resource", resource.resource_name.data));
+                resource.principal = wire_str("User:*");
+                resource.host = wire_str("*");
+                resource.operation = ACL_ALL;
+                resource.permission_type = ACL_DENY;
+                list->items[0] = resource;
+                list->n = 1;
+                r = 0;
+        }
+        return r == 0 && list->n > 0 ? acl_set_add(set, list) : r;
+}
+
+int acls_load(struct zk_admin *z, struct acl_set *ret)
+{
+        int r = 0;
+
+        for (int i = 2 * ACL_TOPIC; r == 0 && i < 2 * N_ACL_RESOURCES; i++) {
+                struct acl resource = {.resource_type = (int8_t)(i / 2),
+                                       .resource_pattern_type = (int8_t)(ACL_LITERAL + i % 2)};
+                cleanup_with(arena_donep) struct arena a = {0};
+                char parent[RECORD_PATH_SIZE];
+                struct records all;
+
+                parent_path(&resource, parent);
+                r = records_read(z, parent, &a, &all);
+                for (size_t k = 0; r == 0 && k < all.n; k++) {
+                        resource.resource_name = keep(&ret->arena, all.names[k]);
+                        r = load_resource(resource, &all.values[k], ret);
+                }
+        }
+        return r;
+}
+
+static int append_entry(json_t *entries, const struct acl *a)
+{
+        json_t *entry = json_pack("{s:s#, s:s, s:s, s:s#}", "principal", a->principal.data, a->principal.len,
+                                  "permissionType", acl_permission_names[a->permission_type], "operation",
+                                  acl_operation_names[a->operation], "host", a->host.data, a->host.len);
+
+        return json_array_append_new(entries, entry) < 0 ? -EILSEQ : 0;
+}
+
+struct wanted {
+        const struct acl *acl;
+        bool present;
+};
+
+static int edit(const struct zk_value *old, const void *userdata, json_t **ret)
+{
+        cleanup_with(arena_donep) struct arena a = {0};
+        json_auto_t *entries = json_array();
+        const struct wanted *w = userdata;
+        struct acl_list list;
+        int r = acls_decode(w->acl, old->data, old->len, &a, &list);
+
+        for (size_t i = 0; r == 0 && i < list.n; i++)
+                if (!acl_matches(w->acl, &list.items[i]))
+                        r = append_entry(entries, &list.items[i]);
+        if (r == 0 && w->present)
+                r = append_entry(entries, w->acl);
+        if (r < 0 || json_array_size(entries) == 0)
+                return r;
+        *ret = json_pack("{s:i, s:O}", "version", 1, "acls", entries);
+        return *ret ? 0 : -ENOMEM;
+}
+
+int acls_change(struct zk_admin *z, const struct acl *acl, bool present)
+{
+        const char *type = acl_resource_names[acl->resource_type];
+        struct wire_str name = acl->resource_name;
+        json_auto_t *event = json_pack("{s:i, s:s, s:s#, s:s}", "version", 1, "resourceType", type, "name",
+                                       name.data, name.len, "patternType", "PREFIXED");
+        cleanup_with(freep) char *extended = json_dumps(event, JSON_COMPACT);
+        char path[RECORD_PATH_SIZE], literal[RECORD_PATH_SIZE];
+        struct record_change c = {path, ZNODE_ACL_CHANGES "/acl_changes_", literal, edit,
+                                  &(struct wanted){acl, present}};
+        size_t used = parent_path(acl, path);
+
+        if (!extended)
+                return -EILSEQ;
+        (void)snprintf(path + used, sizeof(path) - used, "/%.*s", name.len, name.data);
+        (void)snprintf(literal, sizeof(literal), "%s:%.*s", type, name.len, name.data);
+        if (acl->resource_pattern_type == ACL_PREFIXED) {
+                c.notification_prefix = ZNODE_ACL_EXTENDED_CHANGES "/acl_changes_";
+                c.notification = extended;
+        }
+        return record_change(z, &c);
+}
+
+static void purge(struct zk_admin *z, const char *parent)
+{
+        cleanup_with(arena_donep) struct arena a = {0};
+        struct records all;
+        int r = records_read(z, parent, &a, &all);
+
+        for (size_t i = 0; r == 0 && i < all.n; i++) {
+                char path[RECORD_PATH_SIZE];
+
+                (void)snprintf(path, sizeof(path), "%s/%s", parent, all.names[i]);
+                if (all.values[i].created_ms < clock_real_ms() - NOTIFICATION_LIFETIME_MS)
+                        r = zk_admin_multi(z, &(struct zk_op){ZK_OP_DELETE, path, NULL, -1}, 1);
+        }
+}
+
+void acls_purge_notifications(struct zk_admin *z)
+{
+        purge(z, ZNODE_ACL_CHANGES);
+        purge(z, ZNODE_ACL_EXTENDED_CHANGES);
+}

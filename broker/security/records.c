@@ -1,0 +1,95 @@
+#include "security/records.h"
+
+#include <errno.h>
+
+#include "wire/error.h"
+
+#define ATTEMPTS 20
+
+int records_read(struct zk_admin *z, const char *parent, struct arena *a, struct records *ret)
+{
+        char **paths;
+        int r;
+
+        *ret = (struct records){0};
+        r = zk_admin_children(z, parent, a, &ret->names, &ret->n);
+        if (r < 0)
+                return r == -ENOENT ? 0 : r;
+        paths = arena_alloc(a, ret->n + 1, sizeof(*paths));
+        ret->values = arena_alloc(a, ret->n + 1, sizeof(*ret->values));
+        if (!paths || !ret->values)
+                return -ENOMEM;
+        for (size_t i = 0; i < ret->n; i++) {
+                size_t size = strlen(parent) + strlen(ret->names[i]) + 2;
+
+                paths[i] = arena_alloc(a, size, 1);
+                if (!paths[i])
+                        return -ENOMEM;
+                (void)snprintf(paths[i], size, "%s/%s", parent, ret->names[i]);
+        }
+        return zk_admin_get_all(z, (const char *const *)paths, ret->n, a, ret->values);
+}
+
+static int change_once(struct zk_admin *z, const struct record_change *c)
+{
+        struct zk_op ops[] = {{ZK_OP_CREATE_SEQUENTIAL, c->notification_prefix, c->notification, -1},
+                              {.path = c->path}};
+        cleanup_with(arena_donep) struct arena a = {0};
+        cleanup_with(freep) char *text = NULL;
+        json_auto_t *content = NULL;
+        struct zk_value old;
+        int r = zk_admin_get_all(z, &c->path, 1, &a, &old);
+
+        if (r == 0)
+                r = c->edit(&old, c->userdata, &content);
+        if (r < 0 || (!content && old.r < 0))
+                return r;
+        text = content ? json_dumps(content, JSON_COMPACT) : NULL;
+        if (content && !text)
+                return -ENOMEM;
+        ops[1].type = !content ? ZK_OP_DELETE : old.r < 0 ? ZK_OP_CREATE : ZK_OP_SET;
+        ops[1].data = text;
+        ops[1].version = old.version;
+        return zk_admin_multi(z, ops, ARRAY_SIZE(ops));
+}
+
+int record_change(struct zk_admin *z, const struct record_change *c)
+{
+        int r = change_once(z, c);
+
+        for (int i = 1; i < ATTEMPTS && (r == -ESTALE || r == -EEXIST || r == -ENOENT); i++) {
+                r = zk_admin_create_parents(z, c->path);
+                if (r == 0)
+                        r = zk_admin_create_parents(z, c->notification_prefix);
+                if (r < 0)
+                        break;
+                r = change_once(z, c);
+        }
+        return r;
+}
+
+int16_t record_error(int r, struct wire_str *ret_message)
+{
+        static const struct {
+                int r;
+                int16_t code;
+                const char *message;
+        } rows[] = {
+                {0, KAFKA_NONE, NULL},
+                {-EILSEQ, KAFKA_INVALID_REQUEST, "names must be valid UTF-8"},
+                {-E2BIG, KAFKA_INVALID_REQUEST, "the resource's ACLs exceed 512 KiB; use fewer principals"},
+                {-ESRCH, KAFKA_RESOURCE_NOT_FOUND, "the user has no such credential"},
+                {-EBADMSG, KAFKA_UNKNOWN_SERVER_ERROR,
+                 "the znode is malformed; repair or delete it in ZooKeeper"},
+                {-EPERM, KAFKA_UNKNOWN_SERVER_ERROR,
+                 "a znode ACL denies access; check zookeeper.digest.file"},
+                {-ENOENT, KAFKA_UNKNOWN_SERVER_ERROR, "the ZooKeeper chroot does not exist; create it first"},
+                {-EIO, KAFKA_REQUEST_TIMED_OUT, "ZooKeeper did not complete the request; retry"},
+        };
+        size_t i = 0;
+
+        while (rows[i].r != r && i + 1 < ARRAY_SIZE(rows))
+                i++;
+        *ret_message = wire_str(rows[i].message);
+        return rows[i].code;
+}

@@ -1,0 +1,31 @@
+/* What the ACL and user znodes have in common. The calls block on ZooKeeper. */
+#pragma once
+
+#include <jansson.h>
+
+#include "wire/types.h"
+#include "zk/zk_admin.h"
+
+#define RECORD_PATH_SIZE 1024
+
+struct records {
+        char **names;
+        struct zk_value *values; /* r is -ENOENT for one that was deleted meanwhile */
+        size_t n;
+};
+
+/* All children of @parent, which need not exist. */
+int records_read(struct zk_admin *z, const char *parent, struct arena *a, struct records *ret) must_check;
+
+struct record_change {
+        const char *path, *notification_prefix, *notification;
+        /* Returns the new content in *ret, or leaves it NULL to delete the znode. It runs again after a
+         * conflict. */
+        int (*edit)(const struct zk_value *old, const void *userdata, json_t **ret);
+        const void *userdata;
+};
+
+/* Writes the znode and its notification atomically. */
+int record_change(struct zk_admin *z, const struct record_change *c) must_check;
+/* Kafka's error code and a message for a result of these calls. */
+int16_t record_error(int r, struct wire_str *ret_message);

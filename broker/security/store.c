@@ -1,0 +1,277 @@
+#include "security/store.h"
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "base/slog.h"
+#include "security/acl_znodes.h"
+#include "security/users.h"
+#include "zk/znode.h"
+
+#define RETRY_MS 1000
+
+enum { FEED_LITERAL, FEED_PREFIXED, FEED_USERS, N_FEEDS };
+static const char *const feed_paths[N_FEEDS] = {ZNODE_ACL_CHANGES, ZNODE_ACL_EXTENDED_CHANGES,
+                                                ZNODE_CONFIG_CHANGES};
+
+/* A directory of change notifications. Its data is reloaded whenever the watch has been set anew, so no
+ * change is missed. */
+struct feed {
+        struct security_store *store;
+        bool watched;
+        bool *stale;
+};
+
+struct security_store {
+        struct security_options o;
+        struct zk *zk;
+        struct zk_admin *admin;
+        struct loop *loop;
+        struct loop_timer *timer;
+        struct feed feeds[N_FEEDS];
+        bool acls_stale, users_stale;
+        _Atomic bool running, ready;
+        _Atomic uint32_t acl_version;
+        pthread_rwlock_t lock; /* the members below */
+        struct acl_set acls;
+        json_t *users;
+};
+
+static int reload_acls(struct security_store *s)
+{
+        cleanup_with(acl_set_done) struct acl_set fresh = {0};
+        struct acl_set old = s->acls;
+        int r = acls_load(s->admin, &fresh);
+
+        s->acls_stale = r < 0;
+        if (!s->o.authorizes && fresh.count > 0)
+                slog_error(
+                        "acls-not-enforced",
+                        "ZooKeeper holds ACLs, but this broker allows everything: set authorizer.class.name",
+                        SL_INT("acls", fresh.count));
+        if (r < 0 || !s->o.authorizes)
+                return r;
+        pthread_rwlock_wrlock(&s->lock);
+        s->acls = fresh;
+        s->acl_version++;
+        pthread_rwlock_unlock(&s->lock);
+        fresh = old;
+        return 0;
+}
+
+static int reload_users(struct security_store *s)
+{
+        json_auto_t *fresh = NULL;
+        json_t *old = s->users;
+        int r = s->o.needs_users ? users_load(s->admin, &fresh) : 0;
+
+        s->users_stale = r < 0;
+        if (r < 0)
+                return r;
+        pthread_rwlock_wrlock(&s->lock);
+        s->users = TAKE_PTR(fresh);
+        pthread_rwlock_unlock(&s->lock);
+        json_decref(old);
+        return 0;
+}
+
+static void on_changed(const char *path, void *userdata)
+{
+        struct feed *f = userdata;
+
+        (void)path;
+        f->watched = false;
+        loop_timer_arm(f->store->timer, 0, 0);
+}
+
+static void on_watching(const struct zk_result *res, void *userdata)
+{
+        struct feed *f = userdata;
+
+        f->watched &= res->r == 0;
+        *f->stale = true;
+        loop_timer_arm(f->store->timer, res->r == 0 ? 0 : RETRY_MS, 0);
+}
+
+static int watch_feeds(struct security_store *s)
+{
+        int r = 0;
+
+        for (int i = 0; r == 0 && i < N_FEEDS; i++) {
+                if (s->feeds[i].watched || !(i == FEED_USERS ? s->o.needs_users : s->o.authorizes))
+                        continue;
+                r = zk_admin_create(s->admin, feed_paths[i], NULL);
+                if (r == 0 || r == -EEXIST)
+                        r = zk_children(s->zk, s->loop, feed_paths[i], on_changed, on_watching, &s->feeds[i]);
+                s->feeds[i].watched = r == 0;
+        }
+        return r;
+}
+
+static int refresh(struct loop *l, void *userdata)
+{
+        struct security_store *s = userdata;
+        int r;
+
+        (void)l;
+        if (!s->running || !zk_is_connected(s->zk))
+                return 0;
+        r = watch_feeds(s);
+        if (r == 0 && s->acls_stale)
+                r = reload_acls(s);
+        if (r == 0 && s->users_stale)
+                r = reload_users(s);
+        if (r == 0) {
+                s->ready = true;
+        } else if (s->o.authorizes || s->o.needs_users) {
+                slog_warning("security-load-failed", "cannot load ACLs and credentials; retrying",
+                             SL_STR("why", zk_admin_error(s->admin)), SL_ERR(r));
+                loop_timer_arm(s->timer, RETRY_MS, 0);
+        }
+        return 0;
+}
+
+static void on_connected(void *userdata)
+{
+        refresh(NULL, userdata);
+}
+
+void security_store_on_connected(struct security_store *s)
+{
+        (void)!loop_post(s->loop, on_connected, s);
+}
+
+static int answer(struct security_store *s, struct security_request *q, struct acl_set *scratch)
+{
+        switch (q->key) {
+        case KEY_DESCRIBE_ACLS:
+                return acls_describe(s->admin, q->body, scratch, q->response);
+        case KEY_CREATE_ACLS:
+                return acls_create(s->admin, q->body, &scratch->arena, q->response);
+        case KEY_DELETE_ACLS:
+                return acls_delete(s->admin, q->body, scratch, q->response);
+        case KEY_DESCRIBE_USER_SCRAM_CREDENTIALS:
+                return users_describe(s->admin, q->body, &scratch->arena, q->response);
+        default:
+                return users_alter(s->admin, q->body, &scratch->arena, q->response);
+        }
+}
+
+static void serve(void *userdata)
+{
+        cleanup_with(acl_set_done) struct acl_set scratch = {0};
+        struct security_request *q = userdata;
+        struct security_store *s = q->store;
+        bool changes_acls = q->key == KEY_CREATE_ACLS || q->key == KEY_DELETE_ACLS;
+        int r = s->running ? answer(s, q, &scratch) : -ECANCELED;
+
+        s->acls_stale |= changes_acls;
+        s->users_stale |= q->key == KEY_ALTER_USER_SCRAM_CREDENTIALS;
+        refresh(NULL, s); /* a change is in force here before it is acknowledged */
+        q->done(r < 0 ? NULL : q->response, q->userdata);
+        if (r == 0 && changes_acls)
+                acls_purge_notifications(s->admin);
+}
+
+void security_store_submit(struct security_request *q)
+{
+        q->task = (struct loop_task){.fn = serve, .userdata = q};
+        loop_post_task(q->store->loop, &q->task);
+}
+
+int security_store_new(struct zk *z, const struct security_options *o, struct security_store **ret)
+{
+        struct security_store *s = malloc(sizeof(*s));
+        int r;
+
+        if (!s)
+                return -ENOMEM;
+        *s = (struct security_store){.o = *o,
+                                     .zk = z,
+                                     .acls_stale = true,
+                                     .users_stale = true,
+                                     .running = true,
+                                     .ready = !o->authorizes && !o->needs_users,
+                                     .lock = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP};
+        for (int i = 0; i < N_FEEDS; i++)
+                s->feeds[i] = (struct feed){.store = s,
+                                            .stale = i == FEED_USERS ? &s->users_stale : &s->acls_stale};
+        r = zk_admin_attach(z, &s->admin);
+        if (r == 0)
+                r = loop_new("security", &s->loop);
+        if (r == 0)
+                r = loop_add_timer(s->loop, refresh, s, &s->timer);
+        if (r == 0)
+                r = loop_thread_start(s->loop);
+        *ret = r < 0 ? security_store_free(s) : s;
+        return r;
+}
+
+static void stop_loop(void *loop)
+{
+        loop_stop(loop);
+}
+
+void security_store_stop(struct security_store *s)
+{
+        struct loop_task last = {.fn = stop_loop, .userdata = s->loop};
+
+        s->running = false;
+        loop_post_task(s->loop, &last);
+        loop_thread_join(s->loop);
+}
+
+struct security_store *security_store_free(struct security_store *s)
+{
+        if (!s)
+                return NULL;
+        loop_free(s->loop);
+        zk_admin_close(s->admin);
+        acl_set_done(&s->acls);
+        json_decref(s->users);
+        free(s);
+        return NULL;
+}
+
+bool security_store_is_ready(struct security_store *s)
+{
+        return s->ready;
+}
+
+uint32_t security_store_acl_version(struct security_store *s)
+{
+        return s->acl_version;
+}
+
+int32_t security_store_allowed(struct security_store *s, const struct acl_identity *who,
+                               enum acl_resource type, struct wire_str name)
+{
+        int32_t allowed;
+
+        pthread_rwlock_rdlock(&s->lock);
+        allowed = acl_set_allowed(&s->acls, who, type, name, s->o.allow_if_no_acl);
+        pthread_rwlock_unlock(&s->lock);
+        return allowed;
+}
+
+bool security_store_allows_some_write(struct security_store *s, const struct acl_identity *who)
+{
+        bool allowed;
+
+        pthread_rwlock_rdlock(&s->lock);
+        allowed = acl_set_allows_some_write(&s->acls, who, s->o.allow_if_no_acl);
+        pthread_rwlock_unlock(&s->lock);
+        return allowed;
+}
+
+bool security_store_find_scram(void *store, const char *user, enum sasl_mechanism m,
+                               struct scram_credential *ret)
+{
+        struct security_store *s = store;
+        bool found;
+
+        pthread_rwlock_rdlock(&s->lock);
+        found = users_find(s->users, wire_str(user), m, ret);
+        pthread_rwlock_unlock(&s->lock);
+        return found;
+}

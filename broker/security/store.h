@@ -1,0 +1,41 @@
+/* This broker's copy of the ACLs and SCRAM credentials. A thread of its own follows ZooKeeper and serves the
+ * APIs that change them; during an outage the last copy stays in force. Any thread. */
+#pragma once
+
+#include "auth/acl.h"
+#include "auth/scram.h"
+#include "zk/zk.h"
+
+struct security_store;
+
+struct security_options {
+        bool authorizes, allow_if_no_acl, needs_users;
+};
+
+int security_store_new(struct zk *z, const struct security_options *o, struct security_store **ret)
+        must_check;
+/* Before zk_free(), once nothing is submitted any more. Completes the pending requests. */
+void security_store_stop(struct security_store *s);
+struct security_store *security_store_free(struct security_store *s); /* after zk_free() */
+void security_store_on_connected(struct security_store *s);
+/* Until this is true nobody can be authenticated or authorized. */
+bool security_store_is_ready(struct security_store *s);
+
+int32_t security_store_allowed(struct security_store *s, const struct acl_identity *who,
+                               enum acl_resource type, struct wire_str name);
+bool security_store_allows_some_write(struct security_store *s, const struct acl_identity *who);
+uint32_t security_store_acl_version(struct security_store *s);
+bool security_store_find_scram(void *store, const char *user, enum sasl_mechanism m,
+                               struct scram_credential *ret);
+
+struct security_request { /* of the ACL or SCRAM credential APIs */
+        int16_t key;
+        const void *body;
+        void *response;                                     /* with its defaults */
+        void (*done)(const void *response, void *userdata); /* once; NULL: out of memory */
+        void *userdata;
+        struct security_store *store;
+        struct loop_task task;
+};
+
+void security_store_submit(struct security_request *q);

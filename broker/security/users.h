@@ -1,0 +1,26 @@
+/* SCRAM credentials in Kafka's /config/users, and the APIs that manage them. The calls block on ZooKeeper. */
+#pragma once
+
+#include <jansson.h>
+
+#include "auth/scram.h"
+#include "wire/alter_user_scram_credentials.h"
+#include "wire/describe_user_scram_credentials.h"
+#include "zk/zk_admin.h"
+
+#define USERS_PER_REQUEST_MAX 1000
+
+/* An object from user name to that user's settings. The caller releases it, also after an error. */
+int users_load(struct zk_admin *z, json_t **ret) must_check;
+bool users_find(const json_t *users, struct wire_str name, enum sasl_mechanism m,
+                struct scram_credential *ret);
+void users_decode_name(char *znode_name); /* in place */
+
+/* These report failures in the response and return only -ENOMEM. */
+int users_describe(struct zk_admin *z, const struct describe_user_scram_credentials_request *req,
+                   struct arena *a, struct describe_user_scram_credentials_response *res) must_check;
+int users_alter(struct zk_admin *z, const struct alter_user_scram_credentials_request *req, struct arena *a,
+                struct alter_user_scram_credentials_response *res) must_check;
+/* One result with @error for each distinct user of @req. */
+int users_list_results(const struct alter_user_scram_credentials_request *req, int16_t error, struct arena *a,
+                       struct alter_user_scram_credentials_response *res) must_check;

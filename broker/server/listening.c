@@ -1,0 +1,131 @@
+#include "server/listening.h"
+
+#include "auth/sasl.h"
+#include "base/slog.h"
+#include "client/login.h"
+#include "zk/zk_auth.h"
+
+#define RELOAD_INTERVAL_MS 10000
+
+static int prepare_login(const struct broker_config *c, struct reason *why)
+{
+        const struct named_listener *own = broker_config_inter_broker(c);
+        int m = find_name(sasl_mechanism_names, wire_str(c->inter_broker_mechanism));
+        struct security_settings s = own->settings;
+
+        s.protocol = (char *)security_protocol_names[own->protocol];
+        s.mechanism = c->inter_broker_mechanism;
+        if (PROTOCOL_HAS_SASL(own->protocol) && (m < 0 || !(own->mechanisms & 1U << m)))
+                return reason_set(why, "set sasl.mechanism.inter.broker.protocol to one of: %s",
+                                  s.enabled_mechanisms);
+        return login_configure(&s, why);
+}
+
+int listening_prepare(struct listening *l, const struct broker_config *c, struct reason *why)
+{
+        l->config = &c->named;
+        for (size_t i = 0; i < c->named.n; i++) {
+                const struct named_listener *n = &c->named.items[i];
+                struct reason cause = {"out of memory"};
+
+                l->items[i].api = (struct api_listener){.name = n->name,
+                                                        .secondary = i != c->named.inter_broker,
+                                                        .clients_only = !n->accepts_brokers,
+                                                        .mechanisms = n->mechanisms,
+                                                        .plain_jaas = security_jaas(&n->settings, SASL_PLAIN),
+                                                        .max_reauth_ms = n->max_reauth_ms};
+                l->uses_scram |= n->mechanisms > 1U << SASL_PLAIN;
+                if ((n->mechanisms != 0 && sasl_library_init(&cause) < 0) ||
+                    (PROTOCOL_HAS_TLS(n->protocol) &&
+                     tls_context_new(&n->settings.tls, true, &l->items[i].tls, &cause) < 0))
+                        return reason_set(why, "listener %s: %.680s", n->name, cause.text);
+        }
+        return prepare_login(c, why) < 0
+                       ? -EINVAL
+                       : zk_auth_configure(c->zookeeper_digest_file, c->zookeeper_set_acl, why);
+}
+
+static void reload(struct tls_context *tls, const char *name, bool force)
+{
+        struct reason why = {"out of memory"};
+        int r = tls ? tls_context_reload(tls, force, &why) : 0;
+
+        if (r < 0)
+                slog_error("tls-reload-failed", "keeping the previous certificates", SL_STR("listener", name),
+                           SL_STR("why", why.text));
+        else if (r > 0)
+                slog_notice("tls-reloaded", "new connections use the reloaded certificates",
+                            SL_STR("listener", name));
+}
+
+void listening_reload(struct listening *l, bool force)
+{
+        reload(login_tls_context(), "outgoing", force);
+        for (size_t i = 0; i < LISTENERS_MAX; i++)
+                reload(l->items[i].tls, l->items[i].api.name, force);
+}
+
+static int on_reload_timer(struct loop *loop, void *userdata)
+{
+        (void)loop;
+        listening_reload(userdata, false);
+        return 0;
+}
+
+static int64_t read_expiry(void *tls)
+{
+        return tls_context_expiry_s(tls);
+}
+
+static int watch_certificate(struct listening *l, struct open_listener *o, struct loop *loop)
+{
+        int r = l->reload_timer ? 0 : loop_add_timer(loop, on_reload_timer, l, &l->reload_timer);
+
+        if (r < 0)
+                return r;
+        loop_timer_arm(l->reload_timer, RELOAD_INTERVAL_MS, RELOAD_INTERVAL_MS);
+        (void)snprintf(o->label, sizeof(o->label), "listener=\"%s\"", o->api.name);
+        o->expiry = (struct metric){.type = METRIC_T_CALLBACK,
+                                    .name = "stepdown_tls_certificate_expiry_timestamp_seconds",
+                                    .help = "When the listener's certificate chain expires",
+                                    .labels = o->label,
+                                    .read = read_expiry,
+                                    .userdata = o->tls};
+        metrics_register(&o->expiry);
+        return 0;
+}
+
+int listening_open(struct listening *l, struct net_server *net, struct loop *control_loop)
+{
+        for (size_t i = 0; i < l->config->n; i++) {
+                const struct named_listener *n = &l->config->items[i];
+                struct open_listener *o = &l->items[i];
+                int port = net_server_listen(
+                        net, n->bound.host, n->bound.port,
+                        &(struct net_listener_options){o->tls, n->mechanisms != 0, &o->api});
+
+                if (port < 0)
+                        return port;
+                o->advertised_port = n->advertised.port != 0 ? n->advertised.port : (uint16_t)port;
+                if (o->tls && watch_certificate(l, o, control_loop) < 0)
+                        return -ENOMEM;
+                if (n->mechanisms == 0 &&
+                    !(o->tls && strcasecmp(n->settings.tls.client_auth, "required") == 0) &&
+                    !listener_is_loopback(&n->bound))
+                        slog_warning("listener-unauthenticated",
+                                     "anyone who can reach this listener can use it; enable SASL or set "
+                                     "ssl.client.auth to required",
+                                     SL_STR("listener", n->name));
+        }
+        return 0;
+}
+
+void listening_done(struct listening *l)
+{
+        l->reload_timer = loop_timer_remove(l->reload_timer);
+        for (struct open_listener *o = l->items; o < l->items + LISTENERS_MAX; o++) {
+                if (o->expiry.name)
+                        metrics_unregister(&o->expiry);
+                o->tls = tls_context_free(o->tls);
+        }
+}

@@ -1,0 +1,28 @@
+/* The Kafka listeners of a running broker, their certificates, and its own credentials. Control loop. */
+#pragma once
+
+#include "api/api.h"
+#include "base/metrics.h"
+#include "config/config.h"
+
+struct open_listener {
+        struct api_listener api;
+        struct tls_context *tls;
+        uint16_t advertised_port;
+        struct metric expiry;
+        char label[80];
+};
+
+struct listening {
+        const struct listeners *config;
+        struct open_listener items[LISTENERS_MAX];
+        struct loop_timer *reload_timer;
+        bool uses_scram;
+};
+
+/* Reads all certificates and credentials. @l is zeroed before and needs listening_done() either way. */
+int listening_prepare(struct listening *l, const struct broker_config *c, struct reason *why) must_check;
+/* Binds the ports and starts watching the certificate files. */
+int listening_open(struct listening *l, struct net_server *net, struct loop *control_loop) must_check;
+void listening_reload(struct listening *l, bool force);
+void listening_done(struct listening *l); /* after the network threads have ended */

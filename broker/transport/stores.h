@@ -1,0 +1,11 @@
+/* Reads key stores and trust stores in PEM or PKCS#12 format. Any thread. -EINVAL with a reason. */
+#pragma once
+
+#include "transport/tls.h"
+
+/* Returns 0 if no certificate is configured, else 1. */
+int stores_load_identity(const struct tls_settings *s, gnutls_certificate_credentials_t to,
+                         struct reason *why) must_check;
+/* Returns the number of CAs, 0 if no trust store is configured. */
+int stores_load_trust(const struct tls_settings *s, gnutls_certificate_credentials_t to, struct reason *why)
+        must_check;

@@ -1,0 +1,234 @@
+#include "transport/stream.h"
+
+#include <gnutls/x509.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/buf.h"
+
+#define RECORD_BYTES ((size_t)16384)
+#define WRITE_BYTES  (7 * RECORD_BYTES) /* encrypted for one send() */
+
+struct tls_stream {
+        gnutls_session_t session;
+        bool server;
+        int error; /* of GnuTLS; sticky */
+        unsigned client_status;
+        gnutls_datum_t subject;
+        struct buf out; /* ciphertext */
+        size_t out_sent, out_plain_bytes;
+};
+
+static int read_subject(const gnutls_datum_t *der, gnutls_datum_t *ret)
+{
+        gnutls_x509_crt_t certificate = NULL;
+        int r = gnutls_x509_crt_init(&certificate);
+
+        if (r == 0)
+                r = gnutls_x509_crt_import(certificate, der, GNUTLS_X509_FMT_DER);
+        if (r == 0)
+                r = gnutls_x509_crt_get_dn3(certificate, ret, 0);
+        gnutls_x509_crt_deinit(certificate);
+        return r == 0 && strlen((char *)ret->data) != ret->size ? GNUTLS_E_CERTIFICATE_ERROR : r;
+}
+
+/* GnuTLS itself rejects a missing certificate where one is required. */
+static int verify_client(struct tls_stream *t)
+{
+        gnutls_typed_vdata_st purpose = {GNUTLS_DT_KEY_PURPOSE_OID, (unsigned char *)GNUTLS_KP_TLS_WWW_CLIENT,
+                                         0};
+        unsigned n = 0;
+        const gnutls_datum_t *chain = gnutls_certificate_get_peers(t->session, &n);
+
+        if (!chain || n == 0)
+                return 0;
+        if (gnutls_certificate_verify_peers(t->session, &purpose, 1, &t->client_status) < 0 ||
+            t->client_status != 0)
+                return GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR;
+        return read_subject(chain, &t->subject);
+}
+
+int tls_stream_new(struct tls_context *c, int fd, const char *host, struct tls_stream **ret)
+{
+        cleanup_with(freep) struct tls_stream *t = calloc(1, sizeof(*t));
+
+        if (!t || tls_session_new(c, host, &t->session) < 0)
+                return -ENOMEM;
+        t->server = !host;
+        gnutls_transport_set_int(t->session, fd);
+        *ret = TAKE_PTR(t);
+        return 0;
+}
+
+struct tls_stream *tls_stream_free(struct tls_stream *t)
+{
+        if (!t)
+                return NULL;
+        tls_session_free(t->session);
+        gnutls_free(t->subject.data);
+        buf_done(&t->out);
+        free(t);
+        return NULL;
+}
+
+static const char *certificate_problem(unsigned status)
+{
+        if (status & GNUTLS_CERT_SIGNER_NOT_FOUND)
+                return "is not signed by a trusted CA; check ssl.truststore.location";
+        if (status & GNUTLS_CERT_EXPIRED)
+                return "has expired; renew it";
+        if (status & GNUTLS_CERT_NOT_ACTIVATED)
+                return "is not valid yet; check the clocks";
+        if (status & GNUTLS_CERT_UNEXPECTED_OWNER)
+                return "does not match the host name; add the advertised host to its subject alternative "
+                       "names";
+        if (status & GNUTLS_CERT_PURPOSE_MISMATCH)
+                return "lacks the extended key usage clientAuth";
+        return "has an invalid or insecure signature";
+}
+
+static bool is_disconnect(int error)
+{
+        return error == GNUTLS_E_PREMATURE_TERMINATION || error == GNUTLS_E_PULL_ERROR ||
+               error == GNUTLS_E_PUSH_ERROR;
+}
+
+void tls_stream_explain(const struct tls_stream *t, struct reason *why)
+{
+        const char *alert = gnutls_alert_get_name(gnutls_alert_get(t->session));
+
+        if (t->error == GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR)
+                (void)reason_set(
+                        why, "the %s's certificate %s", t->server ? "client" : "broker",
+                        certificate_problem(t->server ? t->client_status
+                                                      : gnutls_session_get_verify_cert_status(t->session)));
+        else if (t->error == GNUTLS_E_CERTIFICATE_REQUIRED || t->error == GNUTLS_E_NO_CERTIFICATE_FOUND)
+                (void)reason_set(why, "the peer sent no certificate; it needs one that a trusted CA signed");
+        else if (t->error == GNUTLS_E_FATAL_ALERT_RECEIVED)
+                (void)reason_set(why, "the peer rejected the TLS handshake: %s",
+                                 alert ? alert : "unknown alert");
+        else if (t->error == GNUTLS_E_UNEXPECTED_PACKET || t->error == GNUTLS_E_UNEXPECTED_PACKET_LENGTH)
+                (void)reason_set(why,
+                                 "received plaintext on a TLS port; check the client's security.protocol");
+        else if (t->error == 0 || is_disconnect(t->error))
+                (void)reason_set(
+                        why,
+                        "the peer closed the connection; check security.protocol and the client certificate");
+        else
+                (void)reason_set(why, "TLS failed: %s", gnutls_strerror(t->error));
+}
+
+static ssize_t collect_ciphertext(gnutls_transport_ptr_t userdata, const void *data, size_t len)
+{
+        struct tls_stream *t = userdata;
+
+        errno = ENOMEM;
+        return buf_append(&t->out, data, len) < 0 ? -1 : (ssize_t)len;
+}
+
+int tls_stream_handshake(struct tls_stream *t, struct reason *why)
+{
+        int r = gnutls_handshake(t->session);
+
+        if (r < 0 && !gnutls_error_is_fatal(r))
+                return gnutls_record_get_direction(t->session) ? POLLOUT : POLLIN;
+        t->error = r == 0 && t->server ? verify_client(t) : r;
+        if (t->error < 0) {
+                (void)gnutls_alert_send_appropriate(t->session, t->error);
+                tls_stream_explain(t, why);
+                return is_disconnect(t->error) ? -ECONNRESET : -EINVAL;
+        }
+        gnutls_transport_set_ptr2(t->session, gnutls_transport_get_ptr(t->session), t);
+        gnutls_transport_set_push_function(t->session, collect_ciphertext);
+        return 0;
+}
+
+const char *tls_stream_subject(const struct tls_stream *t)
+{
+        return t ? (const char *)t->subject.data : NULL;
+}
+
+bool stream_has_input(struct tls_stream *t)
+{
+        return t && (t->error < 0 || gnutls_record_check_pending(t->session) > 0);
+}
+
+static ssize_t tls_read(struct tls_stream *t, const struct iovec *iov, int n)
+{
+        size_t room = 0, done = 0, at = 0;
+
+        for (int i = 0; i < n; i++)
+                room += iov[i].iov_len;
+        while (t->error == 0 && done < room &&
+               (done == 0 || room - done >= RECORD_BYTES || stream_has_input(t))) {
+                ssize_t r = gnutls_record_recv(t->session, (char *)iov->iov_base + at, iov->iov_len - at);
+
+                if (r == GNUTLS_E_AGAIN || r == GNUTLS_E_INTERRUPTED)
+                        break;
+                if (r <= 0) {
+                        t->error = r == 0 ? GNUTLS_E_PREMATURE_TERMINATION : (int)r;
+                        break;
+                }
+                done += (size_t)r;
+                at = (at + (size_t)r) % iov->iov_len;
+                iov += at == 0;
+        }
+        if (done > 0 || t->error == GNUTLS_E_PREMATURE_TERMINATION)
+                return (ssize_t)done;
+        return t->error < 0 ? -ECONNRESET : -EAGAIN;
+}
+
+static ssize_t result_of(ssize_t n)
+{
+        return n >= 0 ? n : errno == EINTR ? -EAGAIN : -errno;
+}
+
+ssize_t stream_read(int fd, struct tls_stream *t, const struct iovec *iov, int n)
+{
+        return t ? tls_read(t, iov, n) : result_of(readv(fd, iov, n));
+}
+
+static int seal(struct tls_stream *t, const struct iovec *iov, size_t n)
+{
+        for (size_t i = 0; i < n; i++)
+                for (size_t at = 0; at < iov[i].iov_len && t->out_plain_bytes < WRITE_BYTES;) {
+                        size_t len = MIN(iov[i].iov_len - at, WRITE_BYTES - t->out_plain_bytes);
+                        ssize_t r =
+                                buf_reserve(&t->out, len) < 0
+                                        ? -1
+                                        : gnutls_record_send(t->session, (char *)iov[i].iov_base + at, len);
+
+                        if (r <= 0)
+                                return -ECONNRESET;
+                        at += (size_t)r;
+                        t->out_plain_bytes += (size_t)r;
+                }
+        return 0;
+}
+
+/* Bytes count as written only when their ciphertext has left, so callers need no flush. */
+static ssize_t tls_write(int fd, struct tls_stream *t, const struct iovec *iov, size_t n)
+{
+        ssize_t r = t->out_plain_bytes == 0 ? seal(t, iov, n) : 0;
+
+        if (r == 0)
+                r = result_of(send(fd, t->out.data + t->out_sent, t->out.len - t->out_sent, MSG_NOSIGNAL));
+        if (r < 0)
+                return r;
+        t->out_sent += (size_t)r;
+        if (t->out_sent < t->out.len)
+                return -EAGAIN;
+        r = (ssize_t)t->out_plain_bytes;
+        t->out_sent = t->out_plain_bytes = 0;
+        buf_done(&t->out);
+        return r;
+}
+
+ssize_t stream_write(int fd, struct tls_stream *t, struct iovec *iov, size_t n, int flags)
+{
+        if (t)
+                return tls_write(fd, t, iov, n);
+        return result_of(sendmsg(fd, &(struct msghdr){.msg_iov = iov, .msg_iovlen = n},
+                                 flags | MSG_NOSIGNAL | MSG_DONTWAIT));
+}

@@ -1,0 +1,26 @@
+/* I/O on a non-blocking socket, with or without TLS. The socket stays the caller's. One thread at a time.
+ * Results are byte counts or negative errnos, including -EAGAIN. */
+#pragma once
+
+#include <sys/uio.h>
+
+#include "transport/tls.h"
+
+struct tls_stream; /* NULL stands for plaintext */
+
+/* @host: the server's name, which must outlive the stream; NULL to be the server. -ENOMEM. */
+int tls_stream_new(struct tls_context *c, int fd, const char *host, struct tls_stream **ret) must_check;
+struct tls_stream *tls_stream_free(struct tls_stream *t);
+/* 0: done, and the peer is verified; POLLIN or POLLOUT: wait and call again; -ECONNRESET or -EINVAL with a
+ * reason. */
+int tls_stream_handshake(struct tls_stream *t, struct reason *why) must_check;
+/* The RFC 4514 subject of a client's verified certificate; NULL without one. */
+const char *tls_stream_subject(const struct tls_stream *t);
+/* Explains a failed read. */
+void tls_stream_explain(const struct tls_stream *t, struct reason *why);
+
+/* With room for 16 KiB or more, no decrypted data stays behind. */
+ssize_t stream_read(int fd, struct tls_stream *t, const struct iovec *iov, int n) must_check;
+bool stream_has_input(struct tls_stream *t); /* that the socket will not announce */
+/* After -EAGAIN, the next call must begin with the same bytes. @flags: for sendmsg(). */
+ssize_t stream_write(int fd, struct tls_stream *t, struct iovec *iov, size_t n, int flags) must_check;

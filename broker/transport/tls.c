@@ -1,0 +1,187 @@
+#include "transport/tls.h"
+
+#include <arpa/inet.h>
+#include <gnutls/x509.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "transport/stores.h"
+
+#define PRIORITY "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA:-SHA1"
+
+struct credentials {
+        _Atomic int refs;
+        gnutls_certificate_credentials_t x509;
+};
+
+struct tls_context {
+        struct tls_settings settings;
+        bool server;
+        gnutls_certificate_request_t client_auth;
+        uint64_t files_stamp;
+        _Atomic int64_t expiry_s;
+        pthread_mutex_t lock;
+        struct credentials *current; /* lock */
+};
+
+static struct credentials *credentials_unref(struct credentials *k)
+{
+        if (!k || atomic_fetch_sub(&k->refs, 1) > 1)
+                return NULL;
+        if (k->x509)
+                gnutls_certificate_free_credentials(k->x509);
+        free(k);
+        return NULL;
+}
+DEFINE_FREEP(struct credentials, credentials_unref)
+
+static int load(const struct tls_context *c, gnutls_certificate_credentials_t x509, struct reason *why)
+{
+        int r = stores_load_identity(&c->settings, x509, why);
+
+        if (r == 0 && c->server)
+                return reason_set(
+                        why,
+                        "TLS needs ssl.keystore.location, or ssl.certificate.location and ssl.key.location");
+        if (r >= 0)
+                r = stores_load_trust(&c->settings, x509, why);
+        /* With the system's CAs, the holder of any public certificate could log in. */
+        if (r == 0 && c->client_auth != GNUTLS_CERT_IGNORE)
+                return reason_set(why, "ssl.client.auth needs ssl.truststore.location");
+        if (r == 0 && !c->server && gnutls_certificate_set_x509_system_trust(x509) <= 0)
+                return reason_set(why, "this system has no CA certificates; set ssl.truststore.location");
+        return r;
+}
+
+static int64_t earliest_expiry(gnutls_certificate_credentials_t x509)
+{
+        int64_t earliest = INT64_MAX;
+        gnutls_x509_crt_t certificate;
+        gnutls_datum_t der;
+
+        for (unsigned i = 0;
+             gnutls_certificate_get_crt_raw(x509, 0, i, &der) == 0 && gnutls_x509_crt_init(&certificate) == 0;
+             i++) {
+                if (gnutls_x509_crt_import(certificate, &der, GNUTLS_X509_FMT_DER) == 0)
+                        earliest = MIN(earliest, (int64_t)gnutls_x509_crt_get_expiration_time(certificate));
+                gnutls_x509_crt_deinit(certificate);
+        }
+        return earliest;
+}
+
+static uint64_t stamp_files(const struct tls_settings *s)
+{
+        const char *paths[] = {s->keystore_location, s->certificate_location, s->key_location,
+                               s->truststore_location};
+        uint64_t stamp = 0;
+        struct stat st;
+
+        for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+                if (is_set(paths[i]) && stat(paths[i], &st) == 0)
+                        stamp = 31 * stamp + st.st_ino + st.st_size +
+                                (uint64_t)st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec;
+        return stamp;
+}
+
+int tls_context_reload(struct tls_context *c, bool force, struct reason *why)
+{
+        cleanup_with(credentials_unrefp) struct credentials *fresh = NULL;
+        struct credentials *old;
+        uint64_t stamp = stamp_files(&c->settings);
+
+        if (!force && stamp == c->files_stamp)
+                return 0;
+        c->files_stamp = stamp;
+        fresh = calloc(1, sizeof(*fresh));
+        if (!fresh || gnutls_certificate_allocate_credentials(&fresh->x509) < 0)
+                return reason_set(why, "out of memory");
+        fresh->refs = 1;
+        if (load(c, fresh->x509, why) < 0)
+                return -EINVAL;
+        c->expiry_s = earliest_expiry(fresh->x509);
+        pthread_mutex_lock(&c->lock);
+        old = c->current;
+        c->current = TAKE_PTR(fresh);
+        pthread_mutex_unlock(&c->lock);
+        credentials_unref(old);
+        return 1;
+}
+
+int tls_context_new(const struct tls_settings *s, bool server, struct tls_context **ret, struct reason *why)
+{
+        const char *auth = server && is_set(s->client_auth) ? s->client_auth : "none";
+        cleanup_with(freep) struct tls_context *c = malloc(sizeof(*c));
+
+        if (!c)
+                return -ENOMEM;
+        *c = (struct tls_context){.settings = *s, .server = server, .lock = PTHREAD_MUTEX_INITIALIZER};
+        if (strcasecmp(auth, "required") == 0)
+                c->client_auth = GNUTLS_CERT_REQUIRE;
+        else if (strcasecmp(auth, "requested") == 0)
+                c->client_auth = GNUTLS_CERT_REQUEST;
+        else if (strcasecmp(auth, "none") != 0)
+                return reason_set(why, "ssl.client.auth must be required, requested or none");
+        if (tls_context_reload(c, true, why) < 0)
+                return -EINVAL;
+        *ret = TAKE_PTR(c);
+        return 0;
+}
+
+struct tls_context *tls_context_free(struct tls_context *c)
+{
+        if (c)
+                credentials_unref(c->current);
+        free(c);
+        return NULL;
+}
+
+int64_t tls_context_expiry_s(struct tls_context *c)
+{
+        return c->expiry_s;
+}
+
+static int verify_server(gnutls_session_t s, const char *identification, const char *host)
+{
+        struct in6_addr address;
+        bool skips_host = identification && (!*identification || strcasecmp(identification, "none") == 0);
+
+        gnutls_session_set_verify_cert(s, skips_host ? NULL : host, 0);
+        if (inet_pton(AF_INET, host, &address) > 0 || inet_pton(AF_INET6, host, &address) > 0)
+                return 0;
+        return gnutls_server_name_set(s, GNUTLS_NAME_DNS, host, strlen(host));
+}
+
+int tls_session_new(struct tls_context *c, const char *host, gnutls_session_t *ret)
+{
+        struct credentials *k;
+        gnutls_session_t s;
+
+        if (gnutls_init(&s, (host ? GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT : GNUTLS_SERVER) |
+                                    GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS) < 0)
+                return -ENOMEM;
+        pthread_mutex_lock(&c->lock);
+        k = c->current;
+        k->refs++;
+        pthread_mutex_unlock(&c->lock);
+        gnutls_session_set_ptr(s, k);
+        gnutls_handshake_set_timeout(s, 0); /* the caller keeps the time */
+        gnutls_certificate_server_set_request(s, c->client_auth);
+        if (gnutls_priority_set_direct(s, PRIORITY, NULL) < 0 ||
+            gnutls_credentials_set(s, GNUTLS_CRD_CERTIFICATE, k->x509) < 0 ||
+            (host && verify_server(s, c->settings.endpoint_identification, host) < 0)) {
+                tls_session_free(s);
+                return -ENOMEM;
+        }
+        *ret = s;
+        return 0;
+}
+
+void tls_session_free(gnutls_session_t s)
+{
+        struct credentials *k = gnutls_session_get_ptr(s);
+
+        gnutls_deinit(s);
+        credentials_unref(k);
+}

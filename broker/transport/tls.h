@@ -1,0 +1,37 @@
+/* Certificates, keys and trusted CAs for TLS connections. Any thread; one thread at a time reloads. */
+#pragma once
+
+#include <gnutls/gnutls.h>
+
+#include "base/reason.h"
+#include "base/util.h"
+
+/* Kafka's ssl.* settings; NULL or "" is unset. A store's format is detected from its content. */
+struct tls_settings {
+        char *keystore_location, *keystore_password, *key_password, *truststore_location,
+                *truststore_password;
+        char *certificate_location, *key_location;
+        char *certificate_pem, *key_pem, *truststore_pem;
+        char *client_auth, *endpoint_identification;
+};
+
+static inline bool is_set(const char *setting)
+{
+        return setting && *setting;
+}
+
+struct tls_context;
+
+/* The strings of @s must outlive the context. -EINVAL with a reason; -ENOMEM. */
+int tls_context_new(const struct tls_settings *s, bool server, struct tls_context **ret, struct reason *why)
+        must_check;
+struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may live on */
+/* Loads the files again for future connections, unless !@force and they are unchanged. 1: reloaded. After an
+ * error the previous certificates stay in use. */
+int tls_context_reload(struct tls_context *c, bool force, struct reason *why) must_check;
+int64_t tls_context_expiry_s(struct tls_context *c); /* the earliest of its own chain, since 1970 */
+
+/* A session with a reference to the current certificates. @host, which must outlive it, is NULL for a server.
+ */
+int tls_session_new(struct tls_context *c, const char *host, gnutls_session_t *ret) must_check;
+void tls_session_free(gnutls_session_t s);

@@ -1,0 +1,198 @@
+/* stepdown users: SCRAM credentials, through a broker or directly in ZooKeeper. */
+#include <sys/random.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "cli/common/json_out.h"
+#include "cli/common/table.h"
+#include "cli/common/verbs.h"
+#include "cli/security/security_ask.h"
+#include "security/users.h"
+
+#define ITERATIONS         8192
+#define PASSWORD_MAX_BYTES 1000
+
+struct options {
+        struct cluster_options where;
+        const char *mechanism, *password_file;
+};
+
+static const struct cli_option options[] = {
+        {"mechanism", CLI_STRING, offsetof(struct options, mechanism), "NAME",
+         "SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)", 0, 0},
+        {"password-file", CLI_STRING, offsetof(struct options, password_file), "FILE",
+         "file whose first line is the password (default: standard input)", 0, 0},
+        CLUSTER_OPTIONS(struct options, where),
+};
+
+static int describe(struct cluster *c, const char *user, struct describe_user_scram_credentials_response *res)
+{
+        struct describe_user_scram_credentials_request_user one = {wire_str(user)};
+        const struct describe_user_scram_credentials_request req = {{&one, user ? 1 : -1}};
+        int r = c->zk ? users_describe(c->zk, &req, &c->arena, res)
+                      : security_ask(c, KEY_DESCRIBE_USER_SCRAM_CREDENTIALS, &req, res);
+
+        if (r == 0)
+                r = security_check(c, res->error_code, res->error_message);
+        for (int32_t i = 0; r == 0 && i < res->results.n; i++)
+                r = security_check(c, res->results.items[i].error_code, res->results.items[i].error_message);
+        return r == 0 && user && res->results.n != 1 ? -EBADMSG : r;
+}
+
+static int list(struct cluster *c, const char *user)
+{
+        struct describe_user_scram_credentials_response res = {0};
+        json_auto_t *table = json_array();
+        int r = describe(c, user, &res);
+
+        if (r < 0)
+                return r;
+        for (int32_t i = 0; i < res.results.n; i++)
+                for (int32_t k = 0; k < res.results.items[i].credential_infos.n; k++) {
+                        const struct describe_user_scram_credentials_response_credential_info *info =
+                                &res.results.items[i].credential_infos.items[k];
+
+                        json_array_append_new(
+                                table, json_pack("{s:o, s:s?, s:i}", "user",
+                                                 json_out_str(res.results.items[i].user), "mechanism",
+                                                 sasl_mechanism_names[MIN((int)(uint8_t)info->mechanism,
+                                                                          (int)N_SASL_MECHANISMS)],
+                                                 "iterations", info->iterations));
+                }
+        if (c->o->json)
+                json_out_print(json_pack("{s:O}", "users", table));
+        else
+                TABLE_PRINT(table, "user", "mechanism", "iterations");
+        return 0;
+}
+
+static int alter(struct cluster *c, const struct alter_user_scram_credentials_request *req)
+{
+        struct alter_user_scram_credentials_response res = {0};
+        int r = c->zk ? users_alter(c->zk, req, &c->arena, &res)
+                      : security_ask(c, KEY_ALTER_USER_SCRAM_CREDENTIALS, req, &res);
+
+        if (r == 0)
+                r = res.results.n == 1 ? security_check(c, res.results.items->error_code,
+                                                        res.results.items->error_message)
+                                       : -EBADMSG;
+        return r;
+}
+
+static const char *read_password(struct cluster *c, const char *path, struct buf *content)
+{
+        char *text = NULL;
+        int r = 0;
+
+        if (!path && isatty(STDIN_FILENO))
+                text = getpass("Password: ");
+        else
+                r = fs_read_file(path ? path : "/dev/stdin", PASSWORD_MAX_BYTES, content);
+        if (r == 0 && content->len > 0 && !memchr(content->data, '\0', content->len))
+                text = (char *)buf_cstr(content);
+        if (text) {
+                text += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+                text[strcspn(text, "\r\n")] = '\0';
+        }
+        if (is_set(text))
+                return text;
+        (void)snprintf(c->error, sizeof(c->error), "cannot read a password from %s: %s",
+                       path ? path : "standard input",
+                       r < 0 ? strerror(-r) : "it must be a non-empty line of UTF-8");
+        return NULL;
+}
+
+/* One request per mechanism: Kafka accepts only one change per user. */
+static int set(struct cluster *c, const char *user, enum sasl_mechanism m, const char *password)
+{
+        uint8_t salt[32], salted[SCRAM_KEY_MAX_BYTES];
+        struct alter_user_scram_credentials_request_upsertion u = {wire_str(user),
+                                                                   (int8_t)m,
+                                                                   ITERATIONS,
+                                                                   {salt, sizeof(salt)},
+                                                                   {salted, (int32_t)scram_key_bytes(m)}};
+
+        if (getrandom(salt, sizeof(salt), 0) != sizeof(salt) ||
+            scram_salt_password(m, password, u.salt, ITERATIONS, salted) < 0)
+                return -EIO;
+        return alter(c, &(struct alter_user_scram_credentials_request){.upsertions = {&u, 1}});
+}
+
+/* @only: a mechanism, or -1 for all. */
+static int set_user(struct cluster *c, const char *user, int only, const char *password_file)
+{
+        cleanup_with(buf_donep) struct buf content = {0};
+        const char *password = read_password(c, password_file, &content);
+        int r = password ? 0 : -EINVAL;
+
+        for (int m = SASL_SCRAM_SHA_256; r == 0 && m < N_SASL_MECHANISMS; m++)
+                if (only < 0 || only == m)
+                        r = set(c, user, (enum sasl_mechanism)m, password);
+        return r;
+}
+
+static int delete_user(struct cluster *c, const char *user, int only)
+{
+        struct alter_user_scram_credentials_request_deletion d = {wire_str(user), (int8_t)only};
+        const struct alter_user_scram_credentials_request req = {.deletions = {&d, 1}};
+        struct describe_user_scram_credentials_response res = {0};
+        int r;
+
+        if (only >= 0)
+                return alter(c, &req);
+        r = describe(c, user, &res);
+        for (int32_t i = 0; r == 0 && res.results.n > 0 && i < res.results.items->credential_infos.n; i++) {
+                d.mechanism = res.results.items->credential_infos.items[i].mechanism;
+                r = alter(c, &req);
+        }
+        return r;
+}
+
+static int change(struct cluster *c, const char *user, bool deletes, int only, const char *password_file)
+{
+        int r = deletes ? delete_user(c, user, only) : set_user(c, user, only, password_file);
+
+        if (r == 0 && c->o->json)
+                json_out_print(
+                        json_pack("{s:o, s:b}", "user", json_out_str(wire_str(user)), "deleted", deletes));
+        else if (r == 0)
+                puts(deletes ? "Deleted the credentials." : "Stored the credentials.");
+        return r;
+}
+
+static int run(const struct cli_verb *verb, int argc, char **argv)
+{
+        cleanup_with(cluster_closep) struct cluster c = {0};
+        struct options o = {.where = CLUSTER_DEFAULTS};
+        int n_args, mechanism, r;
+
+        if (!cli_begin(verb, argc, argv, &o, &n_args, &r))
+                return r;
+        if (n_args < 1 || n_args > 2 || !list_has(n_args == 1 ? "list" : verb->actions, '|', argv[1]))
+                return cli_usage(verb, "specify list, set USER or delete USER");
+        mechanism = find_name(sasl_mechanism_names, wire_str(o.mechanism));
+        if (o.mechanism && mechanism < SASL_SCRAM_SHA_256)
+                return cli_usage(verb, "--mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
+        r = cluster_open(&c, verb->name, &o.where);
+        if (r != CLI_OK)
+                return r;
+        if (strcmp(argv[1], "list") == 0)
+                r = list(&c, n_args > 1 ? argv[2] : NULL);
+        else
+                r = change(&c, argv[2], strcmp(argv[1], "delete") == 0, mechanism, o.password_file);
+        return r < 0 ? cluster_fail(&c, r) : CLI_OK;
+}
+
+const struct cli_verb cli_verb_users = {
+        .name = "users",
+        .synopsis = "list|set|delete [USER] [OPTIONS]",
+        .summary = "manage SCRAM users",
+        .details = "Use --zookeeper to create the first users, before any broker runs.",
+        .options = options,
+        .n_options = ARRAY_SIZE(options),
+        .exits =
+                (const struct cli_exit_row[]){
+                        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL}},
+        .run = run,
+        .actions = "list|set|delete",
+};

@@ -1,0 +1,73 @@
+/* Any bytes as a properties file, a JAAS entry, a stored credential, an ACL znode, and as SASL tokens
+ * separated by newlines. */
+#include "fuzz.h"
+
+#include "auth/sasl.h"
+#include "base/properties.h"
+#include "security/acl_znodes.h"
+#include "security/users.h"
+
+static bool find_scram(void *userdata, const char *user, enum sasl_mechanism m, struct scram_credential *ret)
+{
+        struct wire_bytes secret = wire_str_as_bytes(wire_str("secret"));
+        char text[SCRAM_TEXT_SIZE];
+
+        (void)userdata;
+        FUZZ_CHECK(scram_format(m, secret, secret, SCRAM_ITERATIONS_MIN, text) == 0 &&
+                   scram_parse(text, ret) == 0);
+        return strcmp(user, "alice") == 0;
+}
+
+static void log_in(enum sasl_mechanism m, const uint8_t *data, size_t size)
+{
+        const struct sasl_users users = {"Module required user_alice=secret;", find_scram, NULL};
+        cleanup_with(sasl_exchange_freep) struct sasl_exchange *x = sasl_exchange_serve(m, &users);
+        struct wire_bytes out;
+        int r = 0;
+
+        for (size_t at = 0, len; r == 0 && at < size; at += len + 1) {
+                const uint8_t *end = memchr(data + at, '\n', size - at);
+
+                len = (end ? (size_t)(end - data) : size) - at;
+                r = sasl_exchange_step(x, (struct wire_bytes){data + at, (int32_t)len}, &out);
+        }
+        if (r == 1)
+                FUZZ_CHECK(m == SASL_PLAIN && strcmp(sasl_exchange_user(x), "alice") == 0 &&
+                           memmem(data, size, "secret", 6));
+}
+
+static void read_acls(const char *text)
+{
+        const struct acl resource = {.resource_type = ACL_TOPIC,
+                                     .resource_name = wire_str("t"),
+                                     .resource_pattern_type = ACL_PREFIXED};
+        cleanup_with(arena_donep) struct arena a = {0};
+        struct acl_list list;
+
+        if (acls_decode(&resource, text, strlen(text), &a, &list) < 0)
+                return;
+        for (size_t i = 0; i < list.n; i++)
+                FUZZ_CHECK(acl_filter_is_valid(&list.items[i]) &&
+                           acl_matches(&list.items[i], &list.items[i]));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+        cleanup_with(freep) char *text = strndup(size > 0 ? (const char *)data : "", size);
+        char word[JAAS_WORD_SIZE], *rest = text, *key, *value;
+        struct scram_credential credential;
+        struct reason why;
+
+        FUZZ_CHECK(text && sasl_library_init(&why) == 0);
+        for (enum sasl_mechanism m = 0; m < N_SASL_MECHANISMS; m++)
+                log_in(m, data, size);
+        read_acls(text);
+        if (jaas_option(text, "user_", "alice", word) == 1)
+                FUZZ_CHECK(strlen(word) < size);
+        if (scram_parse(text, &credential) == 0)
+                FUZZ_CHECK(strlen(credential.salt) < size);
+        users_decode_name(text);
+        while (properties_next(&rest, &key, &value) > 0)
+                FUZZ_CHECK(strlen(key) + strlen(value) <= size);
+        return 0;
+}

@@ -1,0 +1,122 @@
+/* The ACL model and the text formats of credentials. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "auth/acl.h"
+#include "auth/scram.h"
+#include "base/properties.h"
+
+#define ENTRY(name, pattern, who, host, operation, permission)                                               \
+        (&(struct acl){ACL_TOPIC, wire_str(name), ACL_##pattern, wire_str(who), wire_str(host),              \
+                       ACL_##operation, ACL_##permission})
+
+static const struct acl_identity alice = {{"User:alice", 10}, "10.0.0.1"};
+
+static void add(struct acl_set *s, struct acl *entry)
+{
+        struct acl_list *list = arena_alloc(&s->arena, 1, sizeof(*list));
+
+        *list = (struct acl_list){entry, 1};
+        assert_null(acl_problem(entry));
+        assert_int_equal(acl_set_add(s, list), 0);
+}
+
+static int32_t rights(const struct acl_set *s, const char *topic, bool open)
+{
+        return acl_set_allowed(s, &alice, ACL_TOPIC, wire_str(topic), open);
+}
+
+static void only_an_allowed_operation_implies_describe(void **state)
+{
+        cleanup_with(acl_set_done) struct acl_set s = {0};
+
+        (void)state;
+        add(&s, ENTRY("a", PREFIXED, "User:alice", "10.0.0.1", READ, ALLOW));
+        add(&s, ENTRY("ab", LITERAL, "User:*", "*", READ, DENY));
+        add(&s, ENTRY("c", LITERAL, "User:alice", "*", ALTER_CONFIGS, ALLOW));
+        assert_int_equal(rights(&s, "abc", false), ACL_BIT(ACL_READ) | ACL_BIT(ACL_DESCRIBE));
+        assert_int_equal(rights(&s, "ab", false), ACL_BIT(ACL_DESCRIBE));
+        assert_int_equal(rights(&s, "c", false), ACL_BIT(ACL_ALTER_CONFIGS) | ACL_BIT(ACL_DESCRIBE_CONFIGS));
+        assert_int_equal(acl_set_allowed(&s, &alice, ACL_GROUP, wire_str("a"), false), 0);
+}
+
+static void any_acl_closes_an_open_resource(void **state)
+{
+        cleanup_with(acl_set_done) struct acl_set s = {0};
+
+        (void)state;
+        add(&s, ENTRY("host", LITERAL, "User:alice", "10.0.0.2", ALL, ALLOW));
+        add(&s, ENTRY("user", LITERAL, "User:alice2", "*", ALL, ALLOW));
+        assert_int_equal(rights(&s, "host", true) | rights(&s, "user", true) | rights(&s, "other", false), 0);
+        assert_int_equal(rights(&s, "other", true), ACL_EVERYTHING);
+}
+
+static void a_producer_id_needs_a_topic_that_no_denial_covers(void **state)
+{
+        cleanup_with(acl_set_done) struct acl_set s = {0};
+
+        (void)state;
+        add(&s, ENTRY("ab", PREFIXED, "User:alice", "*", WRITE, ALLOW));
+        add(&s, ENTRY("ab", LITERAL, "User:alice", "*", WRITE, DENY));
+        assert_true(acl_set_allows_some_write(&s, &alice, false));
+        add(&s, ENTRY("a", PREFIXED, "User:alice", "*", ALL, DENY));
+        assert_false(acl_set_allows_some_write(&s, &alice, false));
+}
+
+static void a_match_filter_finds_the_patterns_that_cover_a_name(void **state)
+{
+        const struct acl *filter = ENTRY("ab", MATCH, NULL, NULL, ANY, ANY);
+
+        (void)state;
+        assert_true(acl_matches(filter, ENTRY("a", PREFIXED, "User:x", "*", READ, DENY)));
+        assert_true(acl_matches(filter, ENTRY("*", LITERAL, "User:x", "*", READ, DENY)));
+        assert_false(acl_matches(filter, ENTRY("a", LITERAL, "User:x", "*", READ, DENY)));
+        assert_false(acl_matches(filter, ENTRY("abc", PREFIXED, "User:x", "*", READ, DENY)));
+        assert_non_null(acl_problem(filter));
+        assert_non_null(acl_problem(ENTRY("a/b", LITERAL, "User:x", "*", READ, DENY)));
+}
+
+static void properties_are_read_as_java_writes_them(void **state)
+{
+        static const char *const expected[][2] = {{"a", "1"}, {"b", "x y"}, {"c", "\xc3\xa4=\\"}, {"d", ""}};
+        char file[] = "\xef\xbb\xbf# comment\r\n a = 1 \r\n! too\nb:x \\\r\n   y\n\nc \\u00e4\\=\\\\\nd",
+             *text = file, *key, *value;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(expected); i++) {
+                assert_int_equal(properties_next(&text, &key, &value), 1);
+                assert_string_equal(key, expected[i][0]);
+                assert_string_equal(value, expected[i][1]);
+        }
+        assert_int_equal(properties_next(&text, &key, &value), 0);
+}
+
+static void a_jaas_option_is_not_found_inside_a_value(void **state)
+{
+        const char *jaas = "Module required\n user_a = 'x user_b=\"y\"' user_bc=plain;";
+        char value[JAAS_WORD_SIZE];
+
+        (void)state;
+        assert_int_equal(jaas_option(jaas, "user_", "b", value), 0);
+        assert_int_equal(jaas_option(jaas, "user_", "a", value), 1);
+        assert_string_equal(value, "x user_b=\"y\"");
+        assert_int_equal(jaas_option("Module required a=\"open", "", "a", value), -EINVAL);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_an_allowed_operation_implies_describe),
+                cmocka_unit_test(any_acl_closes_an_open_resource),
+                cmocka_unit_test(a_producer_id_needs_a_topic_that_no_denial_covers),
+                cmocka_unit_test(a_match_filter_finds_the_patterns_that_cover_a_name),
+                cmocka_unit_test(properties_are_read_as_java_writes_them),
+                cmocka_unit_test(a_jaas_option_is_not_found_inside_a_value),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
