@@ -22,6 +22,7 @@ from pathlib import Path
 
 import cluster as c
 from host_cluster import HOSTS, HostsCluster, run
+from secure_cluster import SecureCluster
 
 TOPIC = "orders"
 NO_RECORD = {"verdict": "no record", "remaining": -1}
@@ -70,12 +71,13 @@ class ProcessCluster:
     """Plain processes on loopback, for machines where no systemd can be booted."""
 
     kind = "three brokers as local processes"
+    cluster_class = c.Cluster
 
     def __init__(self, directory, build, brokers):
         self.dir = directory
         self.build = build
         self.ids = list(range(1, brokers + 1))
-        self.cluster = c.Cluster(directory / "cluster", build)
+        self.cluster = self.cluster_class(directory / "cluster", build)
         self.busy = {}
 
     @property
@@ -121,6 +123,21 @@ class ProcessCluster:
             f"addresses:    {c.SUPPORT}/cluster status --dir {self.cluster.dir}",
             f"shut down:    {c.ROOT}/demo --down {self.dir}",
         ]
+
+
+class SecureProcessCluster(ProcessCluster):
+    kind = "three brokers as local processes, with TLS, SASL and ACLs"
+    cluster_class = SecureCluster
+
+    def up(self):
+        super().up()
+        self.cluster.allow("alice", "Read", "--group", "demo")
+        self.cluster.allow("alice", "Create,Read,Write", "--topic", TOPIC)
+        os.environ["STEPDOWN_COMMAND_CONFIG"] = str(self.cluster.properties(self.cluster.login("alice"), "alice"))
+
+    def how_to(self):
+        admin = self.cluster.admin_config
+        return [f"log in:       export STEPDOWN_COMMAND_CONFIG={admin} KCAT_CONFIG={admin}", *super().how_to()]
 
 
 # --- the load ---
@@ -188,7 +205,9 @@ class Demo:
         os.chmod(self.dir, 0o755)
         why = "--plain" if self.o.plain else run(HOSTS, "check", check=False).stdout.strip()
         kind = ProcessCluster if why else HostsCluster
-        if why:
+        if self.o.secure:
+            kind = SecureProcessCluster
+        elif why:
             self.display.line(f"demo: running plain processes instead of systemd containers ({why})")
         self.cluster = kind(self.dir, build, 3)
         self.build = build
@@ -386,6 +405,7 @@ def main():
     p.add_argument("--keep", action="store_true", help="leave the cluster running and print the commands to use and stop it")
     p.add_argument("--down", metavar="DIR", help="stop a cluster that was started with --keep")
     p.add_argument("--plain", action="store_true", help="run the brokers as plain processes, without systemd")
+    p.add_argument("--secure", action="store_true", help="use TLS, SASL and ACLs; implies --plain")
     p.add_argument("--rate", type=int, default=3000, help="messages per second (default %(default)s)")
     p.add_argument("--build", help=argparse.SUPPRESS)
     o = p.parse_args()

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
+#include "base/fs.h"
+#include "base/properties.h"
 #include "loadgen.h"
 
 static void log_nothing(const rd_kafka_t *rk, int level, const char *facility, const char *text)
@@ -69,6 +71,19 @@ static int configure(rd_kafka_conf_t *conf, const struct property *properties)
         return 0;
 }
 
+/* The file that `stepdown` reads too, here with librdkafka's keys. */
+static int configure_security(rd_kafka_conf_t *conf)
+{
+        const char *path = getenv("STEPDOWN_COMMAND_CONFIG");
+        cleanup_with(buf_donep) struct buf content = {0};
+        int r = path ? fs_read_file(path, 65536, &content) : 0;
+        char *text = (char *)buf_cstr(&content), *key, *value;
+
+        while (r == 0 && text && properties_next(&text, &key, &value) > 0)
+                r = configure(conf, (const struct property[]){{key, value}, {0}});
+        return r;
+}
+
 rd_kafka_t *client_new(rd_kafka_type_t type, const struct property *properties, bool verbose,
                        void (*dr)(rd_kafka_t *, const rd_kafka_message_t *, void *), void *opaque)
 {
@@ -76,7 +91,7 @@ rd_kafka_t *client_new(rd_kafka_type_t type, const struct property *properties, 
         char error[256];
         rd_kafka_t *rk;
 
-        if (configure(conf, properties) < 0) {
+        if (configure(conf, properties) < 0 || configure_security(conf) < 0) {
                 rd_kafka_conf_destroy(conf);
                 return NULL;
         }

@@ -15,11 +15,11 @@ class Authority:
     def _run(self, *command, **options):
         return subprocess.run(["openssl", *map(str, command)], check=True, capture_output=True, **options)
 
-    def issue(self, name):
+    def issue(self, name, days=2, names="IP:127.0.0.1,DNS:localhost"):
         """(certificate, key) for server or client at 127.0.0.1 and localhost."""
         cert, key = self.folder / f"{name}.pem", self.folder / f"{name}.key"
         request = self._run("req", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj",
-                            f"/CN={name}", "-addext", "subjectAltName=IP:127.0.0.1,DNS:localhost", "-keyout", key)
-        self._run("x509", "-req", "-CA", self.cert, "-CAkey", self.key, "-days", "2", "-copy_extensions", "copy",
+                            f"/CN={name}", "-addext", f"subjectAltName={names}", "-keyout", key)
+        self._run("x509", "-req", "-CA", self.cert, "-CAkey", self.key, "-days", days, "-copy_extensions", "copy",
                   "-out", cert, input=request.stdout)
         return cert, key
