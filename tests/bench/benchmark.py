@@ -8,7 +8,8 @@ import cluster as c
 class Benchmark:
     def __init__(self, cluster, args):
         self.cluster, self.args = cluster, args
-        self.client_config = {"bootstrap.servers": cluster.bootstrap, "log_level": 0}
+        self.security = {"security.protocol": "SSL", "ssl.ca.location": str(cluster.ca.cert)} if args.tls else {}
+        self.client_config = {"bootstrap.servers": cluster.bootstrap, "log_level": 0} | self.security
         self.admin = AdminClient(self.client_config)
 
     def create(self, topic, assignment):

@@ -40,7 +40,7 @@ class KraftNode(KafkaBroker):
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"{controller.id}@{controller.address}",
             "log.dirs": self.dir / "data",
-        }
+        } | self.cluster.settings(self)
         self.config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         output_of(*java(), "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format",
                   "--cluster-id", CLUSTER_ID, "--config", self.config)
@@ -55,6 +55,10 @@ class KraftCluster(c.Cluster):
     def __init__(self, directory, build=None):
         super().__init__(directory, build)
         self.quorum = KraftNode(self, CONTROLLER_ID)
+
+    def settings(self, _node):
+        """What a subclass changes."""
+        return {}
 
     def up(self, brokers=3):
         self.brokers = [KraftNode(self, i + 1) for i in range(brokers)]
