@@ -17,6 +17,8 @@ from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase
 from host_cluster import CLONE_NEWNET
 
+AUTHORIZER = {"authorizer.class.name": "AclAuthorizer", "allow.everyone.if.no.acl.found": True}
+
 
 def setUpModule():
     java("")  # downloads what is missing
@@ -28,7 +30,7 @@ def setUpModule():
 class Suite(ClusterCase):
     brokers = 1
     sidecars = False
-    config = {**PATIENT, "num.partitions": 4, "group.min.session.timeout.ms": 1000}
+    config = {**PATIENT, **AUTHORIZER, "num.partitions": 4, "group.min.session.timeout.ms": 1000}
 
     def setUp(self):
         serving_coordinator(self.cluster, "any")
@@ -101,8 +103,8 @@ class KafkaPython(Suite):
 
 class BrokerOnDefaultPort(c.Broker):
     def configure(self, extra):
-        super().configure({**extra, "listeners": "PLAINTEXT://127.0.0.1:9092",
-                           "advertised.listeners": "PLAINTEXT://localhost:9092"})
+        super().configure({**extra, "listeners": "PLAINTEXT://127.0.0.1:9092,SASL_PLAINTEXT://127.0.0.1:9093",
+                           "advertised.listeners": "PLAINTEXT://localhost:9092,SASL_PLAINTEXT://localhost:9093"})
         (self.dir / "ports.json").write_text(json.dumps({**self.settings, "kafka": 9092}))
 
 
@@ -112,7 +114,8 @@ class ClusterOnDefaultPort(c.Cluster):
 
 class KafkaGo(Suite):
     cluster_class = ClusterOnDefaultPort
-    config = {**PATIENT, "message.max.bytes": 100000000}
+    config = {**PATIENT, **AUTHORIZER, "message.max.bytes": 100000000, "sasl.enabled.mechanisms": "PLAIN",
+              "sasl.jaas.config": 'PlainLoginModule required user_adminplain="admin-secret";'}
 
     def test_suite(self):
         def outcome(name):

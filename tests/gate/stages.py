@@ -59,7 +59,7 @@ EXPECTED_S = {
     "cluster/test_controller_faults": 60, "kubernetes/test_pod_life": 120, "peers/test_kafka_peer": 120,
     "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
     "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "cluster/test_protocol": 40,
-    "clients/test_debian": 50,
+    "clients/test_debian": 50, "cluster/test_securing": 40, "cluster/test_authorization": 40,
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2}
@@ -146,7 +146,8 @@ def end_to_end_stages(seed):
         stage("cluster", "clusters of real processes", cluster),
         stage("cluster-quick", "one cluster with real clients", python("cluster", ["test_basics"]), modes=QUICK_ONLY),
         stage("cluster-asan", "a cluster under ASan",
-              python("cluster", ["test_basics"], directory="build-asan", env=SANITIZED_CLUSTER), "build-asan"),
+              python("cluster", ["test_basics", "test_securing"], directory="build-asan", env=SANITIZED_CLUSTER),
+              "build-asan"),
         stage("systemd", "hosts with real systemd", python("systemd", env=seed)),
         stage("kubernetes", "the manifests, and pods under a simulated kubelet",
               python("kubernetes", without=REAL_KUBERNETES, env=seed), "fetch-schemas"),
@@ -176,7 +177,7 @@ def long_stages():
     faults = ["tests/faults/run", "--build=build", "--schedules=100", "--jobs=4"]
     return [
         stage("cluster-tsan", "a cluster under TSan",
-              python("cluster", ["test_drain"], directory="build-tsan", env=sanitized), "build-tsan"),
+              python("cluster", ["test_drain", "test_securing"], directory="build-tsan", env=sanitized), "build-tsan"),
         stage("peers", "every test with Apache Kafka 3.9", python("peers", in_memory=False), "fetch-kafka"),
         stage("clients", "eight clients, Kafka's tools and the clients' own suites",
               python("clients", without=["test_debian"]), "fetch-clients", may_skip=False),

@@ -16,7 +16,8 @@ import (
 )
 
 func withFranz(ctx context.Context, brokers []string, topic, group string) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic))
+	client, err := kgo.NewClient(append(securityOptions(os.Args[5:]),
+		kgo.SeedBrokers(brokers...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic))...)
 	if err != nil {
 		return err
 	}

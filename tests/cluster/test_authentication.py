@@ -1,0 +1,151 @@
+"""TLS and SASL with real clients, the errors that operators see, and ZooKeeper's ACLs."""
+
+import os
+import re
+import signal
+import subprocess
+import time
+import unittest
+
+import cluster as c
+from certificates import Authority
+from harness import ClusterCase
+from kafka import KafkaConsumer
+from secure_cluster import MECHANISMS, SecureCluster, jaas, password, reconfigure
+from zk_client import ZooKeeperClient, ZooKeeperError
+
+
+class Logins(ClusterCase):
+    brokers, sidecars, cluster_class = 1, False, SecureCluster
+
+    def attempt(self, settings, listener="SASL_SSL"):
+        """The command's error, or "" on success."""
+        r = self.cluster.client("topics", "list", "--bootstrap", self.cluster.address(listener),
+                                "--command-config", self.cluster.properties(settings))
+        return f"{r.returncode} {r.stderr}" if r.returncode else ""
+
+    def test_librdkafka_writes_and_reads_over_every_listener(self):
+        cl = self.cluster
+        cl.create_topic("t", 1, 1)
+        for user in ("alice", "ANONYMOUS", "CN=app"):
+            cl.allow(user, "Read,Write", "--topic", "t")
+        ways = [("SSL", cl.tls_only()), ("MUTUAL", cl.tls_only(cl.ca.issue("app")))]
+        for listener, settings in [*ways, ("SASL_SSL", cl.login("alice"))]:
+            with self.subTest(settings):
+                kcat = ["kcat", "-b", cl.address(listener), "-F", cl.properties(settings), "-t", "t", "-q", "-m", "60"]
+                value = os.urandom(400000).hex() + "\n"
+                subprocess.run([*kcat, "-P"], input=value, text=True, check=True, timeout=90)
+                self.assertTrue(subprocess.check_output([*kcat, "-C", "-o-1", "-c1"], text=True, timeout=90) == value)
+
+    def test_old_librdkafka_is_told_why_its_scram_login_fails(self):
+        config = self.cluster.properties(self.cluster.login("alice", "SCRAM-SHA-512"))
+        c.wait_for("kcat prints the cause", lambda: b"librdkafka 2.6.1" in subprocess.run(
+            ["kcat", "-L", "-m1", "-b", self.cluster.bootstrap, "-F", config], capture_output=True, check=False).stderr)
+
+    def test_kafka_python_logs_in_with_the_old_handshake(self):
+        self.cluster.create_topic("old", 1, 1)
+        for mechanism in MECHANISMS:
+            consumer = KafkaConsumer(
+                bootstrap_servers=self.cluster.address("SASL_PLAINTEXT"), security_protocol="SASL_PLAINTEXT",
+                api_version=(2, 0), sasl_mechanism=mechanism, sasl_plain_username="admin",
+                sasl_plain_password=password("admin"))
+            self.addCleanup(consumer.close)
+            c.wait_for("it sees the topic", lambda consumer=consumer: "old" in consumer.topics())
+
+    def test_users_are_created_listed_and_deleted(self):
+        for user in ("bob@example.com", "team/a,b=c"):
+            self.cluster.set_user(user)
+            self.assertIn(user, self.cluster.must("users", "list"))
+            self.assertEqual(self.attempt(self.cluster.login(user, "SCRAM-SHA-256")), "")
+            self.cluster.must("users", "delete", user)
+            self.assertIn("wrong user name or password", self.attempt(self.cluster.login(user, "SCRAM-SHA-256")))
+
+    def test_stores_from_keytool_and_openssl_work_and_jks_names_the_conversion(self):
+        cl = self.cluster
+        cert, key = cl.ca.issue("stored")
+        subprocess.run(["openssl", "pkcs12", "-export", "-in", cert, "-inkey", key, "-passout", "pass:secret",
+                        "-out", cl.dir / "key.p12"], check=True)
+        for kind in ("PKCS12", "JKS"):
+            subprocess.run(["keytool", "-importcert", "-noprompt", "-file", cl.ca.cert, "-storetype", kind,
+                            "-storepass", "secret", "-keystore", cl.dir / kind], check=True, capture_output=True)
+        java = {"security.protocol": "SSL", "ssl.keystore.location": cl.dir / "key.p12", "linger.ms": 5,
+                "ssl.keystore.password": "secret", "ssl.truststore.location": cl.dir / "PKCS12",
+                "ssl.truststore.password": "secret"}
+        self.assertEqual(self.attempt(java, "MUTUAL"), "")
+        self.assertEqual(self.attempt(java | {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN",
+                                              "sasl.jaas.config": jaas("alice").replace(" ", " \\\n  ")}), "")
+        self.assertIn("password", self.attempt(java | {"ssl.keystore.password": "wrong"}))
+        self.assertIn("keytool -importkeystore", self.attempt(java | {"ssl.truststore.location": cl.dir / "JKS"}))
+
+    def test_each_failure_names_its_cause(self):
+        cl, stranger = self.cluster, Authority(self.dir, "stranger")
+        for mechanism in MECHANISMS:
+            self.assertIn("wrong user name or password",
+                          self.attempt(cl.login("alice", mechanism) | {"sasl.password": "wrong"}))
+        self.assertIn("trust", self.attempt(cl.tls_only() | {"ssl.ca.location": stranger.cert}, "SSL"))
+        self.assertIn("--command-config", self.attempt({}))
+        self.assertIn("security.protocol", self.attempt(cl.tls_only(), "SASL_PLAINTEXT"))
+        for cause, settings in (("plaintext", {}), ("no .*certificate", cl.tls_only()),
+                                ("trust", cl.tls_only(stranger.issue("app")))):
+            with self.subTest(cause):
+                self.assert_broker_logs(cause, lambda settings=settings: self.attempt(settings, "MUTUAL"))
+        expired = cl.properties(cl.tls_only(cl.ca.issue("expired", days=-1)))
+        self.assert_broker_logs("expired", lambda: subprocess.run(
+            ["kcat", "-L", "-m1", "-b", cl.address("MUTUAL"), "-F", expired], capture_output=True,
+            check=False).returncode)
+
+    def assert_broker_logs(self, cause, fail):
+        """Repeats, because the log is rate-limited."""
+        start = len(self.cluster[1].log)
+
+        def logged():
+            self.assertTrue(fail())
+            return re.search(f"tls-handshake-failed.*{cause}", self.cluster[1].log[start:])
+
+        c.wait_for(f"the broker logs {cause}", logged, 30, 0.2)
+
+    def test_certificates_are_reloaded_and_host_names_verified(self):
+        cl, broker = self.cluster, self.cluster[1]
+        cl.ca.issue("broker1", days=30, names="DNS:elsewhere.invalid")
+        c.wait_for("it notices the new files", lambda: "127.0.0.1" in (e := self.attempt(cl.tls_only(), "SSL"))
+                   and "name" in e, interval=0.5)
+        self.assertEqual(self.attempt(cl.tls_only() | {"ssl.endpoint.identification.algorithm": ""}, "SSL"), "")
+        expiry = broker.metric('stepdown_tls_certificate_expiry_timestamp_seconds{listener="SSL"}')
+        self.assertAlmostEqual(expiry, time.time() + 30 * 86400, delta=3600)
+        cert, _ = cl.ca.issue("broker1")
+        broker.signal(signal.SIGHUP)
+        c.wait_for("it reloads", lambda: not self.attempt(cl.tls_only(cl.ca.issue("app")), "MUTUAL"))
+        cert.write_text("damaged")
+        broker.signal(signal.SIGHUP)
+        c.wait_for("it reports the damage", lambda: "tls-reload-failed" in broker.log)
+        self.assertEqual(self.attempt(cl.login("alice")), "")
+        cl.ca.issue("broker1")
+
+
+class ZooKeeperAcls(ClusterCase):
+    brokers, sidecars = 1, False
+
+    def test_znodes_are_protected(self):
+        broker, digest, connect = self.cluster[1], self.dir / "digest", f"{self.cluster.zookeeper}/safe"
+        digest.write_text("stepdown:secret\r\n")
+        broker.stop()
+        reconfigure(broker, {"zookeeper.connect": connect, "log.dirs": str(self.dir / "safe"),
+                             "zookeeper.digest.file": str(digest), "zookeeper.set.acl": True})
+        self.start_stopped()
+        self.cluster.create_topic("t", 1, 1)
+        add_user = ("users", "set", "bob", "--password-file", digest, "--zookeeper", connect)
+        self.assertIn("ACL", self.cluster.client(*add_user).stderr)
+        self.cluster.client(*add_user, env=os.environ | {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": str(digest)}, check=True)
+        with ZooKeeperClient(self.cluster.zookeeper) as zk:
+            self.assertIn(b"partitions", zk.get("/safe/brokers/topics/t"))
+            self.assertRaises(ZooKeeperError, zk.delete, "/safe/controller")
+            self.assertRaises(ZooKeeperError, zk.get, "/safe/config/users/bob")
+        broker.stop()
+        reconfigure(broker, {"zookeeper.digest.file": None, "zookeeper.set.acl": None})
+        broker.start(wait=False)
+        self.assertNotEqual(broker.process.wait(90), 0)
+        self.assertIn("set zookeeper.digest.file", broker.log)
+
+
+if __name__ == "__main__":
+    unittest.main()
