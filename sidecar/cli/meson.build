@@ -19,6 +19,7 @@ cli_lib = static_library('cli', files(
         'kafka/command_config.c',
         'kafka/config_change.c',
         'kafka/elect_leaders.c',
+        'kafka/hidden_topics.c',
         'kafka/json_file.c',
         'kafka/kafka_admin.c',
         'kafka/partition_choice.c',

@@ -8,6 +8,7 @@ import cluster as c
 import kafka_wire as k
 from access_table import BROKER_APIS, CLIENT_APIS, NO_TOPIC, Session, assert_table_holds, encode
 from harness import PATIENT, ClusterCase, is_closed
+from processes import allow_many_files
 from secure_cluster import SecureCluster, reconfigure
 from zk_client import ZooKeeperClient
 
@@ -85,6 +86,16 @@ class Acls(SecureCase):
         self.assertEqual(fetch(alice, [], number, 2)[0], 70)
         self.assertEqual(alice.fetch("revoked", 0)["error"], NO_TOPIC)
 
+    def test_a_hidden_topic_does_not_look_absent_to_the_commands(self):
+        cl = self.cluster
+        self.topic("hidden")
+        cl.allow("alice", "Alter", "--cluster")
+        self.addCleanup(cl.must, "acls", "remove", "--principal", "User:alice")
+        as_alice = ("--command-config", cl.properties(cl.login("alice")))
+        self.assertIn("grant Describe on all topics", cl.client("decommission", 1, *as_alice).stderr)
+        r = cl.client("partitions", "add", "--topic", "hidden", "--partition", 1, *as_alice)
+        self.assertIn("TOPIC_AUTHORIZATION_FAILED", r.stdout + r.stderr)
+
     def test_a_session_cannot_become_another_user(self):
         self.assertEqual(self.session().log_in("alice", act_as="admin"), 58)
         alice = self.session("alice")
@@ -147,6 +158,12 @@ class SessionLimits(SecureCase):
         self.assertTrue(is_closed(silent.s))
         self.assertTrue(is_closed(no_handshake.s))
         alice.wait(CLIENT_APIS["DescribeCluster"], "closed")
+
+    def test_stalled_handshakes_do_not_lock_clients_out(self):
+        allow_many_files()
+        for _ in range(1100):
+            self.enterContext(Session(self.cluster.address("SASL_SSL"))).s.sendall(b"\x16")
+        self.assertIn("alice", self.cluster.must("users", "list"))
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "base/parse.h"
+#include "cli/kafka/hidden_topics.h"
 #include "cli/reassign/decommission_run.h"
 #include "cli/common/json_out.h"
 #include "cli/reassign/reassign_plan.h"
@@ -98,6 +99,8 @@ static int show_plan(struct decommission *d, const struct options *o)
         struct reassign_size size;
         int r = decommission_poll(d);
 
+        if (r == 0)
+                r = hidden_topics_check(d->c, d->in.metadata);
         if (r == 0)
                 r = reassign_size_ask(d->c, &d->plan.moves, &d->plan.before, d->in.metadata, &size);
         if (r != 0)

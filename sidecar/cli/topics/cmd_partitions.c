@@ -223,6 +223,8 @@ static int add(struct cluster *c, const struct partitions_options *o)
                 (void)snprintf(error, sizeof(error), "The topic %s does not exist", o->topic);
                 return failed(o, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, wire_str(error));
         }
+        if (topic->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+                return failed(o, topic->error_code, WIRE_NULL_STR);
         r = place(c, o, m, topic, &added, error);
         if (r == -EINVAL && error[0])
                 return failed(o, KAFKA_INVALID_REPLICA_ASSIGNMENT, wire_str(error));
