@@ -46,7 +46,7 @@ const struct api_handler api_handlers[] = {
         API(ALLOCATE_PRODUCER_IDS, guard_broker, ACL_CLUSTER_ACTION, AT_ONCE, allocate_producer_ids),
         API(CONSUMER_GROUP_HEARTBEAT, guard_subscription, ACL_READ, AT_ONCE, group),
         API(CONSUMER_GROUP_DESCRIBE, guard_in_handler, ACL_DESCRIBE, AT_ONCE, group),
-        API(SASL_HANDSHAKE, guard_nothing, ACL_ALL, AT_ONCE, sasl_handshake),
+        API(SASL_HANDSHAKE, guard_nothing, ACL_ALL, IN_TURN, sasl_handshake),
         API(SASL_AUTHENTICATE, guard_nothing, ACL_ALL, AT_ONCE, sasl_authenticate),
         API(DESCRIBE_ACLS, guard_cluster, ACL_DESCRIBE, AT_ONCE, acls),
         API(CREATE_ACLS, guard_cluster_items, ACL_ALTER, AT_ONCE, acls),

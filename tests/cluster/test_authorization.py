@@ -103,6 +103,14 @@ class Acls(SecureCase):
         self.assertEqual(alice.log_in("admin"), 58)
         self.assertTrue(is_closed(alice.s))
 
+    def test_reauthentication_waits_for_earlier_requests(self):
+        self.topic("polled")
+        admin = self.session("admin")
+        requests = [(1, 11, k.fetch_body(11, [("polled", [(0, 1, 999)])], max_wait=500)),
+                    (3, 1, k.metadata_body(1, [])), (17, 1, k.string("PLAIN"))]
+        sent = [admin.send(*request) for request in requests]
+        self.assertEqual([admin.receive(*request[:2])[0] for request in requests], sent)
+
     def test_secrets_stay_hidden(self):
         configs = self.session("admin").ask(32, 1, encode(([(k.i8(4), "1", -1)], k.i8(1)))).data
         self.assertIn(b"sasl.jaas.config", configs)
