@@ -209,7 +209,7 @@ void api_handle_fetch(struct api_request *r)
         const struct fetch_request *req = r->body;
         struct api_input in = api_take_input(r);
 
-        call.may_lend = !r->net->encrypted;
+        call.may_lend = true;
         r->patience_ms = req->max_wait_ms;
         replica_manager_fetch(m, req, &call);
         api_input_done(&in);

@@ -82,7 +82,6 @@ static int conn_deliver(struct net_conn *c)
         r->listener = c->listener->options.userdata;
         r->session = &c->session;
         r->subject = tls_stream_subject(c->tls);
-        r->encrypted = c->tls;
         r->connection = c->number;
         r->received_us = clock_mono_us();
         r->id = atomic_fetch_add_explicit(&next_request_id, 1, memory_order_relaxed);

@@ -1,7 +1,6 @@
 /* Answers: taken from any thread, put back in the order of the requests, and written in batches. */
 #include <assert.h>
 #include <errno.h>
-#include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -145,20 +144,17 @@ static ssize_t conn_write(struct net_conn *c)
         struct iovec iov[FLUSH_IOVS];
         size_t n_iov;
         struct net_part file;
-        off_t position;
         ssize_t n;
 
         n_iov = conn_gather(c, iov, FLUSH_IOVS, &file);
         if (n_iov == 0 && file.len == 0)
                 return 0;
-        position = (off_t)file.position;
-        assert(!c->tls || file.len == 0);
         if (n_iov > 0) /* what precedes a piece of a file goes with it */
                 n = stream_write(c->fd, c->tls, iov, n_iov, file.len > 0 ? MSG_MORE : 0);
-        else if ((n = sendfile(c->fd, file.fd, &position, file.len)) < 0)
-                n = -errno;
+        else
+                n = stream_write_file(c->fd, c->tls, file.fd, (off_t)file.position, file.len);
         if (n < 0)
-                return n == -EAGAIN || n == -EINTR ? 0 : CONN_FAIL(CLOSE_ERROR);
+                return n == -EAGAIN ? 0 : CONN_FAIL(CLOSE_ERROR);
         return n > 0 ? n : CONN_FAIL(CLOSE_ERROR); /* the file has been cut */
 }
 

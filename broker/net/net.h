@@ -52,7 +52,6 @@ struct net_request {
         const void *listener;  /* the userdata of its listener */
         void **session;        /* the handler's state for the connection; see net_ops.free_session */
         const char *subject;   /* of the client's verified certificate, or NULL; valid inside on_request() */
-        bool encrypted;        /* then the answer cannot have parts in files */
         /* private */
         struct list node, done_node;
         struct buf response;

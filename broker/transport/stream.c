@@ -3,7 +3,9 @@
 #include <gnutls/x509.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/buf.h"
 
@@ -231,4 +233,20 @@ ssize_t stream_write(int fd, struct tls_stream *t, struct iovec *iov, size_t n, 
                 return tls_write(fd, t, iov, n);
         return result_of(sendmsg(fd, &(struct msghdr){.msg_iov = iov, .msg_iovlen = n},
                                  flags | MSG_NOSIGNAL | MSG_DONTWAIT));
+}
+
+/* With TLS the file is read piece by piece, so a large response is never in memory as a whole. */
+ssize_t stream_write_file(int fd, struct tls_stream *t, int file, off_t position, size_t len)
+{
+        cleanup_with(freep) void *piece = NULL;
+        ssize_t n;
+
+        if (!t)
+                return result_of(sendfile(fd, file, &position, len));
+        if (t->out_plain_bytes > 0)
+                return tls_write(fd, t, NULL, 0);
+        len = MIN(len, WRITE_BYTES);
+        piece = malloc(len);
+        n = piece ? result_of(pread(file, piece, len, position)) : -ENOMEM;
+        return n > 0 ? tls_write(fd, t, &(struct iovec){piece, (size_t)n}, 1) : n;
 }

@@ -3,14 +3,18 @@
 import os
 import re
 import signal
+import socket
+import ssl
 import subprocess
 import time
 import unittest
 
 import cluster as c
+from access_table import Session
 from certificates import Authority
 from harness import ClusterCase
 from kafka import KafkaConsumer
+from kafka_wire import batch
 from secure_cluster import MECHANISMS, SecureCluster, jaas, password, reconfigure
 from zk_client import ZooKeeperClient, ZooKeeperError
 
@@ -36,6 +40,19 @@ class Logins(ClusterCase):
                 value = os.urandom(400000).hex() + "\n"
                 subprocess.run([*kcat, "-P"], input=value, text=True, check=True, timeout=90)
                 self.assertTrue(subprocess.check_output([*kcat, "-C", "-o-1", "-c1"], text=True, timeout=90) == value)
+
+    def test_a_response_larger_than_the_socket_buffers_arrives_whole(self):
+        self.cluster.create_topic("large", 1, 1)
+        admin = self.enterContext(Session(self.cluster.bootstrap))
+        admin.s = ssl.create_default_context(cafile=self.cluster.ca.cert).wrap_socket(
+            admin.s, server_hostname="localhost")
+        self.assertEqual(admin.log_in("admin"), 0)
+        value = os.urandom(500000)
+        records = batch([value])
+        for _ in range(32):
+            c.wait_for("it is stored", lambda: admin.produce("large", records)["error"] == 0)
+        admin.s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 131072)
+        self.assertEqual(admin.fetch("large", 0, limit=1 << 25, max_bytes=1 << 25)["records"].count(value), 32)
 
     def test_old_librdkafka_is_told_why_its_scram_login_fails(self):
         config = self.cluster.properties(self.cluster.login("alice", "SCRAM-SHA-512"))
