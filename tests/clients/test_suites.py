@@ -56,16 +56,18 @@ class Suite(ClusterCase):
 
 class Librdkafka(Suite):
     brokers = 3
-    # In 0113, a member that exceeds max.poll.interval.ms sends no leave request, and the test allows 16 s.
-    config = {**Suite.config, "default.replication.factor": 3, "group.consumer.session.timeout.ms": 10000}
+    # 0113 assumes a session timeout of 6 s, and 0077 waits only 20 s for compaction.
+    config = {**Suite.config, "default.replication.factor": 3, "group.consumer.session.timeout.ms": 6000,
+              "group.consumer.heartbeat.interval.ms": 2000, "log.cleaner.backoff.ms": 1000}
 
     def run_suite(self, protocol):
         config = self.dir / "test.conf"
         config.write_text(f"bootstrap.servers={self.cluster.bootstrap}\n")
-        topics = self.dir / "bin/kafka-topics.sh"
-        topics.parent.mkdir(exist_ok=True)
-        topics.write_text(f'#!/bin/sh\nexec {shlex.join(java("org.apache.kafka.tools.TopicCommand"))} "$@"\n')
-        topics.chmod(0o755)
+        (self.dir / "bin").mkdir(exist_ok=True)
+        for tool in ("Topic", "Acl"):
+            script = self.dir / f"bin/kafka-{tool.lower()}s.sh"
+            script.write_text(f'#!/bin/sh\nexec {shlex.join(java(f"org.apache.kafka.tools.{tool}Command"))} "$@"\n')
+            script.chmod(0o755)
 
         def outcome(name):
             number, _, subtests = name.partition(":")
@@ -78,7 +80,8 @@ class Librdkafka(Suite):
             return "failed" if status else "passed" if re.search(rf" {number}\S+ +\|.*PASSED", output) else "skipped"
 
         numbers = sorted({path.name[:4] for path in (installed() / "librdkafka/tests").glob("0???-*.c*")}, reverse=True)
-        numbers += ["0081:DeleteGroups", "0081:ConsumerGroup"]  # 0081 ends at its first failure, before these
+        # 0081 ends at its first failure, before these.
+        numbers += ["0081:DeleteGroups", "0081:ConsumerGroup", "0081:Acls", "0081:Scram"]
         with ThreadPoolExecutor(16) as pool:
             self.judge(f"librdkafka-{protocol}", dict(zip(numbers, pool.map(outcome, numbers), strict=True)))
 
