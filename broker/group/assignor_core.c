@@ -30,7 +30,9 @@ static bool level_topic(struct assignor_topic *t, int32_t *loads, int32_t keep)
 
         for (int32_t i = 0; i < t->n_subscribers; i++)
                 lowest = MIN(lowest, loads[t->subscribers[i]]);
-        for (int32_t *owner = t->owners; owner < t->owners + t->n_partitions; owner++) {
+        for (int32_t p = t->n_partitions - 1; p >= 0; p--) { /* as in Kafka, owners keep their lowest */
+                int32_t *owner = &t->owners[p];
+
                 /* No load falls to `lowest`, so one cursor finds the minimum in amortized constant time. */
                 while (loads[t->subscribers[at]] > lowest) {
                         at = (at + 1) % t->n_subscribers;

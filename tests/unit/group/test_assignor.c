@@ -57,9 +57,21 @@ static void range_gives_the_remainder_to_the_first_members(void **state)
         assert_memory_equal(owners, expected, sizeof(owners));
 }
 
+static void an_owner_keeps_its_lowest_partitions(void **state)
+{
+        int32_t subscribers[] = {0, 1}, owners[4] = {0}, loads[2] = {0};
+        struct assignor_topic t = {
+                .n_partitions = 4, .owners = owners, .subscribers = subscribers, .n_subscribers = 2};
+
+        (void)state;
+        assign_uniform(&t, 1, loads, 2);
+        assert_memory_equal(owners, ((int32_t[]){0, 0, 1, 1}), sizeof(owners));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(an_owner_keeps_its_lowest_partitions),
                 cmocka_unit_test(uniform_balances_with_the_fewest_moves),
                 cmocka_unit_test(range_gives_the_remainder_to_the_first_members),
         };
