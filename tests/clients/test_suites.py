@@ -56,13 +56,16 @@ class Suite(ClusterCase):
 
 class Librdkafka(Suite):
     brokers = 3
-    # 0113 assumes a session timeout of 6 s, and 0077 waits only 20 s for compaction.
+    # 0113 assumes a session timeout of 6 s, and 0077 waits only 20 s for segments to be synced and compacted.
     config = {**Suite.config, "default.replication.factor": 3, "group.consumer.session.timeout.ms": 6000,
-              "group.consumer.heartbeat.interval.ms": 2000, "log.cleaner.backoff.ms": 1000}
+              "group.consumer.heartbeat.interval.ms": 2000, "log.cleaner.backoff.ms": 1000,
+              "log.flush.offset.checkpoint.interval.ms": 1000}
 
     def run_suite(self, protocol):
         config = self.dir / "test.conf"
         config.write_text(f"bootstrap.servers={self.cluster.bootstrap}\n")
+        patient = self.dir / "patient.conf"  # 0119 leaves only 3 s for two runs of kafka-acls
+        patient.write_text(config.read_text() + "test.timeout.multiplier=4\n")
         (self.dir / "bin").mkdir(exist_ok=True)
         for tool in ("Topic", "Acl"):
             script = self.dir / f"bin/kafka-{tool.lower()}s.sh"
@@ -74,7 +77,8 @@ class Librdkafka(Suite):
             # -L and -E leave out the tests of the client's mock broker and of its network emulator.
             status, output = self.execute(
                 f"librdkafka-{protocol}-{name}", ["./test-runner", "-p1", "-L", "-E"], "librdkafka/tests",
-                TESTS=number, LD_LIBRARY_PATH="../src:../src-cpp", RDKAFKA_TEST_CONF=str(config),
+                TESTS=number, LD_LIBRARY_PATH="../src:../src-cpp",
+                RDKAFKA_TEST_CONF=str(patient if number == "0119" else config),
                 TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=protocol, SUBTESTS=subtests,
                 KAFKA_PATH=str(self.dir), BROKERS=self.cluster.bootstrap)
             return "failed" if status else "passed" if re.search(rf" {number}\S+ +\|.*PASSED", output) else "skipped"
