@@ -31,8 +31,10 @@ class GroupLink(Link):
 
     def committed(self, topic, partition=0):
         """(error code, offset)"""
-        r = self.ask(9, 1, self.group + k.array([k.string(topic) + k.array([k.i32(partition)])]))
-        *_, offset, _, error = r.i32(), r.string(), r.i32(), r.i32(), r.i64(), r.string(), r.i16()
+        r = self.ask(9, 2, self.group + k.array([k.string(topic) + k.array([k.i32(partition)])]))
+        if r.i32() == 0:  # Kafka omits the topics when the whole group has an error
+            return r.i16(), -1
+        *_, offset, _, error = r.string(), r.i32(), r.i32(), r.i64(), r.string(), r.i16()
         return error, offset
 
     def join_request(self, topic):
