@@ -121,6 +121,7 @@ class Operations(HostsCase):
             "for p in /usr/sbin/stepdown-broker /usr/sbin/stepdown-sidecar /usr/bin/stepdown; do objdump -p $p; done |"
             " awk '/NEEDED/ {print $2}' | sort -u | while read l; do dpkg -S \"*/$l\" | head -n 1 | cut -d: -f1; done | sort -u",
         ).stdout.split()
+        needed.append("libsasl2-modules")  # plugins, loaded at run time
         self.assertEqual(set(needed) - {"libc6"}, named)
 
 
