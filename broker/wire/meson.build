@@ -26,6 +26,7 @@ wire_lib = static_library('wire', files(
         'describe_configs.c',
         'describe_groups.c',
         'describe_log_dirs.c',
+        'describe_quorum.c',
         'describe_user_scram_credentials.c',
         'elect_leaders.c',
         'encode.c',
