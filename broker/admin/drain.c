@@ -8,19 +8,11 @@
 #include "admin/http.h"
 #include "base/clock.h"
 #include "controller/controller.h"
+#include "controller/model/stop_check_json.h"
 #include "wire/error.h"
 
 #define BLOCKED_LISTED 100
 #define NAMES_BYTES    65536 /* of affected topics; sidecars reject a response above 512 KiB */
-
-static json_t *int_array(const int32_t *v, int32_t n)
-{
-        json_t *a = json_array();
-
-        for (int32_t i = 0; i < n; i++)
-                (void)json_array_append_new(a, json_integer(v[i]));
-        return a;
-}
 
 static json_t *blocked_json(const struct drain_blocked *b)
 {
@@ -31,8 +23,8 @@ static json_t *blocked_json(const struct drain_blocked *b)
 
         if (!o)
                 return NULL;
-        (void)json_object_set_new(o, "isr", int_array(b->isr, b->n_isr));
-        (void)json_object_set_new(o, "replicas", int_array(b->replicas, b->n_replicas));
+        (void)json_object_set_new(o, "isr", json_of_ids(b->isr, b->n_isr));
+        (void)json_object_set_new(o, "replicas", json_of_ids(b->replicas, b->n_replicas));
         if (b->detail)
                 (void)json_object_set_new(o, "detail", json_string(b->detail));
         return o;
@@ -75,35 +67,6 @@ void admin_set_slot(json_t *o, const struct slot_view *slot)
                 (void)json_array_append_new(holders, holder_json(&slot->holders[i]));
         (void)json_object_set_new(o, "slot_holders", holders);
         (void)json_object_set_new(o, "cluster_shutdown", json_boolean(slot->cluster_stop));
-}
-
-/* D4: what stopping the broker means, each risk with its partitions, the worst first. */
-static json_t *risks_json(const struct stop_check *sum)
-{
-        json_t *o = json_object(), *list = json_array();
-
-        for (int i = N_STOP_RISKS - 1; i > STOP_SAFE; i--) {
-                if (sum->by_risk[i] > 0)
-                        (void)json_object_set_new(o, stop_risk_name((enum stop_risk)i),
-                                                  json_integer(sum->by_risk[i]));
-                for (size_t k = 0; k < sum->n_listed[i] && json_array_size(list) < BLOCKED_LISTED; k++) {
-                        const struct stop_check_item *p = &sum->listed[i][k];
-                        json_t *item = json_pack(
-                                "{s:s, s:i, s:s, s:s, s:b, s:i, s:i}", "topic", p->topic, "partition",
-                                (int)p->partition, "risk", stop_risk_name((enum stop_risk)i), "goes_away",
-                                stop_wait_name(p->verdict.wait), "never_safe", (int)p->verdict.never_safe,
-                                "min_isr", (int)p->min_isr, "in_sync_left", (int)p->verdict.left);
-
-                        if (!item)
-                                continue;
-                        (void)json_object_set_new(item, "isr", int_array(p->isr, p->n_isr));
-                        (void)json_object_set_new(item, "replicas", int_array(p->replicas, p->n_replicas));
-                        (void)json_array_append_new(list, item);
-                }
-        }
-        (void)json_object_set_new(o, "waiting_for", json_integer(sum->gate));
-        (void)json_object_set_new(o, "list", list);
-        return o;
 }
 
 static void set_affected_topics(json_t *o, const struct drain_status *s)
@@ -152,7 +115,7 @@ static json_t *status_json(const struct drain_status *s)
         (void)json_object_set_new(o, "rf1", blocked_list(s->single, s->n_single));
         (void)json_object_set_new(o, "slot", s->holder ? holder_json(s->holder) : json_null());
         if (s->risks)
-                (void)json_object_set_new(o, "risks", risks_json(s->risks));
+                (void)json_object_set_new(o, "risks", stop_check_summary_json(s->risks));
         set_affected_topics(o, s);
         if (s->ended)
                 (void)json_object_set_new(o, "error", json_string("drain_ended"));
@@ -194,7 +157,7 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
         if (o)
                 (void)json_object_set_new(o, "leaders_remaining", json_integer(s->leaders_remaining));
         if (o && s->risks)
-                (void)json_object_set_new(o, "risks", risks_json(s->risks));
+                (void)json_object_set_new(o, "risks", stop_check_summary_json(s->risks));
         set_affected_topics(o, s);
         http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, o);
 }

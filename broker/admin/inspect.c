@@ -6,18 +6,10 @@
 
 #include "admin/http.h"
 #include "base/parse.h"
+#include "controller/model/stop_check_json.h"
 #include "wire/error.h"
 
 #define DAY_MS INT64_C(86400000)
-
-static json_t *int_array(const int32_t *v, int32_t n)
-{
-        json_t *a = json_array();
-
-        for (int32_t i = 0; i < n; i++)
-                (void)json_array_append_new(a, json_integer(v[i]));
-        return a;
-}
 
 static void refuse(struct http_request *r, int16_t error, const char *unknown)
 {
@@ -31,40 +23,6 @@ static void refuse(struct http_request *r, int16_t error, const char *unknown)
 }
 
 /* --- check --- */
-
-static json_t *item_json(const struct stop_check_item *i)
-{
-        json_t *o = json_pack(
-                "{s:s, s:i, s:i, s:i, s:i, s:s, s:b, s:b}", "topic", i->topic, "partition", (int)i->partition,
-                "leader", (int)i->leader, "min_isr", (int)i->min_isr, "in_sync_left", (int)i->verdict.left,
-                "goes_away", stop_wait_name(i->verdict.wait), "already",
-                (int)(i->verdict.before >= i->verdict.risk), "never_safe", (int)i->verdict.never_safe);
-
-        if (!o)
-                return NULL;
-        (void)json_object_set_new(o, "isr", int_array(i->isr, i->n_isr));
-        (void)json_object_set_new(o, "replicas", int_array(i->replicas, i->n_replicas));
-        return o;
-}
-
-static json_t *risk_json(const struct stop_check *s, enum stop_risk risk)
-{
-        json_t *o = json_pack("{s:i, s:i, s:s}", "partitions", (int)s->by_risk[risk], "already",
-                              (int)s->already[risk], "explanation", stop_risk_help(risk));
-        json_t *waits = json_object(), *list = json_array();
-
-        for (int w = STOP_WAIT_CATCH_UP; w < N_STOP_WAITS; w++)
-                if (s->by_wait[risk][w] > 0)
-                        (void)json_object_set_new(waits, stop_wait_name((enum stop_wait)w),
-                                                  json_integer(s->by_wait[risk][w]));
-        for (size_t i = 0; i < s->n_listed[risk]; i++)
-                (void)json_array_append_new(list, item_json(&s->listed[risk][i]));
-        if (!o)
-                o = json_object();
-        (void)json_object_set_new(o, "goes_away", waits);
-        (void)json_object_set_new(o, "list", list);
-        return o;
-}
 
 static json_t *estimate_json(const struct drain_estimate *e)
 {
@@ -110,12 +68,8 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
                               stop_risk_name(worst), "partitions", (int)c->sum.partitions, "replicas",
                               (int)c->replicas, "leaders", (int)c->sum.leaders, "stuck", (int)c->stuck,
                               "delays", (int)c->sum.delays, "drain_state", drain_state_name(c->drain));
-        json_t *risks = json_object(), *draining = json_array();
+        json_t *risks = stop_check_risks_json(&c->sum), *draining = json_array();
 
-        for (int i = N_STOP_RISKS - 1; i > STOP_SAFE; i--)
-                if (c->sum.by_risk[i] > 0)
-                        (void)json_object_set_new(risks, stop_risk_name((enum stop_risk)i),
-                                                  risk_json(&c->sum, (enum stop_risk)i));
         for (size_t i = 0; i < c->n_draining; i++)
                 (void)json_array_append_new(draining, draining_json(&c->draining[i]));
         if (!o)
@@ -178,8 +132,8 @@ static json_t *catching_up_json(const struct broker_info *b)
 
                 if (!o)
                         break;
-                (void)json_object_set_new(o, "isr", int_array(p->isr, p->n_isr));
-                (void)json_object_set_new(o, "replicas", int_array(p->replicas, p->n_replicas));
+                (void)json_object_set_new(o, "isr", json_of_ids(p->isr, p->n_isr));
+                (void)json_object_set_new(o, "replicas", json_of_ids(p->replicas, p->n_replicas));
                 (void)json_array_append_new(list, o);
         }
         return list;

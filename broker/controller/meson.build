@@ -1,3 +1,8 @@
+# The sidecar's Kafka driver applies the same safety rules, and links only these.
+stop_check_lib = static_library('stop_check', files('model/stop_check_core.c', 'model/stop_check_json.c'),
+    include_directories: inc, dependencies: [base_dep, json_dep])
+stop_check_dep = declare_dependency(link_with: stop_check_lib, dependencies: [base_dep, json_dep])
+
 controller_lib = static_library('controller', files(
         'controller.c',
         'drain/drain.c',
@@ -41,7 +46,6 @@ controller_lib = static_library('controller', files(
         'model/isr_core.c',
         'model/recovery_core.c',
         'model/slot_core.c',
-        'model/stop_check_core.c',
         'topics/configs.c',
         'topics/deletion.c',
         'topics/elections.c',
@@ -54,6 +58,6 @@ controller_lib = static_library('controller', files(
         'topics/topics_check.c',
         'view.c',
         'watchers.c',
-    ), include_directories: inc, dependencies: [base_dep, wire_dep, client_dep, zk_dep, threads_dep])
+    ), include_directories: inc, dependencies: [base_dep, wire_dep, client_dep, zk_dep, stop_check_dep, threads_dep])
 controller_dep = declare_dependency(link_with: controller_lib, include_directories: inc,
-    dependencies: [base_dep, wire_dep, client_dep, zk_dep, threads_dep])
+    dependencies: [base_dep, wire_dep, client_dep, zk_dep, stop_check_dep, threads_dep])
