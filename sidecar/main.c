@@ -153,8 +153,8 @@ int main(int argc, char **argv)
         if (!o.config_given && access(o.config, F_OK) < 0)
                 o.config = NULL;
         if (sidecar_config_load(o.config, o.overrides, &config, &error) < 0 ||
-            probes_check(&config, &error) < 0 || gate_check(&config, &error) < 0 ||
-            platform_check(&config, &error) < 0) {
+            sidecar_config_log_in(&config, &error) < 0 || probes_check(&config, &error) < 0 ||
+            gate_check(&config, &error) < 0 || platform_check(&config, &error) < 0) {
                 (void)fprintf(stderr, "stepdown-sidecar: %s\n", error ? error : "out of memory");
                 return 78; /* EX_CONFIG */
         }

@@ -67,10 +67,12 @@ static void on_broker(const struct controller_result *res, void *userdata)
 static void get_readyz(struct http_request *r)
 {
         struct probes *p = r->owner;
+        const struct driver_request request = {.op = DRIVER_OWN_STATUS,
+                                               .endpoint = drain_run_broker_base(p->run),
+                                               .broker = drain_run_status(p->run)->broker};
 
         if (p->n_waiting == WAIT_MAX ||
-            (!p->call &&
-             controller_call_broker(p->client, drain_run_broker_base(p->run), on_broker, p, &p->call) < 0)) {
+            (!p->call && controller_call(p->client, &request, on_broker, p, &p->call) < 0)) {
                 p->call = NULL;
                 answer_ready(r, "cannot query the broker: out of memory");
                 return;
@@ -145,8 +147,7 @@ int probes_new(struct loop *loop, const struct sidecar_config *config, struct dr
                 .n_routes = ARRAY_SIZE(routes),
                 .files = files_of(config),
         };
-        struct http_identity who = sidecar_config_identity(config);
-        struct http_limits limits;
+        struct driver_config driver = sidecar_config_driver(config);
         char host[256];
         int r;
 
@@ -159,12 +160,8 @@ int probes_new(struct loop *loop, const struct sidecar_config *config, struct dr
         r = sidecar_config_listener(config->http_listener, host, &o.port);
         if (r < 0)
                 return r;
-        sidecar_config_limits(config, &limits);
-        limits.total_ms = MIN(limits.total_ms, (int64_t)READY_MS);
-        limits.connect_ms = MIN(limits.connect_ms, (int64_t)READY_MS);
-        r = controller_client_new(loop, &limits, &who, &p->client);
-        if (r == 0)
-                controller_client_speak(p->client, (enum broker_kind)config->broker_kind);
+        driver.call_timeout_ms = READY_MS;
+        r = controller_client_new(loop, &driver, &p->client);
         renewal_begin(&p->renewal, &o.files);
         if (r == 0)
                 r = http_server_new(&o, &p->server, ret_error);

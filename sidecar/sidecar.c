@@ -18,6 +18,7 @@
 #include "drain_metrics.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
+#include "drain/upkeep.h"
 #include "kube/gate.h"
 #include "kube/k8s_events.h"
 #include "drain/notify.h"
@@ -37,6 +38,7 @@ struct sidecar {
         struct signals *signals;
         struct control_server *control;
         struct drain_run *run;
+        struct upkeep *upkeep;
         struct gate *gate;                   /* NULL: no gate.listener */
         struct k8s_events *events;           /* NULL: no kubernetes.pod */
         struct probes *probes;               /* NULL: no http.listener */
@@ -65,7 +67,8 @@ static bool is_written(const struct active_drain *old, const struct active_drain
         return strcmp(old->drain_id, a->drain_id) == 0 && old->epoch == a->epoch &&
                old->intent == a->intent &&
                llabs(old->deadline_real_ms - a->deadline_real_ms) < CLOCK_SET_MS &&
-               old->replace == a->replace && old->force == a->force && old->cluster_stop == a->cluster_stop;
+               old->replace == a->replace && old->force == a->force && old->cluster_stop == a->cluster_stop &&
+               old->before_stop == a->before_stop;
 }
 
 static void save_active(struct sidecar *s, const struct drain_status *st)
@@ -81,6 +84,7 @@ static void save_active(struct sidecar *s, const struct drain_status *st)
                 .replace = force.replace,
                 .force = force.force,
                 .cluster_stop = force.cluster_stop,
+                .before_stop = force.before_stop,
         };
         int r;
 
@@ -180,6 +184,8 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
 
         drain_record_change(&s->record, st, from);
         drain_metrics_note(st, from);
+        if (st->state != from)
+                upkeep_note_drain(s->upkeep, st->state);
         if (s->events)
                 k8s_events_change(s->events, st, from);
         if (drain_phase_is_ended(st->state) && st->state != from)
@@ -224,6 +230,7 @@ static int on_refresh(struct loop *l, void *userdata)
         (void)l;
         drain_run_refresh(s->run);
         drain_hold_tick(&s->hold, s->run);
+        sidecar_config_renew_login();
         if (s->probes)
                 probes_renew(s->probes);
         if (s->gate)
@@ -275,6 +282,7 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
                 .replace = json_is_true(json_object_get(request, "replace")),
                 .force = json_is_true(json_object_get(request, "force")),
                 .cluster_stop = json_is_true(json_object_get(request, "cluster_shutdown")),
+                .before_stop = json_is_true(json_object_get(request, "before_stop")),
                 .main_pid = int_of(request, "main_pid", 0),
                 .invocation_id = text_of(request, "invocation_id"),
         };
@@ -308,12 +316,25 @@ static json_t *do_status(struct sidecar *s, const json_t *request)
         return wrong ? error_line(wrong) : status_line(drain_run_status(s->run));
 }
 
+/* Whatever this sidecar was doing concerned the previous process. */
+static json_t *do_restarted(struct sidecar *s, const json_t *request)
+{
+        const char *wrong = wrong_broker(s, request);
+
+        if (wrong)
+                return error_line(wrong);
+        drain_run_broker_gone(s->run);
+        drain_hold_end(&s->hold);
+        upkeep_restarted(s->upkeep);
+        return status_line(drain_run_status(s->run));
+}
+
 static const struct {
         const char *op;
         json_t *(*fn)(struct sidecar *s, const json_t *request);
 } operations[] = {
         {"drain", do_drain},   {"drain-with-intent", do_drain}, {"undo", do_undo},
-        {"status", do_status}, {"subscribe", do_status},
+        {"status", do_status}, {"subscribe", do_status},        {"restarted", do_restarted},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -350,6 +371,7 @@ static void on_shutdown(bool begins, void *userdata)
         struct drain_job job = {.reason = "shutdown of the host",
                                 .requested_by = SHUTDOWN_ASKS,
                                 .epoch = DRAIN_UNKNOWN,
+                                .before_stop = true,
                                 .intent = STOP_INTENT_UNDECIDED};
         struct sidecar *s = userdata;
 
@@ -399,6 +421,7 @@ static int take_new_config(struct sidecar *s, char **ret_error)
         if (r < 0)
                 return r;
         warn_of_fixed_keys(&old, &fresh);
+        fresh.broker_kind = old.broker_kind; /* the drivers are open */
         *s->config = fresh;
         fresh = old;
         who = sidecar_config_identity(s->config);
@@ -494,6 +517,7 @@ static int resume(struct sidecar *s)
                 .replace = a.replace,
                 .force = a.force,
                 .cluster_stop = a.cluster_stop,
+                .before_stop = a.before_stop,
         };
         slog_notice("drain-resumed", "resuming the previously active drain", SL_STR("drain_id", a.drain_id),
                     SL_INT("broker", a.broker), SL_INT("left_ms", left_ms));
@@ -575,6 +599,8 @@ static int set_up(struct sidecar *s)
                 r = loop_add_timer(s->loop, on_leave, s, &s->leave);
         if (r == 0)
                 r = drain_run_new(s->loop, s->config, on_change, s, &s->run);
+        if (r == 0)
+                r = upkeep_new(s->loop, s->run, s->config, &s->upkeep);
         if (r == 0 && s->config->shutdown_delay)
                 r = shutdown_lock_new(s->loop, on_shutdown, s, &s->shutdown_lock);
         if (r == 0)
@@ -614,6 +640,7 @@ struct sidecar *sidecar_free(struct sidecar *s)
         (void)probes_free(s->probes);
         (void)control_server_free(s->control);
         s->shutdown_lock = shutdown_lock_free(s->shutdown_lock);
+        (void)upkeep_free(s->upkeep);
         (void)drain_run_free(s->run);
         (void)loop_timer_remove(s->heartbeat);
         (void)loop_timer_remove(s->refresh);
@@ -634,7 +661,8 @@ int sidecar_run(struct sidecar *s)
         loop_timer_arm(s->refresh, 0, s->config->refresh_ms);
         slog_info("sidecar-ready", "listening on the control socket",
                   SL_STR("socket", s->config->control_socket), SL_INT("broker", s->config->broker_id),
-                  SL_STR("endpoints", s->config->admin_endpoints));
+                  SL_STR("endpoints", s->config->broker_kind == BROKER_KAFKA ? s->config->bootstrap_servers
+                                                                             : s->config->admin_endpoints));
         notify_ready("Ready; no drain");
         r = resume(s);
         if (r < 0)

@@ -120,7 +120,7 @@ static int kclient_on_timer(struct loop *l, void *userdata)
                 kclient_lost(c, &finished);
         if (c->state == KC_CONNECTING && now_ms >= c->connect_due_ms)
                 kclient_attempt_failed(c, -ETIMEDOUT);
-        if (c->state == KC_BACKOFF && c->fail_fast)
+        if (c->state == KC_BACKOFF && c->options.fail_fast)
                 kclient_fail_waiting(c, &finished);
         if (c->state == KC_BACKOFF && now_ms >= c->retry_due_ms) {
                 kclient_set_state(c, KC_IDLE);

@@ -19,6 +19,7 @@ struct kclient_options {
         int64_t reconnect_backoff_max_ms;
         size_t max_response_bytes; /* default 100 MiB */
         int max_inflight;          /* default 5: further requests wait in FIFO order */
+        bool fail_fast; /* waiting requests fail with the connection attempt, not at their deadline */
 };
 
 /* @r: 0, or -errno:
@@ -47,6 +48,8 @@ int kclient_request(struct kclient *c, const struct wire_api *api, int16_t versi
 void kclient_disconnect(struct kclient *c);
 /* Why a login on this thread last failed, which gives requests -EKEYREJECTED (see login.h). */
 const char *kclient_login_error(void);
+/* The cause of error @r of a request from this thread, and its fix if one is known. */
+const char *kclient_explain(const char *host, uint16_t port, int r);
 bool kclient_connected(const struct kclient *c);
 
 /* Blocking one-shot for command lines: connects, asks, decodes into @arena, closes. -errno as above, but it

@@ -146,7 +146,7 @@ static int call_ask_api_versions(struct call *x)
 
 static int call_run(struct call *x, const char *host, uint16_t port, const char *client_id, bool negotiate)
 {
-        const struct kclient_options o = {.client_id = client_id, .max_inflight = 1};
+        const struct kclient_options o = {.client_id = client_id, .max_inflight = 1, .fail_fast = true};
         cleanup_with(loop_freep) struct loop *l = NULL;
         cleanup_with(kclient_freep) struct kclient *c = NULL;
         int r;
@@ -157,7 +157,6 @@ static int call_run(struct call *x, const char *host, uint16_t port, const char 
         r = kclient_new(l, host, port, &o, &c);
         if (r < 0)
                 return r;
-        c->fail_fast = true;
         x->loop = l;
         x->client = c;
         x->result = -ECANCELED;
@@ -205,4 +204,25 @@ int kclient_call_negotiated(const char *host, uint16_t port, const char *client_
         if (r == 0)
                 *ret_version = x.version;
         return r;
+}
+
+/* What a look-up that found nothing leaves is no word about routes. */
+const char *kclient_explain(const char *host, uint16_t port, int r)
+{
+        struct addrinfo *literal = NULL;
+
+        if (r == -EKEYREJECTED)
+                return kclient_login_error();
+        if (r == -ECONNRESET)
+                return "the broker closed the connection; if it requires TLS, a client certificate or SASL, "
+                       "set them in client.properties (--command-config)";
+        if (r == -EBADMSG)
+                return "the response is not Kafka's protocol; if the listener uses TLS, set "
+                       "security.protocol in client.properties (--command-config)";
+        if (r != -EHOSTUNREACH)
+                return strerror(-r);
+        if (resolve_literal(host, port, &literal) < 0)
+                return "unknown host, or no route to it";
+        freeaddrinfo(literal);
+        return strerror(-r);
 }

@@ -55,7 +55,7 @@ static void kclient_back_off(struct kclient *c)
         c->backoff_ms = MIN(c->backoff_ms * 2, c->options.reconnect_backoff_max_ms);
         /* a fail-fast client's waiting requests are failed from the timer, never from inside
          * kclient_request() */
-        kclient_schedule(c, c->fail_fast ? clock_mono_ms() : c->retry_due_ms);
+        kclient_schedule(c, c->options.fail_fast ? clock_mono_ms() : c->retry_due_ms);
 }
 
 void kclient_drop(struct kclient *c, struct list *finished)
@@ -110,7 +110,7 @@ static int kclient_end_login(struct kclient *c)
         if (res.error == 0)
                 return loop_add_fd(c->loop, c->fd, c->events, kclient_on_ready, c, &c->source);
         login_error = res.why;
-        if (!c->fail_fast && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
+        if (!c->options.fail_fast && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
                 slog_warning("login-failed", "cannot establish a secure connection to a broker; retrying",
                              SL_STR("host", c->host), SL_INT("port", c->port), SL_STR("why", res.why.text),
                              SL_INT("suppressed", suppressed));

@@ -8,7 +8,8 @@
 #define BIT(s) (UINT32_C(1) << (s))
 #define ENDINGS                                                                                              \
         (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_STALE) | BIT(DRAIN_UNKNOWN_BROKER) |   \
-         BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_SKIPPED) | BIT(DRAIN_ABORTED) | BIT(DRAIN_CLUSTER_STOP))
+         BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_SKIPPED) | BIT(DRAIN_ABORTED) | BIT(DRAIN_CLUSTER_STOP) |        \
+         BIT(DRAIN_CLEARED))
 #define WAITS (BIT(DRAIN_WAITING) | BIT(DRAIN_WAITING_SAFE))
 #define ANEW  (BIT(DRAIN_REQUESTING) | BIT(DRAIN_UNDOING))
 #define KEPT  (ANEW | BIT(DRAIN_LOST)) /* the controller keeps the broker drained after the end */
@@ -48,6 +49,7 @@ static const struct {
         [DRAIN_SKIPPED] = {"skipped", ENDED, 75, ANEW},
         [DRAIN_CLUSTER_STOP] = {"cluster-stop", ENDED, 0, ANEW},
         [DRAIN_LOST] = {"lost", ENDED, 75, ANEW},
+        [DRAIN_CLEARED] = {"cleared", ENDED, 0, ANEW},
 };
 
 /* What an HTTP status other than success means to a drain (L3). Not listed: to be tried again elsewhere. */
@@ -117,6 +119,8 @@ void drain_check(const struct drain *d)
                 assert(d->remaining == 0 && d->leaders == 0);
         if (d->state == DRAIN_DRAINED)
                 assert(d->round_remaining == 0 && d->round_leaders == 0 && d->moved == d->confirm_moved);
+        if (d->state == DRAIN_CLEARED)
+                assert(d->controller_state == CONTROLLER_CLEARED);
         if (drain_phase_is_ended(d->state))
                 assert(d->ended_ms >= d->started_ms);
 }
@@ -247,7 +251,10 @@ static void give_up_without_controller(struct drain *d, int64_t now_ms, struct d
  * one. */
 static bool waits_for_single(const struct drain *d)
 {
-        return d->params.single == DRAIN_SINGLE_WAIT && d->remaining == 0 && d->leaders == 0 &&
+        bool otherwise_ready =
+                d->controller_state == CONTROLLER_CLEARED || (d->remaining == 0 && d->leaders == 0);
+
+        return d->params.single == DRAIN_SINGLE_WAIT && otherwise_ready &&
                (d->rf1_led > 0 || d->own_single > 0);
 }
 
@@ -491,7 +498,9 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
                 start_undo(d, DRAIN_WHY_SINGLE, now_ms, fx);
         } else {
                 note_counts(d, ev, now_ms);
-                if (d->state == DRAIN_REQUESTING || waits(d)) {
+                if (state == CONTROLLER_CLEARED && !waits_for_single(d)) {
+                        end(d, DRAIN_CLEARED, DRAIN_WHY_NONE, now_ms, fx);
+                } else if (d->state == DRAIN_REQUESTING || waits(d)) {
                         set_state(d, DRAIN_DRAINING);
                         if (!d->broker_asked)
                                 ask_broker(d, fx);

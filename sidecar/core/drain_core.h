@@ -22,6 +22,7 @@
  *                  UNDO           -> undoing --> aborted   (also from idle and from the ended states),
  *                                    or unknown_broker
  *                  cluster stop   -> cluster_stop          (D8: nothing is moved, nobody waits)
+ *                  the driver clears the stop -> cleared   (the broker moves its leaders on SIGTERM)
  *   requesting -- another broker holds the slot (D3) ---> waiting_for_slot -----.
  *       '-------- stopping it is not safe yet (D4) -----> waiting_for_in_sync --+- granted --> draining
  *   drained, incomplete: the broker stays masked while its lease of the slot is renewed; once the controller
@@ -54,6 +55,7 @@ enum drain_phase {
         DRAIN_SKIPPED,
         DRAIN_CLUSTER_STOP,
         DRAIN_LOST,
+        DRAIN_CLEARED,
         N_DRAIN_PHASES
 };
 
@@ -97,6 +99,7 @@ enum controller_drain_state {
         CONTROLLER_CANCELLED,
         CONTROLLER_WAITING,      /* it has asked, another broker holds the slot */
         CONTROLLER_CLUSTER_STOP, /* all brokers stop: nothing is moved, nobody waits (D8) */
+        CONTROLLER_CLEARED,      /* it holds the slot and can stop safely; SIGTERM moves its leaders */
         N_CONTROLLER_DRAIN_STATES
 };
 

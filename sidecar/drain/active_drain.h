@@ -11,7 +11,7 @@ struct active_drain {
         int64_t epoch;
         enum stop_intent intent;
         int64_t started_real_ms, deadline_real_ms;
-        bool replace, force, cluster_stop; /* with what force it was asked for */
+        bool replace, force, cluster_stop, before_stop; /* with what force it was asked for */
 };
 
 int active_drain_write(const char *path, const struct active_drain *a) must_check; /* atomic; -errno */

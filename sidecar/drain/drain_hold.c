@@ -14,6 +14,7 @@ enum drain_hold_verdict drain_hold_judge(int64_t epoch, const struct drain_answe
         switch (a->state) {
         case CONTROLLER_DRAINING:
         case CONTROLLER_DRAINED:
+        case CONTROLLER_CLEARED:
         case CONTROLLER_INCOMPLETE:
         case CONTROLLER_CLUSTER_STOP:
                 return DRAIN_HOLD_KEPT; /* under our id or another's */

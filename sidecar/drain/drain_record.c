@@ -23,6 +23,7 @@ static const struct event progress = {"drain-progress", "f85079cc2e1a474e810e7f0
 static const struct event incomplete = {"drain-incomplete", "96ae9017b12e4e2aad9041a8ccfa8bdb", SLOG_WARNING};
 static const struct event nothing = {"drain-nothing", "126fdaa0ea25484faf0c8eff43bea8a8", SLOG_INFO};
 static const struct event drained = {"drain-drained", "a822beb5e105403793173c2b7e09658f", SLOG_INFO};
+static const struct event cleared = {"drain-cleared", "7c1d5e0a9b6f4c3e8d2a41f07be95c63", SLOG_INFO};
 static const struct event gone = {"drain-broker-gone", "5f4ec7e8a1a742b4bd6be687950f0ef5", SLOG_WARNING};
 static const struct event cancelled = {"drain-cancelled", "b3c7f87b42654e3ba5c8b3d76d7c2895", SLOG_NOTICE};
 static const struct event lost = {"drain-lost", "0df9e0b0d0124af486fdeee2fea53946", SLOG_WARNING};
@@ -33,7 +34,7 @@ static const struct event *const endings[N_DRAIN_PHASES] = {
         [DRAIN_DRAINED] = &drained,   [DRAIN_INCOMPLETE] = &incomplete,  [DRAIN_NO_CONTROLLER] = &incomplete,
         [DRAIN_STALE] = &nothing,     [DRAIN_UNKNOWN_BROKER] = &nothing, [DRAIN_BROKER_GONE] = &gone,
         [DRAIN_ABORTED] = &cancelled, [DRAIN_SKIPPED] = &skipped,        [DRAIN_CLUSTER_STOP] = &nothing,
-        [DRAIN_LOST] = &lost,
+        [DRAIN_LOST] = &lost,         [DRAIN_CLEARED] = &cleared,
 };
 
 static void emit(const struct event *e, const struct drain_status *s)

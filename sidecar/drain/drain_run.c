@@ -33,7 +33,8 @@ struct drain_run {
         bool broker_mute;  /* it is registered without an admin listener */
         struct broker_answer answered;
 
-        bool replace, cluster_stop, force;
+        bool replace, cluster_stop, force, before_stop;
+        bool has_cause;   /* status.message explains the present wait */
         int64_t main_pid; /* 0: no service is being stopped */
         char invocation_id[INVOCATION_ID_SIZE];
         int64_t started_real_ms, ended_real_ms;
@@ -67,8 +68,28 @@ static uint32_t fresh_random(void)
         return n;
 }
 
+static struct driver_request request_for(const struct drain_run *run, enum driver_op op, int endpoint)
+{
+        return (struct driver_request){.op = op,
+                                       .endpoint = endpoints_get(&run->endpoints, endpoint),
+                                       .broker = run->broker,
+                                       .local_stop = run->main_pid > 0};
+}
+
+static int send_request(struct drain_run *run, enum driver_op op, int endpoint, const struct drain_ask *ask,
+                        controller_result_fn fn, struct controller_call **ret)
+{
+        struct driver_request request = request_for(run, op, endpoint);
+
+        request.ask = ask;
+        return controller_call(run->client, &request, fn, run, ret);
+}
+
 static int start_controller_call(struct drain_run *run, enum drain_call call)
 {
+        static const enum driver_op ops[] = {[DRAIN_CALL_PUT] = DRIVER_DRAIN_START,
+                                             [DRAIN_CALL_GET] = DRIVER_DRAIN_POLL,
+                                             [DRAIN_CALL_DELETE] = DRIVER_DRAIN_UNDO};
         bool force = run->force || drain_must_force(&run->core, clock_mono_ms());
         struct drain_ask ask = {
                 .drain_id = run->status.drain_id,
@@ -79,6 +100,8 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                 .replace = run->replace && run->core.state == DRAIN_WAITING,
                 .cluster_stop = run->cluster_stop,
                 .force = force,
+                .hurried = force && !run->force && run->core.params.unsafe != DRAIN_UNSAFE_FORCE,
+                .before_stop = run->before_stop,
                 .intent = run->status.intent,
         };
         char reason[DRAIN_TEXT_MAX];
@@ -97,8 +120,7 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                                "cannot determine the broker ID: set broker.id; %s", run->broker_message);
                 return -EDESTADDRREQ;
         }
-        return controller_call_drain(run->client, call, endpoints_get(&run->endpoints, run->core.endpoint),
-                                     run->broker, &ask, on_controller, run, &run->controller_call);
+        return send_request(run, ops[call], run->core.endpoint, &ask, on_controller, &run->controller_call);
 }
 
 static void cancel_calls(struct drain_run *run)
@@ -120,8 +142,7 @@ static bool perform(struct drain_run *run, const struct drain_effects *fx, struc
                 failed = true;
         }
         if (fx->ask_broker &&
-            controller_call_broker(run->client, endpoints_get(&run->endpoints, run->broker_at), on_broker,
-                                   run, &run->broker_call) < 0) {
+            send_request(run, DRIVER_OWN_STATUS, run->broker_at, NULL, on_broker, &run->broker_call) < 0) {
                 run->broker_call = NULL; /* its failure is found by the timer below */
         }
         if (fx->wake_ms == DRAIN_NEVER)
@@ -207,6 +228,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
 
         run->controller_call = NULL;
         set_message(run, res->message);
+        run->has_cause = res->has_cause;
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {
@@ -280,6 +302,8 @@ static bool is_wrong_host(const struct drain_run *run, const struct broker_answe
         if (run->main_pid > 0 && run->invocation_id[0] && a->invocation_id[0])
                 whose = strcmp(run->invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
                                                                           : MAIN_PROCESS_OTHER;
+        if (run->main_pid > 0 && a->on_this_host)
+                whose = MAIN_PROCESS_OWN;
         return whose == (a->broker == run->broker ? MAIN_PROCESS_OTHER : MAIN_PROCESS_OWN);
 }
 
@@ -366,15 +390,13 @@ static void on_cluster(const struct controller_result *res, void *userdata)
 
 static void ask_for_cluster(struct drain_run *run)
 {
-        const char *base = endpoints_get(&run->endpoints, run->refresh_tried);
-
-        if (controller_call_cluster(run->client, base, on_cluster, run, &run->refresh_call) < 0)
+        if (send_request(run, DRIVER_CLUSTER, run->refresh_tried, NULL, on_cluster, &run->refresh_call) < 0)
                 run->refresh_call = NULL; /* out of memory: the configured endpoints remain */
 }
 
 void drain_run_refresh(struct drain_run *run)
 {
-        if (run->refresh_call)
+        if (run->refresh_call || !driver_has(run->config->broker_kind, DRIVER_LISTS_ENDPOINTS))
                 return;
         run->refresh_tried = 0;
         run->refresh_ms = clock_mono_ms();
@@ -417,13 +439,13 @@ static void on_query_broker(const struct controller_result *res, void *userdata)
 
 static int ask_query(struct drain_run *run)
 {
-        const char *base = endpoints_get(&run->endpoints, run->query_tried % run->endpoints.n);
-        struct drain_ask ask = {.drain_id = run->query_id};
+        struct drain_ask ask = {.drain_id = run->query_id, .epoch = DRAIN_UNKNOWN, .renew_only = true};
+        int at = run->query_tried % run->endpoints.n;
 
         if (run->broker < 0)
-                return controller_call_broker(run->client, base, on_query_broker, run, &run->controller_call);
-        return controller_call_drain(run->client, DRAIN_CALL_GET, base, run->broker,
-                                     run->query_id ? &ask : NULL, on_query, run, &run->controller_call);
+                return send_request(run, DRIVER_OWN_STATUS, at, NULL, on_query_broker, &run->controller_call);
+        return send_request(run, DRIVER_DRAIN_POLL, at, run->query_id ? &ask : NULL, on_query,
+                            &run->controller_call);
 }
 
 /* What is asked for now matters more; the question was about the state before. */
@@ -454,6 +476,14 @@ int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn,
 bool drain_run_found_no_broker(const struct drain_run *run)
 {
         return run->no_broker;
+}
+
+int drain_run_send(struct drain_run *run, enum driver_op op, http_reply_fn fn, void *userdata,
+                   struct driver_call **ret)
+{
+        const struct driver_request request = request_for(run, op, 0);
+
+        return driver_call(controller_client_driver(run->client), &request, fn, userdata, ret);
 }
 
 /* --- verbs --- */
@@ -496,6 +526,7 @@ static int join(struct drain_run *run, const struct drain_job *job)
                 text_copy(run->status.reason, sizeof(run->status.reason), job->reason);
         run->replace |= job->replace;
         run->force |= job->force;
+        run->before_stop &= job->before_stop; /* a drain that an operator has requested moves the leaders */
         run->status.intent = MAX(run->status.intent, job->intent);
         run->cluster_stop |= job->cluster_stop;
         if (job->main_pid > 0)
@@ -524,6 +555,8 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
                 return r;
         run->replace = job->replace;
         run->force = job->force;
+        run->before_stop = job->before_stop;
+        run->has_cause = false;
         run->status.intent = job->intent;
         run->cluster_stop = job->cluster_stop;
         set_service(run, job);
@@ -539,8 +572,10 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
 
 struct drain_job drain_run_force(const struct drain_run *run)
 {
-        return (struct drain_job){
-                .replace = run->replace, .force = run->force, .cluster_stop = run->cluster_stop};
+        return (struct drain_job){.replace = run->replace,
+                                  .force = run->force,
+                                  .cluster_stop = run->cluster_stop,
+                                  .before_stop = run->before_stop};
 }
 
 void drain_run_undo(struct drain_run *run)
@@ -584,6 +619,8 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker)
 /* The words of the last refusal say more than the reason's own; but they are stale once all is well. */
 static void describe(struct drain_run *run, struct drain_status *s)
 {
+        if (run->has_cause && (s->why == DRAIN_WHY_UNSAFE || s->why == DRAIN_WHY_SLOT))
+                return;
         if (s->why == DRAIN_WHY_BROKER_SILENT)
                 (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
                                run->broker_message);
@@ -643,8 +680,7 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
 {
         cleanup_with(drain_run_freep) struct drain_run *run = calloc(1, sizeof(*run));
         struct drain_params params;
-        struct http_identity who = sidecar_config_identity(config);
-        struct http_limits limits;
+        const struct driver_config driver = sidecar_config_driver(config);
         int r;
 
         if (!run)
@@ -655,15 +691,12 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
         run->userdata = userdata;
         run->broker = config->broker_id;
         run->status.controller = -1;
-        r = endpoints_parse(&run->endpoints, config->admin_endpoints);
+        r = sidecar_config_endpoints(config, &run->endpoints);
         if (r < 0)
                 return r;
         sidecar_config_params(config, 0, &params);
-        sidecar_config_limits(config, &limits);
         drain_init(&run->core, &params, run->endpoints.n);
-        r = controller_client_new(loop, &limits, &who, &run->client);
-        if (r == 0)
-                controller_client_speak(run->client, (enum broker_kind)config->broker_kind);
+        r = controller_client_new(loop, &driver, &run->client);
         if (r < 0)
                 return r;
         r = loop_add_timer(loop, on_timer, run, &run->timer);

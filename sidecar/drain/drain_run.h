@@ -19,12 +19,13 @@ struct drain_job {
         const char *drain_id; /* NULL: one is made up */
         const char *reason, *requested_by;
         enum stop_intent intent;
-        int64_t epoch;             /* DRAIN_UNKNOWN: that of the broker as it is now */
-        int64_t deadline_ms;       /* from now; 0: as configured */
-        int64_t started_real_ms;   /* of a drain that is taken up again; 0: now */
-        bool replace;              /* take the slot from whoever holds it; with a reason */
-        bool force;                /* D4: safe or not; with a reason */
-        bool cluster_stop;         /* D8: all of the cluster is being stopped */
+        int64_t epoch;           /* DRAIN_UNKNOWN: that of the broker as it is now */
+        int64_t deadline_ms;     /* from now; 0: as configured */
+        int64_t started_real_ms; /* of a drain that is taken up again; 0: now */
+        bool replace;            /* take the slot from whoever holds it; with a reason */
+        bool force;              /* D4: safe or not; with a reason */
+        bool cluster_stop;       /* D8: all of the cluster is being stopped */
+        bool before_stop; /* SIGTERM follows, so a broker that moves its own leaders needs only clearance */
         const char *invocation_id; /* of the unit whose main process is @main_pid; may be NULL */
         int64_t main_pid; /* of the broker's service, which is being stopped: nobody else is drained; 0: none
                              is */
@@ -44,7 +45,8 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker);
 /* Begin; when a drain is active already this joins it (D1), and may give it more time or force. -ENOMEM, -EIO
  * (no random id), -EBUSY: one is being undone, and soon no more. */
 int drain_run_start(struct drain_run *run, const struct drain_job *job) must_check;
-/* With what force it was asked for so far: the members `replace`, `force` and `cluster_stop`. */
+/* With what force it was asked for so far: the members `replace`, `force`, `cluster_stop` and `before_stop`.
+ */
 struct drain_job drain_run_force(const struct drain_run *run);
 void drain_run_undo(struct drain_run *run);        /* D2: give leadership back */
 void drain_run_skip(struct drain_run *run);        /* stop waiting; what the controller does goes on */
@@ -58,6 +60,9 @@ typedef void (*drain_query_fn)(const struct drain_answer *a, const char *message
 int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn, void *userdata) must_check;
 /* Was the last query's answer that no broker is registered with the id? */
 bool drain_run_found_no_broker(const struct drain_run *run);
+/* Sends @op for the run's broker to its first endpoint. Cancel the call before freeing the run. */
+int drain_run_send(struct drain_run *run, enum driver_op op, http_reply_fn fn, void *userdata,
+                   struct driver_call **ret) must_check;
 /* Learn the brokers' endpoints anew. */
 void drain_run_refresh(struct drain_run *run);
 

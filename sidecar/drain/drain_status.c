@@ -303,6 +303,10 @@ static void add_holder(struct line *l, const struct slot_info *s)
 
         if (!s->held)
                 return;
+        if (s->since_ms == 0) { /* Redpanda reports no times */
+                add(l, "held by broker %" PRId32 " (%s)", s->broker, s->state);
+                return;
+        }
         format_time_utc(s->since_ms, since);
         format_time_utc(s->expires_ms, until);
         add(l, "held by broker %" PRId32 " (%s since %.8s, at most until %.8sZ)", s->broker, s->state,
@@ -323,10 +327,11 @@ static void add_waiting(struct line *l, const struct drain_status *s)
 /* D4: what is waited for, the first by name (R52). */
 static void add_unsafe(struct line *l, const struct drain_status *s)
 {
-        add(l,
-            "Waiting until it is safe to stop: %" PRId32 " partition%s would go offline or below "
-            "min.insync.replicas",
-            s->blocked_total, s->blocked_total == 1 ? "" : "s");
+        add(l, "Waiting until it is safe to stop: %s%s", s->message,
+            s->message[0] && s->blocked_total > 0 ? "; " : "");
+        if (s->blocked_total > 0 || !s->message[0])
+                add(l, "%" PRId32 " partition%s would go offline or below min.insync.replicas",
+                    s->blocked_total, s->blocked_total == 1 ? "" : "s");
         if (s->leaders >= 0)
                 add(l, "; %" PRId32 " leader partition%s left", s->leaders, s->leaders == 1 ? "" : "s");
         add_deadline(l, s);
@@ -338,7 +343,8 @@ static void add_unsafe(struct line *l, const struct drain_status *s)
 /* Does something keep it from ending? What is led with one replica does only if it is waited for (L4). */
 static bool names_blocked(const struct drain_status *s)
 {
-        return s->n_blocked > 0 && (s->remaining > 0 || s->why == DRAIN_WHY_SINGLE);
+        return s->n_blocked > 0 && s->state != DRAIN_CLEARED &&
+               (s->remaining > 0 || s->why == DRAIN_WHY_SINGLE);
 }
 
 static void add_progress(struct line *l, const struct drain_status *s)
@@ -369,6 +375,10 @@ static void add_verdict(struct line *l, const struct drain_status *s)
         case DRAIN_DRAINED:
                 add(l, "Drained: no leader partition remains, %" PRId32 " moved in %" PRId64 ".%" PRId64 " s",
                     s->moved, s->elapsed_ms / 1000, s->elapsed_ms % 1000 / 100);
+                break;
+        case DRAIN_CLEARED:
+                add(l, "Cleared to stop: the broker transfers its %" PRId32 " leader partition%s on SIGTERM",
+                    s->remaining, s->remaining == 1 ? "" : "s");
                 break;
         case DRAIN_INCOMPLETE:
         case DRAIN_NO_CONTROLLER:

@@ -9,30 +9,50 @@
 
 #include "base/fs.h"
 #include "base/parse.h"
+#include "client/command_config.h"
+#include "client/login.h"
+#include "base/slog.h"
 
 /* Of an answer: 300 partitions with the longest names take 180 KiB. Read as JSON it may need 90 times its
  * size, and the sidecar of a pod has 64 MiB. */
-#define BODY_CEILING (512 * 1024)
-#define REDIRECTS    3
-#define UNDO_MS      10000
-#define FORCE_MS     15000 /* at most so long before the deadline what can move is moved, safe or not */
-#define DAY_MS       INT64_C(86400000)
-#define AT(member)   offsetof(struct sidecar_config, member)
+#define BODY_CEILING      (512 * 1024)
+#define DEFAULT_BOOTSTRAP "localhost:9092"
+#define REDIRECTS         3
+#define UNDO_MS           10000
+#define FORCE_MS          15000 /* at most so long before the deadline what can move is moved, safe or not */
+#define DAY_MS            INT64_C(86400000)
+#define AT(member)        offsetof(struct sidecar_config, member)
 
 static const char *const unsafe_choices[] = {"wait", "refuse", "force", NULL};
-static const char *const kind_choices[] = {"stepdown", "redpanda", NULL};
+static const char *const kind_choices[] = {"stepdown", "redpanda", "kafka", NULL};
+static const char *const stop_choices[] = {"clear", "drain", NULL};
 static const char *const single_choices[] = {"ignore", "wait", "refuse", NULL};
 static const char *const policy_choices[] = {"proceed", "hold", "abort", NULL};
 
 const struct config_row sidecar_config_rows[] = {
         {"broker.id", CONFIG_INT32, AT(broker_id), "-1", .min = -1, .max = INT32_MAX,
-         .help = "ID of the local broker. -1: query the first admin endpoint."},
+         .help = "ID of the local broker. -1: query the first admin endpoint or bootstrap server."},
         {"broker.name", CONFIG_STRING, AT(broker_name), "",
          .help = "Alternative to broker.id: a name that ends in '-' and the ID, such as a StatefulSet pod "
                  "name. Avoids waiting for a broker that is not responding yet."},
+        {"broker.id.offset", CONFIG_INT32, AT(broker_id_offset), "0", .max = INT32_MAX / 2,
+         .help = "Added to a pod's ordinal to get its broker ID, for broker.name and the eviction gate."},
         {"broker.kind", CONFIG_ENUM, AT(broker_kind), "stepdown", .choices = kind_choices,
-         .help = "Broker type. redpanda: drains use maintenance mode, admin.endpoints are its admin API, and "
+         .help = "Broker type. kafka: Apache Kafka at bootstrap.servers. redpanda: drains use maintenance "
+                 "mode, admin.endpoints are its admin API, and "
                  "admin.token.file holds user:password or a token."},
+        {"bootstrap.servers", CONFIG_STRING, AT(bootstrap_servers), DEFAULT_BOOTSTRAP,
+         .help = "Kafka only: broker listeners as host:port, the local broker first. List the others too, so "
+                 "that the sidecar can work while the local broker is down."},
+        {"client.properties", CONFIG_STRING, AT(client_properties), "",
+         .help = "Kafka only: file with the TLS and SASL settings of a Kafka client; empty: "
+                 "$STEPDOWN_COMMAND_CONFIG, or plaintext. Renewed certificates are reloaded."},
+        {"stop.mode", CONFIG_ENUM, AT(stop_mode), "clear", .choices = stop_choices,
+         .help = "Kafka only: before a stop, clear (wait until it is safe, and let SIGTERM move the leaders) "
+                 "or drain (also move them first, which needs the Alter ACL on the cluster)."},
+        {"drain.slot.lease", CONFIG_DURATION_MS, AT(slot_lease_ms), "10min", .min = 1000, .max = DAY_MS,
+         .help = "Kafka only: how long a broker keeps the drain slot without renewing it, as during its "
+                 "restart."},
         {"admin.endpoints", CONFIG_STRING, AT(admin_endpoints), "http://127.0.0.1:9644",
          .help = "Admin listeners, the local broker first. Others are discovered from the cluster."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "", .reloadable = true,
@@ -174,6 +194,26 @@ static int check_endpoints(const struct sidecar_config *c, char **ret_error)
         return n > 0 ? 0 : fail(ret_error, "admin.endpoints is empty; list at least the local broker");
 }
 
+static int check_bootstrap(const struct sidecar_config *c, char **ret_error)
+{
+        const char *list = c->bootstrap_servers;
+        char host[256];
+        uint16_t port;
+        int r, n = 0;
+
+        while ((r = bootstrap_next(&list, host, &port)) > 0)
+                n++;
+        if (r < 0 || n == 0)
+                return fail(ret_error,
+                            "bootstrap.servers (--bootstrap-server): '%s' is not a list of host:port",
+                            c->bootstrap_servers);
+        /* Otherwise every stop would wait for an admin API that Kafka does not have. */
+        if (c->broker_kind != BROKER_KAFKA && strcmp(c->bootstrap_servers, DEFAULT_BOOTSTRAP) != 0)
+                return fail(ret_error,
+                            "bootstrap.servers applies only to Apache Kafka: add broker.kind: kafka");
+        return 0;
+}
+
 int sidecar_config_listener(const char *text, char host[256], uint16_t *ret_port)
 {
         int32_t port;
@@ -196,8 +236,9 @@ static int take_id(struct sidecar_config *c, char **ret_error)
 
         if (c->broker_id >= 0 || c->broker_name[0] == '\0')
                 return 0;
-        if (!dash || parse_int32(dash + 1, 0, INT32_MAX, &c->broker_id) < 0)
+        if (!dash || parse_int32(dash + 1, 0, INT32_MAX - c->broker_id_offset, &c->broker_id) < 0)
                 return fail(ret_error, "broker.name: '%s' does not end in '-' and a number", c->broker_name);
+        c->broker_id += c->broker_id_offset;
         return 0;
 }
 
@@ -245,7 +286,7 @@ static int check(const struct sidecar_config *c, char **ret_error)
                             c->connect_ms, c->request_ms);
         if (c->http_listener[0] != '\0' && sidecar_config_listener(c->http_listener, host, &port) < 0)
                 return fail(ret_error, "http.listener: '%s' is not of the form host:port", c->http_listener);
-        return check_endpoints(c, ret_error);
+        return check_bootstrap(c, ret_error) < 0 ? -EINVAL : check_endpoints(c, ret_error);
 }
 
 static int read_token(struct sidecar_config *c, char **ret_error)
@@ -316,7 +357,7 @@ void sidecar_config_params(const struct sidecar_config *c, int64_t deadline_ms, 
                 .settle_ms = hurry ? MIN(c->settle_ms, own_ms / 5) : c->settle_ms,
                 .undo_ms = UNDO_MS,
                 .stall_ms = c->stall_ms,
-                .poll_ms = c->poll_ms,
+                .poll_ms = MAX(c->poll_ms, driver_of(c->broker_kind)->min_poll_ms),
                 .force_ms = hurry ? own_ms : MIN(own_ms / 3, (int64_t)FORCE_MS),
                 .backoff_min_ms = c->backoff_min_ms,
                 .backoff_max_ms = c->backoff_max_ms,
@@ -345,4 +386,45 @@ struct http_identity sidecar_config_identity(const struct sidecar_config *c)
                 .cert = c->admin_cert_file,
                 .key = c->admin_key_file,
         };
+}
+
+struct driver_config sidecar_config_driver(const struct sidecar_config *c)
+{
+        struct driver_config d = {
+                .kind = (enum broker_kind)c->broker_kind,
+                .identity = sidecar_config_identity(c),
+                .bootstrap = c->bootstrap_servers,
+                .slot_lease_ms = c->slot_lease_ms,
+                .drain_on_stop = c->stop_mode == STOP_MODE_DRAIN,
+        };
+
+        sidecar_config_limits(c, &d.limits);
+        return d;
+}
+
+int sidecar_config_endpoints(const struct sidecar_config *c, struct endpoints *ret)
+{
+        if (c->broker_kind != BROKER_KAFKA)
+                return endpoints_parse(ret, c->admin_endpoints);
+        *ret = (struct endpoints){.n = 1, .broker = {-1}};
+        return 0;
+}
+
+int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error)
+{
+        struct reason why = {"out of memory"};
+
+        if (c->broker_kind == BROKER_KAFKA &&
+            command_config_load(c->client_properties[0] ? c->client_properties : NULL, &why) < 0)
+                return fail(ret_error, "%s", why.text);
+        return 0;
+}
+
+void sidecar_config_renew_login(void)
+{
+        struct reason why = {"out of memory"};
+
+        if (login_tls_context() && tls_context_reload(login_tls_context(), false, &why) < 0)
+                slog_error("tls-reload-failed", "keeping the previous certificates",
+                           SL_STR("listener", "outgoing"), SL_STR("why", why.text));
 }

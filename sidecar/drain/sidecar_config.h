@@ -5,15 +5,23 @@
 
 #include "base/config.h"
 #include "driver/controller_client.h"
+#include "base/reason.h"
 #include "core/drain_core.h"
+#include "driver/endpoints.h"
 
 #define SIDECAR_CONFIG_DEFAULT "/etc/stepdown/sidecar.yaml"
 #define SIDECAR_ENV_PREFIX     "STEPDOWN_SIDECAR_"
+
+enum stop_mode { STOP_MODE_CLEAR, STOP_MODE_DRAIN };
 
 struct sidecar_config {
         int broker_kind;   /* enum broker_kind */
         int32_t broker_id; /* -1: ask the broker at the first endpoint */
         char *broker_name; /* "": broker_id was given, or nobody says */
+        int32_t broker_id_offset;
+        char *bootstrap_servers, *client_properties;
+        int stop_mode; /* enum stop_mode */
+        int64_t slot_lease_ms;
         char *admin_endpoints, *admin_token_file, *control_socket, *state_dir, *result_file, *broker_unit;
         char *admin_ca_file, *admin_cert_file, *admin_key_file;
         char *http_listener, *http_cert_file, *http_key_file; /* http_listener "": none */
@@ -55,3 +63,10 @@ int sidecar_config_listener(const char *text, char host[256], uint16_t *ret_port
 void sidecar_config_limits(const struct sidecar_config *c, struct http_limits *ret);
 /* Its strings are @c's. */
 struct http_identity sidecar_config_identity(const struct sidecar_config *c);
+struct driver_config sidecar_config_driver(const struct sidecar_config *c);
+/* Fills the zeroed *@ret. Kafka's driver chooses its own brokers, so it gets one empty endpoint. -EINVAL. */
+int sidecar_config_endpoints(const struct sidecar_config *c, struct endpoints *ret) must_check;
+/* Applies client.properties to the whole process. Call it once, before any driver exists. */
+int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error) must_check;
+/* Reloads its certificates if their files have changed. */
+void sidecar_config_renew_login(void);

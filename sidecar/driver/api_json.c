@@ -16,6 +16,7 @@ static const char *const drain_states[N_CONTROLLER_DRAIN_STATES] = {
         [CONTROLLER_CANCELLED] = "cancelled",
         [CONTROLLER_WAITING] = "waiting_for_slot",
         [CONTROLLER_CLUSTER_STOP] = "cluster_stop",
+        [CONTROLLER_CLEARED] = "cleared",
 };
 
 /* An integer within the range; @absent is taken when the member is missing, unless it is out of the range
@@ -181,6 +182,24 @@ void api_parse_affected(const char *body, size_t len, struct affected_topics *re
         affected_topics_from_json(o, ret);
 }
 
+bool api_parse_cause(const char *body, size_t len, char *out, size_t size)
+{
+        cleanup_with(json_decrefp) json_t *o = load_object(body, len);
+        const char *cause = json_string_value(json_object_get(o, "cause"));
+
+        if (!cause || !cause[0])
+                return false;
+        text_copy(out, size, cause);
+        return true;
+}
+
+bool api_parse_pending(const char *body, size_t len)
+{
+        cleanup_with(json_decrefp) json_t *o = load_object(body, len);
+
+        return json_is_true(json_object_get(o, "pending"));
+}
+
 int api_parse_slot(const json_t *o, struct slot_info *ret)
 {
         const json_t *v = json_object_get(o, "slot");
@@ -200,7 +219,10 @@ int api_parse_drain(const char *body, size_t len, int32_t broker,
         if (!o || parse_state(o, &a.state) < 0)
                 return -EBADMSG;
         parse_slot(o, "slot", &a.slot);
-        absent = a.state == CONTROLLER_NONE || a.state == CONTROLLER_STALE ? 0 : REQUIRED;
+        absent = a.state == CONTROLLER_NONE || a.state == CONTROLLER_STALE ||
+                                 a.state == CONTROLLER_CLUSTER_STOP
+                         ? 0
+                         : REQUIRED;
         if (get_int32(o, "broker", 0, REQUIRED, &a.broker) < 0 || a.broker != broker ||
             get_int32(o, "leaders_remaining", 0, absent, &a.remaining) < 0 ||
             get_int32(o, "moved", 0, 0, &a.moved) < 0 || get_int32(o, "rf1_led", 0, 0, &a.rf1_led) < 0 ||
@@ -225,8 +247,11 @@ int api_parse_broker(const char *body, size_t len, struct broker_answer *ret)
         struct broker_answer a = {0};
         char zookeeper[32];
 
+        a.no_epochs = json_is_true(json_object_get(o, "no_epochs"));
+        a.on_this_host = json_is_true(json_object_get(o, "on_this_host"));
+        /* Redpanda does not always count its leaders. */
         if (!o || get_int32(o, "broker", 0, REQUIRED, &a.broker) < 0 ||
-            get_int32(o, "leaders", 0, REQUIRED, &a.leaders) < 0 ||
+            get_int32(o, "leaders", a.no_epochs ? DRAIN_UNKNOWN : 0, DRAIN_UNKNOWN, &a.leaders) < 0 ||
             get_int32(o, "leaders_rf1", 0, 0, &a.leaders_rf1) < 0 ||
             get_int32(o, "controller", -1, -1, &a.controller) < 0 ||
             get_int(o, "epoch", DRAIN_UNKNOWN, INT64_MAX, DRAIN_UNKNOWN, &a.epoch) < 0 ||

@@ -22,4 +22,8 @@ void api_parse_holder(const char *body, size_t len, struct slot_info *ret);
 void api_parse_waiting(const char *body, size_t len, struct blocked_partition blocked[BLOCKED_MAX],
                        size_t *ret_n, int32_t *ret_total, int32_t *ret_remaining);
 void api_parse_affected(const char *body, size_t len, struct affected_topics *ret);
+/* Copies a wait's member `cause`, a reason other than partitions or the slot's holder. False if it has none.
+ */
+bool api_parse_cause(const char *body, size_t len, char *out, size_t size);
+bool api_parse_pending(const char *body, size_t len);                  /* of DRIVER_UPKEEP */
 int api_parse_slot(const json_t *o, struct slot_info *ret) must_check; /* -EBADMSG: it is no such member */

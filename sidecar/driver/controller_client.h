@@ -1,4 +1,5 @@
-/* The brokers' admin API as calls on a loop: drain a broker, ask a broker about itself, list the cluster.
+/* A driver's drain operations with typed results: drain a broker, ask a broker about itself, list the
+ * cluster.
  *
  * Whatever comes over the wire is checked here: a body that is not what the API promises is an error
  * (-EBADMSG), never a zero (L1). One client a loop, on that loop's thread. */
@@ -10,9 +11,8 @@
 #include "base/loop.h"
 #include "base/stop_intent.h"
 #include "core/drain_core.h"
-#include "io/http_client.h"
+#include "driver/driver.h"
 
-#define DRAIN_TEXT_MAX      256 /* drain id, reason, requested_by: bytes with the NUL (the API's own limit) */
 #define BLOCKED_MAX         100 /* entries kept of the list of partitions that stay */
 #define CLUSTER_BROKERS_MAX 256
 
@@ -58,8 +58,9 @@ struct broker_answer {
         int64_t started_real_ms;                /* that process; 0 if not told */
         char invocation_id[INVOCATION_ID_SIZE]; /* of its systemd unit; empty if unknown */
         bool in_sync, zookeeper_down;
-        bool fenced;    /* or nothing is said of its lease */
-        bool no_epochs; /* its kind has none: nothing can be read from a missing one */
+        bool fenced;       /* or nothing is said of its lease */
+        bool no_epochs;    /* its kind has none: nothing can be read from a missing one */
+        bool on_this_host; /* the driver found it on the caller's host */
         char state[32];
 };
 
@@ -77,6 +78,7 @@ struct controller_result {
         int http_status;                     /* 0 without a reply */
         bool zookeeper_down;                 /* a refusal that blames ZooKeeper */
         bool slot_held, unsafe, drain_ended; /* refusals (D3); @slot says who has it */
+        bool has_cause; /* @message names a reason to wait that the other members do not show */
         const struct slot_info *slot;
         const struct affected_topics *affected;  /* NULL if not reported */
         const struct blocked_partition *blocked; /* with `unsafe`: what is waited for */
@@ -93,22 +95,9 @@ struct controller_result {
 /* All memory of @r is the callee's only until it returns. The client must not be freed inside. */
 typedef void (*controller_result_fn)(const struct controller_result *r, void *userdata);
 
-struct drain_ask { /* body of a PUT */
-        const char *drain_id, *reason, *requested_by;
-        int64_t epoch;           /* DRAIN_UNKNOWN: whichever is registered */
-        int64_t deadline_ms;     /* from now */
-        int64_t lease_ms;        /* undone when nobody has asked for it for so long; 0: the cluster's own */
-        bool replace;            /* take the slot from whoever holds it; with a reason */
-        bool cluster_stop;       /* D8 */
-        bool force;              /* D4: safe or not; with a reason */
-        enum stop_intent intent; /* sent in the query: older controllers reject unknown body members */
-};
-
-int controller_client_new(struct loop *loop, const struct http_limits *limits,
-                          const struct http_identity *who, struct controller_client **ret) must_check;
-enum broker_kind { BROKER_STEPDOWN, BROKER_REDPANDA };
-/* Whom it speaks to from now on; before the first call. */
-void controller_client_speak(struct controller_client *c, enum broker_kind kind);
+int controller_client_new(struct loop *loop, const struct driver_config *config,
+                          struct controller_client **ret) must_check;
+struct driver *controller_client_driver(struct controller_client *c);
 int controller_client_identify(struct controller_client *c, const struct http_identity *who)
         must_check; /* -ENOMEM */
 /* Calls in flight must have been cancelled by those who made them. */
@@ -118,15 +107,10 @@ DEFINE_FREEP(struct controller_client, controller_client_free)
 /* "host:port", "http://host:port" or "https://host:port/" as "scheme://host:port". -EINVAL, -ENAMETOOLONG. */
 int endpoint_normalise(const char *text, char *out, size_t size) must_check;
 
-/* Each calls @fn exactly once, later, unless cancelled. @ask: for DRAIN_CALL_PUT, and for the id of a GET by
- * who drains (NULL: somebody else). A 409 whose body is this broker's own drain under another id is handed
+/* Each calls @fn exactly once, later, unless cancelled. @request: a drain operation, DRIVER_OWN_STATUS or
+ * DRIVER_CLUSTER. A 409 whose body is this broker's own drain under another id is handed
  * over as an answer: one joins it (D1). -ENOMEM, -EINVAL.
  */
-int controller_call_drain(struct controller_client *c, enum drain_call call, const char *base, int32_t broker,
-                          const struct drain_ask *ask, controller_result_fn fn, void *userdata,
-                          struct controller_call **ret) must_check;
-int controller_call_broker(struct controller_client *c, const char *base, controller_result_fn fn,
-                           void *userdata, struct controller_call **ret) must_check;
-int controller_call_cluster(struct controller_client *c, const char *base, controller_result_fn fn,
-                            void *userdata, struct controller_call **ret) must_check;
+int controller_call(struct controller_client *c, const struct driver_request *request,
+                    controller_result_fn fn, void *userdata, struct controller_call **ret) must_check;
 struct controller_call *controller_call_cancel(struct controller_call *call); /* accepts NULL, returns NULL */

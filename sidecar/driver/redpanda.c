@@ -1,219 +1,539 @@
-/* Each answer either leads to the next request of the same question, or ends it. */
-#include "driver/redpanda.h"
-
+/* The driver for Redpanda: a drain is its maintenance mode.
+ *
+ * Redpanda reports no broker epochs, and the mode outlives a restart. Only the draining broker itself reports
+ * its progress without delay, so its admin listener comes first in admin.endpoints. A member that a response
+ * lacks is unknown, never zero. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "base/clock.h"
+#include "base/parse.h"
+#include "driver/worker.h"
 
-enum step { STEP_CHANGE, STEP_WHO, STEP_STATUS, STEP_HOLDER, STEP_CLUSTER };
+/* An error from a step that has already stored the reply. */
+#define REPLIED     (-EALREADY)
+#define OVERRIDE_MS 600000 /* how long --force and --cluster-shutdown also apply to the stop that follows */
 
-struct status { /* maintenance_status of a broker */
-        bool known, draining, finished;
-        int32_t eligible; /* leaderships that can move; DRAIN_UNKNOWN if not told */
+struct redpanda {
+        struct loop *loop;
+        const atomic_bool *closing;
+        struct http_client *http;
+        bool seen; /* maintenance mode was on, so finding it off means that another client ended it */
+        int64_t cluster_stop_until_ms, forced_until_ms;
+        /* The current operation. */
+        const struct driver_request *request;
+        struct worker_reply *reply;
+        int32_t broker;
+        json_t *brokers, *health;
+        /* The last HTTP exchange. */
+        struct http_call *call;
+        int error, status;
+        json_t *body;
 };
 
-static void on_reply(const struct http_reply *reply, void *userdata);
-
-static int ask(struct controller_call *call, enum step step, const char *method, const char *path)
-{
-        char url[512];
-
-        call->step = (int)step;
-        (void)snprintf(url, sizeof(url), "%s%s", call->base, path);
-        return http_client_call(call->redpanda->http, method, url, NULL, on_reply, call, &call->http);
-}
-
-static int ask_status(struct controller_call *call)
-{
-        char path[64];
-
-        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32, call->broker);
-        return ask(call, STEP_STATUS, "GET", path);
-}
-
-int redpanda_begin(struct controller_call *call)
-{
-        char path[64];
-
-        if (call->want == WANT_CLUSTER)
-                return ask(call, STEP_CLUSTER, "GET", "/v1/brokers");
-        if (call->want == WANT_BROKER)
-                return ask(call, STEP_WHO, "GET", "/v1/node_config");
-        if (call->verb == DRAIN_CALL_GET)
-                return ask_status(call);
-        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32 "/maintenance", call->broker);
-        return ask(call, STEP_CHANGE, call->verb == DRAIN_CALL_PUT ? "PUT" : "DELETE", path);
-}
-
-/* --- reading --- */
-
-static struct status read_status(const json_t *broker)
-{
-        const json_t *m = json_object_get(broker, "maintenance_status");
-        const json_t *eligible = json_object_get(m, "eligible");
-        struct status s = {.known = json_is_boolean(json_object_get(m, "draining")),
-                           .eligible = DRAIN_UNKNOWN};
-
-        s.draining = json_is_true(json_object_get(m, "draining"));
-        s.finished = s.draining && json_is_true(json_object_get(m, "finished"));
-        if (s.finished)
-                s.eligible = 0;
-        else if (s.draining && json_is_integer(eligible) && json_integer_value(eligible) >= 0 &&
-                 json_integer_value(eligible) <= INT32_MAX)
-                s.eligible = (int32_t)json_integer_value(eligible);
-        return s;
-}
-
-/* --- ending --- */
-
-static void end(struct controller_call *call, struct controller_result *res)
-{
-        res->base = call->base;
-        call->fn(res, call->userdata);
-        free(call);
-}
-
-static void end_unknown(struct controller_call *call, int status, const char *why)
-{
-        end(call, &(struct controller_result){.error = -ENODATA, .http_status = status, .message = why});
-}
-
-static void end_drain(struct controller_call *call, enum controller_drain_state state, int32_t remaining)
-{
-        struct drain_answer a = {.broker = call->broker,
-                                 .controller = -1,
-                                 .epoch = DRAIN_UNKNOWN,
-                                 .generation = DRAIN_UNKNOWN,
-                                 .state = state,
-                                 .remaining = remaining,
-                                 .blocked_total = remaining};
-
-        memcpy(a.drain_id, call->drain_id, sizeof(a.drain_id));
-        end(call, &(struct controller_result){.http_status = 200, .message = "", .drain = &a});
-}
-
-static void on_status(struct controller_call *call, const json_t *broker)
-{
-        struct status s = read_status(broker);
-        struct broker_answer own = {.broker = call->broker,
-                                    .leaders = s.eligible,
-                                    .controller = -1,
-                                    .epoch = DRAIN_UNKNOWN,
-                                    .no_epochs = true,
-                                    .in_sync = json_is_true(json_object_get(broker, "is_alive")),
-                                    .state = "running"};
-
-        if (call->want == WANT_BROKER) {
-                end(call, &(struct controller_result){.http_status = 200, .message = "", .broker = &own});
-        } else if (!s.known) {
-                end_unknown(call, 200, "the broker does not report whether it is in maintenance mode");
-        } else if (!s.draining) {
-                /* Right after the request it may not have been applied yet. */
-                bool ended = call->redpanda->seen && call->verb == DRAIN_CALL_GET;
-
-                call->redpanda->seen = false;
-                end_drain(call, ended ? CONTROLLER_CANCELLED : CONTROLLER_NONE, 0);
-        } else if (s.eligible == DRAIN_UNKNOWN) {
-                end_unknown(call, 200, "the broker has not started transferring leadership");
-        } else {
-                call->redpanda->seen = true;
-                end_drain(call, s.finished ? CONTROLLER_DRAINED : CONTROLLER_DRAINING, s.eligible);
-        }
-}
-
-/* One broker at a time may be in maintenance mode; the refusal does not say which is. */
-static void on_brokers(struct controller_call *call, const json_t *list)
-{
-        struct slot_info slot = {.held = true, .broker = -1, .epoch = DRAIN_UNKNOWN, .state = "draining"};
-        struct controller_result res = {.http_status = 429,
-                                        .slot_held = true,
-                                        .slot = &slot,
-                                        .remaining = DRAIN_UNKNOWN,
-                                        .message = "another broker is in maintenance mode"};
-        const json_t *b;
-        size_t i;
-
-        json_array_foreach(list, i, b)
-        {
-                if (read_status(b).draining && json_is_integer(json_object_get(b, "node_id")))
-                        slot.broker = (int32_t)json_integer_value(json_object_get(b, "node_id"));
-        }
-        slot.held = slot.broker >= 0;
-        end(call, &res);
-}
-
-static void on_refusal(struct controller_call *call, const struct http_reply *reply, const json_t *body)
-{
-        const char *said = json_string_value(json_object_get(body, "message"));
-        char message[512];
-
-        (void)snprintf(message, sizeof(message), "%s returned %d: %s", call->base, reply->status,
-                       said ? said : "");
-        if (reply->status == 400 && said && strstr(said, "single node")) {
-                end_drain(call, CONTROLLER_CLUSTER_STOP, 0); /* it is the whole cluster that stops */
-        } else if (reply->status == 400 && said && strstr(said, "invalid state transition") &&
-                   call->step == STEP_CHANGE) {
-                if (ask(call, STEP_HOLDER, "GET", "/v1/brokers") < 0)
-                        end_unknown(call, reply->status, message);
-        } else if (reply->status == 404 && !(said && strstr(said, "not found"))) {
-                end_unknown(call, reply->status, message); /* any web server says that */
-        } else {
-                end(call, &(struct controller_result){.http_status = reply->status,
-                                                      .message = message,
-                                                      .remaining = DRAIN_UNKNOWN});
-        }
-}
-
-static void on_success(struct controller_call *call, const json_t *body)
-{
-        static const struct cluster_answer nobody = {.controller = -1}; /* it does not tell admin listeners */
-        const json_t *id = json_object_get(body, "node_id");
-        int r = 0;
-
-        switch ((enum step)call->step) {
-        case STEP_CHANGE:
-                if (call->verb == DRAIN_CALL_PUT) {
-                        r = ask_status(call);
-                        break;
-                }
-                call->redpanda->seen = false;
-                end_drain(call, CONTROLLER_NONE, 0);
-                return;
-        case STEP_WHO:
-                call->broker = json_is_integer(id) ? (int32_t)json_integer_value(id) : -1;
-                r = call->broker >= 0 ? ask_status(call) : -EBADMSG;
-                break;
-        case STEP_STATUS:
-                on_status(call, body);
-                return;
-        case STEP_HOLDER:
-                on_brokers(call, body);
-                return;
-        case STEP_CLUSTER:
-                end(call, &(struct controller_result){.http_status = 200, .message = "", .cluster = &nobody});
-                return;
-        }
-        if (r < 0)
-                end_unknown(call, 200, "invalid Redpanda admin API response");
-}
+/* --- requests --- */
 
 static void on_reply(const struct http_reply *reply, void *userdata)
 {
-        cleanup_with(json_decrefp) json_t *body = json_loadb(reply->body, reply->body_len, 0, NULL);
-        struct controller_call *call = userdata;
-        char message[512];
+        struct redpanda *p = userdata;
 
-        call->http = NULL;
-        if (reply->error < 0) {
-                (void)snprintf(message, sizeof(message), "%s: %s%s%s", call->base,
-                               strerrordesc_np(-reply->error), reply->detail[0] ? ": " : "", reply->detail);
-                end(call, &(struct controller_result){.error = reply->error, .message = message});
-        } else if (reply->status == 200) {
-                on_success(call, body);
-        } else {
-                on_refusal(call, reply, body);
-        }
+        p->call = NULL;
+        p->error = reply->error;
+        p->status = reply->status;
+        if (reply->error < 0)
+                reason_format(&p->reply->why, "%s: %s", p->request->endpoint, reply->detail);
+        else
+                p->body = json_loadb(reply->body, reply->body_len, 0, NULL);
+        loop_stop(p->loop);
 }
+
+static int exchange(struct redpanda *p, const char *method, const char *path)
+{
+        char url[ENDPOINT_SIZE + 64];
+        int r;
+
+        json_decref(TAKE_PTR(p->body));
+        (void)snprintf(url, sizeof(url), "%s%s", p->request->endpoint, path);
+        r = http_client_call(p->http, method, url, NULL, on_reply, p, &p->call);
+        while (r == 0 && p->call)
+                r = atomic_load(p->closing) ? -ECANCELED : loop_run(p->loop);
+        p->call = http_call_cancel(p->call);
+        return r < 0 ? r : p->error;
+}
+
+static bool rejected_with(const struct redpanda *p, int status, const char *words)
+{
+        const char *message = json_string_value(json_object_get(p->body, "message"));
+
+        return p->status == status && message && strstr(message, words);
+}
+
+static int unknown(struct redpanda *p, const char *why)
+{
+        reason_format(&p->reply->why, "%s: %s", p->request->endpoint, why);
+        return -ENODATA;
+}
+
+static int replied(int r)
+{
+        return r < 0 ? r : REPLIED;
+}
+
+static int expect_success(struct redpanda *p, int r)
+{
+        const char *message = json_string_value(json_object_get(p->body, "message"));
+
+        if (r < 0 || p->status == DRIVER_OK)
+                return r;
+        if (p->status == 404)
+                return unknown(p, "HTTP 404: this is not Redpanda's admin API");
+        return replied(worker_reject(p->reply, p->status, "redpanda", "%s returned %d: %s",
+                                     p->request->endpoint, p->status, message ? message : ""));
+}
+
+static int get(struct redpanda *p, const char *path, json_t **ret)
+{
+        int r = expect_success(p, exchange(p, "GET", path));
+
+        if (r == 0)
+                *ret = TAKE_PTR(p->body);
+        return r;
+}
+
+static int set_maintenance(struct redpanda *p, const char *method, int32_t broker)
+{
+        char path[64];
+
+        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32 "/maintenance", broker);
+        return exchange(p, method, path);
+}
+
+/* --- responses --- */
+
+/* -1 if the member is absent or out of range. */
+static int32_t number(const json_t *o, const char *key)
+{
+        const json_t *v = json_object_get(o, key);
+
+        return json_is_integer(v) && json_integer_value(v) >= 0 && json_integer_value(v) <= INT32_MAX
+                       ? (int32_t)json_integer_value(v)
+                       : -1;
+}
+
+static json_t *known(int32_t n)
+{
+        return n < 0 ? json_null() : json_integer(n);
+}
+
+static bool in_maintenance(const json_t *broker)
+{
+        return json_is_true(json_object_get(json_object_get(broker, "maintenance_status"), "draining"));
+}
+
+/* Redpanda counts a broker's leaderships only in maintenance mode; otherwise -1. */
+static int32_t leaders_of(const json_t *broker)
+{
+        const json_t *status = json_object_get(broker, "maintenance_status");
+
+        if (!in_maintenance(broker))
+                return -1;
+        return json_is_true(json_object_get(status, "finished")) ? 0 : number(status, "eligible");
+}
+
+static const char *drain_state(const json_t *broker)
+{
+        if (!in_maintenance(broker))
+                return "none";
+        return json_is_true(json_object_get(json_object_get(broker, "maintenance_status"), "finished"))
+                       ? "drained"
+                       : "draining";
+}
+
+/* Only the list of brokers has this member. */
+static bool is_alive(const json_t *listed)
+{
+        return json_is_true(json_object_get(listed, "is_alive"));
+}
+
+static const json_t *listed(const struct redpanda *p, int32_t id)
+{
+        for (size_t i = 0; i < json_array_size(p->brokers); i++)
+                if (number(json_array_get(p->brokers, i), "node_id") == id)
+                        return json_array_get(p->brokers, i);
+        return NULL;
+}
+
+/* The broker in maintenance mode, or -1. Redpanda allows only one. */
+static int32_t holder(const struct redpanda *p)
+{
+        for (size_t i = 0; i < json_array_size(p->brokers); i++)
+                if (in_maintenance(json_array_get(p->brokers, i)))
+                        return number(json_array_get(p->brokers, i), "node_id");
+        return -1;
+}
+
+static json_t *holder_json(const struct redpanda *p)
+{
+        return holder(p) < 0 ? json_null()
+                             : json_pack("{s:i, s:s}", "broker", holder(p), "state", "draining");
+}
+
+static json_t *holders_json(const struct redpanda *p)
+{
+        return holder(p) < 0 ? json_array() : json_pack("[o]", holder_json(p));
+}
+
+/* Older releases have only the list. */
+static int32_t health_count(const struct redpanda *p, const char *count, const char *list)
+{
+        const json_t *items = json_object_get(p->health, list);
+
+        return MAX(number(p->health, count), json_is_array(items) ? (int32_t)json_array_size(items) : -1);
+}
+
+static int32_t offline(const struct redpanda *p)
+{
+        return health_count(p, "leaderless_count", "leaderless_partitions");
+}
+
+static int32_t under_replicated(const struct redpanda *p)
+{
+        return health_count(p, "under_replicated_count", "under_replicated_partitions");
+}
+
+/* Maintenance mode starts whatever the cluster's health, so the driver checks it. */
+static bool find_risk(const struct redpanda *p, struct reason *ret)
+{
+        for (size_t i = 0; i < json_array_size(p->brokers); i++) {
+                const json_t *b = json_array_get(p->brokers, i);
+
+                if (number(b, "node_id") != p->broker && !is_alive(b)) {
+                        reason_format(ret, "broker %" PRId32 " is down", number(b, "node_id"));
+                        return true;
+                }
+        }
+        if (number(p->health, "controller_id") < 0)
+                reason_format(ret, "the cluster has no controller");
+        else if (offline(p) > 0)
+                reason_format(ret, "%" PRId32 " partitions have no leader", offline(p));
+        else if (under_replicated(p) > 0 && is_alive(listed(p, p->broker)))
+                reason_format(ret, "%" PRId32 " partitions are under-replicated", under_replicated(p));
+        else
+                return false;
+        return true;
+}
+
+static int load_brokers(struct redpanda *p)
+{
+        int r = get(p, "/v1/brokers", &p->brokers);
+
+        if (r == 0 && !json_is_array(p->brokers))
+                return unknown(p, "invalid Redpanda admin API response");
+        if (r == 0 && p->broker >= 0 && !listed(p, p->broker))
+                return replied(worker_reject(p->reply, DRIVER_UNKNOWN_BROKER, "unknown_broker",
+                                             "the cluster has no broker %" PRId32, p->broker));
+        return r;
+}
+
+static int load_cluster(struct redpanda *p)
+{
+        int r = load_brokers(p);
+
+        if (r == 0)
+                r = get(p, "/v1/cluster/health_overview", &p->health);
+        if (r == 0 && offline(p) < 0)
+                return unknown(p, "the health overview lacks the leaderless partitions");
+        return r;
+}
+
+static int load_own(struct redpanda *p, json_t **ret)
+{
+        char path[64];
+
+        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32, p->broker);
+        return get(p, path, ret);
+}
+
+static int find_local_broker(struct redpanda *p)
+{
+        cleanup_with(json_decrefp) json_t *config = NULL;
+        int r = get(p, "/v1/node_config", &config);
+
+        p->broker = number(config, "node_id");
+        return r == 0 && p->broker < 0 ? unknown(p, "the node configuration has no node_id") : r;
+}
+
+/* --- drains --- */
+
+static bool is_forced(const struct redpanda *p)
+{
+        return (p->request->ask && p->request->ask->force) || clock_mono_ms() < p->forced_until_ms;
+}
+
+static int respond_drain(struct redpanda *p, const char *state, int32_t remaining, bool unsafe)
+{
+        const struct drain_ask *ask = p->request->ask;
+
+        /* The mode has no ID, so every client regards it as its own drain. */
+        return worker_respond(p->reply, DRIVER_OK,
+                              json_pack("{s:i, s:s, s:s, s:i, s:i, s:i}", "broker", p->broker, "drain_id",
+                                        ask ? ask->drain_id : "", "state", state, "leaders_remaining",
+                                        remaining, "blocked_total", remaining, "isr_needed", (int)unsafe));
+}
+
+/* @cause may be NULL. */
+static int respond_wait(struct redpanda *p, const char *code, const char *message, const char *cause)
+{
+        return worker_respond(p->reply, DRIVER_WAIT,
+                              json_pack("{s:s, s:s, s:s*, s:o}", "error", code, "message", message, "cause",
+                                        cause, "holder", holder_json(p)));
+}
+
+static int report_drain(struct redpanda *p)
+{
+        cleanup_with(json_decrefp) json_t *own = NULL;
+        bool cancelled = p->seen && p->request->op == DRIVER_DRAIN_POLL, unsafe;
+        struct reason risk;
+        int r = load_own(p, &own);
+
+        if (r < 0)
+                return r;
+        if (!json_is_boolean(json_object_get(json_object_get(own, "maintenance_status"), "draining")))
+                return unknown(p, "the broker does not report whether it is in maintenance mode");
+        /* Right after a start request the mode may not have been applied yet. */
+        p->seen = in_maintenance(own);
+        if (!p->seen)
+                return respond_drain(p, cancelled ? "cancelled" : "none", 0, false);
+        if (leaders_of(own) < 0)
+                return unknown(p, "the broker has not started transferring leadership");
+        unsafe = !is_forced(p) && find_risk(p, &risk);
+        return respond_drain(p, unsafe && leaders_of(own) == 0 ? "incomplete" : drain_state(own),
+                             leaders_of(own), unsafe);
+}
+
+static int poll_drain(struct redpanda *p)
+{
+        int r = load_cluster(p);
+
+        return r < 0 ? r : report_drain(p);
+}
+
+static int enter_maintenance(struct redpanda *p)
+{
+        static const char held[] = "another broker is in maintenance mode";
+        int r = 0;
+
+        if (holder(p) >= 0 && holder(p) != p->broker) {
+                if (!p->request->ask->replace)
+                        return replied(respond_wait(p, "slot_held", held, NULL));
+                r = expect_success(p, set_maintenance(p, "DELETE", holder(p)));
+        }
+        if (r == 0)
+                r = set_maintenance(p, "PUT", p->broker);
+        if (r == 0 && rejected_with(p, 400, "single node"))
+                return replied(respond_drain(p, "cluster_stop", 0, false));
+        if (r == 0 && rejected_with(p, 400, "invalid state transition"))
+                return replied(respond_wait(p, "slot_held", held, NULL));
+        return expect_success(p, r);
+}
+
+static int start_drain(struct redpanda *p)
+{
+        const struct drain_ask *ask = p->request->ask;
+        struct reason risk;
+        int r;
+
+        if (ask->cluster_stop)
+                p->cluster_stop_until_ms = clock_mono_ms() + OVERRIDE_MS;
+        if (clock_mono_ms() < p->cluster_stop_until_ms)
+                return respond_drain(p, "cluster_stop", 0, false);
+        if (ask->force && !ask->hurried)
+                p->forced_until_ms = clock_mono_ms() + OVERRIDE_MS;
+        r = load_cluster(p);
+        if (r == 0 && holder(p) < 0 && !is_forced(p) && find_risk(p, &risk))
+                return respond_wait(p, "unsafe", "the cluster is not healthy", risk.text);
+        if (r == 0)
+                r = enter_maintenance(p);
+        return r < 0 ? r : report_drain(p);
+}
+
+static int undo_drain(struct redpanda *p)
+{
+        int r;
+
+        p->cluster_stop_until_ms = p->forced_until_ms = 0;
+        r = load_brokers(p);
+        if (r == 0 && json_array_size(p->brokers) > 1) /* a single node rejects the request */
+                r = expect_success(p, set_maintenance(p, "DELETE", p->broker));
+        if (r < 0)
+                return r;
+        p->seen = false;
+        return respond_drain(p, "none", 0, false);
+}
+
+static int restarted(struct redpanda *p)
+{
+        int r = p->broker < 0 ? find_local_broker(p) : 0;
+
+        return r < 0 ? r : undo_drain(p);
+}
+
+/* --- queries --- */
+
+static int own_status(struct redpanda *p)
+{
+        cleanup_with(json_decrefp) json_t *own = NULL;
+        int r = find_local_broker(p);
+
+        if (r == 0)
+                r = load_brokers(p);
+        if (r == 0)
+                r = load_own(p, &own);
+        if (r < 0)
+                return r;
+        return worker_respond(p->reply, DRIVER_OK,
+                              json_pack("{s:i, s:o, s:b, s:s, s:b, s:b}", "broker", p->broker, "leaders",
+                                        known(leaders_of(own)), "in_sync", is_alive(listed(p, p->broker)),
+                                        "state", "running", "fenced", 0, "no_epochs", 1));
+}
+
+static json_t *member_json(const json_t *b)
+{
+        const char *host = json_string_value(json_object_get(b, "internal_rpc_address"));
+
+        return json_pack("{s:i, s:s, s:i, s:s, s:b, s:s, s:o, s:n}", "id", number(b, "node_id"), "host",
+                         host ? host : "", "port", MAX(number(b, "internal_rpc_port"), 0), "admin", "",
+                         "draining", in_maintenance(b), "drain_state", drain_state(b), "leaders",
+                         known(leaders_of(b)), "replicas");
+}
+
+static int cluster(struct redpanda *p)
+{
+        cleanup_with(json_decrefp) json_t *members = json_array(), *id = NULL;
+        const char *uuid;
+        int r = load_cluster(p);
+
+        if (r == 0)
+                r = get(p, "/v1/cluster/uuid", &id);
+        if (r < 0)
+                return r;
+        for (size_t i = 0; i < json_array_size(p->brokers); i++)
+                if (is_alive(json_array_get(p->brokers, i)) &&
+                    json_array_append_new(members, member_json(json_array_get(p->brokers, i))) < 0)
+                        return -ENOMEM;
+        uuid = json_string_value(json_object_get(id, "cluster_uuid"));
+        return worker_respond(p->reply, DRIVER_OK,
+                              json_pack("{s:s, s:i, s:b, s:n, s:n, s:o, s:i, s:O, s:o}", "cluster_id",
+                                        uuid ? uuid : "", "controller", number(p->health, "controller_id"),
+                                        "controller_available", number(p->health, "controller_id") >= 0,
+                                        "topics", "partitions", "under_replicated",
+                                        known(under_replicated(p)), "offline", offline(p), "brokers", members,
+                                        "slot_holders", holders_json(p)));
+}
+
+static int broker(struct redpanda *p)
+{
+        int32_t controller;
+        const json_t *b;
+        int r = load_cluster(p);
+
+        if (r < 0)
+                return r;
+        b = listed(p, p->broker);
+        controller = number(p->health, "controller_id");
+        return worker_respond(p->reply, DRIVER_OK,
+                              json_pack("{s:i, s:b, s:b, s:i, s:b, s:b, s:[], s:{s:s}}", "broker", p->broker,
+                                        "registered", is_alive(b), "is_controller", controller == p->broker,
+                                        "controller", controller, "controller_available", controller >= 0,
+                                        "caught_up", is_alive(b) && under_replicated(p) == 0, "catching_up",
+                                        "drain", "state", drain_state(b)));
+}
+
+static int check(struct redpanda *p)
+{
+        struct reason risk;
+        json_t *conditions;
+        bool unsafe;
+        int r = load_cluster(p);
+
+        if (r < 0)
+                return r;
+        unsafe = find_risk(p, &risk);
+        conditions = unsafe ? json_pack("[{s:s, s:s, s:s}]", "name", "cluster_health", "message", risk.text,
+                                        "goes_away", "catch_up")
+                            : json_array();
+        return worker_respond(p->reply, DRIVER_OK,
+                              json_pack("{s:i, s:b, s:{}, s:{}, s:o, s:s, s:o, s:b, s:b}", "broker",
+                                        p->broker, "safe", !unsafe, "risks", "estimate", "conditions",
+                                        conditions, "drain_state", drain_state(listed(p, p->broker)),
+                                        "slot_holders", holders_json(p), "waits_for_slot",
+                                        holder(p) >= 0 && holder(p) != p->broker, "controller_available",
+                                        number(p->health, "controller_id") >= 0));
+}
+
+/* --- the driver --- */
+
+static int serve(void *state, const struct driver_request *request, struct worker_reply *ret)
+{
+        static int (*const operations[N_DRIVER_OPS])(struct redpanda *) = {
+                [DRIVER_DRAIN_START] = start_drain,
+                [DRIVER_DRAIN_POLL] = poll_drain,
+                [DRIVER_DRAIN_UNDO] = undo_drain,
+                [DRIVER_OWN_STATUS] = own_status,
+                [DRIVER_CLUSTER] = cluster,
+                [DRIVER_BROKER] = broker,
+                [DRIVER_CHECK] = check,
+                [DRIVER_RESTARTED] = restarted,
+        };
+        struct redpanda *p = state;
+        int r;
+
+        if (!operations[request->op])
+                return worker_reject(
+                        ret, DRIVER_UNSUPPORTED, "unsupported",
+                        "Redpanda keeps no such record; see the sidecar's log or last-stop.json");
+        p->request = request;
+        p->reply = ret;
+        p->broker = request->broker;
+        r = operations[request->op](p);
+        json_decref(TAKE_PTR(p->brokers));
+        json_decref(TAKE_PTR(p->health));
+        json_decref(TAKE_PTR(p->body));
+        return r == REPLIED ? 0 : r;
+}
+
+static int identify(void *state, const struct http_identity *who)
+{
+        return http_client_identify(((struct redpanda *)state)->http, who);
+}
+
+static int create(struct loop *loop, const atomic_bool *closing, const struct driver_config *config,
+                  void **ret)
+{
+        cleanup_with(freep) struct redpanda *p = malloc(sizeof(*p));
+        int r;
+
+        if (!p)
+                return -ENOMEM;
+        *p = (struct redpanda){.loop = loop, .closing = closing};
+        r = http_client_new(loop, &config->limits, &config->identity, &p->http);
+        if (r == 0)
+                *ret = TAKE_PTR(p);
+        return r;
+}
+
+static void destroy(void *state)
+{
+        (void)http_client_free(((struct redpanda *)state)->http);
+        free(state);
+}
+
+static const struct worker_driver driver = {
+        .ops = {.name = "redpanda", .caps = DRIVER_SURVIVES_RESTART, WORKER_OPS},
+        .create = create,
+        .destroy = destroy,
+        .identify = identify,
+        .serve = serve,
+};
+const struct driver_ops *const redpanda_driver = &driver.ops;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include "base/buf.h"
 
@@ -193,4 +194,20 @@ void json_conn_finish(struct json_conn *c)
                        SHUT_RD); /* makes the descriptor readable, so that on_end comes from the loop */
         if (c->source && loop_fd_set_events(c->source, EPOLLIN | EPOLLOUT) < 0)
                 return; /* the peer's own end will be seen all the same */
+}
+
+int json_connect(const char *path)
+{
+        struct sockaddr_un a = {.sun_family = AF_UNIX};
+        cleanup_with(closep) int fd = -1;
+
+        if (path[0] == '\0')
+                return -ENOENT;
+        if (strlen(path) >= sizeof(a.sun_path))
+                return -ENAMETOOLONG;
+        memcpy(a.sun_path, path, strlen(path) + 1);
+        fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+        if (fd < 0 || connect(fd, (const struct sockaddr *)&a, sizeof(a)) < 0)
+                return -errno;
+        return TAKE_FD(fd);
 }

@@ -28,3 +28,5 @@ DEFINE_FREEP(struct json_conn, json_conn_free)
 int json_conn_send(struct json_conn *c, const json_t *o) must_check;
 /* Stop reading; on_end comes once what was sent has left. */
 void json_conn_finish(struct json_conn *c);
+/* A non-blocking connection to a Unix socket, or -errno. An empty @path gives -ENOENT. */
+int json_connect(const char *path) must_check;

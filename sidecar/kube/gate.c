@@ -112,12 +112,16 @@ static void ask(struct question *q)
                                                                 : g->config->stop_timeout_ms,
                 .lease_ms = g->config->gate_lease_ms,
                 .intent = STOP_INTENT_RESTART, /* the StatefulSet replaces an evicted pod */
+                .before_stop = true,
         };
+        const struct driver_request request = {.op = q->step == GATE_START ? DRIVER_DRAIN_START
+                                                                           : DRIVER_DRAIN_POLL,
+                                               .endpoint = endpoints_get(&g->endpoints, q->at),
+                                               .broker = q->broker,
+                                               .ask = &a};
 
         (void)snprintf(reason, sizeof(reason), "eviction of pod %.200s", q->review.pod);
-        if (controller_call_drain(g->client, q->step == GATE_START ? DRAIN_CALL_PUT : DRAIN_CALL_GET,
-                                  endpoints_get(&g->endpoints, q->at), q->broker, &a, on_controller, q,
-                                  &q->call) < 0) {
+        if (controller_call(g->client, &request, on_controller, q, &q->call) < 0) {
                 q->call = NULL;
                 answer(q, NULL);
         }
@@ -136,7 +140,8 @@ static void post_eviction(struct http_request *r)
                 return;
         }
         broker = gate_broker(&review, g->config->gate_statefulset);
-        if (broker < 0) { /* somebody else's pod */
+        if (broker < 0 ||
+            __builtin_add_overflow(broker, g->config->broker_id_offset, &broker)) { /* somebody else's pod */
                 http_reply_json(r, MHD_HTTP_OK, gate_answer(&review, &(struct gate_verdict){.allow = true}));
                 return;
         }
@@ -208,8 +213,7 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
                 .n_routes = ARRAY_SIZE(routes),
                 .files = files_of(config),
         };
-        struct http_identity who = sidecar_config_identity(config);
-        struct http_limits limits;
+        struct driver_config driver = sidecar_config_driver(config);
         char host[256];
         int r;
 
@@ -222,14 +226,15 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
         if (r == 0)
                 r = sidecar_config_listener(config->gate_listener, host, &o.port);
         if (r == 0)
-                r = endpoints_parse(&g->endpoints, config->admin_endpoints);
+                r = sidecar_config_endpoints(config, &g->endpoints);
         if (r < 0)
                 return r;
         o.host = host;
-        sidecar_config_limits(config, &limits);
-        limits.total_ms = MIN(limits.total_ms, (int64_t)CALL_MS);
-        limits.connect_ms = MIN(limits.connect_ms, (int64_t)CALL_MS / 2);
-        r = controller_client_new(loop, &limits, &who, &g->client);
+        driver.limits.total_ms = MIN(driver.limits.total_ms, (int64_t)CALL_MS);
+        driver.limits.connect_ms = MIN(driver.limits.connect_ms, (int64_t)CALL_MS / 2);
+        /* With one endpoint there is no retry to leave time for. */
+        driver.call_timeout_ms = g->endpoints.n > 1 ? CALL_MS : 2 * CALL_MS;
+        r = controller_client_new(loop, &driver, &g->client);
         renewal_begin(&g->renewal, &o.files);
         if (r == 0)
                 r = http_server_new(&o, &g->server, ret_error);

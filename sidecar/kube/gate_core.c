@@ -131,6 +131,9 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
 
         if (r->http_status == 404) {
                 let_go(v, "");
+        } else if (r->has_cause) {
+                (void)snprintf(v->message, sizeof(v->message), "broker %" PRId32 " cannot stop yet: %.400s",
+                               h->broker, r->message);
         } else if (r->slot_held && r->slot && r->slot->broker == h->broker) { /* two have asked at once */
                 (void)snprintf(v->message, sizeof(v->message), "the drain of broker %" PRId32 " has started",
                                h->broker);
@@ -149,7 +152,8 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
                    r->http_status != 410 && r->http_status != TOO_MANY_REQUESTS) {
                 v->code = r->http_status; /* waiting does not change it (L3) */
                 (void)snprintf(v->message, sizeof(v->message),
-                               "the brokers rejected the drain: %.300s; check the sidecar's admin.token.file",
+                               "the brokers rejected the drain: %.300s; check the sidecar's admin.token.file "
+                               "or client.properties",
                                r->message);
         } else {
                 (void)snprintf(v->message, sizeof(v->message), "the drain cannot start yet: %.400s",
@@ -180,6 +184,7 @@ enum gate_next gate_next(const struct controller_result *r)
         switch (r->drain->state) {
         case CONTROLLER_DRAINING:
         case CONTROLLER_DRAINED:
+        case CONTROLLER_CLEARED:
         case CONTROLLER_INCOMPLETE:
                 return r->drain->drain_id[0] ? GATE_RENEW : GATE_START;
         case CONTROLLER_CLUSTER_STOP:
@@ -200,7 +205,7 @@ void gate_decide(const struct gate_heard *h, struct gate_verdict *ret)
                 refused(h, ret);
         else if (r->drain->zookeeper_down)
                 nobody_answers(h, ret);
-        else if (r->drain->state == CONTROLLER_CLUSTER_STOP ||
+        else if (r->drain->state == CONTROLLER_CLUSTER_STOP || r->drain->state == CONTROLLER_CLEARED ||
                  (r->drain->state == CONTROLLER_DRAINED && r->drain->remaining == 0))
                 let_go(ret, "");
         else
@@ -212,7 +217,7 @@ void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret)
         const struct drain_answer *a = h->result ? h->result->drain : NULL;
 
         *ret = (struct gate_verdict){.allow = true};
-        if (a && a->state == CONTROLLER_DRAINED)
+        if (a && (a->state == CONTROLLER_DRAINED || a->state == CONTROLLER_CLEARED))
                 return;
         (void)snprintf(ret->message, sizeof(ret->message),
                        "the eviction would wait until broker %" PRId32 " leads no partitions", h->broker);

@@ -32,6 +32,7 @@ struct kind {
 static const struct kind started = {"DrainStarted", "Normal"}, progress = {"DrainProgress", "Normal"};
 static const struct kind endings[N_DRAIN_PHASES] = {
         [DRAIN_DRAINED] = {"Drained", "Normal"},
+        [DRAIN_CLEARED] = {"Cleared", "Normal"},
         [DRAIN_CLUSTER_STOP] = {"Drained", "Normal"},
         [DRAIN_STALE] = {"Drained", "Normal"},
         [DRAIN_UNKNOWN_BROKER] = {"Drained", "Normal"},

@@ -34,7 +34,7 @@ static void check_others(const char *text, size_t size)
         size_t n;
 
         if (api_parse_broker(text, size, &broker) == 0)
-                FUZZ_CHECK(broker.broker >= 0 && broker.leaders >= 0 &&
+                FUZZ_CHECK(broker.broker >= 0 && broker.leaders >= (broker.no_epochs ? DRAIN_UNKNOWN : 0) &&
                            memchr(broker.state, 0, sizeof(broker.state)));
         if (cluster && api_parse_cluster(text, size, cluster) == 0)
                 FUZZ_CHECK(cluster->n_brokers >= 0 && cluster->n_brokers <= CLUSTER_BROKERS_MAX);

@@ -10,6 +10,7 @@ fuzz_targets = {
     'config': [broker_dep, sidecar_dep],
     'drain_body': admin_dep,
     'group': group_rig_dep,
+    'kafka_driver': sidecar_dep,
     'log_checkpoint': log_dep,
     'log_decompress': log_dep,
     'log_index': log_dep,

@@ -22,12 +22,12 @@
 
 struct asking {
         const struct admin_options *o;
-        const char *path;
+        struct driver_request request;
         admin_accept_fn accept;
         struct loop *loop;
         struct loop_timer *again;
-        struct http_client *client;
-        struct http_call *call;
+        struct driver *driver;
+        struct driver_call *call;
         struct endpoints endpoints;
         int next;
         bool between; /* somebody is there, but knows no controller that answers */
@@ -35,7 +35,7 @@ struct asking {
         int64_t until_ms;
         int status; /* exit status */
         json_t *body;
-        char last[400];
+        char last[800];
 };
 
 static void ask_next(struct asking *a);
@@ -43,7 +43,7 @@ static void ask_next(struct asking *a);
 /* Nobody else would answer otherwise, and waiting does not help (L3). */
 static bool is_refusal(int status)
 {
-        return status == 400 || status == 401 || status == 403;
+        return status == 400 || status == 401 || status == 403 || status == DRIVER_UNSUPPORTED;
 }
 
 /* A broker that is well says so, or names one that has just gone: the next controller will be there soon. */
@@ -52,7 +52,7 @@ static bool is_between_controllers(const struct asking *a, const struct http_rep
         const char *asked = endpoints_get(&a->endpoints, a->next - 1);
 
         if (r->error < 0)
-                return r->url && strncmp(r->url, asked, strlen(asked)) != 0;
+                return r->url && r->url[0] && strncmp(r->url, asked, strlen(asked)) != 0;
         return r->status == 429 || r->status >= 500;
 }
 
@@ -64,18 +64,16 @@ static bool take(struct asking *a, const struct http_reply *r)
 
         if (r->error < 0) {
                 if (!a->heard)
-                        (void)snprintf(a->last, sizeof(a->last), "%.200s: %.150s", r->url ? r->url : "",
-                                       r->detail);
+                        driver_explain(r, a->last, sizeof(a->last));
         } else if (r->status == 404 && strcmp(admin_text(body, "error"), "unknown_broker") == 0) {
                 (void)snprintf(a->last, sizeof(a->last), "%s", message);
                 a->status = CLI_FAILED;
         } else if (r->status != 200) {
-                (void)snprintf(a->last, sizeof(a->last), "%.200s: HTTP %d %.150s", r->url, r->status,
-                               message[0] ? message : r->body);
+                driver_explain(r, a->last, sizeof(a->last));
                 if (is_refusal(r->status))
                         a->status = CLI_FAILED;
         } else if (!body || !a->accept(body)) {
-                (void)snprintf(a->last, sizeof(a->last), "%.200s: unexpected response", r->url);
+                driver_explain(r, a->last, sizeof(a->last));
         } else {
                 if (a->o->json)
                         json_out_text(r->body, r->body_len);
@@ -101,11 +99,9 @@ static void on_reply(const struct http_reply *r, void *userdata)
 
 static void ask_next(struct asking *a)
 {
-        char url[600];
-
         while (a->next < a->endpoints.n) {
-                (void)snprintf(url, sizeof(url), "%s%s", endpoints_get(&a->endpoints, a->next++), a->path);
-                if (http_client_call(a->client, "GET", url, NULL, on_reply, a, &a->call) == 0)
+                a->request.endpoint = endpoints_get(&a->endpoints, a->next++);
+                if (driver_call(a->driver, &a->request, on_reply, a, &a->call) == 0)
                         return;
         }
         if (a->between && clock_mono_ms() + AGAIN_MS < a->until_ms)
@@ -125,50 +121,75 @@ static int ask_again(struct loop *l, void *userdata)
         return 0;
 }
 
-static int ask(struct asking *a)
+static int ask(struct asking *a, struct driver_config *config)
 {
-        struct http_limits limits = {
+        int r;
+
+        config->limits = (struct http_limits){
                 .connect_ms = MIN(a->o->timeout_ms, INT64_C(2000)),
                 .total_ms = a->o->timeout_ms,
                 .body_bytes = BODY_BYTES,
                 .redirects = 3,
         };
-        struct http_identity who = {.ca = a->o->ca_file ? a->o->ca_file : getenv("STEPDOWN_CA_FILE")};
-        int r;
-
+        if (a->o->ca_file || getenv("STEPDOWN_CA_FILE"))
+                config->identity.ca = a->o->ca_file ? a->o->ca_file : getenv("STEPDOWN_CA_FILE");
         r = loop_new("admin", &a->loop);
         if (r == 0)
                 r = loop_add_timer(a->loop, ask_again, a, &a->again);
         if (r == 0)
-                r = http_client_new(a->loop, &limits, &who, &a->client);
+                r = driver_open(a->loop, config, &a->driver);
         if (r == 0) {
                 a->until_ms = clock_mono_ms() + a->o->timeout_ms;
                 ask_next(a);
                 r = loop_run(a->loop);
         }
-        a->client = http_client_free(a->client);
+        a->driver = driver_close(a->driver);
         a->again = loop_timer_remove(a->again);
         a->loop = loop_free(a->loop);
         return r;
 }
 
-int admin_ask(const char *verb, const struct admin_options *o, const char *path, admin_accept_fn accept,
-              json_t **ret)
+/* Queries of a Stepdown cluster need no configuration, so a missing or unreadable default file is no error.
+ */
+static bool uses_other_driver(const struct admin_target *t)
 {
-        struct asking a = {.o = o, .path = path, .accept = accept, .status = CLI_UNAVAILABLE};
-        const char *endpoints = o->endpoints ? o->endpoints : getenv("STEPDOWN_ENDPOINTS");
+        const char *path =
+                t->config || access(SIDECAR_CONFIG_DEFAULT, R_OK) < 0 ? t->config : SIDECAR_CONFIG_DEFAULT;
+        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        cleanup_with(freep) char *error = NULL;
 
-        if (endpoints_parse(&a.endpoints, endpoints ? endpoints : DEFAULT_ENDPOINT) < 0) {
+        if (t->bootstrap || t->command_config)
+                return true;
+        return (sidecar_config_load(path, NULL, &config, &error) < 0 && t->config) ||
+               config.broker_kind != BROKER_STEPDOWN;
+}
+
+int admin_ask(const char *verb, const struct admin_options *o, struct driver_request request,
+              admin_accept_fn accept, json_t **ret)
+{
+        struct asking a = {.o = o, .request = request, .accept = accept, .status = CLI_UNAVAILABLE};
+        const char *endpoints = o->target.endpoints ? o->target.endpoints : getenv("STEPDOWN_ENDPOINTS");
+        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        struct driver_config driver = {.kind = BROKER_STEPDOWN};
+        bool configured = uses_other_driver(&o->target) || (o->target.config && !endpoints);
+
+        if (configured) {
+                if (admin_load_config(verb, &o->target, &config) < 0 ||
+                    sidecar_config_endpoints(&config, &a.endpoints) < 0)
+                        return CLI_USAGE;
+                driver = sidecar_config_driver(&config);
+        } else if (endpoints_parse(&a.endpoints, endpoints ? endpoints : DEFAULT_ENDPOINT) < 0) {
                 (void)fprintf(stderr, "stepdown %s: --endpoints must be a list of http://host:port\n", verb);
                 return CLI_USAGE;
         }
-        if (ask(&a) < 0) {
+        if (ask(&a, &driver) < 0) {
                 (void)fprintf(stderr, "stepdown %s: cannot send the request: out of memory\n", verb);
                 return CLI_FAILED;
         }
         if (a.status == CLI_UNAVAILABLE)
-                (void)fprintf(stderr, "stepdown %s: no response from a controller (last: %s)%s\n", verb,
-                              a.last, endpoints ? "" : ADMIN_HINT);
+                (void)fprintf(stderr, "stepdown %s: no response from %s (last: %s)%s\n", verb,
+                              driver.kind == BROKER_KAFKA ? "the cluster" : "a controller", a.last,
+                              endpoints || configured ? "" : ADMIN_HINT);
         else if (a.status != CLI_OK)
                 (void)fprintf(stderr, "stepdown %s: %s\n", verb, a.last);
         else
@@ -176,36 +197,53 @@ int admin_ask(const char *verb, const struct admin_options *o, const char *path,
         return a.status;
 }
 
-static int add_override(const char *key, const char *value, const char **ret)
+static int load_with_overrides(const struct admin_target *t, struct sidecar_config *ret, char **ret_error)
 {
-        char *line = NULL;
-
-        if (value && asprintf(&line, "%s=%s", key, value) < 0)
-                return -ENOMEM;
-        *ret = line;
-        return 0;
-}
-
-int admin_load_config(const char *verb, const char *file, const char *endpoints, struct sidecar_config *ret)
-{
-        const char *path = file ? file : SIDECAR_CONFIG_DEFAULT, *overrides[3] = {NULL, NULL, NULL};
-        cleanup_with(freep) char *error = NULL;
+        const char *const settings[][2] = {
+                {"admin.endpoints", t->endpoints ? t->endpoints : getenv("STEPDOWN_ENDPOINTS")},
+                {"admin.tls.ca.file", getenv("STEPDOWN_CA_FILE")},
+                {"broker.kind", t->bootstrap ? "kafka" : NULL},
+                {"bootstrap.servers", t->bootstrap},
+                {"client.properties", t->command_config},
+        };
+        const char *path = t->config ? t->config : SIDECAR_CONFIG_DEFAULT;
+        char *overrides[ARRAY_SIZE(settings) + 1] = {0};
         size_t n = 0;
-        int r;
+        int r = 0;
 
-        r = add_override("admin.endpoints", endpoints ? endpoints : getenv("STEPDOWN_ENDPOINTS"),
-                         &overrides[n]);
-        n += overrides[n] != NULL;
-        if (r == 0)
-                r = add_override("admin.tls.ca.file", getenv("STEPDOWN_CA_FILE"), &overrides[n]);
-        if (!file && access(path, F_OK) < 0)
+        for (size_t i = 0; r == 0 && i < ARRAY_SIZE(settings); i++) {
+                if (settings[i][1] && asprintf(&overrides[n], "%s=%s", settings[i][0], settings[i][1]) < 0)
+                        r = -ENOMEM;
+                else
+                        n += settings[i][1] != NULL;
+        }
+        if (!t->config && access(path, t->bootstrap ? R_OK : F_OK) < 0)
                 path = NULL;
         if (r == 0)
-                r = sidecar_config_load(path, overrides, ret, &error);
+                r = sidecar_config_load(path, (const char *const *)overrides, ret, ret_error);
+        while (n > 0)
+                free(overrides[--n]);
+        return r;
+}
+
+int admin_load_config(const char *verb, const struct admin_target *target, struct sidecar_config *ret)
+{
+        cleanup_with(freep) char *error = NULL;
+        const char *conflict = NULL;
+        int r = load_with_overrides(target, ret, &error);
+
+        if (r == 0 && ret->broker_kind == BROKER_KAFKA && target->endpoints)
+                conflict =
+                        "Apache Kafka has no admin listener: use --bootstrap-server instead of --endpoints";
+        if (r == 0 && ret->broker_kind != BROKER_KAFKA && target->command_config)
+                conflict = "--command-config applies to Apache Kafka: add --bootstrap-server";
+        if (r == 0)
+                r = conflict ? -EINVAL : sidecar_config_log_in(ret, &error);
         if (r < 0)
-                (void)fprintf(stderr, "stepdown %s: %s\n", verb, error ? error : strerrordesc_np(-r));
-        for (size_t i = 0; i < ARRAY_SIZE(overrides); i++)
-                free((char *)overrides[i]);
+                (void)fprintf(stderr, "stepdown %s: %s\n", verb,
+                              conflict ? conflict
+                              : error  ? error
+                                       : strerrordesc_np(-r));
         return r;
 }
 
@@ -224,6 +262,27 @@ const char *admin_text(const json_t *o, const char *key)
 bool admin_flag(const json_t *o, const char *key)
 {
         return json_is_true(json_object_get(o, key));
+}
+
+const char *admin_count(const json_t *o, const char *key, char out[24])
+{
+        if (!json_is_integer(json_object_get(o, key)))
+                return "-";
+        (void)snprintf(out, 24, "%" PRId64, admin_int(o, key));
+        return out;
+}
+
+bool admin_is_current(const json_t *response)
+{
+        return admin_flag(response, "zookeeper_available") || admin_flag(response, "controller_available");
+}
+
+void admin_print_staleness(const json_t *response, const char *indent)
+{
+        if (json_is_false(json_object_get(response, "controller_available")))
+                printf("%sthe cluster has no active controller: this is the last known state\n", indent);
+        else if (json_is_false(json_object_get(response, "zookeeper_available")))
+                printf("%sthe controller cannot reach ZooKeeper: this is the last known state\n", indent);
 }
 
 void admin_format_ms(int64_t ms, char out[32])
@@ -249,8 +308,11 @@ void admin_print_slot(const json_t *response)
                 format_time_utc(admin_int(h, "expires_ms"), until);
                 text_copy(by, sizeof(by), admin_text(h, "requested_by"));
                 text_copy(reason, sizeof(reason), admin_text(h, "reason"));
-                printf("drain slot: held by broker %lld (%s), lease expires %.19sZ%s%s%s%s\n",
-                       (long long)admin_int(h, "broker"), admin_text(h, "state"), until,
-                       by[0] ? "; requested by " : "", by, reason[0] ? "; reason: " : "", reason);
+                printf("drain slot: held by broker %lld (%s)", (long long)admin_int(h, "broker"),
+                       admin_text(h, "state"));
+                if (admin_int(h, "expires_ms") > 0)
+                        printf(", lease expires %.19sZ", until);
+                printf("%s%s%s%s\n", by[0] ? "; requested by " : "", by, reason[0] ? "; reason: " : "",
+                       reason);
         }
 }

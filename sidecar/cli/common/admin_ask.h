@@ -1,18 +1,51 @@
-/* One GET of the admin interface: one endpoint after the other until one answers, and all again while there
- * is only no controller (L3). Blocks; main thread. */
+/* One query through the cluster's driver: one endpoint after the other until one answers, and all again while
+ * there is only no controller (L3). Blocks; main thread. */
 #pragma once
 
 #include <jansson.h>
 
 #include "cli/common/cli.h"
+#include "drain/sidecar_config.h"
 
 /* What ends the sentence that nobody answers, where nobody said whom to ask. */
-#define ADMIN_HINT "; specify a broker's admin listener with --endpoints or $STEPDOWN_ENDPOINTS"
+#define ADMIN_HINT                                                                                           \
+        "; specify a broker's admin listener with --endpoints or $STEPDOWN_ENDPOINTS, or an Apache Kafka "   \
+        "broker with --bootstrap-server"
+
+/* Which cluster a subcommand works on. Each member may be NULL. */
+struct admin_target {
+        const char *config;                     /* the sidecar's */
+        const char *endpoints;                  /* default: $STEPDOWN_ENDPOINTS */
+        const char *bootstrap, *command_config; /* select Apache Kafka */
+};
+/* The rows for Apache Kafka of the struct admin_target at @offset. */
+#define KAFKA_TARGET_OPTIONS(offset)                                                                         \
+        {"bootstrap-server",                                                                                 \
+         CLI_STRING,                                                                                         \
+         (offset) + offsetof(struct admin_target, bootstrap),                                                \
+         "HOST:PORT,…",                                                                                      \
+         "brokers of an Apache Kafka cluster, instead of --endpoints",                                       \
+         0,                                                                                                  \
+         0},                                                                                                 \
+                {"bootstrap",                                                                                \
+                 CLI_STRING,                                                                                 \
+                 (offset) + offsetof(struct admin_target, bootstrap),                                        \
+                 "HOST:PORT,…",                                                                              \
+                 NULL,                                                                                       \
+                 0,                                                                                          \
+                 0},                                                                                         \
+        {                                                                                                    \
+                "command-config", CLI_STRING, (offset) + offsetof(struct admin_target, command_config),      \
+                        "FILE",                                                                              \
+                        "Kafka client.properties with TLS and SASL settings (default: "                      \
+                        "$STEPDOWN_COMMAND_CONFIG)",                                                         \
+                        0, 0                                                                                 \
+        }
 
 struct admin_options {
-        const char *endpoints; /* NULL: $STEPDOWN_ENDPOINTS, or http://127.0.0.1:9644 */
-        const char *ca_file;   /* NULL: $STEPDOWN_CA_FILE, or the system's CAs */
-        int64_t timeout_ms;    /* for each of them, and for a new controller */
+        struct admin_target target;
+        const char *ca_file; /* NULL: $STEPDOWN_CA_FILE, or the system's CAs */
+        int64_t timeout_ms;  /* for each of them, and for a new controller */
         bool json;
 };
 #define ADMIN_DEFAULTS                                                                                       \
@@ -23,11 +56,19 @@ struct admin_options {
 #define ADMIN_OPTIONS(type, m)                                                                               \
         {"endpoints",                                                                                        \
          CLI_STRING,                                                                                         \
-         offsetof(type, m.endpoints),                                                                        \
+         offsetof(type, m.target.endpoints),                                                                 \
          "URL,…",                                                                                            \
          "admin listeners, tried in order (default: $STEPDOWN_ENDPOINTS or http://127.0.0.1:9644)",          \
          0,                                                                                                  \
          0},                                                                                                 \
+                KAFKA_TARGET_OPTIONS(offsetof(type, m.target)),                                              \
+                {"config",                                                                                   \
+                 CLI_STRING,                                                                                 \
+                 offsetof(type, m.target.config),                                                            \
+                 "FILE",                                                                                     \
+                 "the sidecar's configuration (default " SIDECAR_CONFIG_DEFAULT ")",                         \
+                 0,                                                                                          \
+                 0},                                                                                         \
                 {"ca-file",                                                                                  \
                  CLI_STRING,                                                                                 \
                  offsetof(type, m.ca_file),                                                                  \
@@ -52,19 +93,24 @@ typedef bool (*admin_accept_fn)(const json_t *body);
 /* CLI_OK and *ret (json_decref() it); with @o->json its text is printed as it came, too. Otherwise a line on
  * stderr says why: CLI_USAGE (an endpoint is malformed), CLI_FAILED (the broker is not known, or the answer
  * was no), CLI_UNAVAILABLE (nobody answered, or no controller). */
-int admin_ask(const char *verb, const struct admin_options *o, const char *path, admin_accept_fn accept,
-              json_t **ret) must_check;
+int admin_ask(const char *verb, const struct admin_options *o, struct driver_request request,
+              admin_accept_fn accept, json_t **ret) must_check;
 
-/* The sidecar's configuration, for verbs that drain: @file, or the default one where it is there. What
- * @endpoints or $STEPDOWN_ENDPOINTS, and $STEPDOWN_CA_FILE say counts more. -errno after a line on stderr. */
-struct sidecar_config;
-int admin_load_config(const char *verb, const char *file, const char *endpoints, struct sidecar_config *ret)
+/* Loads the sidecar's configuration, if there is one, and its Kafka login. The rest of @target and the
+ * environment override it. -errno after a line on stderr. */
+int admin_load_config(const char *verb, const struct admin_target *target, struct sidecar_config *ret)
         must_check;
 
 /* Members of an answer; 0, "" or false when they are missing. */
 int64_t admin_int(const json_t *o, const char *key);
 const char *admin_text(const json_t *o, const char *key);
 bool admin_flag(const json_t *o, const char *key);
+/* A count as text, or "-" if the cluster does not report it. */
+const char *admin_count(const json_t *o, const char *key, char out[24]);
+/* Does the response come from a working controller? Otherwise it is the last known state. */
+bool admin_is_current(const json_t *response);
+/* Prints a line if it does not. */
+void admin_print_staleness(const json_t *response, const char *indent);
 /* "25 min", "1.2 s", "300 ms" */
 void admin_format_ms(int64_t ms, char out[32]);
 /* Prints a line for each drain slot holder in a cluster or check response. */

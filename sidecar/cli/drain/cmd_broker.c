@@ -64,14 +64,26 @@ static void print_catching_up(const json_t *v)
                        total - (int64_t)MIN(json_array_size(list), (size_t)LISTED));
 }
 
+static void print_counts(const json_t *v)
+{
+        printf("  leads %" PRId64 ", first replica of %" PRId64 ", of them %" PRId64 " led by others\n",
+               admin_int(v, "leaders"), admin_int(v, "preferred"), admin_int(v, "preferred_elsewhere"));
+        printf("  replicas %" PRId64 ", in sync %" PRId64 ", catching up %" PRId64 "\n",
+               admin_int(v, "replicas"), admin_int(v, "in_sync"), admin_int(v, "catching_up_total"));
+}
+
 static void print_broker(const json_t *v)
 {
         const json_t *drain = json_object_get(v, "drain");
         int64_t id = admin_int(v, "broker"), since_ms = admin_int(v, "since_ms");
-        char ago[32];
+        char ago[32], moved[24];
 
         if (!admin_flag(v, "registered"))
                 printf("broker %" PRId64 ": not registered\n", id);
+        else if (since_ms == 0) /* only Stepdown reports when */
+                printf("broker %" PRId64 ": registered%s%s%s\n", id,
+                       admin_text(v, "address")[0] ? " at " : "", admin_text(v, "address"),
+                       admin_flag(v, "is_controller") ? ", the controller" : "");
         else {
                 admin_format_ms(MAX(clock_real_ms() - since_ms, INT64_C(0)), ago);
                 printf("broker %" PRId64 ": registered %s ago at %s, epoch %" PRId64 "%s\n", id, ago,
@@ -80,29 +92,25 @@ static void print_broker(const json_t *v)
         }
         if (!admin_flag(v, "is_controller"))
                 printf("  controller %" PRId64 "\n", admin_int(v, "controller"));
-        printf("  leads %" PRId64 ", first replica of %" PRId64 ", of them %" PRId64 " led by others\n",
-               admin_int(v, "leaders"), admin_int(v, "preferred"), admin_int(v, "preferred_elsewhere"));
-        printf("  replicas %" PRId64 ", in sync %" PRId64 ", catching up %" PRId64 "\n",
-               admin_int(v, "replicas"), admin_int(v, "in_sync"), admin_int(v, "catching_up_total"));
+        if (json_object_get(v, "replicas"))
+                print_counts(v);
         print_catching_up(v);
         if (strcmp(admin_text(drain, "state"), "none") != 0 && admin_text(drain, "state")[0])
-                printf("  drain %s: %s, %" PRId64 " moved\n", admin_text(drain, "drain_id"),
-                       admin_text(drain, "state"), admin_int(drain, "moved"));
-        if (!admin_flag(v, "zookeeper_available"))
-                printf("  the controller cannot reach ZooKeeper: this is the last known state\n");
+                printf("  drain %s: %s, %s moved\n", admin_text(drain, "drain_id"),
+                       admin_text(drain, "state"), admin_count(drain, "moved", moved));
+        admin_print_staleness(v, "  ");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
-        char path[100];
         json_t *v = NULL;
         int r;
 
         if (!cli_begin_broker(self, argc, argv, &o, &o.broker, &r))
                 return r;
-        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32, o.broker);
-        r = admin_ask(self->name, &o.where, path, is_broker, &v);
+        r = admin_ask(self->name, &o.where, (struct driver_request){.op = DRIVER_BROKER, .broker = o.broker},
+                      is_broker, &v);
         if (r != CLI_OK)
                 return r;
         print_broker(v);
@@ -113,9 +121,10 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_broker = {
         .name = "broker",
-        .synopsis = "BROKER [--json] [--endpoints URL,…]",
+        .synopsis = "BROKER [--json] [--endpoints URL,… | --bootstrap-server HOST:PORT,…]",
         .summary = "show whether a broker is registered and in sync, and what it leads",
-        .details = "Queries the active controller through any broker's admin listener.",
+        .details = "Queries the active controller through any broker's admin listener, or Apache Kafka\n"
+                   "through any of its brokers.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

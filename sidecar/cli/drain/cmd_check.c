@@ -14,7 +14,6 @@ struct options {
         struct admin_options where;
         int32_t broker;
         int64_t deadline_ms;
-        const char *config;
         bool ignore_rf1, strict;
 };
 
@@ -27,8 +26,6 @@ static const struct cli_option options[] = {
          "treat single-replica partitions as safe", 0, 0},
         {"strict", CLI_FLAG, offsetof(struct options, strict), NULL,
          "treat a partition left with one in-sync replica as unsafe", 0, 0},
-        {"config", CLI_STRING, offsetof(struct options, config), "FILE",
-         "the sidecar's configuration (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
         {"broker", CLI_INT32, offsetof(struct options, broker), "N", NULL, 0, INT32_MAX},
         ADMIN_OPTIONS(struct options, where),
 };
@@ -39,7 +36,7 @@ static const struct cli_exit_row exits[] = {
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
         {CLI_INCOMPLETE, "not safe yet, retry later: replicas are catching up, another broker holds the "
-                         "drain slot, or ZooKeeper is unreachable"},
+                         "drain slot, or ZooKeeper or the controller quorum is unreachable"},
         {CLI_RISK, "unsafe, or the time budget is too short; operator action required"},
         {0, NULL},
 };
@@ -63,10 +60,10 @@ static int load_budget(const struct cli_verb *self, struct options *o)
 {
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
         cleanup_with(freep) char *error = NULL;
-        const char *path = o->config ? o->config : SIDECAR_CONFIG_DEFAULT;
+        const char *path = o->where.target.config ? o->where.target.config : SIDECAR_CONFIG_DEFAULT;
         struct drain_params params;
 
-        if (!o->config && access(path, R_OK) < 0)
+        if (!o->where.target.config && access(path, R_OK) < 0)
                 return 0;
         if (sidecar_config_load(path, NULL, &config, &error) < 0) {
                 (void)fprintf(stderr, "stepdown %s: %s\n", self->name, error ? error : "out of memory");
@@ -115,10 +112,28 @@ static int judge_risks(const struct options *o, const json_t *v)
         return status;
 }
 
+/* Risks that concern no partition, such as the loss of the controller quorum. */
+static int judge_conditions(const json_t *v)
+{
+        const json_t *conditions = json_object_get(v, "conditions");
+        int status = CLI_OK;
+
+        for (size_t i = 0; i < json_array_size(conditions); i++) {
+                bool by_itself = false;
+
+                for (size_t w = 0; w < ARRAY_SIZE(waits); w++)
+                        by_itself |= waits[w].by_itself &&
+                                     strcmp(admin_text(json_array_get(conditions, i), "goes_away"),
+                                            waits[w].name) == 0;
+                status = MAX(status, by_itself ? (int)CLI_INCOMPLETE : (int)CLI_RISK);
+        }
+        return status;
+}
+
 static int judge(const struct options *o, const json_t *v)
 {
         const json_t *budget = json_object_get(v, "budget");
-        int status = judge_risks(o, v);
+        int status = MAX(judge_risks(o, v), judge_conditions(v));
 
         if (status == CLI_RISK || (budget && strcmp(admin_text(budget, "why"), "too_short") == 0))
                 return CLI_RISK;
@@ -184,6 +199,8 @@ static void print_estimate(const json_t *v)
         };
         char time[32];
 
+        if (!json_object_get(e, "ms"))
+                return;
         admin_format_ms(admin_int(e, "ms"), time);
         printf("drain: %" PRId64 " leaders to move, %" PRId64 " replicas to leave, about %s (",
                admin_int(v, "leaders"), admin_int(v, "replicas"), time);
@@ -217,12 +234,15 @@ static void print_draining(const json_t *v)
 
 static void print_check(const json_t *v, int status)
 {
-        const json_t *all = json_object_get(v, "risks");
+        const json_t *all = json_object_get(v, "risks"), *conditions = json_object_get(v, "conditions");
 
         printf("broker %" PRId64 ": %s\n", admin_int(v, "broker"),
                status == CLI_OK           ? "it can be stopped"
                : status == CLI_INCOMPLETE ? "not now; waiting helps"
                                           : "stopping it does harm");
+        for (size_t i = 0; i < json_array_size(conditions); i++)
+                printf("%s: %s\n", admin_text(json_array_get(conditions, i), "name"),
+                       admin_text(json_array_get(conditions, i), "message"));
         for (size_t i = 0; i < ARRAY_SIZE(risks); i++)
                 if (json_object_get(all, risks[i]))
                         print_risk(risks[i], json_object_get(all, risks[i]));
@@ -236,14 +256,12 @@ static void print_check(const json_t *v, int status)
         print_estimate(v);
         print_draining(v);
         admin_print_slot(v);
-        if (!admin_flag(v, "zookeeper_available"))
-                printf("the controller cannot reach ZooKeeper: this is the last known state\n");
+        admin_print_staleness(v, "");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
-        char path[100];
         json_t *v = NULL;
         int r;
 
@@ -251,15 +269,14 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return r;
         if (load_budget(self, &o) < 0)
                 return CLI_USAGE;
-        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32 "/check", o.broker);
-        if (o.deadline_ms > 0)
-                (void)snprintf(path + strlen(path), sizeof(path) - strlen(path), "?budget_ms=%" PRId64,
-                               o.deadline_ms);
-        r = admin_ask(self->name, &o.where, path, is_check, &v);
+        r = admin_ask(
+                self->name, &o.where,
+                (struct driver_request){.op = DRIVER_CHECK, .broker = o.broker, .budget_ms = o.deadline_ms},
+                is_check, &v);
         if (r != CLI_OK)
                 return r;
         r = judge(&o, v);
-        if (r == CLI_OK && !admin_flag(v, "zookeeper_available"))
+        if (r == CLI_OK && !admin_is_current(v))
                 r = CLI_INCOMPLETE; /* no leader can move, and no ISR can shrink */
         print_check(v, r);
         json_decref(v);
@@ -268,9 +285,11 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_check = {
         .name = "check",
-        .synopsis = "BROKER [--deadline TIME] [--ignore-rf1] [--strict] [--json] [--endpoints URL,…]",
+        .synopsis = "BROKER [--deadline TIME] [--ignore-rf1] [--strict] [--json] [--endpoints URL,… | "
+                    "--bootstrap-server HOST:PORT,…]",
         .summary = "check whether a broker can be stopped safely now",
-        .details = "Queries the active controller through any broker's admin listener. Changes nothing.",
+        .details = "Queries the active controller through any broker's admin listener, or Apache Kafka\n"
+                   "through any of its brokers. Changes nothing.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -22,15 +22,14 @@ static void print_broker(const json_t *b, json_int_t controller)
 {
         json_int_t id = json_integer_value(json_object_get(b, "id"));
         const char *state = json_string_value(json_object_get(b, "drain_state"));
-        char address[HOST_PORT_SIZE];
+        const char *detail = json_object_get(b, "roles") ? "roles" : "admin";
+        char address[HOST_PORT_SIZE], leaders[24], replicas[24];
 
         format_host_port(json_string_value(json_object_get(b, "host")),
                          (uint16_t)json_integer_value(json_object_get(b, "port")), address);
-        printf("%6lld%s  %-24s %-24s %8lld %9lld  %s\n", (long long)id, id == controller ? "*" : " ", address,
-               json_string_value(json_object_get(b, "admin")),
-               (long long)json_integer_value(json_object_get(b, "leaders")),
-               (long long)json_integer_value(json_object_get(b, "replicas")),
-               state && strcmp(state, "none") != 0 ? state : "serving");
+        printf("%6lld%s  %-24s %-24s %8s %9s  %s\n", (long long)id, id == controller ? "*" : " ", address,
+               admin_text(b, detail), admin_count(b, "leaders", leaders),
+               admin_count(b, "replicas", replicas), state && strcmp(state, "none") != 0 ? state : "serving");
 }
 
 static void print_waiting(const json_t *v)
@@ -64,21 +63,23 @@ static void print_waiting(const json_t *v)
 static void print_cluster(const json_t *v)
 {
         json_int_t controller = json_integer_value(json_object_get(v, "controller"));
+        const json_t *brokers = json_object_get(v, "brokers");
+        char counts[4][24];
         json_t *b;
         size_t i;
 
-        printf("cluster %s: %lld topics, %lld partitions, %lld under-replicated, %lld offline\n",
-               json_string_value(json_object_get(v, "cluster_id")),
-               (long long)json_integer_value(json_object_get(v, "topics")),
-               (long long)json_integer_value(json_object_get(v, "partitions")),
-               (long long)json_integer_value(json_object_get(v, "under_replicated")),
-               (long long)json_integer_value(json_object_get(v, "offline")));
-        printf("broker   address                  admin                     leaders  replicas  state   (* "
-               "controller)\n");
-        json_array_foreach(json_object_get(v, "brokers"), i, b) print_broker(b, controller);
+        printf("cluster %s: %s topics, %s partitions, %s under-replicated, %s offline\n",
+               admin_text(v, "cluster_id"), admin_count(v, "topics", counts[0]),
+               admin_count(v, "partitions", counts[1]), admin_count(v, "under_replicated", counts[2]),
+               admin_count(v, "offline", counts[3]));
+        printf("broker   address                  %s                     leaders  replicas  state   (* "
+               "controller)\n",
+               json_object_get(json_array_get(brokers, 0), "roles") ? "roles" : "admin");
+        json_array_foreach(brokers, i, b) print_broker(b, controller);
+        json_array_foreach(json_object_get(v, "brokers_down"), i, b)
+                printf("%6lld   down\n", (long long)json_integer_value(b));
         admin_print_slot(v);
-        if (json_is_false(json_object_get(v, "zookeeper_available")))
-                printf("the controller cannot reach ZooKeeper: this is the last known state\n");
+        admin_print_staleness(v, "");
         print_waiting(v);
 }
 
@@ -104,7 +105,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
         if (!cli_begin(self, argc, argv, &o, NULL, &r))
                 return r;
-        r = admin_ask(self->name, &o.where, "/v1/cluster", is_cluster, &v);
+        r = admin_ask(self->name, &o.where, (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
+                      is_cluster, &v);
         if (r == CLI_OK)
                 print_cluster(v);
         json_decref(v);
@@ -113,9 +115,10 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_cluster = {
         .name = "cluster",
-        .synopsis = "[--json] [--endpoints URL,…]",
+        .synopsis = "[--json] [--endpoints URL,… | --bootstrap-server HOST:PORT,…]",
         .summary = "show the brokers, the controller and partition health",
-        .details = "Queries the active controller through any broker's admin listener.",
+        .details = "Queries the active controller through any broker's admin listener, or Apache Kafka\n"
+                   "through any of its brokers.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

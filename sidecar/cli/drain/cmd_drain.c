@@ -11,6 +11,7 @@
 #include "base/systemd_jobs.h"
 #include "cli/common/admin_ask.h"
 #include "cli/drain/drain_session.h"
+#include "cli/drain/restart_report.h"
 #include "cli/common/json_out.h"
 #include "cli/common/terminal.h"
 #include "cli/common/verbs.h"
@@ -20,9 +21,11 @@
 
 struct options {
         int32_t broker;
-        bool wait, status, json, undo, clear_stale, record_exit, force, cluster_shutdown, restart;
+        bool wait, status, json, undo, clear_stale, record_exit, force, cluster_shutdown, restart,
+                before_stop;
         int64_t deadline_ms;
-        const char *config, *socket, *endpoints, *reason, *result_file;
+        const char *socket, *reason, *result_file;
+        struct admin_target target;
 };
 
 #define AT(member) offsetof(struct options, member)
@@ -46,15 +49,19 @@ static const struct cli_option options[] = {
          "the whole cluster is shutting down: move no leaders and do not wait for other brokers", 0, 0},
         {"restart", CLI_FLAG, AT(restart), NULL,
          "the broker will start again: never count this drain toward a cluster shutdown", 0, 0},
+        {"before-stop", CLI_FLAG, AT(before_stop), NULL,
+         "SIGTERM follows, so Apache Kafka needs only clearance (see stop.mode); implied under ExecStop=", 0,
+         0},
         {"json", CLI_FLAG, AT(json), NULL, "print the status as JSON", 0, 0},
-        {"config", CLI_STRING, AT(config), "FILE",
+        {"config", CLI_STRING, AT(target.config), "FILE",
          "configuration file with the endpoints, token and deadline (default " SIDECAR_CONFIG_DEFAULT ")", 0,
          0},
         {"socket", CLI_STRING, AT(socket), "PATH", "the sidecar's control socket; '': bypass the sidecar", 0,
          0},
-        {"endpoints", CLI_STRING, AT(endpoints), "LIST",
+        {"endpoints", CLI_STRING, AT(target.endpoints), "LIST",
          "admin listeners, http://host:port,… (default: $STEPDOWN_ENDPOINTS, then the configuration's)", 0,
          0},
+        KAFKA_TARGET_OPTIONS(AT(target)),
         {"result-file", CLI_STRING, AT(result_file), "FILE",
          "with --wait: write the stop record to this file (default under ExecStop=: result.file)", 0, 0},
         {"record-exit", CLI_FLAG, AT(record_exit), NULL,
@@ -62,7 +69,7 @@ static const struct cli_option options[] = {
 };
 
 static const struct cli_exit_row exits[] = {
-        {CLI_OK, "drained, nothing to drain, or cluster shutdown; --status and --undo: success"},
+        {CLI_OK, "drained or cleared, nothing to drain, or cluster shutdown; --status and --undo: success"},
         {CLI_FAILED, ""},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
@@ -82,8 +89,8 @@ static bool under_exec_stop(void)
 /* Neither the command line nor a file says whom to ask: then it was this host. */
 static const char *hint(const struct options *o)
 {
-        return o->endpoints || getenv("STEPDOWN_ENDPOINTS") || o->config ||
-                               access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0
+        return o->target.endpoints || o->target.bootstrap || getenv("STEPDOWN_ENDPOINTS") ||
+                               o->target.config || access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0
                        ? ""
                        : ADMIN_HINT;
 }
@@ -134,8 +141,13 @@ static void print_blocked(const struct drain_status *st)
                 printf("%s", buf_cstr(&text));
 }
 
-static void print_details(const struct drain_status *st, bool by_sidecar)
+static void print_details(const struct drain_status *st, const struct sidecar_config *config, bool by_sidecar)
 {
+        if (st->state == DRAIN_DRAINED && !by_sidecar && driver_has(config->broker_kind, DRIVER_NEEDS_UPKEEP))
+                printf("No sidecar holds this drain. After the restart, restore the replica order with: "
+                       "stepdown drain "
+                       "--undo --broker %" PRId32 "\n",
+                       st->broker);
         if (st->state == DRAIN_INCOMPLETE)
                 print_blocked(st);
         print_affected(st);
@@ -177,8 +189,9 @@ static int64_t main_pid(void)
 /* A list for all of the cluster does not say who is meant, and its first must not be drained for that. */
 static bool names_several(const struct options *o)
 {
-        const char *list = o->endpoints ? o->endpoints : getenv("STEPDOWN_ENDPOINTS");
+        const char *list = o->target.endpoints ? o->target.endpoints : getenv("STEPDOWN_ENDPOINTS");
 
+        list = o->target.bootstrap ? o->target.bootstrap : list;
         return list && strpbrk(list, ", ");
 }
 
@@ -200,6 +213,7 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                 .undo = o->undo,
                 .force = o->force,
                 .cluster_stop = o->cluster_shutdown,
+                .before_stop = by_systemd || o->before_stop,
                 .wait = o->wait,
                 .under_systemd = by_systemd,
                 .live = !by_systemd && !o->json && terminal_is_live(STDERR_FILENO),
@@ -296,7 +310,7 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
         if (!session.under_systemd || o->json)
                 print_status(o, st);
         if (!session.under_systemd && !o->json)
-                print_details(st, by_sidecar);
+                print_details(st, config, by_sidecar);
         if (!session.under_systemd && exit_status(o, st) == CLI_UNAVAILABLE && hint(o)[0])
                 (void)fprintf(stderr, "stepdown drain: no response%s\n", hint(o));
         if (session.live && goes_on(st) && st->broker >= 0)
@@ -320,6 +334,16 @@ static int do_clear_stale(struct options *o, const struct sidecar_config *config
         struct drain_session_options session;
 
         fill_session(o, config, &session);
+        if (driver_has(config->broker_kind, DRIVER_SURVIVES_RESTART)) {
+                struct reason why;
+
+                if (restart_report(config, session.socket, o->broker, &why) < 0)
+                        (void)fprintf(
+                                stderr,
+                                "stepdown drain: cannot report the restart, and no sidecar will retry: %s\n",
+                                why.text);
+                return CLI_OK;
+        }
         if (drain_session_status(&session, config, st) < 0 || !is_out_of_duty(st->state))
                 return CLI_OK;
         slog_notice("drain-stale", "undoing a drain left over from the previous broker process",
@@ -403,7 +427,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 slog_info("drain-nothing", "the main process has already exited: nothing to drain");
                 return CLI_OK;
         }
-        if (admin_load_config(self->name, o.config, o.endpoints, &config) < 0) {
+        if (admin_load_config(self->name, &o.target, &config) < 0) {
                 record_no_config(&o);
                 return CLI_USAGE;
         }

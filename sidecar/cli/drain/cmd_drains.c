@@ -61,12 +61,15 @@ static void print_reasons(const json_t *d)
 static void print_drain(const json_t *d)
 {
         const json_t *ended = json_object_get(d, "ended_ms"), *drained = json_object_get(d, "drained_ms");
+        const json_t *cleared = json_object_get(d, "cleared_ms");
         const json_t *remaining = json_object_get(d, "remaining");
         int64_t started_ms = admin_int(d, "started_ms");
         const char *verdict = admin_text(d, "verdict");
         char started[32], took[32] = "";
 
         format_time_utc(started_ms, started);
+        if (json_is_integer(cleared))
+                ended = cleared;
         if (json_is_integer(drained) || json_is_integer(ended))
                 admin_format_ms(
                         MAX(json_integer_value(json_is_integer(drained) ? drained : ended) - started_ms,
@@ -75,6 +78,7 @@ static void print_drain(const json_t *d)
         printf("%s  broker %" PRId64 "  %s  moved %" PRId64 " of %" PRId64, started, admin_int(d, "broker"),
                verdict[0]                 ? verdict
                : json_is_integer(drained) ? "drained, still there"
+               : json_is_integer(cleared) ? "cleared to stop"
                                           : "under way",
                admin_int(d, "moved"), admin_int(d, "leaders"));
         if (json_is_integer(remaining))
@@ -90,7 +94,6 @@ static void print_drain(const json_t *d)
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
-        char path[100] = "/v1/drains";
         const json_t *d;
         json_t *v = NULL;
         int r;
@@ -98,23 +101,28 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
         if (!cli_begin(self, argc, argv, &o, NULL, &r))
                 return r;
-        if (o.broker >= 0)
-                (void)snprintf(path, sizeof(path), "/v1/drains?broker=%" PRId32, o.broker);
-        r = admin_ask(self->name, &o.where, path, is_list, &v);
+        r = admin_ask(self->name, &o.where, (struct driver_request){.op = DRIVER_DRAINS, .broker = o.broker},
+                      is_list, &v);
         if (r != CLI_OK)
                 return r;
         json_array_foreach(json_object_get(v, "drains"), i, d) print_drain(d);
         if (json_array_size(json_object_get(v, "drains")) == 0)
                 printf("no drain is on record\n");
+        if (json_is_integer(json_object_get(v, "orders_pending_for")))
+                printf("the replica orders that the drain of broker %" PRId64
+                       " changed are not restored yet\n",
+                       admin_int(v, "orders_pending_for"));
         json_decref(v);
         return CLI_OK;
 }
 
 const struct cli_verb cli_verb_drains = {
         .name = "drains",
-        .synopsis = "[--broker N] [--json] [--endpoints URL,…]",
+        .synopsis = "[--broker N] [--json] [--endpoints URL,… | --bootstrap-server HOST:PORT,…]",
         .summary = "show the history of recent drains",
-        .details = "Newest first. Queries the active controller through any broker's admin listener.",
+        .details = "Newest first. Queries the active controller through any broker's admin listener, or "
+                   "Apache Kafka\n"
+                   "through any of its brokers.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

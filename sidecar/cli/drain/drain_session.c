@@ -8,8 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/pidfd.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 
 #include "base/text.h"
 #include "base/clock.h"
@@ -83,6 +81,8 @@ static bool is_enough(const struct session *s, const struct drain_status *st)
                 return false;
         if (drain_phase_is_waiting(st->state)) /* these end the wait with the next request */
                 return !s->o->force && !s->o->cluster_stop;
+        if (s->run && driver_has(s->config->broker_kind, DRIVER_NEEDS_UPKEEP))
+                return false; /* no other process would continue it */
         return st->state == DRAIN_DRAINING || st->state == DRAIN_CONFIRMING;
 }
 
@@ -174,22 +174,6 @@ static void on_line_end(struct json_conn *c, int error, void *userdata)
 
 static const struct json_conn_ops sidecar_ops = {on_line, on_line_end};
 
-static int connect_sidecar(const char *path)
-{
-        struct sockaddr_un a = {.sun_family = AF_UNIX};
-        cleanup_with(closep) int fd = -1;
-
-        if (path[0] == '\0')
-                return -ENOENT;
-        if (strlen(path) >= sizeof(a.sun_path))
-                return -ENAMETOOLONG;
-        memcpy(a.sun_path, path, strlen(path) + 1);
-        fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        if (fd < 0 || connect(fd, (const struct sockaddr *)&a, sizeof(a)) < 0)
-                return -errno;
-        return TAKE_FD(fd);
-}
-
 static json_t *request_json(const struct session *s, const char *op)
 {
         char reason[DRAIN_TEXT_MAX], by[DRAIN_TEXT_MAX];
@@ -210,6 +194,8 @@ static json_t *request_json(const struct session *s, const char *op)
                 (void)json_object_set_new(o, "main_pid", json_integer(s->o->main_pid));
                 (void)json_object_set_new(o, "invocation_id", json_string(getenv("INVOCATION_ID")));
         }
+        if (o && s->o->before_stop)
+                (void)json_object_set_new(o, "before_stop", json_true());
         if (o && s->o->cluster_stop)
                 (void)json_object_set_new(o, "cluster_shutdown", json_true());
         if (o && s->o->broker >= 0)
@@ -245,7 +231,7 @@ static int on_again(struct loop *l, void *userdata)
 static int ask_sidecar(struct session *s, const char *op)
 {
         cleanup_with(json_decrefp) json_t *request = request_json(s, op);
-        int fd = connect_sidecar(s->o->socket), r;
+        int fd = json_connect(s->o->socket), r;
 
         if (fd < 0)
                 return fd;
@@ -282,6 +268,7 @@ static int start_direct(struct session *s)
                 .force = s->o->force,
                 .intent = s->o->intent,
                 .cluster_stop = s->o->cluster_stop,
+                .before_stop = s->o->before_stop,
                 .main_pid = s->o->main_pid,
                 .invocation_id = getenv("INVOCATION_ID"),
         };
@@ -518,7 +505,7 @@ static const struct json_conn_ops status_ops = {on_status_line, on_status_end};
 static int status_by_sidecar(struct session *s)
 {
         cleanup_with(json_decrefp) json_t *request = request_json(s, "status");
-        int fd = connect_sidecar(s->o->socket), r;
+        int fd = json_connect(s->o->socket), r;
 
         if (fd < 0)
                 return fd;
@@ -543,6 +530,7 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
                 [CONTROLLER_DRAINED] = DRAIN_DRAINED, [CONTROLLER_INCOMPLETE] = DRAIN_INCOMPLETE,
                 [CONTROLLER_STALE] = DRAIN_STALE,     [CONTROLLER_CANCELLED] = DRAIN_ABORTED,
                 [CONTROLLER_WAITING] = DRAIN_WAITING, [CONTROLLER_CLUSTER_STOP] = DRAIN_CLUSTER_STOP,
+                [CONTROLLER_CLEARED] = DRAIN_CLEARED,
         };
         struct session *s = userdata;
         struct drain_status *st = &s->last;

@@ -19,6 +19,7 @@ struct drain_session_options {
         bool undo;           /* undo instead of drain */
         bool force; /* take the slot from whoever holds it, and do not wait until it is safe; with a reason */
         bool cluster_stop;   /* D8: all of the cluster is being stopped */
+        bool before_stop;    /* SIGTERM follows the verdict */
         bool wait;           /* else: leave as soon as the drain is accepted or has to wait */
         bool under_systemd;  /* tell systemd and the journal */
         bool live;           /* a progress line on the terminal */

@@ -4,7 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/kafka/command_config.h"
+#include "base/slog.h"
+#include "client/command_config.h"
 #include "cli/kafka/zk_cluster.h"
 #include "wire/error.h"
 #include "zk/zk_auth.h"
@@ -25,6 +26,8 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
                               verb);
                 return CLI_USAGE;
         }
+        if (o->command_config || getenv("STEPDOWN_COMMAND_CONFIG"))
+                slog_set_default_level(SLOG_ERROR); /* a failed login is reported as the command's error */
         if (command_config_load(o->command_config, &why) < 0 ||
             zk_auth_configure(digest_file, digest_file && *digest_file, &why) < 0) {
                 (void)fprintf(stderr, "stepdown %s: %s\n", verb, why.text);

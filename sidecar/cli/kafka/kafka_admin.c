@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "client/kclient.h"
-#include "client/resolve.h"
 #include "wire/api_versions.h"
 
 #define CLIENT_ID     "stepdown-cli"
@@ -63,27 +62,6 @@ static size_t count_addresses(const char *list)
         return n;
 }
 
-/* What a look-up that found nothing leaves is no word about routes. */
-static const char *why_not(const char *host, uint16_t port, int r)
-{
-        struct addrinfo *literal = NULL;
-
-        if (r == -EKEYREJECTED)
-                return kclient_login_error();
-        if (r == -ECONNRESET)
-                return "the broker closed the connection; if it requires TLS, a client certificate or SASL, "
-                       "set them with --command-config";
-        if (r == -EBADMSG)
-                return "the response is not Kafka's protocol; if the listener uses TLS, set "
-                       "security.protocol with --command-config";
-        if (r != -EHOSTUNREACH)
-                return strerror(-r);
-        if (resolve_literal(host, port, &literal) < 0)
-                return "unknown host, or no route to it";
-        freeaddrinfo(literal);
-        return strerror(-r);
-}
-
 static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *req,
                          struct metadata_response *res)
 {
@@ -107,7 +85,7 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
                 if (last == 0)
                         return 0;
                 format_host_port(host, port, at);
-                (void)snprintf(tried, sizeof(tried), "%.200s: %s", at, why_not(host, port, last));
+                (void)snprintf(tried, sizeof(tried), "%.200s: %s", at, kclient_explain(host, port, last));
         }
         if (last == -EKEYREJECTED)
                 (void)snprintf(k->error, sizeof(k->error), "cannot log in to %s", tried);
@@ -181,7 +159,7 @@ static void did_not_answer(struct kafka_admin *k, const struct wire_api *api, co
                                api->name);
         else
                 (void)snprintf(k->error, sizeof(k->error), "%s at %.200s did not respond: %s", who, at,
-                               why_not(host, port, r));
+                               kclient_explain(host, port, r));
 }
 
 /* Brokers name a controller that was killed, hangs, or has lost its power until its session has expired. So

@@ -34,7 +34,9 @@ static const struct cli_option options[] = {
          "argument (default 'ssh -o BatchMode=yes {host}')",
          0, 0},
         {"restart", CLI_STRING, AT(restart), "COMMAND",
-         "restart command (default 'systemctl restart stepdown-broker')", 0, 0},
+         "restart command (default 'systemctl restart stepdown-broker'; for Apache Kafka the default "
+         "commands use broker.unit, or kafka)",
+         0, 0},
         {"between", CLI_STRING, AT(between), "COMMAND",
          "command to run between stopping and starting each broker, e.g. an upgrade; may run twice", 0, 0},
         {"stop", CLI_STRING, AT(stop), "COMMAND",
@@ -78,10 +80,11 @@ static const struct cli_option options[] = {
         {"reason", CLI_STRING, AT(reason), "TEXT", "reason to store in each drain record", 0, 0},
         {"state", CLI_STRING, AT(state), "FILE", "state file (default ~/.local/state/stepdown/roll.json)", 0,
          0},
-        {"config", CLI_STRING, AT(config), "FILE",
+        {"config", CLI_STRING, AT(target.config), "FILE",
          "configuration file with the endpoints and token (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
-        {"endpoints", CLI_STRING, AT(endpoints), "URL,…", "admin listeners (default: $STEPDOWN_ENDPOINTS)", 0,
-         0},
+        {"endpoints", CLI_STRING, AT(target.endpoints), "URL,…",
+         "admin listeners (default: $STEPDOWN_ENDPOINTS)", 0, 0},
+        KAFKA_TARGET_OPTIONS(AT(target)),
         {"json", CLI_FLAG, AT(json), NULL, "print one JSON object per line", 0, 0},
 };
 
@@ -214,8 +217,29 @@ static int do_status(const struct roll_options *o, const char *path)
         return CLI_OK;
 }
 
-static int run_record(const struct roll_options *o, const char *path, struct roll_record *record)
+#define COMMAND_SIZE 300
+
+static void use_kafka_unit(struct roll_options *o, const struct sidecar_config *config,
+                           char commands[3][COMMAND_SIZE])
 {
+        static const char *const verbs[] = {"restart", "stop", "start"};
+        const char **members[] = {&o->restart, &o->stop, &o->start};
+        bool named = config->broker_unit[0] && strcmp(config->broker_unit, "stepdown-broker.service") != 0;
+
+        for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
+                (void)snprintf(commands[i], COMMAND_SIZE, "systemctl %s stepdown-broker", verbs[i]);
+                if (strcmp(*members[i], commands[i]) != 0)
+                        continue;
+                (void)snprintf(commands[i], COMMAND_SIZE, "systemctl %s %s", verbs[i],
+                               named ? config->broker_unit : "kafka");
+                *members[i] = commands[i];
+        }
+}
+
+static int run_record(const struct roll_options *given, const char *path, struct roll_record *record)
+{
+        struct roll_options adapted = *given, *o = &adapted;
+        char commands[3][COMMAND_SIZE];
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
         cleanup_with(freep) struct roll_show *show = calloc(1, sizeof(*show));
         struct roll_setup setup = {o, &config, record, path, show};
@@ -223,8 +247,18 @@ static int run_record(const struct roll_options *o, const char *path, struct rol
 
         if (!show)
                 return CLI_FAILED;
-        if (admin_load_config("roll", o->config, o->endpoints, &config) < 0)
+        if (admin_load_config("roll", &o->target, &config) < 0)
                 return CLI_USAGE;
+        if (!driver_has(config.broker_kind, DRIVER_COUNTS_RESTARTS)) {
+                (void)fprintf(stderr,
+                              "stepdown roll: broker.kind %s does not report restarts, so a roll cannot "
+                              "verify them; "
+                              "restart each broker's unit instead\n",
+                              driver_of(config.broker_kind)->name);
+                return CLI_FAILED;
+        }
+        if (config.broker_kind == BROKER_KAFKA)
+                use_kafka_unit(o, &config, commands);
         show->mode = o->json                           ? ROLL_SHOW_JSON
                      : terminal_is_live(STDOUT_FILENO) ? ROLL_SHOW_LIVE
                                                        : ROLL_SHOW_LINES;

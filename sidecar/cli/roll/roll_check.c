@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "cli/common/admin_ask.h"
 
 struct tally {
@@ -44,6 +45,17 @@ static void say_unsafe(const struct tally *t, char *out, size_t size)
                        admin_int(t->example, "partition"));
 }
 
+/* A risk that concerns no partition and that waiting can remove; NULL if there is none. */
+static const json_t *find_condition(const json_t *body)
+{
+        const json_t *conditions = json_object_get(body, "conditions");
+
+        for (size_t i = 0; i < json_array_size(conditions); i++)
+                if (strcmp(admin_text(json_array_get(conditions, i), "goes_away"), "never") != 0)
+                        return json_array_get(conditions, i);
+        return NULL;
+}
+
 int roll_forecast_parse(const json_t *body, bool refuse_single, struct roll_forecast *ret)
 {
         const json_t *risks = json_object_get(body, "risks"), *budget = json_object_get(body, "budget");
@@ -76,6 +88,9 @@ int roll_forecast_parse(const json_t *body, bool refuse_single, struct roll_fore
                 (void)snprintf(ret->why, sizeof(ret->why),
                                "its drain would take about %" PRId64 " s, longer than --deadline allows",
                                (ret->drain_ms + 999) / 1000);
+        } else if (find_condition(body)) {
+                ret->result = ROLL_NOT_YET;
+                text_copy(ret->why, sizeof(ret->why), admin_text(find_condition(body), "message"));
         } else if (t.waits > 0) {
                 ret->result = ROLL_NOT_YET;
                 say_unsafe(&t, ret->why, sizeof(ret->why));

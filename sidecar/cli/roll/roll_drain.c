@@ -56,6 +56,7 @@ static enum roll_result result_of(const struct work *w, const struct drain_statu
                                : ROLL_FAILED;
         switch (st->state) {
         case DRAIN_DRAINED:
+        case DRAIN_CLEARED:
                 return ROLL_OK;
         case DRAIN_STALE:
         case DRAIN_UNKNOWN_BROKER:
@@ -136,6 +137,7 @@ static void fill_job(const struct work *w, char reason[DRAIN_TEXT_MAX], struct d
         *ret = (struct drain_job){.reason = reason,
                                   .requested_by = "stepdown roll",
                                   .intent = STOP_INTENT_RESTART,
+                                  .before_stop = true,
                                   .epoch = DRAIN_UNKNOWN,
                                   .deadline_ms = o->deadline_ms};
 }

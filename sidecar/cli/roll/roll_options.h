@@ -4,9 +4,11 @@
 #include <stdint.h>
 
 #include "base/util.h"
+#include "cli/common/admin_ask.h"
 
 struct roll_options {
-        const char *config, *endpoints, *state, *reason;
+        struct admin_target target;
+        const char *state, *reason;
         /* what is restarted, and when */
         const char *brokers, *hosts;
         int32_t max_unavailable;

@@ -65,10 +65,10 @@ static void on_body(const json_t *body, const char *message, void *userdata)
         loop_stop(p->loop);
 }
 
-static json_t *get(struct planning *p, const char *path)
+static json_t *get(struct planning *p, struct driver_request request)
 {
         p->body = NULL;
-        if (roll_watch_get(p->watch, path, on_body, p) < 0 || loop_run(p->loop) < 0)
+        if (roll_watch_get(p->watch, request, on_body, p) < 0 || loop_run(p->loop) < 0)
                 return NULL;
         return p->body;
 }
@@ -419,7 +419,7 @@ static int find_absent(struct planning *p, const struct roll_record *record)
 
         if (p->look.under_replicated == 0 || p->o->degraded)
                 return CLI_OK;
-        body = get(p, "/v1/partitions?filter=under-replicated");
+        body = get(p, (struct driver_request){.op = DRIVER_UNDER_REPLICATED, .broker = -1});
         if (!body)
                 return refuse(CLI_UNAVAILABLE, "cannot list under-replicated partitions: %s", p->message);
         json_array_foreach(json_object_get(body, "partition_list"), i, item)
@@ -520,15 +520,13 @@ static json_t *forecast_json(const struct roll_broker *b, const char *host, cons
 static int forecast(struct planning *p, const struct roll_broker *b, struct roll_forecast *ret)
 {
         json_t *body;
-        char path[100];
         int r;
 
         *ret = (struct roll_forecast){0};
         if (b->was_down)
                 return CLI_OK;
-        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32 "/check?budget_ms=%" PRId64, b->id,
-                       p->o->deadline_ms);
-        body = get(p, path);
+        body = get(p, (struct driver_request){
+                              .op = DRIVER_CHECK, .broker = b->id, .budget_ms = p->o->deadline_ms});
         r = body ? roll_forecast_parse(body, p->o->refuse_rf1, ret) : -EIO;
         json_decref(body);
         return r < 0 ? refuse(CLI_UNAVAILABLE, "cannot check broker %" PRId32 ": %s", b->id, p->message)

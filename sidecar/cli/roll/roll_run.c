@@ -278,12 +278,11 @@ static void on_forecast(const json_t *body, const char *message, void *userdata)
 
 static int check(struct run *run, int32_t id)
 {
-        char path[100];
+        const struct driver_request request = {
+                .op = DRIVER_CHECK, .broker = id, .budget_ms = run->setup->options->deadline_ms};
 
         run->checked = id;
-        (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32 "/check?budget_ms=%" PRId64, id,
-                       run->setup->options->deadline_ms);
-        return roll_watch_get(run->watch, path, on_forecast, run);
+        return roll_watch_get(run->watch, request, on_forecast, run);
 }
 
 static int perform(struct run *run, const struct roll_order *o)

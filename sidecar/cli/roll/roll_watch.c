@@ -4,12 +4,9 @@
 #include "cli/roll/roll_watch.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/text.h"
-#include "driver/api_json.h"
 #include "driver/endpoints.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
@@ -22,19 +19,19 @@ struct known { /* a broker, as it was registered last */
 
 struct detail { /* a call for one broker of the look */
         struct roll_watch *watch;
-        struct http_call *call;
+        struct driver_call *call;
         int32_t id;
 };
 
 struct roll_watch {
         struct loop *loop;
-        struct http_client *client;
+        struct driver *driver;
         struct endpoints endpoints;
         int at, tried; /* endpoint that answered last, and how many were asked since */
         char trouble[400];
 
         struct roll_look look;
-        struct http_call *cluster_call;
+        struct driver_call *cluster_call;
         struct detail details[2 * ROLL_BROKERS_MAX];
         int32_t n_details, n_pending;
         int32_t closely[ROLL_BROKERS_MAX], n_closely;
@@ -42,7 +39,7 @@ struct roll_watch {
         void *userdata;
         struct loop_timer *end; /* so that the user's function is called later in every case */
 
-        struct http_call *get_call;
+        struct driver_call *get_call;
         roll_body_fn get_fn;
         void *get_userdata;
 
@@ -123,19 +120,16 @@ int roll_parse_life(const json_t *body, int32_t id, int64_t *ret)
 static json_t *parse_reply(struct roll_watch *w, const struct http_reply *r)
 {
         json_t *body = r->error < 0 ? NULL : json_loadb(r->body, r->body_len, 0, NULL);
-        char code[64], message[256];
 
+        if (json_is_false(json_object_get(body, "controller_available"))) {
+                json_decref(body);
+                text_copy(w->trouble, sizeof(w->trouble), "the cluster has no active controller");
+                return NULL;
+        }
         if (r->error == 0 && r->status == 200 && json_is_object(body))
                 return body;
         json_decref(body);
-        if (r->error < 0)
-                (void)snprintf(w->trouble, sizeof(w->trouble), "%.150s: %.200s", r->url ? r->url : "",
-                               r->detail);
-        else {
-                api_parse_refusal(r->body, r->body_len, code, message);
-                (void)snprintf(w->trouble, sizeof(w->trouble), "%.150s: HTTP %d %.200s", r->url, r->status,
-                               r->status == 200 ? "with an unexpected response" : message);
-        }
+        driver_explain(r, w->trouble, sizeof(w->trouble));
         return NULL;
 }
 
@@ -234,14 +228,24 @@ static void on_life(const struct http_reply *r, void *userdata)
         detail_over(d);
 }
 
-static void ask_detail(struct roll_watch *w, int32_t id, const char *base, const char *path, http_reply_fn fn)
+/* While a broker of the roll is away, the roll may be the only client that can advance its drain. */
+static int send_request(struct roll_watch *w, enum driver_op op, int endpoint, int32_t id, http_reply_fn fn,
+                        void *userdata, struct driver_call **ret)
+{
+        const struct driver_request request = {.op = op,
+                                               .endpoint = endpoints_get(&w->endpoints, endpoint),
+                                               .broker = id,
+                                               .upkeep = w->n_closely > 0};
+
+        return driver_call(w->driver, &request, fn, userdata, ret);
+}
+
+static void ask_detail(struct roll_watch *w, int32_t id, int endpoint, enum driver_op op, http_reply_fn fn)
 {
         struct detail *d = &w->details[w->n_details++];
-        char url[600];
 
         *d = (struct detail){.watch = w, .id = id};
-        (void)snprintf(url, sizeof(url), "%s%s", base, path);
-        if (http_client_call(w->client, "GET", url, NULL, fn, d, &d->call) == 0)
+        if (send_request(w, op, endpoint, id, fn, d, &d->call) == 0)
                 w->n_pending++;
         else
                 d->call = NULL;
@@ -256,13 +260,11 @@ static void ask_details(struct roll_watch *w)
                 bool closely = ids_contain(w->closely, w->n_closely, id);
                 const struct known *k = find_known(w, id);
                 int own = endpoints_of_broker(&w->endpoints, id);
-                char path[60];
 
-                (void)snprintf(path, sizeof(path), "/v1/brokers/%" PRId32, id);
                 if (closely)
-                        ask_detail(w, id, endpoints_get(&w->endpoints, w->at), path, on_replicas);
+                        ask_detail(w, id, w->at, DRIVER_BROKER, on_replicas);
                 if (own >= 0 && k && (closely || k->life == ROLL_UNKNOWN))
-                        ask_detail(w, id, endpoints_get(&w->endpoints, own), "/v1/broker", on_life);
+                        ask_detail(w, id, own, DRIVER_OWN_STATUS, on_life);
         }
         if (--w->n_pending == 0)
                 loop_timer_arm(w->end, 0, 0);
@@ -290,11 +292,8 @@ static void on_cluster(const struct http_reply *r, void *userdata)
 
 static void ask_cluster(struct roll_watch *w)
 {
-        char url[400];
-
         while (w->tried++ < w->endpoints.n) {
-                (void)snprintf(url, sizeof(url), "%s/v1/cluster", endpoints_get(&w->endpoints, w->at));
-                if (http_client_call(w->client, "GET", url, NULL, on_cluster, w, &w->cluster_call) == 0)
+                if (send_request(w, DRIVER_CLUSTER, w->at, -1, on_cluster, w, &w->cluster_call) == 0)
                         return;
                 w->at = (w->at + 1) % w->endpoints.n;
         }
@@ -330,16 +329,14 @@ static void on_get(const struct http_reply *r, void *userdata)
         json_decref(body);
 }
 
-int roll_watch_get(struct roll_watch *w, const char *path, roll_body_fn fn, void *userdata)
+int roll_watch_get(struct roll_watch *w, struct driver_request request, roll_body_fn fn, void *userdata)
 {
-        char url[600];
-
         if (w->get_call)
                 return -EBUSY;
         w->get_fn = fn;
         w->get_userdata = userdata;
-        (void)snprintf(url, sizeof(url), "%s%s", endpoints_get(&w->endpoints, w->at), path);
-        return http_client_call(w->client, "GET", url, NULL, on_get, w, &w->get_call);
+        request.endpoint = endpoints_get(&w->endpoints, w->at);
+        return driver_call(w->driver, &request, on_get, w, &w->get_call);
 }
 
 /* --- life --- */
@@ -347,18 +344,16 @@ int roll_watch_get(struct roll_watch *w, const char *path, roll_body_fn fn, void
 int roll_watch_new(struct loop *loop, const struct sidecar_config *config, struct roll_watch **ret)
 {
         cleanup_with(roll_watch_freep) struct roll_watch *w = calloc(1, sizeof(*w));
-        struct http_identity who = sidecar_config_identity(config);
-        struct http_limits limits;
+        struct driver_config driver = sidecar_config_driver(config);
         int r;
 
         if (!w)
                 return -ENOMEM;
         w->loop = loop;
-        sidecar_config_limits(config, &limits);
-        limits.body_bytes = BODY_BYTES;
-        r = endpoints_parse(&w->endpoints, config->admin_endpoints);
+        driver.limits.body_bytes = BODY_BYTES;
+        r = sidecar_config_endpoints(config, &w->endpoints);
         if (r == 0)
-                r = http_client_new(loop, &limits, &who, &w->client);
+                r = driver_open(loop, &driver, &w->driver);
         if (r == 0)
                 r = loop_add_timer(loop, on_end, w, &w->end);
         if (r < 0)
@@ -371,7 +366,7 @@ struct roll_watch *roll_watch_free(struct roll_watch *w)
 {
         if (!w)
                 return NULL;
-        (void)http_client_free(w->client); /* cancels what is in flight */
+        (void)driver_close(w->driver); /* cancels what is in flight */
         (void)loop_timer_remove(w->end);
         free(w);
         return NULL;

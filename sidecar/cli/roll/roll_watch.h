@@ -1,4 +1,4 @@
-/* What a rolling restart sees of the cluster: one look after the other, through the admin listeners.
+/* What a rolling restart sees of the cluster: one look after the other, through its driver.
  *
  * A look is the controller's list of brokers, the state of those that are under way, and which process each
  * broker is. On its loop's thread only. */
@@ -8,7 +8,6 @@
 
 #include "base/loop.h"
 #include "cli/roll/roll_core.h"
-#include "io/http_client.h"
 #include "drain/sidecar_config.h"
 
 struct roll_watch;
@@ -28,8 +27,9 @@ DEFINE_FREEP(struct roll_watch, roll_watch_free)
  * even if its registration is the one that was seen before. -EBUSY: the last one has not ended. */
 int roll_watch_look(struct roll_watch *w, const int32_t *closely, int32_t n, roll_look_fn fn, void *userdata)
         must_check;
-/* One GET at the endpoint that answered last. -EBUSY: the last one has not ended. */
-int roll_watch_get(struct roll_watch *w, const char *path, roll_body_fn fn, void *userdata) must_check;
+/* One query at the endpoint that answered last. -EBUSY: the last one has not ended. */
+int roll_watch_get(struct roll_watch *w, struct driver_request request, roll_body_fn fn, void *userdata)
+        must_check;
 const char *roll_watch_trouble(const struct roll_watch *w);
 /* Where clients reach a broker, as it was registered last; "" when it never was. */
 const char *roll_watch_host(const struct roll_watch *w, int32_t id);

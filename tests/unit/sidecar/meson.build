@@ -12,6 +12,8 @@ foreach name, deps : {
     'drain_record': [],
     'gate_core': [],
     'drain_status': [],
+    'kafka_view': [],
+    'slot_record': [],
     'shutdown_lock': [],
     'sidecar_config': [],
     'drain_run': [sidecar_fake_dep],

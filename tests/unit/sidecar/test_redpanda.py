@@ -89,6 +89,34 @@ class RedpandaTest(SidecarCase):
         self.assertEqual((status, json.loads(out)["why"]), (75, "cancelled"))
         self.assertIsNone(self.state()["maintenance"])
 
+    def test_an_unhealthy_cluster_is_never_called_drained(self):
+        for trouble, cause in (({"down": [2]}, "broker 2 is down"), ({"under_replicated": 7}, "7 partitions")):
+            self.redpanda(**trouble)
+            self.set("UNSAFE_POLICY", "refuse")
+            status, out, _ = self.finish(self.drain("--wait", "--json"))
+            result = json.loads(out)
+            self.assertEqual((status, result["verdict"], result["why"]), (75, "incomplete", "unsafe"))
+            self.assertIn(cause, result["message"])
+            self.assertIsNone(self.state()["maintenance"])
+
+    def test_the_holder_is_shown_without_invented_times(self):
+        self.redpanda(own=2, maintenance=0)
+        status, out, _ = self.finish(self.drain())
+        self.assertEqual(status, 75)
+        self.assertIn("held by broker 0 (draining)", out)
+
+    def test_the_sidecar_clears_the_mode_once_a_controller_exists_even_after_its_own_crash(self):
+        self.redpanda(own=1, maintenance=1, controller=-1)
+        sidecar = self.sidecar()
+        self.assertEqual(self.finish(self.drain("--clear-stale")), (0, "", ""))
+        attempt = ["DELETE", "/v1/brokers/1/maintenance"]
+        wait_until("the sidecar retries", lambda: self.state()["requests"].count(attempt) >= 3)
+        sidecar.kill()
+        sidecar.wait()
+        self.assertEqual(self.state("PUT", controller=0)["maintenance"], 1)
+        self.sidecar()
+        wait_until("the mode is off", lambda: self.state()["maintenance"] is None)
+
     def test_L12_a_single_broker_is_the_whole_cluster(self):
         self.redpanda(brokers=1)
         status, out, err = self.finish(self.drain("--wait", "--json"))

@@ -1,4 +1,4 @@
-/* --command-config: the TLS and SASL settings in a Kafka client.properties. Other client settings are
+/* The TLS and SASL settings in a Kafka client.properties. Other client settings are
  * ignored. */
 #pragma once
 

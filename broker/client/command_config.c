@@ -1,8 +1,7 @@
-#include "cli/kafka/command_config.h"
+#include "client/command_config.h"
 
 #include "base/fs.h"
 #include "base/properties.h"
-#include "base/slog.h"
 #include "client/login.h"
 
 #define FILE_MAX_BYTES ((size_t)1024 * 1024)
@@ -39,6 +38,5 @@ int command_config_load(const char *path, struct reason *why)
                         why,
                         "%s has TLS or SASL settings but no security.protocol; add one, such as SASL_SSL",
                         path);
-        slog_set_default_level(SLOG_ERROR); /* a failed login is reported as the command's error */
         return login_configure(&s, why);
 }

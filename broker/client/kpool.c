@@ -1,0 +1,238 @@
+#include "client/kpool.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "client/kclient_internal.h"
+#include "wire/api_versions.h"
+
+#define KEYS 128
+
+struct connection {
+        struct list node;
+        struct kclient *client;
+        bool negotiated;
+        struct api_versions_response_api_key versions[KEYS]; /* max_version -1: not offered */
+};
+
+struct kpool {
+        struct loop *loop;
+        struct loop_timer *timer;
+        const char *client_id;
+        const atomic_bool *cancelled;
+        struct list connections;
+        struct arena *arena;
+        int64_t deadline_ms;
+        size_t pending;
+};
+
+struct exchange {
+        struct kpool *pool;
+        struct connection *connection;
+        struct kpool_call *call;
+        int16_t version;
+};
+
+static void connection_free(struct connection *c)
+{
+        list_remove(&c->node);
+        (void)kclient_free(c->client);
+        free(c);
+}
+
+static struct connection *connection_get(struct kpool *p, const char *host, uint16_t port)
+{
+        const struct kclient_options options = {.client_id = p->client_id, .fail_fast = true};
+        struct connection *c;
+
+        list_for_each (it, &p->connections) {
+                c = list_entry(it, struct connection, node);
+                if (c->client->port == port && strcmp(c->client->host, host) == 0)
+                        return c;
+        }
+        c = calloc(1, sizeof(*c));
+        if (!c || kclient_new(p->loop, host, port, &options, &c->client) < 0) {
+                free(c);
+                return NULL;
+        }
+        list_push_back(&p->connections, &c->node);
+        return c;
+}
+
+/* A broker that closed its connection may return as another version. */
+static void drop_closed(struct kpool *p)
+{
+        list_for_each_safe (it, tmp, &p->connections) {
+                struct connection *c = list_entry(it, struct connection, node);
+
+                if (!kclient_connected(c->client))
+                        connection_free(c);
+        }
+}
+
+static void drop_all(struct kpool *p)
+{
+        list_for_each_safe (it, tmp, &p->connections)
+                connection_free(list_entry(it, struct connection, node));
+}
+
+static bool is_local(int fd)
+{
+        union {
+                struct sockaddr any;
+                struct sockaddr_in v4;
+                struct sockaddr_in6 v6;
+        } own = {0}, peer = {0};
+        socklen_t own_len = sizeof(own), peer_len = sizeof(peer);
+
+        if (getsockname(fd, &own.any, &own_len) < 0 || getpeername(fd, &peer.any, &peer_len) < 0)
+                return false;
+        if (peer.any.sa_family == AF_INET6)
+                return IN6_ARE_ADDR_EQUAL(&own.v6.sin6_addr, &peer.v6.sin6_addr);
+        return own.v4.sin_addr.s_addr == peer.v4.sin_addr.s_addr ||
+               ntohl(peer.v4.sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+}
+
+static void finish(struct exchange *x, int result)
+{
+        x->call->result = result;
+        if (--x->pool->pending == 0)
+                loop_stop(x->pool->loop);
+}
+
+/* Decoded strings point into the frame, so it is copied into the arena. */
+static int decode(struct exchange *x, const struct wire_message *m, const uint8_t *frame, size_t len,
+                  void *ret)
+{
+        void *copy = arena_alloc(x->pool->arena, 1, len);
+        int32_t correlation_id;
+
+        if (!copy)
+                return -ENOMEM;
+        memcpy(copy, frame, len);
+        return wire_decode_response(m, x->version, copy, len, x->pool->arena, &correlation_id, ret);
+}
+
+static void submit(struct exchange *x, const struct wire_api *api, const void *body, kclient_raw_fn fn)
+{
+        int64_t left_ms = MAX(x->pool->deadline_ms - clock_mono_ms(), INT64_C(0));
+        int r = kclient_request_raw(x->connection->client, api, x->version, body, left_ms, fn, x);
+
+        if (r < 0)
+                finish(x, r);
+}
+
+static void on_response(int r, const uint8_t *frame, size_t len, void *userdata)
+{
+        struct exchange *x = userdata;
+
+        if (r == 0) {
+                x->call->local = is_local(x->connection->client->fd);
+                r = decode(x, x->call->api->response, frame, len, x->call->response);
+        }
+        finish(x, r);
+}
+
+static void send_request(struct exchange *x)
+{
+        const struct kpool_call *call = x->call;
+        const struct api_versions_response_api_key *offered = &x->connection->versions[call->api->key];
+
+        x->version = (int16_t)MIN(call->max_version, offered->max_version);
+        if (x->version < MAX(call->min_version, offered->min_version))
+                finish(x, -EPROTONOSUPPORT);
+        else
+                submit(x, call->api, call->body, on_response);
+}
+
+static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata)
+{
+        struct exchange *x = userdata;
+        struct api_versions_response res;
+
+        if (r == 0)
+                r = decode(x, &api_versions_response_wire, frame, len, &res);
+        if (r < 0 || res.error_code != 0) {
+                finish(x, r < 0 ? r : -EPROTO);
+                return;
+        }
+        for (int key = 0; key < KEYS; key++)
+                x->connection->versions[key].max_version = -1;
+        for (int32_t i = 0; i < res.api_keys.n; i++)
+                if (res.api_keys.items[i].api_key >= 0 && res.api_keys.items[i].api_key < KEYS)
+                        x->connection->versions[res.api_keys.items[i].api_key] = res.api_keys.items[i];
+        x->connection->negotiated = true;
+        send_request(x);
+}
+
+static void begin(struct kpool *p, struct kpool_call *call, struct exchange *x)
+{
+        *x = (struct exchange){
+                .pool = p, .call = call, .connection = connection_get(p, call->host, call->port)};
+        if (!x->connection)
+                finish(x, -ENOMEM);
+        else if (x->connection->negotiated)
+                send_request(x);
+        else
+                submit(x, wire_api_find(KEY_API_VERSIONS), &(struct api_versions_request){0}, on_versions);
+}
+
+void kpool_run(struct kpool *p, struct kpool_call *calls, size_t n, int64_t timeout_ms, struct arena *arena)
+{
+        struct exchange *exchanges = arena_alloc(arena, n + 1, sizeof(*exchanges));
+        /* One iteration notices the connections that brokers have closed since the last call. */
+        int r = exchanges ? kpool_pause(p, 0) : -ENOMEM;
+
+        for (size_t i = 0; i < n; i++)
+                calls[i].result = r;
+        if (r < 0)
+                return;
+        drop_closed(p);
+        p->arena = arena;
+        p->deadline_ms = clock_mono_ms() + timeout_ms;
+        p->pending = n;
+        for (size_t i = 0; i < n; i++)
+                begin(p, &calls[i], &exchanges[i]);
+        while (p->pending > 0)
+                if (atomic_load(p->cancelled) || loop_run(p->loop) < 0)
+                        drop_all(p); /* fails the pending requests */
+}
+
+int kpool_pause(struct kpool *p, int64_t ms)
+{
+        loop_timer_arm(p->timer, ms, 0);
+        while (loop_timer_armed(p->timer))
+                if (atomic_load(p->cancelled) || loop_run(p->loop) < 0)
+                        return -ECANCELED;
+        return 0;
+}
+
+static int on_pause_end(struct loop *l, void *userdata)
+{
+        (void)userdata;
+        loop_stop(l);
+        return 0;
+}
+
+struct kpool *kpool_new(struct loop *loop, const char *client_id, const atomic_bool *cancelled)
+{
+        cleanup_with(freep) struct kpool *p = calloc(1, sizeof(*p));
+
+        if (!p)
+                return NULL;
+        *p = (struct kpool){.loop = loop, .client_id = client_id, .cancelled = cancelled};
+        list_init(&p->connections);
+        return loop_add_timer(loop, on_pause_end, p, &p->timer) < 0 ? NULL : TAKE_PTR(p);
+}
+
+struct kpool *kpool_free(struct kpool *p)
+{
+        if (!p)
+                return NULL;
+        drop_all(p);
+        (void)loop_timer_remove(p->timer);
+        free(p);
+        return NULL;
+}

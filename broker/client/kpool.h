@@ -1,0 +1,30 @@
+/* Blocking Kafka requests over connections that stay open between calls, for a client that polls.
+ *
+ * The pool runs @loop while it waits, so nothing else may run that loop. Not thread-safe. */
+#pragma once
+
+#include <stdatomic.h>
+
+#include "client/kclient.h"
+
+struct kpool;
+
+struct kpool_call {
+        const char *host;
+        uint16_t port;
+        const struct wire_api *api;
+        int16_t min_version, max_version;
+        const void *body;
+        void *response; /* receives the decoded response */
+        int result;     /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
+        bool local;     /* the broker runs on this host */
+};
+
+/* Another thread interrupts a call by setting *@cancelled and then stopping the loop. NULL: out of memory. */
+struct kpool *kpool_new(struct loop *loop, const char *client_id, const atomic_bool *cancelled);
+struct kpool *kpool_free(struct kpool *p);
+
+/* Sends the requests concurrently and returns when each has a result. Responses live in @arena. */
+void kpool_run(struct kpool *p, struct kpool_call *calls, size_t n, int64_t timeout_ms, struct arena *arena);
+/* Returns 0, or -ECANCELED if interrupted. */
+int kpool_pause(struct kpool *p, int64_t ms) must_check;

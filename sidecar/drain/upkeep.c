@@ -1,0 +1,126 @@
+#include "drain/upkeep.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/fs.h"
+#include "base/slog.h"
+#include "driver/api_json.h"
+
+#define PENDING_MS 1000 /* shorter than any restart, so that the broker is seen while it is down */
+
+struct upkeep {
+        struct drain_run *run;
+        const struct sidecar_config *config;
+        struct loop_timer *timer;
+        struct driver_call *call;
+        char *marker; /* exists while a restart is unreported */
+        bool restarted, pending;
+        char logged[512];
+};
+
+static void set_restarted(struct upkeep *u, bool restarted)
+{
+        if (restarted)
+                (void)!fs_write_atomic(u->marker, "", 0); /* only a crash of the sidecar needs it */
+        else if (u->restarted)
+                (void)unlink(u->marker);
+        u->restarted = restarted;
+}
+
+static void log_failure(struct upkeep *u, const struct http_reply *reply)
+{
+        char why[sizeof(u->logged)];
+
+        driver_explain(reply, why, sizeof(why));
+        if (strcmp(why, u->logged) != 0)
+                slog_warning("upkeep-failed", "cannot update the cluster's drain state; retrying",
+                             SL_STR("why", why));
+        memcpy(u->logged, why, sizeof(why));
+}
+
+static void on_reply(const struct http_reply *reply, void *userdata)
+{
+        struct upkeep *u = userdata;
+        bool ok = reply->error == 0 && reply->status == DRIVER_OK;
+        bool denied = reply->status == DRIVER_DENIED;
+
+        u->call = NULL;
+        if (ok) {
+                u->pending = u->restarted || api_parse_pending(reply->body, reply->body_len);
+                u->logged[0] = '\0';
+                set_restarted(u, false);
+        } else if (reply->status != DRIVER_BUSY) {
+                log_failure(u, reply);
+        }
+        loop_timer_arm(u->timer, (u->restarted || u->pending) && !denied ? PENDING_MS : u->config->refresh_ms,
+                       0);
+}
+
+static int on_timer(struct loop *l, void *userdata)
+{
+        struct upkeep *u = userdata;
+
+        (void)l;
+        if (u->call || drain_phase_is_active(drain_run_status(u->run)->state) ||
+            (!u->restarted && !driver_has(u->config->broker_kind, DRIVER_NEEDS_UPKEEP)))
+                return 0;
+        if (drain_run_send(u->run, u->restarted ? DRIVER_RESTARTED : DRIVER_UPKEEP, on_reply, u, &u->call) <
+            0)
+                loop_timer_arm(u->timer, PENDING_MS, 0);
+        return 0;
+}
+
+void upkeep_restarted(struct upkeep *u)
+{
+        if (!driver_has(u->config->broker_kind, DRIVER_SURVIVES_RESTART))
+                return;
+        u->call = driver_cancel(u->call);
+        set_restarted(u, true);
+        loop_timer_arm(u->timer, 0, 0);
+}
+
+void upkeep_note_drain(struct upkeep *u, enum drain_phase to)
+{
+        u->pending = true;
+        if (!drain_phase_is_active(to)) {
+                loop_timer_arm(u->timer, 0, 0);
+                return;
+        }
+        /* A late report of the previous restart would end this drain. */
+        u->call = driver_cancel(u->call);
+        set_restarted(u, false);
+}
+
+int upkeep_new(struct loop *loop, struct drain_run *run, const struct sidecar_config *config,
+               struct upkeep **ret)
+{
+        struct upkeep *u = calloc(1, sizeof(*u));
+
+        if (!u)
+                return -ENOMEM;
+        *u = (struct upkeep){.run = run, .config = config, .pending = true};
+        if (asprintf(&u->marker, "%s/restart-unreported", config->state_dir) < 0)
+                u->marker = NULL;
+        if (!u->marker || loop_add_timer(loop, on_timer, u, &u->timer) < 0) {
+                (void)upkeep_free(u);
+                return -ENOMEM;
+        }
+        u->restarted =
+                driver_has(config->broker_kind, DRIVER_SURVIVES_RESTART) && access(u->marker, F_OK) == 0;
+        loop_timer_arm(u->timer, 0, 0);
+        *ret = u;
+        return 0;
+}
+
+struct upkeep *upkeep_free(struct upkeep *u)
+{
+        if (!u)
+                return NULL;
+        (void)driver_cancel(u->call);
+        (void)loop_timer_remove(u->timer);
+        free(u->marker);
+        free(u);
+        return NULL;
+}

@@ -1,0 +1,128 @@
+/* The one interface to every kind of cluster: Stepdown, Apache Kafka and Redpanda.
+ *
+ * A request names an operation. Its reply is the status and JSON document that docs/reference/admin-api.md
+ * defines for that operation, whichever protocol the driver speaks. So one parser validates every driver,
+ * and --json has one format. Requests to one driver that change state take effect in order unless cancelled.
+ * Call everything on the thread of the driver's loop. */
+#pragma once
+
+#include "base/stop_intent.h"
+#include "io/http_client.h"
+
+#define DRAIN_TEXT_MAX 256 /* bytes of a drain ID, reason or requester, with the NUL */
+#define ENDPOINT_SIZE  320
+
+enum broker_kind { BROKER_STEPDOWN, BROKER_REDPANDA, BROKER_KAFKA };
+
+enum driver_cap {
+        DRIVER_COUNTS_RESTARTS = 1 << 0,  /* a broker's epoch rises with a restart, as a roll requires */
+        DRIVER_SURVIVES_RESTART = 1 << 1, /* a drain lasts until DRIVER_RESTARTED */
+        DRIVER_NEEDS_UPKEEP = 1 << 2,     /* drains advance only while a client sends requests */
+        DRIVER_LISTS_ENDPOINTS = 1 << 3,  /* DRIVER_CLUSTER names every broker's admin listener */
+};
+
+enum driver_op {
+        DRIVER_DRAIN_START,
+        DRIVER_DRAIN_POLL,
+        DRIVER_DRAIN_UNDO,
+        DRIVER_OWN_STATUS, /* a broker's own view of itself */
+        DRIVER_CLUSTER,
+        DRIVER_BROKER,
+        DRIVER_CHECK,
+        DRIVER_DRAINS,
+        DRIVER_UNDER_REPLICATED,
+        DRIVER_RESTARTED, /* the broker's previous process has exited */
+        DRIVER_UPKEEP,    /* finish what drains left behind; the reply has "pending": true if more remains */
+        N_DRIVER_OPS
+};
+
+/* The HTTP statuses of replies. */
+enum driver_status {
+        DRIVER_OK = 200,
+        DRIVER_DENIED = 403,
+        DRIVER_UNKNOWN_BROKER = 404,
+        DRIVER_BUSY = 409,
+        DRIVER_ENDED = 410,
+        DRIVER_WAIT = 429,
+        DRIVER_UNSUPPORTED = 501,
+        DRIVER_UNAVAILABLE = 503,
+};
+
+struct drain_ask {
+        const char *drain_id, *reason, *requested_by;
+        int64_t epoch;           /* DRAIN_UNKNOWN: whichever is registered */
+        int64_t deadline_ms;     /* from now */
+        int64_t lease_ms;        /* undo the drain unless renewed within this time; 0: the default */
+        bool replace;            /* take the slot from its holder; requires a reason */
+        bool cluster_stop;       /* the whole cluster is shutting down */
+        bool force;              /* skip the safety check; requires a reason */
+        bool hurried;            /* only the approaching deadline set `force` */
+        bool before_stop;        /* SIGTERM follows the verdict */
+        bool renew_only;         /* a poll after the verdict, which must not start a drain */
+        enum stop_intent intent; /* sent in the query: older controllers reject unknown body members */
+};
+
+struct driver_request {
+        enum driver_op op;
+        const char *endpoint;        /* the admin listener to query; the Kafka driver chooses its own */
+        int32_t broker;              /* -1: the local broker, or all brokers */
+        const struct drain_ask *ask; /* required for DRIVER_DRAIN_START; with a poll it renews the lease */
+        int64_t budget_ms;           /* DRIVER_CHECK: the time available for the drain; 0: not stated */
+        bool local_stop;             /* a service on this host is stopping the broker */
+        bool upkeep;                 /* a query may also perform DRIVER_UPKEEP */
+};
+
+struct driver_config { /* copied by driver_open() */
+        enum broker_kind kind;
+        struct http_limits limits; /* total_ms limits each request on the wire */
+        int64_t call_timeout_ms;   /* limits a whole operation; 0: no limit */
+        struct http_identity identity;
+        const char *bootstrap; /* Kafka: "host:port,…" */
+        int64_t slot_lease_ms; /* Kafka */
+        bool drain_on_stop;    /* Kafka: move leaders before a stop too */
+};
+
+struct driver_ops;
+
+struct driver {
+        const struct driver_ops *ops;
+};
+
+struct driver_call {
+        struct driver *driver;
+};
+
+/* In the reply, `url` is empty if the driver composed the document itself. */
+struct driver_ops {
+        const char *name;
+        unsigned caps;
+        int64_t min_poll_ms;
+        int (*open)(const struct driver_ops *ops, struct loop *loop, const struct driver_config *config,
+                    struct driver **ret);
+        void (*close)(struct driver *d);
+        int (*identify)(struct driver *d, const struct http_identity *who);
+        int (*call)(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
+                    struct driver_call **ret);
+        void (*cancel)(struct driver_call *call);
+};
+
+extern const struct driver_ops *const stepdown_driver, *const kafka_driver, *const redpanda_driver;
+
+const struct driver_ops *driver_of(enum broker_kind kind);
+bool driver_has(enum broker_kind kind, enum driver_cap cap);
+
+/* -ENOMEM; -EINVAL for a malformed bootstrap list. */
+int driver_open(struct loop *loop, const struct driver_config *config, struct driver **ret) must_check;
+/* Cancels all calls. Not from a callback. */
+struct driver *driver_close(struct driver *d);
+DEFINE_FREEP(struct driver, driver_close)
+/* Sets the credentials of later HTTP requests. -ENOMEM. */
+int driver_identify(struct driver *d, const struct http_identity *who) must_check;
+
+/* Calls @fn once, later, unless the call is cancelled; *ret is valid until then. -ENOMEM, -EINVAL. */
+int driver_call(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
+                struct driver_call **ret) must_check;
+/* The request may still take effect. Accepts and returns NULL. */
+struct driver_call *driver_cancel(struct driver_call *call);
+/* An error message for a reply that the caller cannot use. */
+void driver_explain(const struct http_reply *reply, char *out, size_t size);

@@ -1,0 +1,214 @@
+/* Requests to Kafka's brokers: addresses, versions and the wording of errors. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/parse.h"
+#include "base/slog.h"
+#include "driver/endpoints.h"
+#include "driver/kafka/kafka.h"
+#include "wire/describe_configs.h"
+#include "wire/error.h"
+
+#define RESOURCE_BROKER 4
+
+/* A minimum is the first version with a guarantee that the driver relies on. */
+static const struct {
+        int16_t key, min, max;
+} versions[] = {
+        {KEY_PRODUCE, 3, 9},
+        {KEY_FETCH, 4, 12},       /* later ones need topic IDs */
+        {KEY_LIST_OFFSETS, 5, 7}, /* a new leader does not report an outdated high watermark */
+        {KEY_METADATA, 7, 12},    /* creates no topic, and lists offline replicas */
+        {KEY_CREATE_TOPICS, 2, 7},
+        {KEY_DELETE_RECORDS, 0, 2},
+        {KEY_DESCRIBE_CONFIGS, 1, 4},
+        {KEY_DESCRIBE_LOG_DIRS, 1, 4},
+        {KEY_ELECT_LEADERS, 1, 2},
+        {KEY_ALTER_PARTITION_REASSIGNMENTS, 0, 1},
+        {KEY_LIST_PARTITION_REASSIGNMENTS, 0, 0},
+        {KEY_DESCRIBE_QUORUM, 1, 2}, /* timestamps */
+};
+
+static void add_address(struct kafka *k, const char *host, uint16_t port)
+{
+        for (int i = 0; i < k->n_addresses; i++)
+                if (k->addresses[i].port == port && strcmp(k->addresses[i].host, host) == 0)
+                        return;
+        if (k->n_addresses == KAFKA_ADDRESSES_MAX)
+                return;
+        (void)snprintf(k->addresses[k->n_addresses].host, sizeof(k->addresses[0].host), "%s", host);
+        k->addresses[k->n_addresses++].port = port;
+}
+
+int kafka_parse_bootstrap(struct kafka *k, const char *list)
+{
+        char host[256];
+        uint16_t port;
+        int r;
+
+        while ((r = bootstrap_next(&list, host, &port)) > 0)
+                add_address(k, host, port);
+        return r < 0 || k->n_addresses == 0 ? -EINVAL : 0;
+}
+
+int kafka_error(struct kafka *k, int16_t code, const char *request, const char *operation, const char *topic)
+{
+        if (code == KAFKA_NONE)
+                return 0;
+        if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED || code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+                return kafka_fail(k, -EACCES, "Kafka denied %s: grant this user the ACL %s on %s%s", request,
+                                  operation, topic ? "topic " : "the cluster", topic ? topic : "");
+        return kafka_fail(k, -EREMOTEIO, "%s%s%s failed with %s", request, topic ? " for topic " : "",
+                          topic ? topic : "", kafka_error_name(code));
+}
+
+void kafka_warn(struct kafka *k, const char *consequence)
+{
+        if (strcmp(k->warned.text, k->reply->why.text) != 0)
+                slog_warning("kafka-request-failed", consequence, SL_STR("why", k->reply->why.text));
+        k->warned = k->reply->why;
+}
+
+static struct kpool_call call_at(const char *host, uint16_t port, int16_t key, const void *body,
+                                 void *response)
+{
+        struct kpool_call call = {.host = host, .port = port, .body = body, .response = response};
+
+        call.api = key == KEY_DESCRIBE_QUORUM ? &describe_quorum_api : wire_api_find(key);
+        for (size_t i = 0; i < ARRAY_SIZE(versions); i++) {
+                if (versions[i].key == key) {
+                        call.min_version = versions[i].min;
+                        call.max_version = versions[i].max;
+                }
+        }
+        return call;
+}
+
+/* A terminating pod's advertised name may no longer resolve, so the local broker is reached locally. */
+struct kpool_call kafka_call(const struct kafka *k, const struct kafka_node *to, int16_t key,
+                             const void *body, void *response)
+{
+        if (to->id == k->local_id)
+                return call_at(k->addresses[0].host, k->addresses[0].port, key, body, response);
+        return call_at(to->host, to->port, key, body, response);
+}
+
+int kafka_result(struct kafka *k, const struct kpool_call *call)
+{
+        char address[HOST_PORT_SIZE];
+
+        if (call->result == 0)
+                return 0;
+        format_host_port(call->host, call->port, address);
+        if (call->result == -EPROTONOSUPPORT)
+                return kafka_fail(
+                        k, call->result,
+                        "%s does not support %s; use a broker listener of Kafka 2.4 or later, not a "
+                        "controller listener",
+                        address, call->api->name);
+        /* The operation's own errors have other meanings. */
+        return kafka_fail(k, call->result == -EACCES || call->result == -EAGAIN ? -EIO : call->result,
+                          "%s: %s", address, kclient_explain(call->host, call->port, call->result));
+}
+
+static int run(struct kafka *k, struct kpool_call *call)
+{
+        kpool_run(k->pool, call, 1, k->timeout_ms, &k->arena);
+        return kafka_result(k, call);
+}
+
+int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const void *body, void *response)
+{
+        struct kpool_call call = kafka_call(k, to, key, body, response);
+
+        return run(k, &call);
+}
+
+int kafka_ask_controller(struct kafka *k, int16_t key, const void *body, void *response)
+{
+        const struct kafka_view *v = &k->round->view;
+        /* KRaft brokers forward these requests. */
+        const struct kafka_node *to = v->kraft ? k->round->via : view_node(v, v->controller);
+
+        if (!v->controller_available || !to)
+                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
+        return kafka_ask(k, to, key, body, response);
+}
+
+/* A broker describes only its own configuration. */
+static int probe_local_id(struct kafka *k)
+{
+        const struct kafka_view *v = &k->round->view;
+        struct describe_configs_request_resource resources[KAFKA_NODES_MAX];
+        struct describe_configs_request req = {.resources = {resources, v->n_nodes}};
+        struct describe_configs_response res;
+        struct kpool_call call =
+                call_at(k->addresses[0].host, k->addresses[0].port, KEY_DESCRIBE_CONFIGS, &req, &res);
+        struct wire_str key = wire_str("broker.id");
+        char names[KAFKA_NODES_MAX][12];
+        int r;
+
+        for (int32_t i = 0; i < v->n_nodes; i++) {
+                (void)snprintf(names[i], sizeof(names[i]), "%" PRId32, v->nodes[i].id);
+                resources[i] = (struct describe_configs_request_resource){
+                        RESOURCE_BROKER, wire_str(names[i]), {&key, 1}};
+        }
+        r = run(k, &call);
+        for (int32_t i = 0; r == 0 && i < res.results.n; i++) {
+                const struct describe_configs_response_result *result = &res.results.items[i];
+
+                if (result->error_code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+                        return kafka_error(k, result->error_code, "DescribeConfigs", "DescribeConfigs", NULL);
+                for (int32_t n = 0; result->error_code == KAFKA_NONE && n < v->n_nodes; n++)
+                        if (wire_str_equal(result->resource_name, names[n]))
+                                k->local_id = v->nodes[n].id;
+        }
+        return r;
+}
+
+/* A list that every host shares must not make them all take its first broker for their own. */
+static void find_local_id(struct kafka *k, bool on_this_host)
+{
+        const struct kafka_view *v = &k->round->view;
+
+        if (!on_this_host) {
+                reason_format(&k->local_why, "the first bootstrap server, %s, is not on this host",
+                              k->addresses[0].host);
+                return;
+        }
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                if (v->nodes[i].port == k->addresses[0].port &&
+                    strcmp(v->nodes[i].host, k->addresses[0].host) == 0)
+                        k->local_id = v->nodes[i].id;
+        if (k->local_id < 0 && probe_local_id(k) == -EACCES)
+                k->local_why = k->reply->why;
+}
+
+int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
+{
+        struct metadata_request_topic topic = {.name = wire_str(SLOT_TOPIC)};
+        const struct metadata_request req = {.topics = {&topic, 1}};
+        struct kafka_view *v = &k->round->view;
+        struct kpool_call call;
+        int r = -EHOSTUNREACH;
+
+        for (int tried = 0; r < 0 && tried < k->n_addresses; tried++) {
+                call = call_at(k->addresses[k->next_address].host, k->addresses[k->next_address].port,
+                               KEY_METADATA, &req, ret);
+                r = run(k, &call);
+                if (r == 0 && ret->brokers.n == 0)
+                        r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
+                if (r < 0)
+                        k->next_address = (k->next_address + 1) % k->n_addresses;
+        }
+        if (r < 0)
+                return r;
+        if (view_set_brokers(v, ret) < 0)
+                return kafka_fail(k, -EACCES, "the cluster has more than %d nodes", KAFKA_NODES_MAX);
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                if (v->nodes[i].registered)
+                        add_address(k, v->nodes[i].host, v->nodes[i].port);
+        if (k->next_address == 0 && k->local_id < 0 && !k->local_why.text[0])
+                find_local_id(k, call.local);
+        return 0;
+}

@@ -1,0 +1,459 @@
+/* The queries: a Kafka cluster in the documents of the admin API. They write only if asked for upkeep. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/parse.h"
+#include "base/text.h"
+#include "controller/model/stop_check_json.h"
+#include "driver/kafka/kafka.h"
+
+#define NAMES_BYTES         65536
+#define ESTIMATE_BASE_MS    2000
+#define ESTIMATE_PER_SECOND 500
+
+/* --- parts --- */
+
+static const char *holder_state(struct kafka *k, const struct slot_drain *h)
+{
+        return kafka_holder_is_down(k, h) ? "down" : h->left_ms != 0 ? "returning" : "draining";
+}
+
+json_t *kafka_holder_json(struct kafka *k)
+{
+        const struct slot_drain *h = kafka_holder(k);
+
+        if (!h || k->round->access != SLOT_READ)
+                return json_null();
+        return json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "broker", h->broker, "epoch",
+                         (json_int_t)h->epoch, "drain_id", h->id, "state", holder_state(k, h), "since_ms",
+                         (json_int_t)h->started_ms, "expires_ms", (json_int_t)(h->renewed_ms + h->lease_ms),
+                         "reason", h->reason, "requested_by", h->requested_by, "intent",
+                         stop_intent_name(h->intent));
+}
+
+const char *kafka_drain_state(struct kafka *k, int32_t broker)
+{
+        const struct slot_drain *h = kafka_holder(k);
+
+        if (kafka_cluster_stops(k))
+                return "cluster_stop";
+        if (!h || h->broker != broker || h->left_ms != 0)
+                return "none";
+        if (h->ready_ms == 0)
+                return "draining";
+        if (!h->demote)
+                return "cleared";
+        return view_tally(&k->round->view, broker).leaders == 0 && k->round->own.leaders == 0 ? "drained"
+                                                                                              : "draining";
+}
+
+static int32_t leaving_broker(struct kafka *k)
+{
+        const struct slot_drain *h = kafka_holder(k);
+
+        return h && h->left_ms == 0 ? h->broker : -1;
+}
+
+void kafka_judge(struct kafka *k, int32_t broker)
+{
+        view_check(&k->round->view, broker, leaving_broker(k), &k->round->check);
+}
+
+json_t *kafka_affected_json(struct kafka *k, int32_t broker)
+{
+        const struct kafka_view *v = &k->round->view;
+        json_t *unavailable = json_array(), *unwritable = json_array();
+        int32_t leaving = leaving_broker(k), omitted = 0;
+        size_t bytes = 0;
+
+        for (int32_t i = 0; i < v->n_topics; i++) {
+                const struct kafka_topic *t = &v->topics[i];
+                enum stop_risk worst = STOP_SAFE;
+
+                for (int32_t p = 0; t->hosted && p < t->n_partitions; p++)
+                        worst = MAX(worst, view_judge(v, &t->partitions[p], broker, leaving).risk);
+                if (worst < STOP_BELOW_MIN_ISR)
+                        continue;
+                bytes += strlen(t->name) + 2;
+                if (bytes > NAMES_BYTES ||
+                    json_array_append_new(worst == STOP_BELOW_MIN_ISR ? unwritable : unavailable,
+                                          json_string(t->name)) < 0)
+                        omitted++;
+        }
+        return json_pack("{s:o, s:o, s:i}", "unavailable", unavailable, "unwritable", unwritable, "omitted",
+                         omitted);
+}
+
+/* A risk of a stop that concerns no partition. */
+struct condition {
+        const char *name;
+        enum stop_wait wait;
+        struct reason message;
+};
+
+#define CONDITIONS_MAX 3
+
+static int find_conditions(struct kafka *k, const struct kafka_node *n, struct condition *ret)
+{
+        const struct kafka_check *c = &k->round->check;
+        int found = 0;
+
+        if (!k->round->view.controller_available) {
+                ret[found] = (struct condition){.name = "controller_unavailable", .wait = STOP_WAIT_CATCH_UP};
+                reason_format(&ret[found++].message, "no active controller responds, so no leader can move");
+        } else if (c->quorum != STOP_WAIT_NOTHING) {
+                ret[found] = (struct condition){.name = "controller_quorum", .wait = c->quorum};
+                reason_format(&ret[found++].message,
+                              "the controller quorum needs %" PRId32 " of its %" PRId32
+                              " voters, and %" PRId32 " would remain",
+                              c->voters_needed, c->voters, c->voters_left);
+        }
+        if (n && n->registered && !n->responds) {
+                ret[found] = (struct condition){.name = "broker_silent", .wait = STOP_WAIT_CATCH_UP};
+                reason_format(&ret[found++].message,
+                              "broker %" PRId32 " is registered at %s:%u but does not respond", n->id,
+                              n->host, n->port);
+        }
+        return found;
+}
+
+bool kafka_find_obstacle(struct kafka *k, const struct kafka_node *n, struct reason *ret)
+{
+        struct condition conditions[CONDITIONS_MAX];
+        int found = find_conditions(k, n, conditions);
+
+        for (int i = 0; i < found; i++) {
+                if (conditions[i].wait != STOP_WAIT_NEVER) {
+                        *ret = conditions[i].message;
+                        return true;
+                }
+        }
+        return false;
+}
+
+static json_t *conditions_json(struct kafka *k, const struct kafka_node *n)
+{
+        struct condition conditions[CONDITIONS_MAX];
+        int found = find_conditions(k, n, conditions);
+        cleanup_with(json_decrefp) json_t *list = json_array();
+        char text[sizeof(conditions->message.text)];
+
+        if (k->round->access == SLOT_UNREADABLE) {
+                conditions[found] = (struct condition){"drain_slot_unavailable", STOP_WAIT_CATCH_UP,
+                                                       k->round->slot_trouble};
+                found++;
+        }
+        for (int i = 0; i < found; i++) {
+                text_copy(text, sizeof(text), conditions[i].message.text);
+                if (json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "name", conditions[i].name,
+                                                          "message", text, "goes_away",
+                                                          stop_wait_name(conditions[i].wait))) < 0)
+                        return NULL;
+        }
+        return TAKE_PTR(list);
+}
+
+static json_t *partition_json(const struct kafka_partition *p)
+{
+        return json_pack("{s:s, s:i, s:i, s:o, s:o}", "topic", p->topic->name, "partition",
+                         p->m->partition_index, "leader", p->m->leader_id, "isr",
+                         json_of_ids(p->m->isr_nodes.items, p->m->isr_nodes.n), "replicas",
+                         json_of_ids(p->m->replica_nodes.items, p->m->replica_nodes.n));
+}
+
+/* Adds the members that the cluster, broker and check documents share, and responds. */
+static int respond(struct kafka *k, json_t *body)
+{
+        const struct kafka_view *v = &k->round->view;
+        json_t *holder = kafka_holder_json(k);
+
+        if (json_object_update_new(body,
+                                   json_pack("{s:i, s:b, s:o, s:b}", "controller", v->controller,
+                                             "controller_available", v->controller_available, "slot_holders",
+                                             json_is_null(holder) ? json_array() : json_pack("[o]", holder),
+                                             "cluster_shutdown", kafka_cluster_stops(k))) < 0)
+                json_decref(TAKE_PTR(body));
+        return worker_respond(k->reply, DRIVER_OK, body);
+}
+
+static json_t *epoch_json(struct kafka *k, int32_t broker)
+{
+        return k->round->access == SLOT_UNREADABLE ? json_null()
+                                                   : json_integer(slot_epoch(&k->round->slot, broker));
+}
+
+static int load(struct kafka *k)
+{
+        int r = kafka_load(k, k->request->broker);
+
+        return r == 0 && k->request->upkeep ? kafka_settle(k) : r;
+}
+
+int kafka_reject_unknown(struct kafka *k)
+{
+        return worker_reject(k->reply, DRIVER_UNKNOWN_BROKER, "unknown_broker",
+                             "no broker or controller with ID %" PRId32 " is online", k->request->broker);
+}
+
+/* --- a broker's own view --- */
+
+static int respond_own(struct kafka *k, int32_t broker, const char *state, const struct kafka_tally *t,
+                       bool in_sync)
+{
+        return worker_respond(k->reply, DRIVER_OK,
+                              json_pack("{s:i, s:s, s:i, s:i, s:b, s:b, s:b, s:b}", "broker", broker, "state",
+                                        state, "leaders", t->leaders, "leaders_rf1", t->single, "in_sync",
+                                        in_sync, "fenced", 0, "no_epochs", 1, "on_this_host",
+                                        broker == k->local_id));
+}
+
+/* A controller serves no Metadata, so the quorum speaks for it. */
+static int report_unregistered(struct kafka *k, int32_t broker)
+{
+        int r = kafka_load_view(k, broker);
+        const struct kafka_node *n = view_node(&k->round->view, broker);
+        const struct kafka_tally tally = view_tally(&k->round->view, broker);
+
+        if (r < 0)
+                return r;
+        if (!node_is_up(n))
+                return kafka_fail(k, -EHOSTDOWN, "broker %" PRId32 " is not registered", broker);
+        return respond_own(k, broker, node_is_broker(n) ? "starting" : "running", &tally, !node_is_broker(n));
+}
+
+/* Replicas that a reassignment is adding do not count, or a rebalance would make every broker unready. */
+static int load_own(struct kafka *k, const struct kafka_node *n, struct kafka_tally *ret)
+{
+        bool check_visible = clock_mono_ms() >= k->own_visible_until_ms;
+        int r = kafka_load_own(k, n, check_visible, ret);
+
+        if (r == 0 && check_visible)
+                k->own_visible_until_ms = clock_mono_ms() + KAFKA_VISIBLE_MS;
+        if (r < 0 || ret->behind == 0 || kafka_load_view(k, n->id) < 0 || kafka_load_reassignments(k) < 0 ||
+            k->round->reassignments->topics.n == 0)
+                return r;
+        return kafka_load_own(k, n, false, ret);
+}
+
+int kafka_report_own(struct kafka *k)
+{
+        int32_t broker = k->request->broker;
+        const struct kafka_node *n;
+        struct metadata_response m;
+        struct kafka_tally own;
+        int r;
+
+        if (broker < 0 && k->local_id < 0)
+                k->next_address = 0;
+        r = kafka_bootstrap(k, &m);
+        if (r < 0)
+                return r;
+        if (broker < 0 && k->local_id < 0)
+                return kafka_fail(k, -EDESTADDRREQ, "%s",
+                                  k->local_why.text[0] ? k->local_why.text
+                                                       : "the first bootstrap server does not respond");
+        /* The caller rejects a stop whose configuration names another host's broker. */
+        if (broker < 0 || (k->request->local_stop && k->local_id >= 0 && view_node(&k->round->view, broker)))
+                broker = k->local_id;
+        n = view_node(&k->round->view, broker);
+        if (!n)
+                return report_unregistered(k, broker);
+        r = load_own(k, n, &own);
+        return r < 0 ? r : respond_own(k, broker, "running", &own, own.behind == 0);
+}
+
+/* --- the cluster --- */
+
+static bool is_serving(const struct kafka_node *n)
+{
+        return node_is_broker(n) ? n->registered : n->caught_up;
+}
+
+static json_t *roles_json(const struct kafka_node *n)
+{
+        return json_string(!n->voter ? "broker" : node_is_broker(n) ? "broker,controller" : "controller");
+}
+
+static json_t *node_json(struct kafka *k, const struct kafka_node *n)
+{
+        const char *state = kafka_drain_state(k, n->id);
+
+        return json_pack("{s:i, s:o, s:s, s:i, s:s, s:o, s:b, s:s, s:i, s:i}", "id", n->id, "epoch",
+                         epoch_json(k, n->id), "host", n->host, "port", (int)n->port, "admin", "", "roles",
+                         roles_json(n), "draining", strcmp(state, "none") != 0, "drain_state", state,
+                         "leaders", n->leaders, "replicas", n->replicas);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+        return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
+}
+
+int kafka_report_cluster(struct kafka *k)
+{
+        cleanup_with(json_decrefp) json_t *up = json_array(), *down = json_array(), *list = json_array();
+        bool with_partitions = k->request->op == DRIVER_UNDER_REPLICATED;
+        const struct kafka_view *v = &k->round->view;
+        int32_t ids[KAFKA_NODES_MAX];
+        int r = load(k);
+
+        if (r == 0)
+                r = kafka_check_all_visible(k);
+        if (r < 0)
+                return r;
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                ids[i] = v->nodes[i].id;
+        qsort(ids, (size_t)v->n_nodes, sizeof(*ids), compare_ids);
+        for (int32_t i = 0; i < v->n_nodes; i++) {
+                const struct kafka_node *n = view_node(v, ids[i]);
+
+                r |= is_serving(n) ? json_array_append_new(up, node_json(k, n))
+                                   : json_array_append_new(down, json_integer(n->id));
+        }
+        for (int32_t i = 0; with_partitions && i < v->n_partitions; i++)
+                if (v->partitions[i].m->isr_nodes.n < v->partitions[i].m->replica_nodes.n)
+                        r |= json_array_append_new(list, partition_json(&v->partitions[i]));
+        if (r < 0)
+                return -ENOMEM;
+        return respond(k, json_pack("{s:s, s:i, s:i, s:i, s:i, s:O, s:O, s:O*}", "cluster_id", v->cluster_id,
+                                    "topics", v->n_topics, "partitions", v->n_partitions, "under_replicated",
+                                    v->under_replicated, "offline", v->offline, "brokers", up, "brokers_down",
+                                    down, "partition_list", with_partitions ? list : NULL));
+}
+
+static json_t *catching_up_json(const struct kafka_view *v, int32_t broker)
+{
+        json_t *list = json_array();
+
+        for (int32_t i = 0; i < v->n_partitions && json_array_size(list) < KAFKA_LISTED; i++)
+                if (partition_is_behind(&v->partitions[i], broker))
+                        (void)json_array_append_new(list, partition_json(&v->partitions[i]));
+        return list;
+}
+
+/* A roll may be the only client, so it must not move on before the slot is free and the orders restored. */
+static bool awaits_upkeep(struct kafka *k, int32_t broker)
+{
+        struct slot_state *s = &k->round->slot;
+
+        return k->request->upkeep &&
+               (k->round->access == SLOT_UNREADABLE || (slot_holder(s) && slot_holder(s)->broker == broker) ||
+                (s->has_orders && s->orders_broker == broker && !k->round->restore_failed));
+}
+
+int kafka_report_broker(struct kafka *k)
+{
+        const struct kafka_view *v = &k->round->view;
+        const struct slot_drain *h;
+        const struct kafka_node *n;
+        char address[HOST_PORT_SIZE];
+        struct kafka_tally t;
+        int r = load(k);
+
+        if (r == 0)
+                r = kafka_check_all_visible(k);
+        if (r < 0)
+                return r;
+        n = view_node(v, k->request->broker);
+        if (!n)
+                return kafka_reject_unknown(k);
+        r = kafka_is_in_sync(k, n);
+        if (r < 0)
+                return r;
+        t = view_tally(v, n->id);
+        h = kafka_holder(k);
+        format_host_port(n->host, n->port, address);
+        return respond(
+                k, json_pack("{s:i, s:b, s:o, s:s, s:o, s:b, s:i, s:i, s:i, s:i, s:i, s:i, s:b, s:i, s:o, "
+                             "s:{s:s, s:s, s:i}}",
+                             "broker", n->id, "registered", is_serving(n), "epoch", epoch_json(k, n->id),
+                             "address", address, "roles", roles_json(n), "is_controller",
+                             n->id == v->controller, "leaders", n->leaders, "leaders_rf1", t.single,
+                             "preferred", t.preferred, "preferred_elsewhere", t.preferred_elsewhere,
+                             "replicas", t.replicas, "in_sync", t.replicas - t.behind, "caught_up",
+                             r > 0 && !awaits_upkeep(k, n->id), "catching_up_total", t.behind, "catching_up",
+                             catching_up_json(v, n->id), "drain", "state", kafka_drain_state(k, n->id),
+                             "drain_id", h && h->broker == n->id ? h->id : "", "moved",
+                             h && h->broker == n->id && h->demote ? MAX(h->leaders - t.leaders, 0) : 0));
+}
+
+int kafka_report_check(struct kafka *k)
+{
+        const struct stop_check *sum = &k->round->check.sum;
+        cleanup_with(json_decrefp) json_t *conditions = NULL;
+        const struct slot_drain *h;
+        struct kafka_node *n;
+        int r = load(k);
+
+        if (r < 0)
+                return r;
+        n = view_node(&k->round->view, k->request->broker);
+        if (!node_is_up(n) && !k->round->view.controller_available)
+                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
+        if (!node_is_up(n))
+                return kafka_reject_unknown(k);
+        r = kafka_assess(k, n);
+        if (r == 0)
+                r = kafka_confirm_peers(k, n);
+        if (r < 0)
+                return r;
+        kafka_judge(k, n->id);
+        conditions = conditions_json(k, n);
+        h = kafka_holder(k);
+        return respond(
+                k,
+                json_pack("{s:i, s:o, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:o, s:O, s:b, s:{s:I, s:s}}",
+                          "broker", n->id, "epoch", epoch_json(k, n->id), "safe",
+                          stop_check_worst(sum) <= STOP_ONE_COPY && json_array_size(conditions) == 0, "worst",
+                          stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions, "replicas",
+                          sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "leaders", sum->leaders,
+                          "delays", sum->delays, "never_safe", sum->never_safe, "drain_state",
+                          kafka_drain_state(k, n->id), "risks", stop_check_risks_json(sum), "conditions",
+                          conditions, "waits_for_slot", h && h->broker != n->id && !kafka_cluster_stops(k),
+                          "estimate", "ms",
+                          (json_int_t)ESTIMATE_BASE_MS +
+                                  (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
+                          "source", "default"));
+}
+
+/* --- the history --- */
+
+static json_t *time_json(int64_t ms)
+{
+        return ms > 0 ? json_integer(ms) : json_null();
+}
+
+static json_t *drain_json(const struct slot_drain *d)
+{
+        bool ready = d->ready_ms != 0, drained = ready && d->demote && d->remaining == 0;
+
+        return json_pack("{s:s, s:i, s:I, s:s, s:s, s:s?, s:I, s:o, s:o, s:o, s:i, s:i, s:i, s:o}",
+                         "drain_id", d->id, "broker", d->broker, "epoch", (json_int_t)d->epoch, "reason",
+                         d->reason, "requested_by", d->requested_by, "verdict",
+                         d->verdict[0] ? d->verdict : NULL, "started_ms", (json_int_t)d->started_ms,
+                         "drained_ms", time_json(drained ? d->ready_ms : 0), "cleared_ms",
+                         time_json(drained ? 0 : d->ready_ms), "ended_ms", time_json(d->ended_ms), "leaders",
+                         d->leaders, "replicas", d->replicas, "moved",
+                         ready && d->demote ? MAX(d->leaders - d->remaining, 0) : 0, "remaining",
+                         ready ? json_integer(d->remaining) : json_null());
+}
+
+int kafka_report_drains(struct kafka *k)
+{
+        const struct slot_state *s = &k->round->slot;
+        cleanup_with(json_decrefp) json_t *list = json_array();
+        int r = slot_read(k);
+
+        if (r == 0 && k->round->access == SLOT_UNREADABLE)
+                return kafka_fail(k, -EREMOTEIO, "%s", k->round->slot_trouble.text);
+        for (int32_t i = 0; r == 0 && i < s->n_drains; i++)
+                if ((k->request->broker < 0 || s->drains[i].broker == k->request->broker) &&
+                    json_array_append_new(list, drain_json(&s->drains[i])) < 0)
+                        r = -ENOMEM;
+        if (r < 0)
+                return r;
+        return worker_respond(k->reply, DRIVER_OK,
+                              json_pack("{s:O, s:b, s:o}", "drains", list, "saved", 1, "orders_pending_for",
+                                        s->has_orders ? json_integer(s->orders_broker) : json_null()));
+}

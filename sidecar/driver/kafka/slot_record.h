@@ -1,0 +1,78 @@
+/* The records of the topic __stepdown, which holds a Kafka cluster's drain slot. No I/O.
+ *
+ *   {"version": 1, "at": OFFSET, "not_before": MS, "state": {…}, "orders": [[TOPIC, ID, PARTITION, BEFORE,
+ * AFTER], …]}
+ *
+ * A record is valid only if it landed at offset `at` and its append time is at least `not_before`. That turns
+ * an append into a compare-and-set. The last valid record is the whole state; `orders` accumulate. */
+#pragma once
+
+#include <jansson.h>
+
+#include "base/buf.h"
+#include "driver/driver.h"
+#include "driver/kafka/view_core.h"
+
+#define SLOT_TOPIC   "__stepdown"
+#define SLOT_HISTORY 20
+/* A time that readers replace with the record's append time, so that only the brokers' clocks count. */
+#define SLOT_NOW (-1)
+
+struct slot_drain {
+        char id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
+        char verdict[16]; /* empty while it holds the slot */
+        int32_t broker, intent;
+        bool registered; /* it was a registered broker at the start, not only a controller */
+        bool demote, forced;
+        bool restarted; /* its host reported a new process */
+        int64_t epoch, lease_ms;
+        int64_t started_ms, ready_ms, left_ms, renewed_ms, ended_ms; /* 0: not yet */
+        int32_t leaders, replicas;                                   /* at the start */
+        int32_t remaining;                                           /* at ready_ms */
+};
+
+struct slot_node {
+        int32_t id;
+        int64_t epoch;   /* how often it has gone down while holding the slot */
+        int64_t stop_ms; /* when it last requested a stop without a restart */
+};
+
+struct slot_state {
+        struct slot_drain drains[SLOT_HISTORY]; /* newest first; only the first can hold the slot */
+        struct slot_node nodes[KAFKA_NODES_MAX];
+        int32_t n_drains, n_nodes;
+        int64_t cluster_stop_ms;
+        /* Records from offset orders_from on hold replica orders, of which orders_done are restored. */
+        bool has_orders;
+        int32_t orders_broker, orders_done;
+        int64_t orders_from;
+};
+
+struct replica_order {
+        const char *topic;
+        struct uuid topic_id;
+        int32_t partition, n, sequence;
+        const int32_t *before, *after;
+};
+
+/* NULL if the slot is free. */
+struct slot_drain *slot_holder(struct slot_state *s);
+/* The newest drain with that ID and broker, or NULL. */
+const struct slot_drain *slot_find(const struct slot_state *s, int32_t broker, const char *id);
+int64_t slot_epoch(const struct slot_state *s, int32_t broker);
+/* Adds the node if necessary. A full table forgets its oldest entry. */
+struct slot_node *slot_node(struct slot_state *s, int32_t broker);
+/* Ends the holder's drain. @verdict NULL: the broker stopped, and the verdict follows from its progress. */
+void slot_release(struct slot_state *s, const char *verdict);
+/* The slot must be free. */
+void slot_grant(struct slot_state *s, const struct slot_drain *d);
+/* The holder has gone down. Its lease starts again, because no client renews it from now on. */
+void slot_note_departure(struct slot_state *s, int64_t lease_ms);
+
+/* The text of a record, to be freed; NULL if out of memory. */
+char *slot_record_format(const struct slot_state *s, int64_t at, int64_t not_before_ms,
+                         const struct replica_order *orders, size_t n_orders);
+/* Returns 1 for a valid record, 0 for a void or foreign one, -EPROTONOSUPPORT for a later format, or -ENOMEM.
+ * Only a valid record writes *@ret and appends its struct replica_order to @orders. Either may be NULL. */
+int slot_record_parse(struct wire_bytes value, int64_t offset, int64_t append_ms, struct slot_state *ret,
+                      struct buf *orders, struct arena *arena) must_check;

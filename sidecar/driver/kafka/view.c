@@ -1,0 +1,322 @@
+/* Collects what view_core.h decides from. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/parse.h"
+#include "driver/kafka/kafka.h"
+#include "wire/describe_configs.h"
+#include "wire/describe_log_dirs.h"
+#include "wire/error.h"
+
+#define RESOURCE_TOPIC 2
+#define QUORUM_POLL_MS 100
+
+static int ping_brokers(struct kafka *k)
+{
+        static const struct metadata_request no_topics;
+        struct kafka_view *v = &k->round->view;
+        struct kpool_call *calls = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*calls));
+        struct metadata_response *responses = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*responses));
+        size_t n = 0;
+
+        if (!calls || !responses)
+                return -ENOMEM;
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                if (v->nodes[i].registered)
+                        calls[n++] = kafka_call(k, &v->nodes[i], KEY_METADATA, &no_topics, &responses[i]);
+        kpool_run(k->pool, calls, n, k->timeout_ms, &k->arena);
+        n = 0;
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                v->nodes[i].responds = v->nodes[i].registered && kafka_result(k, &calls[n++]) == 0;
+        return 0;
+}
+
+static const struct kafka_node *choose_source(const struct kafka *k, int32_t subject)
+{
+        const struct kafka_view *v = &k->round->view;
+        const struct kafka_node *found = NULL;
+
+        for (int32_t i = 0; i < v->n_nodes; i++) {
+                const struct kafka_node *n = &v->nodes[(k->turn + (unsigned)i) % (unsigned)v->n_nodes];
+
+                if (n->responds && (!found || found->id == subject))
+                        found = n;
+        }
+        return found;
+}
+
+/* A timeout is no error: it means that the quorum is unavailable, which makes every stop unsafe. */
+static int load_quorum(struct kafka *k)
+{
+        struct describe_quorum_request_partition partition = {0};
+        struct describe_quorum_request_topic topic = {wire_str("__cluster_metadata"), {&partition, 1}};
+        struct kafka_view *v = &k->round->view;
+        struct describe_quorum_response res;
+        int r = kafka_ask(k, k->round->via, KEY_DESCRIBE_QUORUM,
+                          &(struct describe_quorum_request){{&topic, 1}}, &res);
+
+        v->kraft = r != -EPROTONOSUPPORT;
+        if (r == 0 && kafka_error(k, res.error_code, "DescribeQuorum", "Describe", NULL) == -EACCES)
+                return -EACCES;
+        v->controller_available = r == 0 && view_set_quorum(v, &res) == 0;
+        if (v->kraft && !v->controller_available)
+                v->controller = -1;
+        return 0;
+}
+
+static int load_metadata(struct kafka *k, const struct kafka_node *from, struct kafka_view *v)
+{
+        struct metadata_response *m = arena_alloc(&k->arena, 1, sizeof(*m));
+        int r = m ? kafka_ask(k, from, KEY_METADATA, &(struct metadata_request){.topics.n = -1}, m) : -ENOMEM;
+
+        if (r == 0)
+                r = view_set_topics(v, m, &k->arena);
+        if (r == -E2BIG)
+                return kafka_fail(k, -EACCES,
+                                  "the cluster has more than %d nodes, or a partition more than %d replicas",
+                                  KAFKA_NODES_MAX, ZNODE_MAX_REPLICAS);
+        return r;
+}
+
+int kafka_load_view(struct kafka *k, int32_t subject)
+{
+        struct kafka_view *v = &k->round->view;
+        const struct kafka_node *controller;
+        struct reason last;
+        int r = ping_brokers(k);
+
+        if (r < 0)
+                return r;
+        k->round->via = choose_source(k, subject);
+        last = k->reply->why;
+        if (!k->round->via)
+                return kafka_fail(k, -EHOSTUNREACH,
+                                  "no broker responds at its advertised address (last: %.500s)", last.text);
+        r = load_quorum(k);
+        if (r == 0)
+                r = load_metadata(k, k->round->via, v);
+        controller = view_node(v, v->controller);
+        if (!v->kraft)
+                v->controller_available = controller && controller->responds;
+        if (r < 0 || !v->controller_available)
+                k->turn++; /* this broker may be the only one that is cut off */
+        return r;
+}
+
+int kafka_load_reassignments(struct kafka *k)
+{
+        const struct list_partition_reassignments_request req = {.timeout_ms = (int32_t)k->timeout_ms,
+                                                                 .topics.n = -1};
+        struct list_partition_reassignments_response *res;
+        int r;
+
+        if (k->round->reassignments)
+                return 0;
+        res = arena_alloc(&k->arena, 1, sizeof(*res));
+        r = res ? kafka_ask_controller(k, KEY_LIST_PARTITION_REASSIGNMENTS, &req, res) : -ENOMEM;
+        if (r == 0)
+                r = kafka_error(k, res->error_code, "ListPartitionReassignments", "Describe", NULL);
+        if (r < 0)
+                return r;
+        k->round->reassignments = res;
+        view_set_reassignments(&k->round->view, res);
+        return 0;
+}
+
+/* A topic that is missing from Metadata may also be new or deleted. Asking by name tells them apart. */
+static int check_hidden(struct kafka *k, const struct kafka_node *n, const struct buf *names)
+{
+        const struct metadata_request req = {
+                .topics = {(void *)names->data,
+                           (int32_t)(names->len / sizeof(struct metadata_request_topic))}};
+        struct metadata_response res;
+        int r = kafka_ask(k, n, KEY_METADATA, &req, &res);
+
+        for (int32_t i = 0; r == 0 && i < res.topics.n; i++) {
+                const struct metadata_response_topic *t = &res.topics.items[i];
+
+                if (t->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
+                        return kafka_fail(k, -EACCES,
+                                          "ACLs hide topic %.*s of broker %" PRId32
+                                          ": grant this user the ACL Describe on all topics",
+                                          MIN(MAX(t->name.len, 0), 100), t->name.data, n->id);
+        }
+        return r;
+}
+
+/* Topic ACLs do not filter DescribeLogDirs. */
+static int check_visible(struct kafka *k, const struct kafka_view *view, const struct kafka_node *n)
+{
+        cleanup_with(buf_donep) struct buf missing = {0};
+        struct describe_log_dirs_response res;
+        int r = kafka_ask(k, n, KEY_DESCRIBE_LOG_DIRS, &(struct describe_log_dirs_request){.topics.n = -1},
+                          &res);
+
+        /* Before version 3 a denial is an empty list. Every broker has a directory. */
+        if (r == 0 && res.error_code == KAFKA_NONE && res.results.n == 0)
+                res.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+        if (r == 0)
+                r = kafka_error(k, res.error_code, "DescribeLogDirs", "Describe", NULL);
+        for (int32_t i = 0; r == 0 && i < res.results.n; i++) {
+                for (int32_t t = 0; r == 0 && t < res.results.items[i].topics.n; t++) {
+                        const struct metadata_request_topic topic = {
+                                .name = res.results.items[i].topics.items[t].name};
+
+                        if (!view_topic(view, topic.name))
+                                r = buf_append(&missing, &topic, sizeof(topic));
+                }
+        }
+        return r < 0 || missing.len == 0 ? r : check_hidden(k, n, &missing);
+}
+
+int kafka_load_own(struct kafka *k, const struct kafka_node *n, bool with_acls, struct kafka_tally *ret)
+{
+        struct kafka_view *own = arena_alloc(&k->arena, 1, sizeof(*own));
+        int r = own ? load_metadata(k, n, own) : -ENOMEM;
+
+        if (r == 0 && with_acls)
+                r = check_visible(k, own, n);
+        if (r < 0)
+                return r;
+        if (k->round->reassignments)
+                view_set_reassignments(own, k->round->reassignments);
+        *ret = view_tally(own, n->id);
+        return 0;
+}
+
+int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n)
+{
+        const struct kafka_view *v = &k->round->view;
+        struct kafka_tally own;
+        int r = 0;
+
+        if (!n || !v->controller_available || (n->voter && !n->caught_up))
+                return 0;
+        if (!node_is_broker(n))
+                return n->voter;
+        if (!n->registered || !n->responds)
+                return 0;
+        if (view_tally(v, n->id).behind > 0)
+                r = kafka_load_reassignments(k);
+        if (r == 0 && view_tally(v, n->id).behind > 0)
+                return 0;
+        if (r == 0)
+                r = kafka_load_own(k, n, true, &own);
+        return r == -EACCES ? r : r == 0 && own.behind == 0;
+}
+
+static int take_min_isr(struct kafka *k, const struct describe_configs_response_result *result)
+{
+        struct kafka_topic *t = view_topic(&k->round->view, result->resource_name);
+        char text[16] = "";
+
+        if (!t || result->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+                return 0; /* deleted since */
+        if (result->error_code != KAFKA_NONE)
+                return kafka_error(k, result->error_code, "DescribeConfigs", "DescribeConfigs", t->name);
+        for (int32_t i = 0; i < result->configs.n; i++) {
+                const struct describe_configs_response_config *c = &result->configs.items[i];
+
+                if (wire_str_equal(c->name, "min.insync.replicas") && c->value.len > 0)
+                        (void)snprintf(text, sizeof(text), "%.*s", c->value.len, c->value.data);
+        }
+        if (parse_int32(text, 1, INT32_MAX, &t->min_isr) < 0)
+                return kafka_fail(k, -EBADMSG, "Kafka reports no min.insync.replicas for topic %s", t->name);
+        return 0;
+}
+
+static int load_min_isr(struct kafka *k, int32_t broker)
+{
+        struct kafka_view *v = &k->round->view;
+        struct describe_configs_request req = {
+                .resources.items =
+                        arena_alloc(&k->arena, (size_t)v->n_topics + 1, sizeof(*req.resources.items))};
+        struct wire_str key = wire_str("min.insync.replicas");
+        struct describe_configs_response res;
+        int r;
+
+        if (!req.resources.items)
+                return -ENOMEM;
+        for (int32_t i = 0; i < v->n_partitions; i++) {
+                struct kafka_topic *t = v->partitions[i].topic;
+
+                if (t->hosted || !partition_is_on(&v->partitions[i], broker))
+                        continue;
+                t->hosted = true;
+                req.resources.items[req.resources.n++] = (struct describe_configs_request_resource){
+                        RESOURCE_TOPIC, wire_str(t->name), {&key, 1}};
+        }
+        r = kafka_ask(k, k->round->via, KEY_DESCRIBE_CONFIGS, &req, &res);
+        if (r == 0 && res.results.n != req.resources.n)
+                return kafka_fail(k, -EBADMSG, "the DescribeConfigs response lacks topics");
+        for (int32_t i = 0; r == 0 && i < res.results.n; i++)
+                r = take_min_isr(k, &res.results.items[i]);
+        return r;
+}
+
+int kafka_assess(struct kafka *k, struct kafka_node *n)
+{
+        int r = n->registered && n->responds ? kafka_load_own(k, n, true, &k->round->own) : 0;
+
+        if (r == -EACCES || r == -ENOMEM)
+                return r;
+        if (r < 0)
+                n->responds = false;
+        return load_min_isr(k, n->id);
+}
+
+/* A voter that has just exited still looks caught up, so each must fetch again. */
+static int confirm_voters(struct kafka *k, int32_t subject)
+{
+        struct kafka_view *v = &k->round->view;
+        int64_t before[KAFKA_NODES_MAX] = {0}, until_ms = clock_mono_ms() + QUORUM_LAG_MS;
+        bool waiting = true;
+        int r = 0;
+
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                before[i] = v->nodes[i].fetched_ms;
+        while (r == 0 && waiting && v->controller_available && clock_mono_ms() < until_ms) {
+                r = kpool_pause(k->pool, QUORUM_POLL_MS);
+                if (r == 0)
+                        r = load_quorum(k);
+                waiting = false;
+                for (int32_t i = 0; i < v->n_nodes; i++)
+                        waiting |= v->nodes[i].caught_up && v->nodes[i].id != subject &&
+                                   v->nodes[i].fetched_ms <= before[i];
+        }
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                v->nodes[i].caught_up &= v->nodes[i].id == subject || v->nodes[i].fetched_ms > before[i];
+        return r;
+}
+
+int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n)
+{
+        struct kafka_view *v = &k->round->view;
+        bool responded[KAFKA_NODES_MAX] = {0};
+        int r = n->voter ? confirm_voters(k, n->id) : 0;
+
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                responded[i] = v->nodes[i].responds;
+        if (r == 0)
+                r = ping_brokers(k);
+        /* The view's ISRs say nothing about a broker that has started since. */
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                v->nodes[i].responds &= responded[i];
+        return r;
+}
+
+int kafka_check_all_visible(struct kafka *k)
+{
+        const struct kafka_view *v = &k->round->view;
+        int r = 0;
+
+        if (clock_mono_ms() < k->visible_until_ms)
+                return 0;
+        for (int32_t i = 0; r == 0 && i < v->n_nodes; i++)
+                if (v->nodes[i].registered && v->nodes[i].responds)
+                        r = check_visible(k, v, &v->nodes[i]);
+        if (r == 0)
+                k->visible_until_ms = clock_mono_ms() + KAFKA_VISIBLE_MS;
+        return r;
+}

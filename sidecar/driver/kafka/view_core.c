@@ -1,0 +1,356 @@
+#include "driver/kafka/view_core.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+/* --- building --- */
+
+struct kafka_node *view_node(const struct kafka_view *v, int32_t id)
+{
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                if (v->nodes[i].id == id)
+                        return (struct kafka_node *)&v->nodes[i];
+        return NULL;
+}
+
+static struct kafka_node *add_node(struct kafka_view *v, int32_t id)
+{
+        struct kafka_node *n = view_node(v, id);
+
+        if (!n && v->n_nodes < KAFKA_NODES_MAX) {
+                n = &v->nodes[v->n_nodes++];
+                *n = (struct kafka_node){.id = id};
+        }
+        return n;
+}
+
+static void set_address(struct kafka_node *n, struct wire_str host, uint16_t port)
+{
+        (void)snprintf(n->host, sizeof(n->host), "%.*s", MAX(host.len, 0), host.len > 0 ? host.data : "");
+        n->port = port;
+}
+
+int view_set_brokers(struct kafka_view *v, const struct metadata_response *m)
+{
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                v->nodes[i].registered = false;
+        for (int32_t i = 0; i < m->brokers.n; i++) {
+                struct kafka_node *n = add_node(v, m->brokers.items[i].node_id);
+
+                if (!n)
+                        return -E2BIG;
+                n->registered = true;
+                set_address(n, m->brokers.items[i].host, (uint16_t)m->brokers.items[i].port);
+        }
+        if (!v->kraft) /* with KRaft, Metadata names a random broker */
+                v->controller = m->controller_id;
+        return 0;
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+        return wire_str_compare(((const struct metadata_response_topic *)a)->name,
+                                ((const struct metadata_response_topic *)b)->name);
+}
+
+static int compare_partitions(const void *a, const void *b)
+{
+        int32_t x = ((const struct metadata_response_partition *)a)->partition_index;
+        int32_t y = ((const struct metadata_response_partition *)b)->partition_index;
+
+        return (x > y) - (x < y);
+}
+
+static int add_partition(struct kafka_view *v, struct kafka_topic *t,
+                         const struct metadata_response_partition *m)
+{
+        if (m->replica_nodes.n > ZNODE_MAX_REPLICAS)
+                return -E2BIG;
+        v->partitions[v->n_partitions++] = (struct kafka_partition){.topic = t, .m = m};
+        t->n_partitions++;
+        v->offline += m->leader_id < 0;
+        v->under_replicated += m->isr_nodes.n < m->replica_nodes.n;
+        for (int32_t i = 0; i < m->replica_nodes.n; i++) {
+                struct kafka_node *n = add_node(v, m->replica_nodes.items[i]);
+
+                if (!n)
+                        return -E2BIG;
+                n->replicas++;
+                n->leaders += m->leader_id == n->id;
+        }
+        return 0;
+}
+
+static int add_topic(struct kafka_view *v, struct metadata_response_topic *m, struct arena *arena)
+{
+        struct kafka_topic *t = &v->topics[v->n_topics++];
+        int r = 0;
+
+        *t = (struct kafka_topic){.name = arena_strndup(arena, m->name.data, (size_t)m->name.len),
+                                  .id = m->topic_id,
+                                  .min_isr = 1,
+                                  .partitions = &v->partitions[v->n_partitions]};
+        if (!t->name)
+                return -ENOMEM;
+        qsort(m->partitions.items, (size_t)m->partitions.n, sizeof(*m->partitions.items), compare_partitions);
+        for (int32_t i = 0; r == 0 && i < m->partitions.n; i++)
+                r = add_partition(v, t, &m->partitions.items[i]);
+        return r;
+}
+
+int view_set_topics(struct kafka_view *v, struct metadata_response *m, struct arena *arena)
+{
+        size_t total = 1;
+        int r = view_set_brokers(v, m);
+
+        for (int32_t i = 0; i < m->topics.n; i++)
+                total += (size_t)m->topics.items[i].partitions.n;
+        v->cluster_id = m->cluster_id.len > 0
+                                ? arena_strndup(arena, m->cluster_id.data, (size_t)m->cluster_id.len)
+                                : "";
+        v->topics = arena_alloc(arena, (size_t)m->topics.n + 1, sizeof(*v->topics));
+        v->partitions = arena_alloc(arena, total, sizeof(*v->partitions));
+        if (!v->cluster_id || !v->topics || !v->partitions)
+                return -ENOMEM;
+        if (m->topics.n > 0)
+                qsort(m->topics.items, (size_t)m->topics.n, sizeof(*m->topics.items), compare_topics);
+        for (int32_t i = 0; r == 0 && i < m->topics.n; i++)
+                if (m->topics.items[i].name.len > 0 && m->topics.items[i].partitions.n > 0)
+                        r = add_topic(v, &m->topics.items[i], arena);
+        return r;
+}
+
+static void set_controller_addresses(struct kafka_view *v, const struct describe_quorum_response *q)
+{
+        for (int32_t i = 0; i < q->nodes.n; i++) {
+                const struct describe_quorum_node *listed = &q->nodes.items[i];
+                struct kafka_node *n = view_node(v, listed->node_id);
+
+                if (n && !n->host[0] && listed->listeners.n > 0)
+                        set_address(n, listed->listeners.items->host,
+                                    (uint16_t)listed->listeners.items->port);
+        }
+}
+
+int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q)
+{
+        const struct describe_quorum_response_partition *p;
+        int64_t now_ms = -1;
+
+        if (q->error_code != 0 || q->topics.n != 1 || q->topics.items->partitions.n != 1)
+                return -EAGAIN;
+        p = q->topics.items->partitions.items;
+        for (int32_t i = 0; i < p->current_voters.n; i++)
+                if (p->current_voters.items[i].replica_id == p->leader_id)
+                        now_ms = p->current_voters.items[i].last_caught_up_timestamp;
+        if (p->error_code != 0 || now_ms < 0)
+                return -EAGAIN;
+        for (int32_t i = 0; i < p->current_voters.n; i++) {
+                const struct describe_quorum_replica *voter = &p->current_voters.items[i];
+                struct kafka_node *n = add_node(v, voter->replica_id);
+
+                if (!n)
+                        return -E2BIG;
+                n->voter = true;
+                n->caught_up = voter->last_caught_up_timestamp >= MAX(now_ms - QUORUM_LAG_MS, INT64_C(0));
+                n->fetched_ms = n->id == p->leader_id ? now_ms : voter->last_fetch_timestamp;
+        }
+        v->controller = p->leader_id;
+        set_controller_addresses(v, q);
+        return 0;
+}
+
+static int find_topic(const void *name, const void *topic)
+{
+        return wire_str_compare(*(const struct wire_str *)name,
+                                wire_str(((const struct kafka_topic *)topic)->name));
+}
+
+struct kafka_topic *view_topic(const struct kafka_view *v, struct wire_str name)
+{
+        return v->n_topics > 0
+                       ? bsearch(&name, v->topics, (size_t)v->n_topics, sizeof(*v->topics), find_topic)
+                       : NULL;
+}
+
+struct kafka_partition *view_partition(const struct kafka_view *v, struct wire_str topic, int32_t index)
+{
+        const struct kafka_topic *t = view_topic(v, topic);
+
+        if (!t || index < 0 || index >= t->n_partitions || t->partitions[index].m->partition_index != index)
+                return NULL;
+        return &t->partitions[index];
+}
+
+void view_set_reassignments(struct kafka_view *v, const struct list_partition_reassignments_response *r)
+{
+        for (int32_t i = 0; i < r->topics.n; i++) {
+                const struct list_partition_reassignments_response_topic *t = &r->topics.items[i];
+
+                for (int32_t k = 0; k < t->partitions.n; k++) {
+                        struct kafka_partition *p =
+                                view_partition(v, t->name, t->partitions.items[k].partition_index);
+
+                        if (p)
+                                p->reassignment = &t->partitions.items[k];
+                }
+        }
+}
+
+/* --- decisions --- */
+
+bool partition_is_behind(const struct kafka_partition *p, int32_t id)
+{
+        bool adding = p->reassignment && ids_contain(p->reassignment->adding_replicas.items,
+                                                     p->reassignment->adding_replicas.n, id);
+
+        return partition_is_on(p, id) && !partition_has_in_sync(p, id) && p->m->leader_id >= 0 && !adding;
+}
+
+struct kafka_tally view_tally(const struct kafka_view *v, int32_t id)
+{
+        struct kafka_tally t = {0};
+
+        for (int32_t i = 0; i < v->n_partitions; i++) {
+                const struct kafka_partition *p = &v->partitions[i];
+                bool leads = p->m->leader_id == id;
+
+                if (!partition_is_on(p, id))
+                        continue;
+                t.replicas++;
+                t.leaders += leads && p->m->replica_nodes.n > 1;
+                t.single += leads && p->m->replica_nodes.n == 1;
+                t.behind += partition_is_behind(p, id);
+                t.preferred += p->m->replica_nodes.items[0] == id;
+                t.preferred_elsewhere += p->m->replica_nodes.items[0] == id && !leads;
+        }
+        return t;
+}
+
+/* A frozen broker stays in the ISR until its session expires, so only a response proves that it is alive. */
+static bool replica_is_alive(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
+{
+        const struct kafka_node *n = view_node(v, id);
+
+        return n && n->registered && n->responds &&
+               !ids_contain(p->m->offline_replicas.items, p->m->offline_replicas.n, id);
+}
+
+/* Kafka caps min.insync.replicas at the number of replicas. */
+static int32_t effective_min_isr(const struct kafka_partition *p)
+{
+        return MIN(p->topic->min_isr, p->m->replica_nodes.n);
+}
+
+struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                               int32_t leaving)
+{
+        struct election_replica replicas[ZNODE_MAX_REPLICAS];
+        struct stop_verdict verdict;
+        const struct stop_check_partition input = {
+                .state = {.has_state = true,
+                          .leader = p->m->leader_id,
+                          .isr = p->m->isr_nodes.items,
+                          .n_isr = p->m->isr_nodes.n,
+                          .replicas = replicas,
+                          .n_replicas = p->m->replica_nodes.n},
+                .broker_id = id,
+                .min_isr = effective_min_isr(p),
+        };
+
+        for (int32_t i = 0; i < p->m->replica_nodes.n; i++) {
+                int32_t replica = p->m->replica_nodes.items[i];
+
+                replicas[i] =
+                        (struct election_replica){.id = replica,
+                                                  .assigned = true,
+                                                  .alive = replica == id || replica_is_alive(v, p, replica),
+                                                  .draining = replica == leaving && replica != id};
+        }
+        stop_check_judge(&input, &verdict);
+        return verdict;
+}
+
+static void check_quorum(const struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *c)
+{
+        const struct kafka_node *self = view_node(v, id);
+        bool with_leaving = false;
+
+        for (int32_t i = 0; i < v->n_nodes; i++) {
+                const struct kafka_node *n = &v->nodes[i];
+
+                c->voters += n->voter;
+                /* The active controller still lists a combined node as caught up just after its exit. */
+                c->voters_left +=
+                        n->caught_up && (n->responds || !n->registered) && n->id != id && n->id != leaving;
+                with_leaving |= n->voter && n->id == leaving && n->id != id;
+        }
+        c->voters_needed = c->voters / 2 + 1;
+        if (!self || !self->voter || c->voters_left >= c->voters_needed)
+                c->quorum = STOP_WAIT_NOTHING;
+        else if (c->voters - 1 < c->voters_needed)
+                c->quorum = STOP_WAIT_NEVER;
+        else if (with_leaving && c->voters_left + 1 >= c->voters_needed)
+                c->quorum = STOP_WAIT_DRAINED;
+        else
+                c->quorum = STOP_WAIT_OFFLINE;
+}
+
+void view_check(const struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret)
+{
+        memset(ret, 0, sizeof(*ret));
+        ret->sum.max = KAFKA_LISTED;
+        for (int risk = 0; risk < N_STOP_RISKS; risk++)
+                ret->sum.listed[risk] = ret->items[risk];
+        for (int32_t i = 0; i < v->n_partitions; i++) {
+                const struct kafka_partition *p = &v->partitions[i];
+
+                if (partition_is_on(p, id))
+                        stop_check_add(&ret->sum, &(struct stop_check_item){
+                                                          .topic = p->topic->name,
+                                                          .partition = p->m->partition_index,
+                                                          .leader = p->m->leader_id,
+                                                          .min_isr = effective_min_isr(p),
+                                                          .isr = p->m->isr_nodes.items,
+                                                          .n_isr = p->m->isr_nodes.n,
+                                                          .replicas = p->m->replica_nodes.items,
+                                                          .n_replicas = p->m->replica_nodes.n,
+                                                          .verdict = view_judge(v, p, id, leaving),
+                                                  });
+        }
+        check_quorum(v, id, leaving, ret);
+}
+
+static bool can_lead(const struct kafka_view *v, const struct kafka_partition *p, int32_t replica, int32_t id)
+{
+        return replica != id && partition_is_on(p, replica) && partition_has_in_sync(p, replica) &&
+               replica_is_alive(v, p, replica);
+}
+
+enum demotion view_plan_demotion(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                                 int32_t *order)
+{
+        const int32_t *replicas = p->m->replica_nodes.items;
+        int32_t n = p->m->replica_nodes.n, next = p->m->leader_id, at = 0;
+        bool leads = next == id;
+
+        /* As the first replica it would regain the partition at the next automatic rebalance. */
+        if (n < 2 || !partition_is_on(p, id) || (!leads && replicas[0] != id))
+                return DEMOTION_NONE;
+        if (p->reassignment)
+                return leads ? DEMOTION_REASSIGNING : DEMOTION_NONE;
+        for (int32_t i = 0; i < n && !can_lead(v, p, next, id); i++)
+                next = replicas[i];
+        if (!can_lead(v, p, next, id))
+                return leads ? DEMOTION_NO_REPLICA : DEMOTION_NONE;
+        if (next == replicas[0])
+                return DEMOTION_ELECT;
+        order[at++] = next;
+        for (int32_t i = 0; i < n && at < n - 1; i++)
+                if (replicas[i] != next && replicas[i] != id)
+                        order[at++] = replicas[i];
+        while (at < n)
+                order[at++] = id;
+        return DEMOTION_REORDER;
+}

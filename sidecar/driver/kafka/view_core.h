@@ -1,0 +1,115 @@
+/* A Kafka cluster as one broker described it, and the decisions that follow from that description. Pure.
+ *
+ * A view borrows the responses that it was built from. They and its own arrays live in one arena. */
+#pragma once
+
+#include "controller/model/stop_check_core.h"
+#include "wire/describe_quorum.h"
+#include "wire/list_partition_reassignments.h"
+#include "wire/metadata.h"
+
+#define KAFKA_NODES_MAX 256
+#define KAFKA_LISTED    100
+/* The default of controller.quorum.fetch.timeout.ms, after which a voter counts as lagging. */
+#define QUORUM_LAG_MS 2000
+
+struct kafka_node {
+        int32_t id;
+        char host[256];
+        uint16_t port;
+        bool registered; /* Metadata lists it as a broker */
+        bool responds;   /* it answered a request during this operation */
+        bool voter, caught_up;
+        int64_t fetched_ms; /* a voter's last fetch, by the active controller's clock */
+        int32_t leaders, replicas;
+};
+
+struct kafka_topic {
+        const char *name;
+        struct uuid id;
+        int32_t min_isr;
+        bool hosted; /* the broker under assessment has one of its replicas */
+        struct kafka_partition *partitions;
+        int32_t n_partitions;
+};
+
+struct kafka_partition {
+        struct kafka_topic *topic;
+        const struct metadata_response_partition *m;
+        const struct list_partition_reassignments_response_partition *reassignment; /* NULL: none known */
+};
+
+struct kafka_view {
+        bool kraft, controller_available;
+        int32_t controller;
+        const char *cluster_id;
+        struct kafka_node nodes[KAFKA_NODES_MAX]; /* also those that are down but own replicas */
+        int32_t n_nodes;
+        struct kafka_topic *topics; /* sorted by name */
+        struct kafka_partition *partitions;
+        int32_t n_topics, n_partitions, under_replicated, offline;
+};
+
+/* Both return -E2BIG beyond KAFKA_NODES_MAX nodes. view_set_topics() sorts @m, and may return -ENOMEM. */
+int view_set_brokers(struct kafka_view *v, const struct metadata_response *m) must_check;
+int view_set_topics(struct kafka_view *v, struct metadata_response *m, struct arena *arena) must_check;
+/* -EAGAIN if the response names no active controller; -E2BIG. */
+int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q) must_check;
+void view_set_reassignments(struct kafka_view *v, const struct list_partition_reassignments_response *r);
+
+/* NULL if there is none. */
+struct kafka_node *view_node(const struct kafka_view *v, int32_t id);
+struct kafka_topic *view_topic(const struct kafka_view *v, struct wire_str name);
+struct kafka_partition *view_partition(const struct kafka_view *v, struct wire_str topic, int32_t index);
+
+static inline bool node_is_up(const struct kafka_node *n)
+{
+        return n && (n->registered || n->caught_up);
+}
+
+static inline bool node_is_broker(const struct kafka_node *n)
+{
+        return n->registered || n->replicas > 0;
+}
+
+static inline bool partition_is_on(const struct kafka_partition *p, int32_t id)
+{
+        return ids_contain(p->m->replica_nodes.items, p->m->replica_nodes.n, id);
+}
+
+static inline bool partition_has_in_sync(const struct kafka_partition *p, int32_t id)
+{
+        return ids_contain(p->m->isr_nodes.items, p->m->isr_nodes.n, id);
+}
+
+/* Out of sync, although it has a leader to follow and no reassignment is still adding the replica. */
+bool partition_is_behind(const struct kafka_partition *p, int32_t id);
+
+struct kafka_tally {
+        int32_t leaders; /* with more than one replica */
+        int32_t single, replicas, behind, preferred, preferred_elsewhere;
+};
+struct kafka_tally view_tally(const struct kafka_view *v, int32_t id);
+
+/* What stopping @id does to @p, while broker @leaving (or -1) is about to stop too. */
+struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                               int32_t leaving);
+
+struct kafka_check {
+        struct stop_check sum;
+        struct stop_check_item items[N_STOP_RISKS][KAFKA_LISTED];
+        enum stop_wait quorum; /* STOP_WAIT_NOTHING: the quorum survives the stop */
+        int32_t voters, voters_left, voters_needed;
+};
+void view_check(const struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret);
+
+enum demotion {
+        DEMOTION_NONE,
+        DEMOTION_ELECT,       /* the first replica can take over */
+        DEMOTION_REORDER,     /* write @order; then elect if the broker leads */
+        DEMOTION_NO_REPLICA,  /* it leads, and no responding replica is in sync */
+        DEMOTION_REASSIGNING, /* it leads, and a reordering would alter another client's reassignment */
+};
+/* How to take @p from broker @id. @order needs room for the partition's replicas. */
+enum demotion view_plan_demotion(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                                 int32_t *order);

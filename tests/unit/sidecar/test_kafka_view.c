@@ -1,0 +1,163 @@
+/* The Kafka driver's decisions. Three combined nodes host one partition, and node 1 is asked to stop. */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "driver/kafka/view_core.h"
+
+#define NOW_MS 1000000
+
+static struct kafka_view view;
+static struct kafka_check check;
+static struct arena arena;
+static int32_t replicas[3], isr[3];
+static struct metadata_response_partition partition;
+
+static int32_t digits(const char *text, int32_t *ret)
+{
+        int32_t n = 0;
+
+        for (; text[n]; n++)
+                ret[n] = text[n] - '0';
+        return n;
+}
+
+/* Broker IDs are digits. */
+static void given(int32_t leader, const char *assigned, const char *in_sync, int32_t min_isr)
+{
+        struct metadata_response_broker brokers[] = {{.node_id = 1}, {.node_id = 2}, {.node_id = 3}};
+        struct metadata_response_topic topic = {.name = wire_str("t"), .partitions = {&partition, 1}};
+        struct metadata_response m = {.brokers = {brokers, 3}, .topics = {&topic, 1}};
+
+        arena_done(&arena);
+        memset(&view, 0, sizeof(view));
+        partition =
+                (struct metadata_response_partition){.leader_id = leader,
+                                                     .replica_nodes = {replicas, digits(assigned, replicas)},
+                                                     .isr_nodes = {isr, digits(in_sync, isr)}};
+        assert_int_equal(view_set_topics(&view, &m, &arena), 0);
+        view.topics->min_isr = min_isr;
+        for (int i = 0; i < 3; i++)
+                view.nodes[i].responds = true;
+}
+
+/* Node 2 is the active controller. */
+static void given_quorum(int32_t n_voters, int64_t third_caught_up_ms)
+{
+        struct describe_quorum_replica voters[] = {
+                {.replica_id = 2, .last_caught_up_timestamp = NOW_MS},
+                {.replica_id = 1, .last_caught_up_timestamp = NOW_MS},
+                {.replica_id = 3, .last_caught_up_timestamp = third_caught_up_ms}};
+        struct describe_quorum_response_partition p = {.leader_id = 2, .current_voters = {voters, n_voters}};
+        struct describe_quorum_response_topic t = {.partitions = {&p, 1}};
+
+        given(1, "123", "123", 1);
+        assert_int_equal(view_set_quorum(&view, &(struct describe_quorum_response){.topics = {&t, 1}}), 0);
+}
+
+static int32_t waited_for(int32_t leaving)
+{
+        view_check(&view, 1, leaving, &check);
+        return check.sum.gate;
+}
+
+static enum stop_wait quorum_wait(int32_t id, int32_t leaving)
+{
+        view_check(&view, id, leaving, &check);
+        return check.quorum;
+}
+
+static void a_stop_needs_min_isr_among_responding_peers(void **state)
+{
+        (void)state;
+        given(1, "123", "123", 2);
+        assert_int_equal(waited_for(-1), 0);
+        assert_int_equal(waited_for(2), 1);
+        view_node(&view, 3)->responds = false;
+        assert_int_equal(waited_for(-1), 1);
+        given(1, "123", "12", 2);
+        assert_int_equal(waited_for(-1), 1);
+}
+
+static void a_partition_that_is_never_safe_is_reported_but_not_awaited(void **state)
+{
+        (void)state;
+        given(1, "12", "12", 3);
+        assert_int_equal(waited_for(-1), 0);
+        assert_int_equal(check.sum.by_wait[STOP_BELOW_MIN_ISR][STOP_WAIT_NEVER], 1);
+        assert_int_equal(check.items[STOP_BELOW_MIN_ISR][0].min_isr, 2);
+}
+
+static void the_quorum_needs_a_caught_up_majority_without_the_node(void **state)
+{
+        (void)state;
+        given_quorum(3, NOW_MS - QUORUM_LAG_MS);
+        assert_int_equal(quorum_wait(1, -1), STOP_WAIT_NOTHING);
+        assert_int_equal(quorum_wait(1, 3), STOP_WAIT_DRAINED);
+        view_node(&view, 3)->responds = false;
+        assert_int_equal(quorum_wait(1, -1), STOP_WAIT_OFFLINE);
+        given_quorum(3, NOW_MS - QUORUM_LAG_MS - 1);
+        assert_int_equal(quorum_wait(1, -1), STOP_WAIT_OFFLINE);
+        assert_int_equal(quorum_wait(3, -1), STOP_WAIT_NOTHING);
+        given_quorum(3, -1);
+        assert_int_equal(quorum_wait(1, -1), STOP_WAIT_OFFLINE);
+        given_quorum(2, 0);
+        assert_int_equal(quorum_wait(1, -1), STOP_WAIT_NEVER);
+        assert_int_equal(quorum_wait(3, -1), STOP_WAIT_NOTHING); /* not a voter */
+        assert_int_equal(view_set_quorum(&view, &(struct describe_quorum_response){0}), -EAGAIN);
+}
+
+static void a_demotion_puts_an_in_sync_replica_first_and_the_broker_last(void **state)
+{
+        static const struct {
+                const char *assigned, *in_sync, *order;
+                int32_t leader;
+                enum demotion step;
+        } cases[] = {
+                {"123", "123", "231", 1, DEMOTION_REORDER}, {"123", "13", "321", 1, DEMOTION_REORDER},
+                {"123", "123", "321", 3, DEMOTION_REORDER}, {"213", "13", "321", 1, DEMOTION_REORDER},
+                {"213", "123", "", 1, DEMOTION_ELECT},      {"213", "123", "", 2, DEMOTION_NONE},
+                {"123", "1", "", 1, DEMOTION_NO_REPLICA},   {"1", "1", "", 1, DEMOTION_NONE},
+                {"23", "23", "", 2, DEMOTION_NONE},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                int32_t order[3] = {0}, expected[3] = {0};
+
+                given(cases[i].leader, cases[i].assigned, cases[i].in_sync, 1);
+                (void)digits(cases[i].order, expected);
+                assert_int_equal(view_plan_demotion(&view, view.partitions, 1, order), cases[i].step);
+                assert_memory_equal(order, expected, sizeof(order));
+        }
+}
+
+static void a_reassignment_is_not_reordered_and_its_new_replica_is_not_behind(void **state)
+{
+        int32_t adding = 3, order[3];
+        struct list_partition_reassignments_response_partition p = {.adding_replicas = {&adding, 1}};
+        struct list_partition_reassignments_response_topic t = {wire_str("t"), {&p, 1}};
+
+        (void)state;
+        given(1, "123", "12", 1);
+        assert_int_equal(view_tally(&view, 3).behind, 1);
+        view_set_reassignments(&view, &(struct list_partition_reassignments_response){.topics = {&t, 1}});
+        assert_int_equal(view_tally(&view, 3).behind, 0);
+        assert_int_equal(view_plan_demotion(&view, view.partitions, 1, order), DEMOTION_REASSIGNING);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_stop_needs_min_isr_among_responding_peers),
+                cmocka_unit_test(a_partition_that_is_never_safe_is_reported_but_not_awaited),
+                cmocka_unit_test(the_quorum_needs_a_caught_up_majority_without_the_node),
+                cmocka_unit_test(a_demotion_puts_an_in_sync_replica_first_and_the_broker_last),
+                cmocka_unit_test(a_reassignment_is_not_reordered_and_its_new_replica_is_not_behind),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
