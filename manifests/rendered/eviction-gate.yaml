@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/eviction-gate: change it there.
-# sources: 3d3b7c259c9f43a3
+# sources: 1e0e148af07cf873
 ---
 apiVersion: v1
 automountServiceAccountToken: false

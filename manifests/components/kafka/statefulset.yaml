@@ -1,0 +1,89 @@
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: any
+spec:
+  template:
+    spec:
+      terminationGracePeriodSeconds: 960
+      initContainers:
+        - name: stepdown-install
+          image: stepdown
+          command: [/usr/libexec/stepdown/stepdown-hook, install, /run/stepdown-sidecar/hook]
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: stepdown-control
+              mountPath: /run/stepdown-sidecar
+        - name: stepdown-sidecar
+          image: stepdown
+          restartPolicy: Always
+          command: [/usr/sbin/stepdown-sidecar]
+          env:
+            - name: STEPDOWN_SIDECAR_BROKER_KIND
+              value: kafka
+            - name: STEPDOWN_SIDECAR_BROKER_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: STEPDOWN_SIDECAR_HTTP_LISTENER
+              value: ":9645"
+            - name: STEPDOWN_SIDECAR_DRAIN_DEADLINE  # all of the grace period except drain.reserve
+              value: "0"
+            - name: TERMINATION_GRACE_PERIOD_SECONDS  # the same as above
+              value: "960"
+          ports:
+            - name: stepdown
+              containerPort: 9645
+          securityContext:
+            runAsUser: 1000  # Kafka's user: the socket accepts only root and the sidecar's own
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          resources:
+            requests:
+              cpu: 10m
+              memory: 24Mi
+            limits:
+              memory: 64Mi
+          volumeMounts:
+            - name: stepdown-config
+              mountPath: /etc/stepdown
+              readOnly: true
+            - name: stepdown-control
+              mountPath: /run/stepdown-sidecar
+            - name: stepdown-state
+              mountPath: /var/lib/stepdown-sidecar
+      containers:
+        - name: kafka
+          lifecycle:
+            postStart:
+              exec:
+                command: [/run/stepdown-sidecar/hook, poststart]
+            preStop:
+              exec:
+                command: [/run/stepdown-sidecar/hook, prestop]
+          volumeMounts:
+            - name: stepdown-control
+              mountPath: /run/stepdown-sidecar
+      volumes:
+        - name: stepdown-config
+          projected:
+            sources:
+              - configMap:  # sidecar.yaml
+                  name: stepdown-kafka
+              - secret:  # client.properties and its certificates
+                  name: stepdown-kafka
+                  optional: true
+        - name: stepdown-control
+          emptyDir:
+            medium: Memory
+            sizeLimit: 8Mi
+        - name: stepdown-state
+          emptyDir:
+            medium: Memory
+            sizeLimit: 2Mi
