@@ -406,6 +406,7 @@ def main():
     p.add_argument("--down", metavar="DIR", help="stop a cluster that was started with --keep")
     p.add_argument("--plain", action="store_true", help="run the brokers as plain processes, without systemd")
     p.add_argument("--secure", action="store_true", help="use TLS, SASL and ACLs; implies --plain")
+    p.add_argument("--kafka", action="store_true", help="protect Apache Kafka with the sidecar instead; see ./demo --kafka --help")
     p.add_argument("--rate", type=int, default=3000, help="messages per second (default %(default)s)")
     p.add_argument("--build", help=argparse.SUPPRESS)
     o = p.parse_args()

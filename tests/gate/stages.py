@@ -50,7 +50,7 @@ BUILD_TYPES = {
     "plain": "--buildtype=plain", "debug": "--buildtype=debug", "release": "--buildtype=release",
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
 }
-REAL_KUBERNETES = ("test_real", "test_roll")
+REAL_KUBERNETES = ("test_real", "test_real_kafka", "test_roll")
 
 # Approximate seconds of the slow files, from the last line of their logs. They affect only the starting order.
 EXPECTED_S = {
@@ -60,9 +60,11 @@ EXPECTED_S = {
     "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
     "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "cluster/test_protocol": 40,
     "clients/test_debian": 50, "cluster/test_securing": 40, "cluster/test_authorization": 40,
+    "kafka/test_restart": 130,
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
-SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2}
+SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2,
+         "kafka/test_restart": 2}
 
 
 def build(directory, *options, cc="gcc"):
@@ -109,6 +111,7 @@ def build_stages():
         stage("build-types", "every meson build type", types, ALL_ONLY),
         stage("build-release", "the last release, from git", [Job("build", [*prepare, "release"], support)]),
         stage("fetch-kafka", "Apache Kafka's jars", [Job("fetch", [SETUP, "kafka"])]),
+        stage("fetch-kafka-4", "the same for Kafka 4.4", [Job("fetch", [SETUP, "kafka", "--4.4"])]),
         stage("fetch-clients", "clients from their registries", [Job("fetch", ["tests/clients/install"])]),
         stage("fetch-schemas", "the Kubernetes API schemas", [Job("fetch", [*prepare, "schemas"], support)]),
         stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])], ALL_ONLY),
@@ -158,6 +161,8 @@ def end_to_end_stages(seed):
         # With --all, the peers stage runs this file.
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               modes=("default",), may_skip=False),
+        stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", ["test_restart"]), "fetch-kafka-4",
+              may_skip=False),
         stage("clients-debian", "consumer groups with Debian's clients", python("clients", ["test_debian"])),
         stage("docs", "the links and commands in the docs", python("docs")),
     ]
@@ -175,16 +180,21 @@ def long_stages():
     programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
     kube = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
     faults = ["tests/faults/run", "--build=build", "--schedules=100", "--jobs=4"]
+    kafka = python("kafka", without=["test_restart"])
+    for job in kafka:
+        job.timeout_s = 3600  # the 50 fault runs
     return [
         stage("cluster-tsan", "a cluster under TSan",
               python("cluster", ["test_drain", "test_securing"], directory="build-tsan", env=sanitized), "build-tsan"),
         stage("peers", "every test with Apache Kafka 3.9", python("peers", in_memory=False), "fetch-kafka"),
+        stage("kafka-all", "every other test of the sidecar beside Apache Kafka", kafka, "fetch-kafka", "fetch-kafka-4",
+              may_skip=False),
         stage("clients", "eight clients, Kafka's tools and the clients' own suites",
               python("clients", without=["test_debian"]), "fetch-clients", may_skip=False),
         # One test of the manifests needs kubectl.
         stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
               python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False),
-              "fetch-kubernetes", "fetch-schemas", may_skip=False),
+              "fetch-kubernetes", "fetch-schemas", "fetch-kafka-4", may_skip=False),
         stage("faults-long", "100 random fault schedules", [Job("run", faults, in_memory=True)]),
         stage("soak", "a ten-minute soak", soak("build", {})),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),

@@ -68,6 +68,20 @@ def why_not():
     return "needs root" if os.getuid() else ""
 
 
+class Pods:
+    """What Load and the tests ask of a cluster, for one whose brokers are pods."""
+
+    def __init__(self, plane, directory, hosts):
+        self.bootstrap = ",".join(f"{host}:9092" for host in hosts)
+        self.plane, self.dir = plane, directory
+        self.build = directory / "inside"
+        # The load generator has to run where the pods can be reached.
+        tool = self.build / "tests" / "support" / "loadgen"
+        tool.parent.mkdir(parents=True)
+        tool.write_text(f"#!/bin/sh\nexec nsenter -t {plane.inside} -m -n {plane.build.resolve()}/tests/support/loadgen \"$@\"\n")
+        tool.chmod(0o755)
+
+
 class ControlPlane:
     def __init__(self, directory, build):
         self.dir, self.build = Path(directory), Path(build)

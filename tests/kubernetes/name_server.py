@@ -25,12 +25,13 @@ def addresses(name, own, items):
     labels = name.lower().split(".")
     if labels[0] == "zookeeper":
         return [own]
-    if "stepdown-brokers" not in labels[:2]:
+    service = next((label for label in labels[:2] if label in ("stepdown-brokers", "kafka-brokers")), None)
+    if not service:
         return None
     return [
         p["status"]["podIP"]
         for p in items()
-        if p["status"].get("podIP") and p["spec"].get("subdomain") == "stepdown-brokers" and labels[0] in ("stepdown-brokers", p["metadata"]["name"])
+        if p["status"].get("podIP") and p["spec"].get("subdomain") == service and labels[0] in (service, p["metadata"]["name"])
     ]
 
 

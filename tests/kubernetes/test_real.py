@@ -11,27 +11,12 @@ import unittest
 from pathlib import Path
 
 import cluster as c
-from control_plane import NODE_ADDRESS, ControlPlane, why_not
+from control_plane import NODE_ADDRESS, ControlPlane, Pods, why_not
 from harness import Load
 from host_cluster import run
 
 MANIFESTS = c.ROOT / "manifests"
 LABELS = "app.kubernetes.io/component=broker"
-
-
-class Pods:
-    """What Load and the tests ask of a cluster, for one whose brokers are pods."""
-
-    def __init__(self, plane, directory):
-        self.plane, self.dir = plane, directory
-        self.build = directory / "inside"
-        # The load generator has to run where the pods can be reached.
-        tool = self.build / "tests" / "support" / "loadgen"
-        tool.parent.mkdir(parents=True)
-        tool.write_text(f"#!/bin/sh\nexec nsenter -t {plane.inside} -m -n {plane.build.resolve()}/tests/support/loadgen \"$@\"\n")
-        tool.chmod(0o755)
-
-    bootstrap = ",".join(f"stepdown-{i}.stepdown-brokers.default.svc.cluster.local:9092" for i in range(3))
 
 
 @unittest.skipIf(why_not(), why_not())
@@ -42,7 +27,7 @@ class Real(unittest.TestCase):
         cls.plane = ControlPlane(cls.dir / "k", c.find_build())
         try:
             cls.plane.up()
-            cls.pods = Pods(cls.plane, cls.dir)
+            cls.pods = Pods(cls.plane, cls.dir, [f"stepdown-{i}.stepdown-brokers.default.svc.cluster.local" for i in range(3)])
             cls.plane.run(c.SUPPORT / "zookeeper", "start", "--dir", cls.dir / "zk", "--host", NODE_ADDRESS, "--port", 2181, "--no-sync")
             cls.make_image()
             cls.apply()

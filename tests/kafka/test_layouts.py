@@ -1,0 +1,63 @@
+"""The other kinds of Kafka cluster: 3.9 with KRaft, 3.9 with ZooKeeper, and separate controllers."""
+
+import json
+
+import cluster as c
+from harness import Load
+from stock_kafka import IsrWatch, StockKafka, StockKafkaCase, in_parallel, result_of
+
+
+class Restarts:
+    def test_a_drain_and_its_undo(self):
+        node, orders = self.cluster[1], self.cluster.orders()
+        led = self.leaders(node)
+        record = json.loads(self.succeed(node.stepdown("drain", "--wait", "--json")))
+        self.assertEqual((record["verdict"], self.leaders(node)), ("drained", 0))
+        self.succeed(node.stepdown("drain", "--undo"))
+        c.wait_for("all is as before", lambda: self.cluster.orders() == orders and self.leaders(node) == led)
+
+    def test_all_nodes_restarted_at_once_stop_one_at_a_time(self):
+        nodes, orders = self.cluster.brokers, self.cluster.orders()
+        self.cluster.use_sidecars(lambda node: {"stop.mode": "drain"} if node.id == 2 else {})
+        with Load(self.cluster, "orders", rate=300) as load, IsrWatch([n for n in nodes if n.is_broker]) as watch:
+            records = in_parallel(lambda node: node.restart_unit(), nodes)
+            self.cluster.wait_idle()
+            totals = load.finish()
+        self.assertEqual([r["verdict"] for r in records], ["drained" if n.id == 2 else "cleared" for n in nodes])
+        self.assertEqual((totals["lost"], totals["failed"], watch.smallest), (0, 0, 2), totals)
+        self.assertEqual(self.cluster.orders(), orders)
+
+
+class Kraft39(Restarts, StockKafkaCase):
+    class cluster_class(StockKafka):
+        version = "3.9"
+
+
+class ZooKeeper39(Restarts, StockKafkaCase):
+    class cluster_class(StockKafka):
+        version = "3.9"
+        layout = dict.fromkeys((1, 2, 3))
+
+
+class SeparateControllers(Restarts, StockKafkaCase):
+    class cluster_class(StockKafka):
+        layout = dict.fromkeys((1, 2, 3), "broker") | dict.fromkeys((11, 12, 13), "controller")
+
+    def test_a_controller_waits_for_the_quorum_but_a_broker_does_not(self):
+        self.cluster[13].stop()
+        r = c.wait_for("the check fails", lambda: (r := self.cluster.ask("check", 11)).returncode == 80 and r)
+        self.assertIn("controller_quorum", r.stdout)
+        c.wait_for("a broker can stop", lambda: self.cluster.ask("check", 1).returncode == 0)
+        stop = self.cluster[11].begin_stop()
+        self.cluster[11].wait_state("waiting_for_in_sync")
+        self.cluster[13].start_unit()
+        self.assertEqual(result_of(stop)["verdict"], "cleared")
+
+    def test_a_controller_listener_is_named_as_the_wrong_address(self):
+        r = self.cluster.client("cluster", "--bootstrap-server", f"127.0.0.1:{self.cluster[11].settings['controller']}")
+        self.assertEqual(r.returncode, 69)
+        self.assertIn("not a controller listener", r.stderr)
+
+    def test_a_roll_plans_the_controllers_too(self):
+        plan = json.loads(self.cluster[1].stepdown("roll", "--dry-run", "--json", "--host-command", "true").stdout)
+        self.assertEqual((len(plan["brokers"]), plan["brokers"][-1]["broker"]), (6, self.cluster.controller().id))

@@ -1,0 +1,42 @@
+"""The sidecar beside three Apache Kafka 4.4 nodes, from the first query to a restart of all at once."""
+
+import json
+
+import cluster as c
+from harness import Load
+from stock_kafka import SLOT_TOPIC, IsrWatch, StockKafkaCase, in_parallel, metadata
+
+
+class Restart(StockKafkaCase):
+    def setUp(self):
+        """The first queries come before any sidecar has run."""
+
+    def first_queries(self):
+        overview = c.wait_for("three brokers", lambda: len((v := self.cluster.overview())["brokers"]) == 3 and v)
+        self.assertEqual((overview["partitions"], sum(b["leaders"] for b in overview["brokers"])), (12, 12))
+        self.assertIn("broker,controller", self.succeed(self.cluster.ask("cluster")))
+        c.wait_for("broker 2 can stop", lambda: "it can be stopped" in self.cluster.ask("check", 2).stdout)
+        self.assertNotIn((SLOT_TOPIC, 0), metadata(self.cluster[1]))
+
+        r = self.cluster.client("check", 2, "--endpoints", self.cluster[1].address)
+        self.assertEqual(r.returncode, 69)
+        self.assertIn("this is a Kafka listener", r.stderr)
+
+    def test_brokers_restarted_at_once_stop_one_at_a_time(self):
+        nodes = self.cluster.brokers
+        self.first_queries()
+        self.cluster.use_sidecars(lambda node: {"stop.mode": "drain"} if node.id == 2 else {})
+        orders = self.cluster.orders()
+        with Load(self.cluster, "orders", rate=300) as load, IsrWatch(nodes) as watch:
+            records = in_parallel(lambda node: node.restart_unit(), nodes)
+            self.cluster.wait_idle()
+            totals = load.finish()
+        self.assertEqual([r["verdict"] for r in records], ["cleared", "drained", "cleared"], records)
+        self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0), totals)
+        self.assertEqual(watch.smallest, 2)
+        self.assertEqual(self.cluster.orders(), orders)
+        history = json.loads(self.cluster.ask("drains", "--json").stdout)["drains"]
+        self.assertCountEqual([(d["broker"], d["verdict"]) for d in history],
+                              [(1, "cleared"), (2, "drained"), (3, "cleared")])
+        for later, earlier in zip(history, history[1:], strict=False):
+            self.assertGreaterEqual(later["started_ms"], earlier["ended_ms"])

@@ -1,0 +1,124 @@
+"""TLS, SASL and ACLs with Apache Kafka 4.4: each missing right is named, and the documented ones suffice."""
+
+import functools
+import json
+
+import cluster as c
+from certificates import Authority
+from secure_cluster import MECHANISMS, jaas, password, write_properties
+from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, result_of
+
+USERS = ("admin", "sidecar", "partial")
+
+
+class SecureKafka(StockKafka):
+    """The test itself uses the plaintext listener, as a super user."""
+
+    @functools.cached_property
+    def ca(self):
+        return Authority(self.dir)
+
+    def launch(self):
+        self.store = self.dir / "keystore.pem"
+        self.store.write_text("".join(path.read_text() for path in self.ca.issue("broker")))
+        super().launch()
+
+    def kafka_settings(self, node):
+        ports = node.settings
+        return {
+            "listeners": f"CLIENT://{node.address},CONTROLLER://127.0.0.1:{ports['controller']},"
+                         f"SECURE://127.0.0.1:{ports['other']},MUTUAL://127.0.0.1:{ports['gate']}",
+            "listener.security.protocol.map": "CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL,MUTUAL:SSL",
+            "listener.name.mutual.ssl.client.auth": "required", "sasl.enabled.mechanisms": ",".join(MECHANISMS),
+            "ssl.keystore.type": "PEM", "ssl.keystore.location": self.store,
+            "ssl.truststore.type": "PEM", "ssl.truststore.location": self.ca.cert,
+            "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users": "User:ANONYMOUS;User:admin;User:CN=admin",
+        } | {f"listener.name.secure.{m.lower()}.sasl.jaas.config": jaas("admin", m, USERS) for m in MECHANISMS}
+
+
+class Security(StockKafkaCase):
+    cluster_class = SecureKafka
+
+    def servers(self, listener="other"):
+        return ",".join(f"127.0.0.1:{node.settings[listener]}" for node in self.cluster.brokers)
+
+    def properties(self, name, **settings):
+        trust = {"ssl.truststore.type": "PEM", "ssl.truststore.location": self.cluster.ca.cert}
+        settings = {key.replace("_", "."): value for key, value in settings.items()}
+        return write_properties(self.cluster.dir / f"{name}.properties", trust | settings)
+
+    def login(self, user, mechanism="PLAIN"):
+        return self.properties(user, security_protocol="SASL_SSL", sasl_mechanism=mechanism,
+                               sasl_jaas_config=jaas(user, mechanism))
+
+    def query(self, config, *args, listener="other"):
+        return self.cluster.client(*args, "--bootstrap-server", self.servers(listener), "--command-config", config)
+
+    def allow(self, user, operations, *resource):
+        self.succeed(self.cluster.client("acls", "add", "--principal", f"User:{user}", "--operation", operations,
+                                         *resource, "--bootstrap", self.cluster.bootstrap))
+
+    def expect(self, command, status, words=""):
+        """Brokers apply a new ACL a moment after it is created."""
+        def holds():
+            self.last = command()
+            return self.last.returncode == status and words in self.last.stdout + self.last.stderr
+
+        try:
+            c.wait_for(f"status {status} with '{words}'", holds, 45, 0.2)
+        except c.ClusterError:
+            self.fail(self.last)
+
+    def test_every_login_works(self):
+        secret = self.cluster.dir / "password"
+        secret.write_text(password("admin"))
+        for mechanism in MECHANISMS[1:]:
+            self.succeed(self.cluster.client("users", "set", "admin", "--password-file", secret,
+                                             "--mechanism", mechanism, "--bootstrap", self.cluster.bootstrap))
+        for mechanism in MECHANISMS:
+            self.expect(lambda m=mechanism: self.query(self.login("admin", m), "check", 1), 0)
+        cert, key = self.cluster.ca.issue("admin")
+        store = self.cluster.dir / "admin-keystore.pem"
+        store.write_text(cert.read_text() + key.read_text())
+        mutual = self.properties("mutual", security_protocol="SSL", ssl_keystore_type="PEM",
+                                 ssl_keystore_location=store)
+        self.expect(lambda: self.query(mutual, "check", 1, listener="gate"), 0)
+        self.expect(lambda: self.query(self.login("stranger"), "cluster"), 69, "wrong user name or password")
+        self.expect(lambda: self.cluster.client("cluster", "--bootstrap-server", self.servers()), 69,
+                    "--command-config")
+
+    def test_each_missing_right_is_named(self):
+        node = self.cluster[1]
+        node.kill_sidecar()
+        node.configure_sidecar({"bootstrap.servers": self.servers(), "client.properties": str(self.login("sidecar")),
+                                "stop.mode": "drain"})
+        node.start_sidecar()
+        orders = self.cluster.orders()
+        for command, named, right in (
+            (["check", 1], "Describe on all topics", ("Describe", "--topic", "*")),
+            (["check", 1], f"Read on topic {SLOT_TOPIC}", ("Read", "--topic", SLOT_TOPIC)),
+            (["check", 1], "Describe on the cluster", ("Describe", "--cluster")),
+            (["check", 1], "DescribeConfigs on topic", ("DescribeConfigs", "--topic", "*")),
+            (["drain", "--wait", "--before-stop"], f"Write on topic {SLOT_TOPIC}", ("Write", "--topic", SLOT_TOPIC)),
+        ):
+            self.expect(lambda command=command: node.stepdown(*command), 1, f"the ACL {named}")
+            self.allow("sidecar", *right)
+        self.expect(lambda: node.stepdown("drain", "--wait"), 1, "the ACL Alter on the cluster")
+        self.assertEqual(self.cluster.overview()["slot_holders"], [])
+
+        self.expect(lambda: node.stepdown("drain", "--wait", "--before-stop"), 0, "Cleared")  # stop.mode falls back
+        self.assertEqual(result_of(node.begin_stop())["verdict"], "cleared")
+        self.allow("sidecar", "Alter", "--cluster")
+        self.expect(lambda: node.stepdown("drain", "--wait"), 0, "Drained")
+        self.assertEqual(self.leaders(node), 0)
+        self.succeed(node.stepdown("drain", "--undo"))
+        c.wait_for("the orders are restored", lambda: self.cluster.orders() == orders)
+
+    def test_a_hidden_topic_never_counts_as_zero_leaders(self):
+        self.allow("partial", "All", "--topic", SLOT_TOPIC)
+        self.allow("partial", "All", "--cluster")
+        config = self.login("partial")
+        for command in (["check", 2], ["cluster"], ["broker", 2], ["drain", "--wait", "--broker", 2, "--socket", ""]):
+            self.expect(lambda command=command: self.query(config, *command), 1, "ACLs hide topic orders")
+        self.assertEqual(json.loads(self.cluster.ask("cluster", "--json").stdout)["slot_holders"], [])

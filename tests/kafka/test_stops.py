@@ -1,0 +1,181 @@
+"""Stops and drains of Apache Kafka 4.4 in awkward orders of events."""
+
+import json
+import signal
+import subprocess
+
+import cluster as c
+import kafka_wire
+from kafka_link import Link
+from stock_kafka import SLOT_TOPIC, StockKafkaCase, metadata, result_of
+
+
+class Stops(StockKafkaCase):
+    def drain(self, node, *args):
+        return json.loads(self.succeed(node.stepdown("drain", "--wait", "--json", *args)))
+
+    def test_a_stop_waits_for_a_broker_that_is_down(self):
+        first, _, down = self.cluster.brokers
+        down.stop()
+        r = c.wait_for("the check fails", lambda: (r := self.cluster.ask("check", 1)).returncode == 80 and r)
+        self.assertIn(f"below_min_isr: {len(metadata(first))} partitions", r.stdout)
+        self.assertRegex(r.stdout, r"\[(orders|later),0\] leader")
+        self.assertIn("the controller quorum needs 2 of its 3 voters, and 1 would remain", r.stdout)
+        stop = first.begin_stop()
+        c.wait_for("the quorum is named", lambda: "quorum" in first.wait_state("waiting_for_in_sync")["message"])
+        down.start_unit()
+        self.assertEqual(result_of(stop)["verdict"], "cleared")
+        self.assertTrue(all(len(p["isr"]) == 3 for p in metadata(first).values()))
+
+    def test_a_frozen_broker_in_the_isr_does_not_count(self):
+        first, *others = sorted(self.cluster.brokers, key=lambda n: n is not self.cluster.controller())
+        others[0].freeze()
+        record = result_of(first.begin_stop("--deadline", "20s"))
+        self.assertEqual((record["verdict"], record["why"]), ("incomplete", "unsafe"), record)
+
+    def test_without_a_quorum_only_force_ends_the_wait(self):
+        first, *others = self.cluster.brokers
+        for node in others:
+            node.kill()
+        stop = first.begin_stop()
+        first.wait_state("waiting_for_in_sync")
+        self.assertNotEqual(self.cluster.ask("check", 1).returncode, 0)
+        first.stepdown("drain", "--force", "--reason", "the quorum is lost")
+        self.assertEqual(result_of(stop)["verdict"], "cleared")
+
+    def test_being_in_sync_does_not_release_the_slot_before_the_restart(self):
+        first, second, _ = self.cluster.brokers
+        self.assertEqual(result_of(first.begin_stop())["verdict"], "cleared")
+        record = result_of(second.begin_stop("--deadline", "10s"))
+        self.assertEqual((record["verdict"], record["why"]), ("incomplete", "slot_held"), record)
+
+    def test_an_undo_restores_the_orders_and_the_leaders(self):
+        node, orders = self.cluster[2], self.cluster.orders()
+        led = self.leaders(node)
+        record = self.drain(node)
+        self.assertEqual((record["verdict"], record["moved"], self.leaders(node)), ("drained", led, 0))
+        self.assertNotIn(2, [order[0] for order in self.cluster.orders().values()])
+        self.assertEqual(result_of(node.begin_stop())["verdict"], "drained")
+        node.kill_sidecar()
+        self.succeed(self.cluster.client("drain", "--undo", "--broker", 2, "--bootstrap-server", node.address))
+        c.wait_for("all is as before", lambda: self.cluster.orders() == orders and self.leaders(node) == led)
+
+    def test_another_sidecar_restores_the_orders_after_an_unobserved_restart(self):
+        node, orders = self.cluster[1], self.cluster.orders()
+        led = self.leaders(node)
+        self.drain(node)
+        for each in self.cluster.brokers:
+            each.kill_sidecar()
+        node.stop()
+        node.start_unit()
+        node.wait_running()
+        self.assertNotEqual(self.cluster.orders(), orders)
+        self.cluster[3].start_sidecar()
+        c.wait_for("all is as before", lambda: self.cluster.orders() == orders and self.leaders(node) == led, 180, 0.2)
+
+    def test_an_order_that_another_client_changed_is_kept(self):
+        node, orders = self.cluster[3], self.cluster.orders()
+        key = next(key for key, order in orders.items() if order[0] == 3 and key[0] == "orders")
+        self.drain(node)
+        a, b, _ = self.cluster.orders()[key]
+        plan = self.cluster.dir / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": key[0], "partition": key[1], "replicas": [b, a, 3]}]}))
+        self.succeed(self.cluster.client("reassign", "--execute", "--manual-assignment-json-file", plan,
+                                         "--bootstrap", self.cluster.bootstrap))
+        for each in self.cluster.brokers:
+            c.wait_for("the new order is known", lambda n=each: metadata(n)[key]["replicas"] == [b, a, 3])
+        self.succeed(node.stepdown("drain", "--undo"))
+        c.wait_for("the others are restored", lambda: self.cluster.orders() == orders | {key: [b, a, 3]})
+        self.assertIn("replica-order-kept", "".join(n.sidecar_log for n in self.cluster.brokers))
+
+    def test_a_cordoned_directory_fails_a_drain_and_clears_a_stop(self):
+        node, orders = self.cluster[2], self.cluster.orders()
+
+        def configure(*change):
+            subprocess.run(node.java("kafka.admin.ConfigCommand", "--bootstrap-server", node.address, "--alter",
+                                     "--broker", 2, *change), check=True, capture_output=True)
+
+        def rejected():
+            r = node.stepdown("drain", "--wait")
+            if r.returncode == 0:  # the controller learns of the cordon with the next heartbeat
+                self.succeed(node.stepdown("drain", "--undo"))
+            return r.returncode != 0 and r
+
+        self.addCleanup(configure, "--delete-config", "cordoned.log.dirs")
+        configure("--add-config", "cordoned.log.dirs=*")
+        r = c.wait_for("the drain fails", rejected)
+        self.assertEqual((r.returncode, "uncordon" in r.stdout), (1, True), r)
+        self.cluster.wait_idle()
+        self.assertEqual(self.cluster.orders(), orders)
+        self.cluster.use_sidecars({"stop.mode": "drain"})
+        self.assertEqual(result_of(node.begin_stop())["verdict"], "cleared")
+
+    def test_a_held_drain_also_takes_the_leaders_of_a_new_topic(self):
+        self.cluster.use_sidecars({"endpoints.refresh": "1s"})
+        node = self.cluster[1]
+        self.drain(node)
+        self.cluster.add_topic("later", 6)
+        c.wait_for("it leads nothing again", lambda: self.leaders(node) == 0)
+        self.succeed(node.stepdown("drain", "--undo"))
+        c.wait_for("it leads its share", lambda: sum(
+            p["leader"] == 1 for key, p in metadata(node).items() if key[0] == "later") == 2)
+
+    def test_an_abandoned_drain_expires_and_is_restored(self):
+        self.cluster.use_sidecars({"drain.slot.lease": "15s", "endpoints.refresh": "1s"})
+        first, second, _ = self.cluster.brokers
+        orders = self.cluster.orders()
+        self.drain(first)
+        first.kill_sidecar()
+        self.assertEqual(result_of(second.begin_stop())["verdict"], "cleared")
+        self.assertEqual(json.loads(self.cluster.ask("drains", "--json").stdout)["drains"][1]["verdict"], "expired")
+        c.wait_for("the orders are restored", lambda: self.cluster.orders() == orders)
+
+    def test_foreign_and_void_records_do_not_change_the_slot(self):
+        first = self.cluster[1]
+        self.assertEqual(result_of(first.begin_stop())["verdict"], "cleared")
+        late = json.dumps({"version": 1, "at": 0, "not_before": 0, "state": {}}).encode()
+        with Link(self.cluster[metadata(first)[SLOT_TOPIC, 0]["leader"]]) as link:
+            for value in [b"hello", late] * 20:
+                self.assertEqual(link.produce(SLOT_TOPIC, kafka_wire.batch([value]))["error"], 0)
+        self.assertEqual([h["broker"] for h in self.cluster.overview()["slot_holders"]], [1])
+
+    def test_a_configuration_from_another_host_is_rejected(self):
+        node = self.cluster[1]
+        node.kill_sidecar()
+        node.configure_sidecar({"broker.id": 2})
+        self.assertEqual(result_of(node.begin_stop())["why"], "wrong_host")
+        self.assertEqual(self.cluster.overview()["slot_holders"], [])
+
+    def test_the_local_broker_is_found_under_another_name(self):
+        node = self.cluster[3]
+        node.kill_sidecar()
+        node.configure_sidecar({"broker.id": -1, "bootstrap.servers": node.address.replace("127.0.0.1", "localhost")})
+        record = result_of(node.begin_stop())
+        self.assertEqual((record["verdict"], record["broker"]), ("cleared", 3), record)
+
+    def test_the_static_hook_outlasts_a_crash_of_the_sidecar(self):
+        first, second, _ = self.cluster.brokers
+        self.drain(first)
+        env = {"STEPDOWN_SIDECAR_CONTROL_SOCKET": str(second.dir / "sidecar.sock")}
+        with subprocess.Popen([self.cluster.build / "sidecar/stepdown-hook", "prestop"], env=env, text=True,
+                              stdout=subprocess.PIPE) as hook:
+            self.addCleanup(hook.send_signal, signal.SIGKILL)
+            second.wait_state("waiting_for_slot")
+            second.kill_sidecar()
+            second.start_sidecar()
+            self.succeed(first.stepdown("drain", "--undo"))
+            self.assertEqual((hook.communicate(timeout=120)[0], hook.returncode), ("stepdown-hook: cleared\n", 0))
+
+    def test_a_roll_needs_no_sidecar(self):
+        for node in self.cluster.brokers:
+            node.kill_sidecar()
+        node, orders = self.cluster[2], self.cluster.orders()
+        node.configure_sidecar({"stop.mode": "drain"})
+        command = node.cli("roll", "--brokers", 2, "--state", self.cluster.dir / "roll.json", "--host-command", "sh -c",
+                           "--restart", f"kill {node.pid()}", "--verdict", "")
+        with subprocess.Popen(command) as roll:
+            self.addCleanup(roll.kill)
+            c.wait_for("the roll stops the broker", lambda: not node.running())
+            node.start(wait=False)
+            self.assertEqual(roll.wait(300), 0)
+        c.wait_for("the orders are restored", lambda: self.cluster.orders() == orders)

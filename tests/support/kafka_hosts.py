@@ -1,0 +1,88 @@
+"""Three Apache Kafka 4.4 nodes (KRaft, combined roles), each under an ordinary kafka.service on a test host."""
+
+import json
+import os
+import shutil
+
+import cluster as c
+from existing_unit import commands
+from host_cluster import HostsCluster, run
+from secure_cluster import write_properties
+from stock_kafka import CLUSTER_ID, JVM, SETTINGS, in_parallel, jars
+
+JAVA = ("/usr/bin/java", *JVM, "-cp", "/opt/kafka/*")
+UNIT = f"""[Unit]
+Description=Apache Kafka
+[Service]
+User=kafka
+ExecStart={" ".join(JAVA)} kafka.Kafka /etc/kafka/server.properties
+SuccessExitStatus=143
+StateDirectory=kafka
+"""
+
+
+class Host:
+    def __init__(self, number, address):
+        self.id, self.address = number, f"{address}:9092"
+
+
+class KafkaHosts(HostsCluster):
+    def __init__(self, directory, build):
+        super().__init__(directory, build, 3)
+        self.nodes = [Host(i, self.address(i)) for i in self.ids]
+
+    def up(self):
+        image = self.dir / "image"
+        run("meson", "install", "-C", self.build, "--no-rebuild", "--quiet", env={**os.environ, "DESTDIR": str(image)})
+        shutil.copytree(jars("4.4"), image / "opt/kafka")
+        self.hosts("up", "--count", len(self.ids), "--layer", image)
+        self._enter_switch()
+        in_parallel(self.install_kafka, self.ids)
+        self.wait_in_sync()
+
+    def install_kafka(self, i):
+        root, own = self.root(i), self.address(i)
+        (root / "etc/kafka").mkdir()
+        write_properties(root / "etc/kafka/server.properties", SETTINGS | {
+            "node.id": i, "process.roles": "broker,controller", "log.dirs": "/var/lib/kafka/data",
+            "listeners": f"PLAINTEXT://:9092,CONTROLLER://{own}:9093", "advertised.listeners": f"PLAINTEXT://{own}:9092",
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.voters": ",".join(f"{n}@{self.address(n)}:9093" for n in self.ids)})
+        (root / "etc/systemd/system/kafka.service").write_text(UNIT)
+        self.exec(i, "sh", "-ec", "id kafka || useradd --system kafka; install -d -o kafka /var/lib/kafka")
+        self.exec(i, "setpriv", "--reuid=kafka", "--regid=kafka", "--clear-groups", *JAVA, "kafka.tools.StorageTool",
+                  "format", "-t", CLUSTER_ID, "-c", "/etc/kafka/server.properties")
+        self.exec(i, "sh", "-ec", "systemctl daemon-reload; systemctl start kafka")
+
+    def add_sidecar(self, i):
+        """The steps of the manual."""
+        etc = self.root(i) / "etc/stepdown"
+        etc.mkdir(exist_ok=True)
+        (etc / "sidecar.yaml").write_text(
+            f"broker.kind: kafka\nbroker.unit: kafka.service\nbootstrap.servers: localhost:9092,{self.bootstrap}\n")
+        for block in commands("An existing broker unit"):
+            self.exec(i, "sh", "-ec", block)
+
+    def stepdown(self, *args, check=True):
+        return run(self.build / "broker/cli/stepdown", *args, check=check)
+
+    def query(self, verb):
+        return json.loads(self.stepdown(verb, "--json", "--bootstrap-server", self.bootstrap, check=False).stdout)
+
+    def create_topic(self, name, partitions):
+        self.stepdown("topics", "create", name, "--partitions", partitions, "--replication-factor", 3,
+                      "--bootstrap", self.bootstrap)
+
+    def wait_in_sync(self):
+        def settled():
+            v = self.query("cluster")
+            return (len(v.get("brokers", ())) == len(self.ids) and all("broker" in b["roles"] for b in v["brokers"])
+                    and not v["under_replicated"] and not v["offline"] and not v["slot_holders"])
+
+        c.wait_for("all brokers are in sync", settled, 300, 0.5)
+
+    def restart(self, i):
+        self.exec(i, "systemctl", "restart", "kafka")
+
+    def down(self):
+        self.hosts("down", check=False)
