@@ -1,3 +1,7 @@
+# Keep comments out of the body: kustomize garbles them when it patches JSON or flow-style YAML.
+# - A drain deadline of 0 is the whole grace period except drain.reserve. Change the grace period in both places.
+# - runAsUser is Kafka's user, because the control socket accepts only root and the sidecar's own.
+# - The ConfigMap holds sidecar.yaml; the Secret holds client.properties and its certificates.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -31,15 +35,15 @@ spec:
                   fieldPath: metadata.name
             - name: STEPDOWN_SIDECAR_HTTP_LISTENER
               value: ":9645"
-            - name: STEPDOWN_SIDECAR_DRAIN_DEADLINE  # all of the grace period except drain.reserve
+            - name: STEPDOWN_SIDECAR_DRAIN_DEADLINE
               value: "0"
-            - name: TERMINATION_GRACE_PERIOD_SECONDS  # the same as above
+            - name: TERMINATION_GRACE_PERIOD_SECONDS
               value: "960"
           ports:
             - name: stepdown
               containerPort: 9645
           securityContext:
-            runAsUser: 1000  # Kafka's user: the socket accepts only root and the sidecar's own
+            runAsUser: 1000
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
@@ -74,9 +78,9 @@ spec:
         - name: stepdown-config
           projected:
             sources:
-              - configMap:  # sidecar.yaml
+              - configMap:
                   name: stepdown-kafka
-              - secret:  # client.properties and its certificates
+              - secret:
                   name: stepdown-kafka
                   optional: true
         - name: stepdown-control
