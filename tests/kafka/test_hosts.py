@@ -58,6 +58,7 @@ class Hosts(unittest.TestCase):
             r = subprocess.run([*roll, "--resume"], capture_output=True, text=True, timeout=600, check=False)
             print(r.stdout)
             self.assertEqual(r.returncode, 0, r.stderr)
+            self.assertNotRegex(r.stdout, "drained|leaderships moved")
             totals = load.finish()
         self.assertEqual((totals["lost"], totals["failed"], watch.smallest), (0, 0, 2), totals)
         self.assertFalse(set(before.values()) & set(self.invocations().values()))

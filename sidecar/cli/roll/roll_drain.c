@@ -106,7 +106,7 @@ static int on_over(struct loop *l, void *userdata)
                 describe(st, text, sizeof(text));
         if (w->job == ROLL_JOB_DRAIN && result == ROLL_OK) {
                 note->moved = st->moved;
-                note->drain_ms = st->elapsed_ms;
+                note->drain_ms = st->state == DRAIN_CLEARED ? ROLL_UNKNOWN : st->elapsed_ms;
                 if (drain_status_affects_topics(st)) {
                         report_topics(w, "with unavailable partitions", st->affected.unavailable);
                         report_topics(w, "that reject acks=all", st->affected.unwritable);

@@ -127,6 +127,12 @@ static const char *phase_text(const struct run *run, const struct roll_broker *b
                 [ROLL_STARTING] = "starts",
                 [ROLL_RETURNING] = "started; catching up",
         };
+        /* Kafka still leads its partitions when its stop is cleared. */
+        static const char *const undrained[N_ROLL_PHASES] = {
+                [ROLL_DRAINING] = "requesting the drain slot",
+                [ROLL_RESTARTING] = "safe to stop; restarting",
+                [ROLL_STOPPING] = "safe to stop; stopping",
+        };
 
         if (b->phase == ROLL_WAITING && from == ROLL_DRAINING)
                 return b->now.registered ? "continues to serve" : "went offline unexpectedly";
@@ -134,6 +140,8 @@ static const char *phase_text(const struct run *run, const struct roll_broker *b
                 return "is back in service";
         if (b->phase == ROLL_DRAINING && run->record->roll.state == ROLL_ENDING)
                 return "was not stopped; returning it to service";
+        if (run->setup->config->broker_kind == BROKER_KAFKA && undrained[b->phase])
+                return undrained[b->phase];
         return texts[b->phase];
 }
 
