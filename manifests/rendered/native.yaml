@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: 1e0e148af07cf873
+# sources: 529bcdaa32b0ffe2
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -92,7 +92,8 @@ class Stops(StockKafkaCase):
         node, orders = self.cluster[2], self.cluster.orders()
 
         def configure(*change):
-            subprocess.run(node.java("org.apache.kafka.tools.ConfigCommand", "--bootstrap-server", node.address, "--alter",
+            subprocess.run(node.java("org.apache.kafka.tools.ConfigCommand", "--alter",
+                                     "--bootstrap-server", node.address,
                                      "--broker", 2, *change), check=True, capture_output=True)
 
         def rejected():
