@@ -10,6 +10,7 @@
 #include "base/signals.h"
 #include "base/slog.h"
 #include "config/config.h"
+#include "config/kafka_keys.h"
 #include "server/server.h"
 
 #define MAX_OVERRIDES     64
@@ -19,10 +20,11 @@ static const char usage[] =
         "Usage: stepdown-broker [--config FILE] [--set KEY=VALUE]...\n\n"
         "A replicated, Kafka-compatible message broker. SIGTERM starts a controlled shutdown: the broker\n"
         "transfers leadership to in-sync replicas, then exits. A second SIGTERM stops it immediately.\n\n"
-        "  --config FILE      configuration in YAML; keys also come from the environment as STEPDOWN_KEY\n"
+        "  --config FILE      YAML or Kafka's server.properties; the environment sets keys as STEPDOWN_KEY\n"
         "  --set KEY=VALUE    override one key; may be repeated\n"
         "  --check-config     validate the configuration and exit\n"
         "  --help-config      list every key with its default\n"
+        "  --help-kafka-keys  list the Kafka keys that are ignored or rejected\n"
         "  --help             print this help\n"
         "  --version          print the version\n\n"
         "Exit status: 0 stopped on request, 1 failed, 64 invalid command line or configuration, 75 the\n"
@@ -35,13 +37,14 @@ struct arguments {
         bool check;
 };
 
-enum { OPT_CONFIG = 1, OPT_SET, OPT_CHECK, OPT_HELP_CONFIG, OPT_HELP, OPT_VERSION };
+enum { OPT_CONFIG = 1, OPT_SET, OPT_CHECK, OPT_HELP_CONFIG, OPT_HELP_KAFKA, OPT_HELP, OPT_VERSION };
 
 static const struct option options[] = {
         {"config", required_argument, NULL, OPT_CONFIG},
         {"set", required_argument, NULL, OPT_SET},
         {"check-config", no_argument, NULL, OPT_CHECK},
         {"help-config", no_argument, NULL, OPT_HELP_CONFIG},
+        {"help-kafka-keys", no_argument, NULL, OPT_HELP_KAFKA},
         {"help", no_argument, NULL, OPT_HELP},
         {"version", no_argument, NULL, OPT_VERSION},
         {NULL, 0, NULL, 0},
@@ -68,6 +71,9 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
                         break;
                 case OPT_HELP_CONFIG:
                         broker_config_print_help();
+                        return 0;
+                case OPT_HELP_KAFKA:
+                        kafka_keys_print();
                         return 0;
                 case OPT_HELP:
                         fputs(usage, stdout);
@@ -144,16 +150,14 @@ static int run(const struct broker_config *c)
         return r < 0 ? 1 : 0;
 }
 
-static int check_files(const struct broker_config *c)
+/* Files are checked even if @error lists problems, provided that the listeners are known. */
+static int check(const struct broker_config *c, bool loaded, char **error)
 {
-        cleanup_with(freep) char *error = NULL;
+        cleanup_with(freep) char *files_error = NULL;
 
-        if (server_check_files(c, &error) < 0) {
-                fprintf(stderr, "stepdown-broker: %s\n", error ? error : "out of memory");
-                return 64;
-        }
-        puts("configuration is valid");
-        return 0;
+        if (c->listeners_valid && server_check_files(c, &files_error) < 0)
+                return config_problem(error, "%s", files_error ? files_error : "out of memory");
+        return loaded ? 0 : -EINVAL;
 }
 
 int main(int argc, char **argv)
@@ -167,14 +171,15 @@ int main(int argc, char **argv)
         if (r >= 0)
                 return r;
         slog_init("stepdown-broker");
-        if (broker_config_load(a.config, a.overrides, &c, &error) < 0) {
-                fprintf(stderr, "stepdown-broker: %s\n",
-                        error ? error : "the configuration could not be read");
-                broker_config_done(&c);
-                return 64;
-        }
         raise_file_limit();
-        r = a.check ? check_files(&c) : run(&c);
+        r = broker_config_load(a.config, a.overrides, &c, &error);
+        if (a.check)
+                r = check(&c, r == 0, &error);
+        if (r < 0)
+                config_print_problems("stepdown-broker", error);
+        else if (a.check)
+                puts("configuration is valid");
+        r = r < 0 ? 64 : a.check ? 0 : run(&c);
         broker_config_done(&c);
         return r;
 }

@@ -2,6 +2,8 @@
 broker_lib = static_library('broker', files(
         'config/broker_configs.c',
         'config/config.c',
+        'config/config_resolve.c',
+        'config/kafka_keys.c',
         'config/listeners.c',
         'config/settings.c',
         'config/topic_configs.c',
@@ -10,6 +12,7 @@ broker_lib = static_library('broker', files(
         'server/config_describe.c',
         'server/controller_link.c',
         'server/dir_report.c',
+        'server/dynamic_config.c',
         'server/group_lag.c',
         'server/handover_record.c',
         'server/listening.c',

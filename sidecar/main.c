@@ -17,6 +17,7 @@
 struct options {
         const char *config;
         bool config_given, check, help, version;
+        bool help_config;
         const char *overrides[OVERRIDES_MAX + 1];
         size_t n_overrides;
 };
@@ -55,6 +56,13 @@ static int set_help(struct options *o, const char *value)
         return 0;
 }
 
+static int set_help_config(struct options *o, const char *value)
+{
+        (void)value;
+        o->help_config = true;
+        return 0;
+}
+
 static int set_version(struct options *o, const char *value)
 {
         (void)value;
@@ -67,6 +75,7 @@ static const struct option_row option_rows[] = {
         {"--set", "KEY=VALUE", "override one key; may be repeated", set_override},
         {"--check-config", NULL, "check the configuration and exit", set_check},
         {"--help", NULL, "print this help and every configuration key", set_help},
+        {"--help-config", NULL, "list every key with its default", set_help_config},
         {"--version", NULL, "print the version", set_version},
 };
 
@@ -141,9 +150,11 @@ int main(int argc, char **argv)
         for (int i = 1; i < argc; i++)
                 if (parse_option(&o, argc, argv, &i) < 0)
                         return 64;
-        if (o.help || o.version) {
+        if (o.help || o.help_config || o.version) {
                 if (o.help)
                         print_help();
+                else if (o.help_config)
+                        config_print_help(sidecar_config_rows, sidecar_config_n_rows);
                 else
                         printf("stepdown-sidecar " STEPDOWN_VERSION "\n");
                 return 0;
@@ -155,7 +166,7 @@ int main(int argc, char **argv)
         if (sidecar_config_load(o.config, o.overrides, &config, &error) < 0 ||
             sidecar_config_log_in(&config, &error) < 0 || probes_check(&config, &error) < 0 ||
             gate_check(&config, &error) < 0 || platform_check(&config, &error) < 0) {
-                (void)fprintf(stderr, "stepdown-sidecar: %s\n", error ? error : "out of memory");
+                config_print_problems("stepdown-sidecar", error);
                 return 78; /* EX_CONFIG */
         }
         if (o.check) {

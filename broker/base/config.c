@@ -13,38 +13,59 @@
 #include <yaml.h>
 
 #include "base/buf.h"
+#include "base/config_loader.h"
 #include "base/fs.h"
 #include "base/parse.h"
+#include "base/properties.h"
 #include "base/slog.h"
 
 #define LINE_FORM      "write lines of the form 'key: value', with a space after the colon"
 #define FILE_MAX_BYTES ((size_t)1024 * 1024) /* a thousand times what there is to say */
+#define MAX_PROBLEMS   100
 
-struct setting {
-        char *text;   /* NULL: not given */
-        char *origin; /* "/etc/x.yaml:12", "environment variable X", "--set" */
-        size_t line;  /* in the file, 0 elsewhere */
-};
+static void add_problem(char **error, const char *fmt, va_list ap) printf_like(2, 0);
 
-struct loader {
-        const struct config_row *rows;
-        size_t n_rows;
-        const char *path, *env_prefix;
-        struct setting *settings; /* one a row */
-        char *error;
-        void *target;
-};
+static void add_problem(char **error, const char *fmt, va_list ap)
+{
+        char *line, *all;
 
-static int fail(struct loader *l, const char *fmt, ...) printf_like(2, 3);
+        if (!error || vasprintf(&line, fmt, ap) < 0)
+                return;
+        if (asprintf(&all, "%s%s%s", *error ? *error : "", *error ? "\n" : "", line) >= 0) {
+                free(*error);
+                *error = all;
+        }
+        free(line);
+}
 
-static int fail(struct loader *l, const char *fmt, ...)
+int config_problem(char **error, const char *fmt, ...)
 {
         va_list ap;
 
         va_start(ap, fmt);
-        if (!l->error && vasprintf(&l->error, fmt, ap) < 0)
-                l->error = NULL;
+        add_problem(error, fmt, ap);
         va_end(ap);
+        return -EINVAL;
+}
+
+void config_print_problems(const char *program, const char *error)
+{
+        for (const char *at = error ? error : "out of memory"; *at; at += *at == '\n') {
+                int n = (int)strcspn(at, "\n");
+
+                (void)fprintf(stderr, "%s: %.*s\n", program, n, at);
+                at += n;
+        }
+}
+
+int loader_fail(struct loader *l, const char *fmt, ...)
+{
+        va_list ap;
+
+        va_start(ap, fmt);
+        add_problem(&l->error, fmt, ap);
+        va_end(ap);
+        l->n_problems++;
         return -EINVAL;
 }
 
@@ -60,19 +81,36 @@ static const char *nearest_key(const struct loader *l, const char *key)
         return found;
 }
 
-static int find_row(struct loader *l, const char *origin, const char *key, size_t *ret)
+static void say_ignored(const char *origin, const char *key, const char *why)
 {
-        const char *near;
+        slog_notice("config-key-ignored", "this setting has no effect", SL_STR("key", key),
+                    SL_STR("origin", origin), SL_STR("why", why));
+}
 
-        for (size_t i = 0; i < l->n_rows; i++)
-                if (fnmatch(l->rows[i].key, key, 0) == 0) {
-                        *ret = i;
-                        return 0;
-                }
-        near = nearest_key(l, key);
+/* Whether the dialect has dealt with the key. */
+static bool take_foreign(struct loader *l, const char *origin, const char *key, const char *text)
+{
+        const char *why = "";
+        enum config_key_class kind = l->dialect ? l->dialect->classify(key, text, &why) : CONFIG_KEY_UNKNOWN;
+
+        if (kind == CONFIG_KEY_IGNORED)
+                say_ignored(origin, key, why);
+        if (kind == CONFIG_KEY_REJECTED)
+                (void)loader_fail(l, "%s: '%s' is not supported: %s", origin, key, why);
+        return kind != CONFIG_KEY_UNKNOWN;
+}
+
+/* Kafka passes unknown keys of its file to plugins, so only a probable misspelling is an error there. */
+static void take_unknown(struct loader *l, const char *origin, const char *key, bool in_properties)
+{
+        const char *near = nearest_key(l, key);
+
         if (near)
-                return fail(l, "%s: unknown key '%s'; did you mean '%s'?", origin, key, near);
-        return fail(l, "%s: unknown key '%s'; the man page lists the valid keys", origin, key);
+                (void)loader_fail(l, "%s: unknown key '%s'; did you mean '%s'?", origin, key, near);
+        else if (in_properties)
+                say_ignored(origin, key, "Kafka does not know it either; it may belong to a plugin");
+        else
+                (void)loader_fail(l, "%s: unknown key '%s'; the man page lists the valid keys", origin, key);
 }
 
 static int set_text(struct loader *l, size_t row, const char *origin, const char *text)
@@ -92,6 +130,31 @@ static int add_prefixed(struct loader *l, size_t row, const char *key, const cha
 {
         return buf_printf((struct buf *)((char *)l->target + l->rows[row].offset), "%s%c%s%c", key, '\0',
                           text, '\0');
+}
+
+int loader_take(struct loader *l, const char *origin, size_t line, const char *key, const char *text)
+{
+        size_t row = 0;
+
+        if (l->n_problems >= MAX_PROBLEMS)
+                return loader_fail(l, "%s: too many problems; the rest was not read", origin);
+        while (row < l->n_rows && fnmatch(l->rows[row].key, key, 0) != 0)
+                row++;
+        if ((row == l->n_rows || l->rows[row].type == CONFIG_PREFIXED) && take_foreign(l, origin, key, text))
+                return 0;
+        if (row == l->n_rows) {
+                take_unknown(l, origin, key, l->properties && line > 0);
+                return 0;
+        }
+        if (l->rows[row].type == CONFIG_PREFIXED)
+                return add_prefixed(l, row, key, text);
+        if (line > 0 && l->settings[row].text && !l->properties) {
+                (void)loader_fail(l, "%s: '%s' is already set in line %zu; remove one of them", origin, key,
+                                  l->settings[row].line);
+                return 0;
+        }
+        l->settings[row].line = line;
+        return set_text(l, row, origin, text);
 }
 
 /* --- the file --- */
@@ -133,11 +196,12 @@ static int fail_yaml(struct loader *l, const struct yaml_reader *y)
         const char *problem = p->problem ? p->problem : "unreadable";
 
         if (p->error == YAML_READER_ERROR)
-                return fail(l, "%s:%zu: not valid UTF-8: %s", l->path, problem_line(y), problem);
+                return loader_fail(l, "%s:%zu: not valid UTF-8: %s", l->path, problem_line(y), problem);
         if (!p->context)
-                return fail(l, "%s:%zu: not valid YAML: %s; " LINE_FORM, l->path, problem_line(y), problem);
-        return fail(l, "%s:%zu: not valid YAML: %s %s that began in line %zu; " LINE_FORM, l->path,
-                    problem_line(y), problem, p->context, p->context_mark.line + 1);
+                return loader_fail(l, "%s:%zu: not valid YAML: %s; " LINE_FORM, l->path, problem_line(y),
+                                   problem);
+        return loader_fail(l, "%s:%zu: not valid YAML: %s %s that began in line %zu; " LINE_FORM, l->path,
+                           problem_line(y), problem, p->context, p->context_mark.line + 1);
 }
 
 static int next_event(struct loader *l, struct yaml_reader *y)
@@ -173,7 +237,8 @@ static int read_list(struct loader *l, struct yaml_reader *y, const char *key, s
                 if (y->event.type == YAML_SEQUENCE_END_EVENT)
                         return 0;
                 if (y->event.type != YAML_SCALAR_EVENT)
-                        return fail(l, "%s: the list of '%s' may hold plain values only", y->origin, key);
+                        return loader_fail(l, "%s: the list of '%s' may hold plain values only", y->origin,
+                                           key);
                 r = out->len > 0 ? buf_append(out, ",", 1) : 0;
                 if (r == 0)
                         r = buf_append_str(out, scalar_text(y));
@@ -195,51 +260,29 @@ static int read_value(struct loader *l, struct yaml_reader *y, const char *key, 
         case YAML_SEQUENCE_START_EVENT:
                 return read_list(l, y, key, out);
         case YAML_MAPPING_START_EVENT:
-                return fail(l, "%s: '%s' holds a nested mapping; write flat keys such as '%s.name: value'",
-                            y->origin, key, key);
+                return loader_fail(
+                        l, "%s: '%s' holds a nested mapping; write flat keys such as '%s.name: value'",
+                        y->origin, key, key);
         default:
-                return fail(l, "%s: '%s' needs a plain value or a list of them", y->origin, key);
+                return loader_fail(l, "%s: '%s' needs a plain value or a list of them", y->origin, key);
         }
-}
-
-static int read_prefixed(struct loader *l, struct yaml_reader *y, size_t row)
-{
-        cleanup_with(freep) char *key = strdup(scalar_text(y));
-        cleanup_with(buf_donep) struct buf value = {0};
-        int r = key ? read_value(l, y, key, &value) : -ENOMEM;
-
-        if (r < 0)
-                return r;
-        return buf_cstr(&value) ? add_prefixed(l, row, key, buf_cstr(&value)) : -ENOMEM;
 }
 
 static int read_pair(struct loader *l, struct yaml_reader *y)
 {
         cleanup_with(buf_donep) struct buf value = {0};
-        cleanup_with(freep) char *origin = NULL;
-        struct setting *s;
-        size_t row, line = y->event.start_mark.line + 1;
+        cleanup_with(freep) char *origin = NULL, *key = NULL;
+        size_t line = y->event.start_mark.line + 1;
         int r;
 
         if (y->event.type != YAML_SCALAR_EVENT)
-                return fail(l, "%s: a key must be a plain word", y->origin);
-        r = find_row(l, y->origin, scalar_text(y), &row);
-        if (r < 0)
-                return r;
-        if (l->rows[row].type == CONFIG_PREFIXED)
-                return read_prefixed(l, y, row);
-        s = &l->settings[row];
-        if (s->text)
-                return fail(l, "%s: '%s' is already set in line %zu; remove one of them", y->origin,
-                            l->rows[row].key, s->line);
+                return loader_fail(l, "%s: a key must be a plain word", y->origin);
+        key = strdup(scalar_text(y));
         origin = strdup(y->origin); /* the key's line, whatever the value spans */
-        if (!origin)
-                return -ENOMEM;
-        r = read_value(l, y, l->rows[row].key, &value);
+        r = key && origin ? read_value(l, y, key, &value) : -ENOMEM;
         if (r < 0)
                 return r;
-        s->line = line;
-        return buf_cstr(&value) ? set_text(l, row, origin, buf_cstr(&value)) : -ENOMEM;
+        return buf_cstr(&value) ? loader_take(l, origin, line, key, buf_cstr(&value)) : -ENOMEM;
 }
 
 /* Inside the document: one mapping, or nothing at all. */
@@ -253,7 +296,7 @@ static int read_document(struct loader *l, struct yaml_reader *y)
         if (y->event.type == YAML_SCALAR_EVENT && *scalar_text(y) == '\0')
                 return 0;
         if (y->event.type != YAML_MAPPING_START_EVENT)
-                return fail(l, "%s: no settings; " LINE_FORM, y->origin);
+                return loader_fail(l, "%s: no settings; " LINE_FORM, y->origin);
         for (;;) {
                 r = next_event(l, y);
                 if (r < 0)
@@ -280,7 +323,7 @@ static int read_stream(struct loader *l, struct yaml_reader *y)
                 if (y->event.type != YAML_DOCUMENT_START_EVENT)
                         continue;
                 if (seen)
-                        return fail(l, "%s: a second YAML document; put all keys into one", y->origin);
+                        return loader_fail(l, "%s: a second YAML document; put all keys into one", y->origin);
                 seen = true;
                 r = read_document(l, y);
                 if (r < 0)
@@ -298,11 +341,15 @@ static int read_path(struct loader *l)
         buf_init(&y.text, 0);
         r = fs_read_file(l->path, FILE_MAX_BYTES, &y.text);
         if (r < 0) {
-                (void)fail(l, "%s: cannot be read: %s", l->path, strerrordesc_np(-r));
+                (void)loader_fail(l, "%s: cannot be read: %s", l->path, strerrordesc_np(-r));
                 return r;
         }
         if (!buf_cstr(&y.text)) /* an empty file has no bytes to point to */
                 return -ENOMEM;
+        l->properties = l->dialect && strlen((char *)y.text.data) == y.text.len &&
+                        config_is_properties(l->path, (char *)y.text.data);
+        if (l->properties)
+                return config_read_properties(l, (char *)y.text.data);
         yaml_parser_set_input_string(&y.parser, y.text.data, y.text.len);
         return read_stream(l, &y);
 }
@@ -347,25 +394,20 @@ static int read_override(struct loader *l, const char *override)
 {
         const char *equals = strchr(override, '=');
         cleanup_with(freep) char *key = NULL;
-        size_t row;
-        int r;
 
-        if (!equals || equals == override)
-                return fail(l, "--set %s: write it as --set key=value", override);
+        if (!equals || equals == override) {
+                (void)loader_fail(l, "--set %s: write it as --set key=value", override);
+                return 0;
+        }
         key = strndup(override, (size_t)(equals - override));
         if (!key)
                 return -ENOMEM;
-        r = find_row(l, "--set", key, &row);
-        if (r < 0)
-                return r;
-        if (config_key_is_secret(key))
-                return fail(l,
-                            "--set %s: other users can read process arguments; put secrets in the "
-                            "configuration file",
-                            key);
-        if (l->rows[row].type == CONFIG_PREFIXED)
-                return add_prefixed(l, row, key, equals + 1);
-        return set_text(l, row, "--set", equals + 1);
+        if (!config_key_is_secret(key))
+                return loader_take(l, "--set", 0, key, equals + 1);
+        (void)loader_fail(
+                l, "--set %s: other users can read process arguments; put secrets in the configuration file",
+                key);
+        return 0;
 }
 
 /* --- values --- */
@@ -390,10 +432,11 @@ static int store_int(struct loader *l, const struct config_row *row, const char 
         int r;
 
         int_bounds(row, &min, &max);
-        r = parse_int64(text, min, max, &v);
+        r = properties_int64(text, min, max, &v);
         if (r < 0)
-                return fail(l, "%s: '%s' is '%s', but must be a whole number from %" PRId64 " to %" PRId64,
-                            origin, row->key, text, min, max);
+                return loader_fail(
+                        l, "%s: '%s' is '%s', but must be a whole number from %" PRId64 " to %" PRId64,
+                        origin, row->key, text, min, max);
         if (row->type == CONFIG_INT32)
                 *(int32_t *)to = (int32_t)v;
         else
@@ -425,13 +468,14 @@ static int store_duration(struct loader *l, const struct config_row *row, const 
 
         int_bounds(row, &min, &max);
         r = parse_duration_ms(text, 1, &v);
-        if (r == -EINVAL && min < 0)
-                r = parse_int64(text, min, -1, &v);
+        if (r == -EINVAL)
+                r = properties_int64(text, min, max, &v);
         if (r < 0 || v < min || v > max)
-                return fail(l,
-                            "%s: '%s' is '%s', but must be a duration such as 250ms, 30s, 25min or 1h, from "
-                            "%" PRId64 " to %" PRId64 " milliseconds",
-                            origin, row->key, text, min, max);
+                return loader_fail(
+                        l,
+                        "%s: '%s' is '%s', but must be a duration such as 250ms, 30s, 25min or 1h, from "
+                        "%" PRId64 " to %" PRId64 " milliseconds",
+                        origin, row->key, text, min, max);
         warn_without_unit(row, origin, text);
         *(int64_t *)to = v;
         return 0;
@@ -440,8 +484,8 @@ static int store_duration(struct loader *l, const struct config_row *row, const 
 static int store_bool(struct loader *l, const struct config_row *row, const char *origin, const char *text,
                       void *to)
 {
-        if (parse_bool(text, to) < 0)
-                return fail(l, "%s: '%s' is '%s', but must be true or false", origin, row->key, text);
+        if (parse_bool(text, to) < 0 && properties_bool(text, to) < 0)
+                return loader_fail(l, "%s: '%s' is '%s', but must be true or false", origin, row->key, text);
         return 0;
 }
 
@@ -461,8 +505,8 @@ static int store_enum(struct loader *l, const struct config_row *row, const char
                 if (r < 0)
                         return r;
         }
-        return fail(l, "%s: '%s' is '%s', but must be one of: %s", origin, row->key, text,
-                    buf_cstr(&all) ? buf_cstr(&all) : "");
+        return loader_fail(l, "%s: '%s' is '%s', but must be one of: %s", origin, row->key, text,
+                           buf_cstr(&all) ? buf_cstr(&all) : "");
 }
 
 static int store_string(struct loader *l, const struct config_row *row, const char *origin, const char *text,
@@ -496,73 +540,80 @@ static int missing(struct loader *l, const struct config_row *row)
 {
         cleanup_with(freep) char *env = l->env_prefix ? env_name(l->env_prefix, row->key) : NULL;
 
-        return fail(l, "%s: required key '%s' is missing (%s); add '%s: …'%s%s",
-                    l->path ? l->path : "configuration", row->key, row->help ? row->help : "no default",
-                    row->key, env ? " or set " : "", env ? env : "");
+        return loader_fail(l, "%s: required key '%s' is missing (%s); add '%s: …'%s%s",
+                           l->path ? l->path : "configuration", row->key,
+                           row->help ? row->help : "no default", row->key, env ? " or set " : "",
+                           env ? env : "");
 }
 
-static int store_all(struct loader *l, void *target)
+static int store_row(struct loader *l, const struct config_row *row, const struct config_text *s)
 {
-        for (size_t i = 0; i < l->n_rows; i++) {
-                const struct config_row *row = &l->rows[i];
-                const struct setting *s = &l->settings[i];
-                const char *text = s->text ? s->text : row->default_text;
-                int r;
+        void *to = (char *)l->target + row->offset;
+        char respelled[CONFIG_RESPELLED_SIZE];
+        const char *text =
+                s->text && l->dialect ? l->dialect->respell(row->key, s->text, respelled) : s->text;
+        int r = text ? types[row->type].store(l, row, s->origin, text, to) : -EINVAL;
 
-                if (row->type == CONFIG_PREFIXED)
-                        continue;
-                if (!text)
-                        return missing(l, row);
-                r = types[row->type].store(l, row, s->text ? s->origin : "default", text,
-                                           (char *)target + row->offset);
-                if (r < 0)
-                        return r;
-        }
-        return 0;
+        if (r != -EINVAL)
+                return r;
+        if (row->default_text)
+                return types[row->type].store(l, row, "default", row->default_text, to);
+        if (!text)
+                (void)missing(l, row);
+        return row->type == CONFIG_STRING ? store_string(l, row, "default", "", to) : 0;
 }
 
-static int load(struct loader *l, const char *const *overrides, void *target)
+static int load(struct loader *l, const char *const *overrides)
 {
-        int r;
+        int r = l->path ? read_path(l) : 0;
 
-        if (l->path) {
-                r = read_path(l);
-                if (r < 0)
-                        return r;
-        }
-        if (l->env_prefix) {
+        if (r == 0 && l->env_prefix)
                 r = read_environment(l);
-                if (r < 0)
-                        return r;
-        }
-        for (; overrides && *overrides; overrides++) {
+        for (; r == 0 && overrides && *overrides; overrides++)
                 r = read_override(l, *overrides);
-                if (r < 0)
-                        return r;
-        }
-        return store_all(l, target);
+        for (size_t i = 0; r == 0 && i < l->n_rows; i++)
+                if (l->rows[i].type != CONFIG_PREFIXED)
+                        r = store_row(l, &l->rows[i], &l->settings[i]);
+        return r;
 }
 
-int config_load(const struct config_row *rows, size_t n_rows, const char *path, const char *env_prefix,
-                const char *const *overrides, void *target, char **ret_error)
+int config_read(const struct config_row *rows, size_t n_rows, const struct config_sources *from, void *target,
+                struct config_outcome *outcome, char **ret_error)
 {
-        struct loader l = {
-                .rows = rows, .n_rows = n_rows, .path = path, .env_prefix = env_prefix, .target = target};
+        struct loader l = {.rows = rows,
+                           .n_rows = n_rows,
+                           .path = from->path,
+                           .env_prefix = from->env_prefix,
+                           .dialect = from->dialect,
+                           .target = target};
         int r;
 
         l.settings = calloc(n_rows, sizeof(*l.settings));
         if (!l.settings)
                 return -ENOMEM;
-        r = load(&l, overrides, target);
+        r = load(&l, from->overrides);
+        outcome->properties = l.properties;
+        outcome->filled = r == 0;
+        if (r == 0 && l.n_problems > 0)
+                r = -EINVAL;
         if (r < 0 && ret_error)
                 *ret_error = l.error ? TAKE_PTR(l.error) : strdup(strerror(-r));
         free(l.error);
         for (size_t i = 0; i < n_rows; i++) {
+                if (outcome->given)
+                        outcome->given[i] = l.settings[i].text;
                 free(l.settings[i].text);
                 free(l.settings[i].origin);
         }
         free(l.settings);
         return r;
+}
+
+int config_load(const struct config_row *rows, size_t n_rows, const char *path, const char *env_prefix,
+                const char *const *overrides, void *target, char **ret_error)
+{
+        return config_read(rows, n_rows, &(struct config_sources){path, env_prefix, overrides, NULL}, target,
+                           &(struct config_outcome){0}, ret_error);
 }
 
 void config_done(const struct config_row *rows, size_t n_rows, void *target)

@@ -34,11 +34,48 @@ struct config_row {
 
 /* Fill @target from defaults, @path (NULL: none), the environment and @overrides ("key=value",
  * NULL-terminated list or NULL). On failure returns -EINVAL or -errno of the file and *ret_error (if not
- * NULL) gets an allocated sentence naming the thing and the fix ("/etc/x.yaml:12: unknown key 'broker.idd';
- * did you mean 'broker.id'?"); @target must be zeroed before and be given to config_done() afterwards either
- * way. */
+ * NULL) gets an allocated line per problem, naming the thing and the fix ("/etc/x.yaml:12: unknown key
+ * 'broker.idd'; did you mean 'broker.id'?"); @target must be zeroed before and be given to config_done()
+ * afterwards either way. */
 int config_load(const struct config_row *rows, size_t n_rows, const char *path, const char *env_prefix,
                 const char *const *overrides, void *target, char **ret_error) must_check;
+
+enum config_key_class {
+        CONFIG_KEY_UNKNOWN,
+        CONFIG_KEY_IGNORED,
+        CONFIG_KEY_HARMLESS, /* not supported, but the value asks for what happens anyway */
+        CONFIG_KEY_REJECTED,
+};
+
+#define CONFIG_RESPELLED_SIZE 64
+
+/* Another program's configuration language. With one, the file may also be in Java's properties format. */
+struct config_dialect {
+        /* For a key without a row of its own. */
+        enum config_key_class (*classify)(const char *key, const char *value, const char **ret_reason);
+        /* @value as the row reads it, possibly in @out, or NULL for the row's default. */
+        const char *(*respell)(const char *key, const char *value, char out[CONFIG_RESPELLED_SIZE]);
+};
+
+struct config_sources {
+        const char *path, *env_prefix;
+        const char *const *overrides;
+        const struct config_dialect *dialect; /* may be NULL */
+};
+
+struct config_outcome {
+        bool *given;     /* the caller's array or NULL: for each row, whether a source sets it */
+        bool properties; /* the file's format */
+        bool filled; /* every member has a value, so further checks may run; an invalid one has its default */
+};
+
+/* config_load() with more options and results. */
+int config_read(const struct config_row *rows, size_t n_rows, const struct config_sources *from, void *target,
+                struct config_outcome *outcome, char **ret_error) must_check;
+/* Adds a line to *@error, which is NULL at first; @error may be NULL. Returns -EINVAL. */
+int config_problem(char **error, const char *fmt, ...) printf_like(2, 3);
+/* Prints each line of @error on stderr, after the program's name. */
+void config_print_problems(const char *program, const char *error);
 void config_done(const struct config_row *rows, size_t n_rows, void *target);
 /* Reference manual of the table on stdout: key, type, default, reloadable, help. */
 void config_print_help(const struct config_row *rows, size_t n_rows);

@@ -108,5 +108,5 @@ void config_nearer(const char *key, const char *candidate, size_t *best, const c
 bool config_key_is_secret(const char *key)
 {
         return strcasestr(key, ".password") || strcasestr(key, ".jaas.config") ||
-               strcasestr(key, ".keystore.key");
+               strcasestr(key, ".keystore.key") || strcasestr(key, ".secret");
 }

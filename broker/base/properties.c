@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/parse.h"
+
 #define BLANKS          " \t\f"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
@@ -74,4 +76,37 @@ int properties_next(char **text, char **ret_key, char **ret_value)
                 *text += 1 + strspn(*text + 1, BLANKS);
         *ret_value = *text;
         return read_until(text, "\r\n") < 0 ? -EINVAL : 1;
+}
+
+int properties_trim(const char *value, char *out, size_t size)
+{
+        size_t n;
+
+        while (*value && (unsigned char)*value <= ' ')
+                value++;
+        for (n = strlen(value); n > 0 && (unsigned char)value[n - 1] <= ' ';)
+                n--;
+        if (n >= size)
+                return -ERANGE;
+        *(char *)mempcpy(out, value, n) = '\0';
+        return 0;
+}
+
+int properties_int64(const char *value, int64_t min, int64_t max, int64_t *ret)
+{
+        char text[64];
+        int r = properties_trim(value, text, sizeof(text));
+
+        return r < 0 ? r : parse_int64(text + (text[0] == '+' && text[1] != '-'), min, max, ret);
+}
+
+int properties_bool(const char *value, bool *ret)
+{
+        char text[8];
+
+        if (properties_trim(value, text, sizeof(text)) < 0 ||
+            (strcasecmp(text, "true") != 0 && strcasecmp(text, "false") != 0))
+                return -EINVAL;
+        *ret = strcasecmp(text, "true") == 0;
+        return 0;
 }

@@ -27,6 +27,7 @@ static void start(struct broker_configs *b)
         b->again = false;
         b->at = 0;
         b->building = (struct broker_dynamic)BROKER_DYNAMIC_DEFAULTS;
+        b->o.on_reading(b->o.userdata);
         read_next(b);
 }
 
@@ -37,10 +38,10 @@ static void end(struct broker_configs *b, int r)
                 slog_warning("broker-config-unread",
                              "cannot read the dynamic broker configuration; keeping the previous values",
                              SL_ERR(r));
-        if (r == 0)
-                b->o.on_config(&b->building, b->o.userdata);
         if (b->again)
                 start(b);
+        else
+                b->o.on_config(r, r == 0 ? &b->building : NULL, b->o.userdata);
 }
 
 static int take(struct broker_configs *b, const struct zk_result *res)
@@ -52,12 +53,13 @@ static int take(struct broker_configs *b, const struct zk_result *res)
         if (res->r == 0 && res->data)
                 r = znode_config_decode(res->data, res->data_len, &z);
         for (size_t i = 0; i < z.n; i++)
-                /* A Kafka broker's settings, and such as this broker reads from its file only. */
-                if (settings_find(SETTINGS_BROKER, z.entries[i].key) &&
-                    broker_dynamic_set(&b->building, z.entries[i].key, z.entries[i].value, error) < 0)
-                        slog_warning("broker-config-ignored",
-                                     "invalid broker setting in ZooKeeper; using the default",
-                                     SL_STR("entity", b->names[b->at]), SL_STR("why", error));
+                if (broker_dynamic_set(&b->building, b->at == 0 ? SOURCE_ALL_BROKERS : SOURCE_BROKER,
+                                       z.entries[i].key, z.entries[i].value, error) < 0)
+                        slog_warning(
+                                "broker-config-ignored",
+                                "ignoring a broker setting in ZooKeeper; if it is a retention or cleanup "
+                                "setting, no records are deleted",
+                                SL_STR("entity", b->names[b->at]), SL_STR("why", error));
         znode_config_done(&z);
         return r;
 }

@@ -12,8 +12,10 @@ struct broker_configs_options {
         struct zk *zk;
         struct loop *loop;
         int32_t broker_id;
-        /* They are known, or may have changed. */
-        void (*on_config)(const struct broker_dynamic *c, void *userdata);
+        /* A read has begun. on_config follows. */
+        void (*on_reading)(void *userdata);
+        /* They have been read, or with @r < 0 could not be; @c is then NULL. */
+        void (*on_config)(int r, const struct broker_dynamic *c, void *userdata);
         void *userdata;
 };
 

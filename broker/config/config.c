@@ -2,14 +2,18 @@
  */
 #include "config/config.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/parse.h"
+#include "config/config_resolve.h"
+#include "config/kafka_keys.h"
+#include "config/settings.h"
+#include "zk/znode.h"
 
 static const char *const session_policy_names[N_SESSION_POLICIES + 1] = {
         [SESSION_POLICY_SHUTDOWN] = "shutdown",
@@ -32,6 +36,10 @@ static const struct config_row rows[] = {
         {"broker.name", CONFIG_STRING, AT(broker_name), "",
          .help = "Alternative to broker.id: a name that ends in '-' and the ID, such as a StatefulSet pod "
                  "name (stepdown-2)."},
+        {"node.id", CONFIG_INT32, AT(node_id), "-1", -1, INT32_MAX, .help = "Synonym of broker.id."},
+        {"broker.rack", CONFIG_STRING, AT(rack), "",
+         .help = "Rack or zone of this broker. If all brokers have one, new replicas are spread across "
+                 "racks."},
         {"listeners", CONFIG_STRING, AT(listeners), "PLAINTEXT://127.0.0.1:9092",
          .help = "Up to 8 comma-separated listeners, each NAME://host:port; no host: all addresses."},
         {"advertised.listeners", CONFIG_STRING, AT(advertised_listeners), "",
@@ -56,6 +64,7 @@ static const struct config_row rows[] = {
         {"log.dirs", CONFIG_STRING, AT(log_dirs), "/var/lib/stepdown-broker/data",
          .help = "Comma-separated log directories. If one fails, its partitions fail over to other brokers "
                  "and the rest stay online."},
+        {"log.dir", CONFIG_STRING, AT(log_dir), "", .help = "Used if log.dirs is not set."},
         {"state.change.log", CONFIG_STRING, AT(state_change_log), "",
          .help = "Path of the state-change log; empty: state-change.log in the first of log.dirs."},
         {"zookeeper.connect", CONFIG_STRING, AT(zookeeper_connect), NULL,
@@ -244,6 +253,10 @@ static const struct config_row rows[] = {
          .help = "Size at which a segment is rolled."},
         {"log.roll.ms", CONFIG_DURATION_MS, AT(log_roll_ms), "604800000", 1, INT64_MAX,
          .help = "Age at which a segment is rolled."},
+        {"log.roll.hours", CONFIG_INT32, AT(log_roll_hours), "168", 1, INT32_MAX,
+         .help = "Used if log.roll.ms is not set."},
+        {"log.roll.jitter.hours", CONFIG_INT32, AT(log_roll_jitter_hours), "0", 0, INT32_MAX,
+         .help = "Used if log.roll.jitter.ms is not set."},
         {"log.roll.jitter.ms", CONFIG_DURATION_MS, AT(log_roll_jitter_ms), "0", 0, INT64_MAX,
          .help = "Maximum jitter subtracted from a segment's roll time, so that partitions do not roll "
                  "together."},
@@ -260,12 +273,21 @@ static const struct config_row rows[] = {
          "9223372036854775807", 0, INT64_MAX,
          .help = "Reject records with a timestamp further in the future than this. Such a record delays "
                  "time-based deletion of its segment."},
-        {"log.retention.ms", CONFIG_INT64, AT(log_retention_ms), "604800000", -1, INT64_MAX,
+        {"log.message.timestamp.difference.max.ms", CONFIG_INT64, AT(log_timestamp_difference_max_ms),
+         "9223372036854775807", 0, INT64_MAX,
+         .help = "Used for each of the two limits above that is not set."},
+        {"log.retention.ms", CONFIG_INT64, AT(log_retention_ms), "604800000",
          .help = "Age in milliseconds at which whole segments are deleted; -1: never."},
-        {"log.retention.bytes", CONFIG_INT64, AT(log_retention_bytes), "-1", -1, INT64_MAX,
+        {"log.retention.minutes", CONFIG_INT32, AT(log_retention_minutes), "10080",
+         .help = "Used if log.retention.ms is not set."},
+        {"log.retention.hours", CONFIG_INT32, AT(log_retention_hours), "168",
+         .help = "Used if neither log.retention.ms nor log.retention.minutes is set."},
+        {"log.retention.bytes", CONFIG_INT64, AT(log_retention_bytes), "-1",
          .help = "Size of a partition above which whole segments are deleted; -1: no limit."},
         {"log.index.interval.bytes", CONFIG_INT64, AT(log_index_interval_bytes), "4096", 0, INT32_MAX,
          .help = "Bytes between two index entries."},
+        {"log.index.size.max.bytes", CONFIG_INT64, AT(log_index_max_bytes), "10485760", 48, INT32_MAX,
+         .help = "Index size at which a segment is rolled."},
         {"log.cleanup.policy", CONFIG_ENUM, AT(log_cleanup_policy), "delete", .choices = cleanup_policies,
          .help = "Default cleanup policy: delete (by log.retention.*), compact (keep the latest record per "
                  "key), or both."},
@@ -275,6 +297,8 @@ static const struct config_row rows[] = {
          65536, INT32_MAX, .help = "Memory limit for compacting a log; about 32 bytes per key."},
         {"log.cleaner.io.max.bytes.per.second", CONFIG_INT64, AT(log_cleaner_io_max), "9223372036854775807",
          1, INT64_MAX, .help = "Compaction I/O limit in bytes per second."},
+        {"log.cleaner.min.cleanable.ratio", CONFIG_STRING, AT(log_cleaner_min_cleanable_ratio), "0.5",
+         .help = "Share of uncompacted bytes, from 0 to 1, at which a log is compacted."},
         {"log.cleaner.delete.retention.ms", CONFIG_DURATION_MS, AT(log_cleaner_delete_retention_ms),
          "86400000", 0, INT64_MAX,
          .help = "How long compaction retains tombstones (records without a value), for consumers that read "
@@ -293,6 +317,8 @@ static const struct config_row rows[] = {
                  "on replication."},
         {"log.flush.interval.ms", CONFIG_INT64, AT(log_flush_interval_ms), "9223372036854775807", 0,
          INT64_MAX, .help = "Milliseconds after which a record is synced to disk."},
+        {"log.flush.scheduler.interval.ms", CONFIG_INT64, AT(log_flush_scheduler_interval_ms),
+         "9223372036854775807", 0, INT64_MAX, .help = "Used if log.flush.interval.ms is not set."},
         {"log.flush.offset.checkpoint.interval.ms", CONFIG_DURATION_MS, AT(log_flush_checkpoint_interval_ms),
          "60000", 100, DAY_MS, .help = "How often recovery points are written to disk."},
         {"producer.id.expiration.ms", CONFIG_DURATION_MS, AT(producer_id_expiration_ms), "86400000", 1,
@@ -328,6 +354,8 @@ static const struct config_row rows[] = {
                  "A Fetch's maximum wait is excluded."},
 };
 
+static_assert(ARRAY_SIZE(rows) <= BROKER_CONFIG_ROWS_MAX, "raise BROKER_CONFIG_ROWS_MAX");
+
 /* --- what the keys must satisfy together --- */
 
 bool listener_is_wildcard(const struct listener *l)
@@ -342,92 +370,90 @@ bool listener_is_loopback(const struct listener *l)
                strcmp(l->host, "localhost") == 0;
 }
 
-static int fail(char **ret_error, const char *fmt, ...) printf_like(2, 3);
-
-static int fail(char **ret_error, const char *fmt, ...)
-{
-        va_list ap;
-
-        va_start(ap, fmt);
-        if (ret_error && vasprintf(ret_error, fmt, ap) < 0)
-                *ret_error = NULL;
-        va_end(ap);
-        return -EINVAL;
-}
-
 /* L7: one configuration serves every pod of a StatefulSet. */
-static int take_id(struct broker_config *c, char **ret_error)
+static void take_id(struct broker_config *c, char **error)
 {
         const char *dash = strrchr(c->broker_name, '-');
 
-        if (c->broker_id >= 0)
-                return 0;
+        if (c->node_id >= 0 && c->node_id != c->broker_id)
+                (void)config_problem(error, "broker.id and node.id differ; remove one of them");
+        if (c->broker_id >= 0 || (*error && broker_config_is_given(c, broker_config_row("broker.id"))))
+                return;
         if (c->broker_name[0] == '\0')
-                return fail(
-                        ret_error,
+                (void)config_problem(
+                        error,
                         "broker.id is missing: add 'broker.id: …', set STEPDOWN_BROKER_ID, or, in a pod of "
                         "a StatefulSet, set STEPDOWN_BROKER_NAME to the pod's name");
-        if (!dash || parse_int32(dash + 1, 0, INT32_MAX, &c->broker_id) < 0)
-                return fail(ret_error,
-                            "broker.name: '%s' does not end in '-' and a number; use a StatefulSet pod name, "
-                            "or set broker.id",
-                            c->broker_name);
-        return 0;
+        else if (!dash || parse_int32(dash + 1, 0, INT32_MAX, &c->broker_id) < 0)
+                (void)config_problem(
+                        error,
+                        "broker.name: '%s' does not end in '-' and a number; use a StatefulSet pod name, "
+                        "or set broker.id",
+                        c->broker_name);
 }
 
-static int check_listeners(struct broker_config *c, char **ret_error)
+static void check_listeners(struct broker_config *c, char **error)
 {
         struct reason why;
 
-        if (listeners_resolve(c, &c->named, &why) < 0)
-                return fail(ret_error, "%s", why.text);
+        c->listeners_valid = listeners_resolve(c, &c->named, &why) == 0;
+        if (!c->listeners_valid)
+                (void)config_problem(error, "%s", why.text);
         if (is_set(c->authorizer) &&
             !list_has("AclAuthorizer,kafka.security.authorizer.AclAuthorizer,StandardAuthorizer,org.apache."
                       "kafka.metadata.authorizer.StandardAuthorizer",
                       ',', c->authorizer))
-                return fail(ret_error, "authorizer.class.name: '%s' is not supported; use AclAuthorizer",
-                            c->authorizer);
+                (void)config_problem(error, "authorizer.class.name: '%s' is not supported; use AclAuthorizer",
+                                     c->authorizer);
         if (strstr(c->super_users, ",User:") || strstr(c->super_users, ", User:") ||
             (is_set(c->super_users) && !strchr(c->super_users, ':')))
-                return fail(ret_error, "super.users: write User:NAME;User:NAME, with semicolons");
+                (void)config_problem(error, "super.users: write User:NAME;User:NAME, with semicolons");
         if (is_set(c->authorizer) && !is_set(c->super_users) && !c->allow_if_no_acl)
-                return fail(ret_error,
-                            "authorizer.class.name is set: add the brokers' principal to super.users");
-        return 0;
+                (void)config_problem(
+                        error, "authorizer.class.name is set: add the brokers' principal to super.users");
 }
 
-static int check_admin(const struct broker_config *c, char **ret_error)
+static void check_admin(const struct broker_config *c, char **error)
 {
         struct listener l;
 
         if (listener_parse_address(c->admin_listener, &l) < 0)
-                return fail(ret_error, "admin.listener: '%s' is not of the form host:port",
-                            c->admin_listener);
+                (void)config_problem(error, "admin.listener: '%s' is not of the form host:port",
+                                     c->admin_listener);
         if (c->admin_advertised[0] == '\0')
-                return 0;
+                return;
         if (listener_parse_address(c->admin_advertised, &l) < 0)
-                return fail(ret_error, "admin.advertised: '%s' is not of the form host:port",
-                            c->admin_advertised);
-        if (listener_is_wildcard(&l))
-                return fail(ret_error, "admin.advertised: '%s' is not a routable address; specify a host",
-                            c->admin_advertised);
-        return 0;
+                (void)config_problem(error, "admin.advertised: '%s' is not of the form host:port",
+                                     c->admin_advertised);
+        else if (listener_is_wildcard(&l))
+                (void)config_problem(error,
+                                     "admin.advertised: '%s' is not a routable address; specify a host",
+                                     c->admin_advertised);
 }
 
-static int check_times(const struct broker_config *c, char **ret_error)
+static void check_values(const struct broker_config *c, char **error)
 {
+        char why[256];
+
         if (c->groups.min_session_timeout_ms > c->groups.max_session_timeout_ms)
-                return fail(ret_error,
-                            "group.min.session.timeout.ms must not exceed group.max.session.timeout.ms");
+                (void)config_problem(
+                        error, "group.min.session.timeout.ms must not exceed group.max.session.timeout.ms");
         if (c->groups.consumer_heartbeat_interval_ms >= c->groups.consumer_session_timeout_ms)
-                return fail(ret_error, "group.consumer.heartbeat.interval.ms must be below "
-                                       "group.consumer.session.timeout.ms");
-        if (c->replica_fetch_wait_max_ms < c->replica_lag_time_max_ms)
-                return 0;
-        return fail(ret_error,
-                    "replica.fetch.wait.max.ms (%" PRId64 ") must be below replica.lag.time.max.ms (%" PRId64
-                    "): a follower whose fetch waits that long would leave the ISR each time",
-                    c->replica_fetch_wait_max_ms, c->replica_lag_time_max_ms);
+                (void)config_problem(error, "group.consumer.heartbeat.interval.ms must be below "
+                                            "group.consumer.session.timeout.ms");
+        if (c->replica_fetch_wait_max_ms >= c->replica_lag_time_max_ms)
+                (void)config_problem(
+                        error,
+                        "replica.fetch.wait.max.ms (%" PRId64
+                        ") must be below replica.lag.time.max.ms (%" PRId64
+                        "): a follower whose fetch waits that long would leave the ISR each time",
+                        c->replica_fetch_wait_max_ms, c->replica_lag_time_max_ms);
+        if (settings_check(SETTINGS_BROKER, "log.cleaner.min.cleanable.ratio",
+                           c->log_cleaner_min_cleanable_ratio, why) < 0)
+                (void)config_problem(error, "%s", why);
+        if (strlen(c->rack) > RACK_MAX_BYTES || !znode_text_valid(c->rack, strlen(c->rack)))
+                (void)config_problem(error, "broker.rack must be UTF-8 text of at most %d bytes",
+                                     RACK_MAX_BYTES);
 }
 
 void broker_config_admin(const struct broker_config *c, struct listener *ret_listen,
@@ -450,19 +476,29 @@ void broker_config_admin(const struct broker_config *c, struct listener *ret_lis
 int broker_config_load(const char *path, const char *const *overrides, struct broker_config *ret,
                        char **ret_error)
 {
-        int r;
+        const struct config_sources from = {path, "STEPDOWN_", overrides, &kafka_dialect};
+        struct config_outcome outcome = {.given = ret->given};
+        cleanup_with(freep) char *error = NULL;
+        int r = config_read(rows, ARRAY_SIZE(rows), &from, ret, &outcome, &error);
 
-        r = config_load(rows, ARRAY_SIZE(rows), path, "STEPDOWN_", overrides, ret, ret_error);
-        if (r < 0)
-                return r;
-        r = take_id(ret, ret_error);
-        if (r == 0)
-                r = check_listeners(ret, ret_error);
-        if (r == 0)
-                r = check_admin(ret, ret_error);
-        if (r == 0)
-                r = check_times(ret, ret_error);
+        if (outcome.filled) {
+                if (broker_config_resolve(ret, outcome.properties) < 0)
+                        return -ENOMEM;
+                take_id(ret, &error);
+                check_listeners(ret, &error);
+                check_admin(ret, &error);
+                check_values(ret, &error);
+        }
+        if (r == 0 && error)
+                r = -EINVAL;
+        if (ret_error)
+                *ret_error = TAKE_PTR(error);
         return r;
+}
+
+bool broker_config_is_given(const struct broker_config *c, const struct config_row *row)
+{
+        return c->given[row - rows];
 }
 
 void broker_config_done(struct broker_config *c)

@@ -7,6 +7,8 @@
 #include "group/options.h"
 
 #define NUM_NETWORK_THREADS_MAX 64
+#define BROKER_CONFIG_ROWS_MAX  192
+#define RACK_MAX_BYTES          127
 
 enum session_expired_policy { SESSION_POLICY_SHUTDOWN, SESSION_POLICY_RECONNECT, N_SESSION_POLICIES };
 enum outage_policy { OUTAGE_SERVE, OUTAGE_FENCE };
@@ -14,12 +16,15 @@ enum outage_policy { OUTAGE_SERVE, OUTAGE_FENCE };
 struct broker_config {
         int32_t broker_id;
         char *broker_name; /* "": broker_id was given */
+        char *rack;
+        char default_host[256]; /* advertised for a listener without a host; "": that is an error */
         char *listeners, *advertised_listeners;
         char *listener_protocol_map, *inter_broker_listener, *inter_broker_protocol, *inter_broker_accepted,
                 *inter_broker_mechanism;
         struct security_settings security;
         struct buf listener_overrides;
         struct listeners named; /* resolved from the members above */
+        bool listeners_valid;   /* even if other keys are not */
         int64_t authentication_timeout_ms;
         char *authorizer, *super_users, *zookeeper_digest_file;
         bool allow_if_no_acl, zookeeper_set_acl;
@@ -72,6 +77,16 @@ struct broker_config {
         int32_t socket_request_max_bytes, max_connections, max_inflight_per_connection;
         int64_t queued_max_request_bytes, queued_max_response_bytes;
         int64_t connections_max_idle_ms, socket_frame_timeout_ms, slow_request_ms;
+
+        int64_t log_index_max_bytes, log_timestamp_difference_max_ms;
+        char *log_cleaner_min_cleanable_ratio;
+
+        /* Synonyms, which broker_config_load() folds into the members above. */
+        int32_t node_id, log_retention_minutes, log_retention_hours, log_roll_hours, log_roll_jitter_hours;
+        int64_t log_flush_scheduler_interval_ms;
+        char *log_dir;
+
+        bool given[BROKER_CONFIG_ROWS_MAX]; /* by row */
 };
 
 static inline const struct named_listener *broker_config_inter_broker(const struct broker_config *c)
@@ -79,7 +94,7 @@ static inline const struct named_listener *broker_config_inter_broker(const stru
         return &c->named.items[c->named.inter_broker];
 }
 
-/* Load from @path (NULL: defaults and overrides only). *ret_error is a sentence for people. */
+/* Load from @path (NULL: defaults and overrides only). *ret_error has a line per problem. */
 int broker_config_load(const char *path, const char *const *overrides, struct broker_config *ret,
                        char **ret_error) must_check;
 void broker_config_done(struct broker_config *c);
@@ -87,6 +102,8 @@ void broker_config_print_help(void);
 /* The table of keys, and the row of one; NULL: there is none. */
 const struct config_row *broker_config_rows(size_t *ret_n);
 const struct config_row *broker_config_row(const char *key);
+/* Whether the file, the environment or an override sets @row, or a synonym of it. */
+bool broker_config_is_given(const struct broker_config *c, const struct config_row *row);
 bool listener_is_wildcard(const struct listener *l);
 bool listener_is_loopback(const struct listener *l);
 /* Where the admin listener is opened, and where others are told that it is. Port 0: the kernel's choice. */

@@ -71,6 +71,12 @@ static int find_protocol(const char *map, const char *name)
         return find_name(security_protocol_names, wire_str(name));
 }
 
+static void name_host(const struct broker_config *c, struct listener *l)
+{
+        if (!l->host[0])
+                memcpy(l->host, c->default_host, sizeof(l->host));
+}
+
 static int read_bound(const struct broker_config *c, struct listeners *all, struct reason *why)
 {
         char entry[ENTRY_SIZE];
@@ -97,6 +103,7 @@ static int read_bound(const struct broker_config *c, struct listeners *all, stru
                                           l.name);
                 l.protocol = (enum security_protocol)protocol;
                 l.advertised = l.bound;
+                name_host(c, &l.advertised);
                 all->items[all->n++] = l;
         }
         return all->n > 0 ? 0 : reason_set(why, "listeners is empty; specify PLAINTEXT://host:port");
@@ -114,6 +121,7 @@ static int read_advertised(const struct broker_config *c, struct listeners *all,
                         return reason_set(
                                 why, "advertised.listeners: '%s' is not of the form PLAINTEXT://host:port",
                                 entry);
+                name_host(c, &address);
                 if (!l)
                         return reason_set(why, "advertised.listeners: '%s' must use a name from listeners",
                                           entry);

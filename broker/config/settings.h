@@ -27,14 +27,21 @@ enum setting_source { /* Kafka's again; the lower wins */
 
 struct topic_config {
         int32_t min_insync_replicas;         /* 0: the broker's default */
-        const char *unclean_leader_election; /* "true", "false", or NULL for the default; borrowed */
+        const char *unclean_leader_election; /* "true", "false", or NULL for the default */
         struct log_config log;
         /* KIP-73: "p:b,p:b" or "*"; NULL: none. Borrowed from the text they were read from. */
         const char *leader_throttled, *follower_throttled;
 };
 
-struct broker_dynamic { /* in bytes a second; INT64_MAX: no limit (KIP-73) */
-        int64_t leader_throttle, follower_throttle;
+#define TOPIC_SETTINGS_MAX 40
+#define SETTING_VALUE_SIZE CONFIG_RESPELLED_SIZE
+
+struct broker_dynamic {
+        int64_t leader_throttle, follower_throttle; /* in bytes a second; INT64_MAX: no limit (KIP-73) */
+        /* Defaults of the topic settings, by their index. */
+        char values[TOPIC_SETTINGS_MAX][SETTING_VALUE_SIZE];
+        int8_t sources[TOPIC_SETTINGS_MAX]; /* enum setting_source; 0: not set */
+        bool retention_unknown;             /* a default that decides about deletion could not be read */
 };
 #define BROKER_DYNAMIC_DEFAULTS                                                                              \
         {                                                                                                    \
@@ -47,6 +54,7 @@ enum setting_store {
         STORE_INT64,
         STORE_DOUBLE,
         STORE_TEXT,
+        STORE_WORD, /* the matching entry of `choices` */
         STORE_CLEANUP,
         STORE_CHOICE
 };
@@ -68,10 +76,21 @@ size_t settings_count(enum settings_scope scope);
 const struct setting *settings_at(enum settings_scope scope, size_t i);
 const struct setting *settings_find(enum settings_scope scope, const char *name);
 
-/* What holds for @s where nobody has set it, by the broker's file @c, as text in @out; and where that comes
- * from. */
-enum setting_source settings_default(const struct setting *s, const struct broker_config *c, char *out,
-                                     size_t size);
+/* A broker sets the default of a topic setting under another name. */
+const char *settings_name(enum settings_scope scope, const struct setting *s);
+/* Whether @s decides which records are deleted. @s may be NULL. */
+bool settings_decides_retention(const struct setting *s);
+
+/* What holds for @s where a topic has not set it, by @dynamic (may be NULL) and the broker's file @c, as text
+ * in @out; and where that comes from. */
+enum setting_source settings_default(const struct setting *s, const struct broker_config *c,
+                                     const struct broker_dynamic *dynamic, char *out, size_t size);
+/* All of those defaults. *@ret borrows nothing. */
+void topic_config_defaults(const struct broker_config *c, const struct broker_dynamic *dynamic,
+                           struct topic_config *ret);
+/* @value in its usual spelling. False if it is invalid or a replica list. */
+bool settings_canonical(enum settings_scope scope, const char *name, const char *value,
+                        char out[SETTING_VALUE_SIZE]);
 
 /* May @name be given @value (NULL: may it be taken away)? -EINVAL with a sentence that names the setting and
  * the fix in @error: unknown names, settings of the broker's file, which need a restart, bad values. */
@@ -80,5 +99,5 @@ int settings_check(enum settings_scope scope, const char *name, const char *valu
 /* Apply one "name=value" to @c. -EINVAL with a sentence in @error. Names known to Kafka that have no effect
  * here are accepted. */
 int topic_config_set(struct topic_config *c, const char *name, const char *value, char error[256]) must_check;
-int broker_dynamic_set(struct broker_dynamic *c, const char *name, const char *value, char error[256])
-        must_check;
+int broker_dynamic_set(struct broker_dynamic *c, enum setting_source source, const char *name,
+                       const char *value, char error[256]) must_check;

@@ -17,6 +17,8 @@ struct topic_configs {
         struct topic_configs_options o;
         struct map *known; /* topic -> mark_of() its id; or @t: it goes without its settings */
         int64_t last_seen; /* the number of the newest notification; -1: there was none */
+        bool paused, retention_unknown;
+        struct config_read *parked; /* to be repeated after the pause */
 };
 
 /* How long records are to be kept is not known. The default is a week, and what was to stay for ever would be
@@ -27,22 +29,17 @@ static void keep_everything(struct topic_config *c)
         c->log.retention_ms = c->log.retention_bytes = -1;
 }
 
-static bool says_what_goes(const char *key)
-{
-        return strcmp(key, "cleanup.policy") == 0 || strncmp(key, "retention.", strlen("retention.")) == 0;
-}
-
 static void decode(const struct topic_configs *t, const char *topic, const struct znode_config *z,
                    struct topic_config *ret)
 {
-        bool keep = false;
+        bool keep = t->retention_unknown;
         char error[256];
 
-        *ret = (struct topic_config){.log = t->o.defaults};
+        *ret = t->o.defaults;
         for (size_t i = 0; i < z->n; i++) {
                 if (topic_config_set(ret, z->entries[i].key, z->entries[i].value, error) == 0)
                         continue;
-                keep |= says_what_goes(z->entries[i].key);
+                keep |= settings_decides_retention(settings_find(SETTINGS_TOPIC, z->entries[i].key));
                 slog_warning("topic-config-ignored",
                              "invalid topic setting in ZooKeeper; using the default, or deleting no records "
                              "if it is a retention or cleanup setting",
@@ -84,6 +81,7 @@ static int take(struct topic_configs *t, const char *topic, const struct zk_resu
 struct config_read {
         struct topic_configs *owner;
         struct config_wait *wait; /* NULL: nobody waits */
+        struct config_read *next_parked;
         void *mark;
         char topic[];
 };
@@ -105,7 +103,7 @@ static void wait_done(struct config_wait *w)
 /* What was known of this very topic holds. */
 static void do_without(struct topic_configs *t, const struct config_read *c, int r)
 {
-        struct topic_config config = {.log = t->o.defaults};
+        struct topic_config config = t->o.defaults;
         const void *known = map_get_str(t->known, c->topic);
 
         slog_warning("topic-config-unread",
@@ -149,6 +147,11 @@ static void on_read(const struct zk_result *res, void *userdata)
 
         if (retryable(r) && zk_delay(t->o.zk, t->o.loop, RETRY_MS, on_read_again, c) == 0) {
                 TAKE_PTR(c);
+                return;
+        }
+        if (r == 0 && t->paused) {
+                c->next_parked = t->parked;
+                t->parked = TAKE_PTR(c);
                 return;
         }
         if (r == 0)
@@ -230,7 +233,7 @@ static void on_watch_again(const struct zk_result *res, void *userdata)
                 watch_changes(userdata);
 }
 
-static void read_everything(struct topic_configs *t)
+static void read_known(struct topic_configs *t)
 {
         const void *topic;
         size_t cursor = 0, len;
@@ -242,6 +245,33 @@ static void read_everything(struct topic_configs *t)
                 (void)snprintf(name, sizeof(name), "%.*s", (int)len, (const char *)topic);
                 (void)start_read(t, name, NULL, NULL);
         }
+}
+
+void topic_configs_pause(struct topic_configs *t)
+{
+        t->paused = true;
+}
+
+void topic_configs_resume(struct topic_configs *t, const struct topic_config *defaults,
+                          bool retention_unknown)
+{
+        t->paused = false;
+        if (defaults) {
+                t->o.defaults = *defaults;
+                t->retention_unknown = retention_unknown;
+                read_known(t);
+        }
+        while (t->parked) {
+                struct config_read *c = t->parked;
+
+                t->parked = c->next_parked;
+                on_read_again(&(struct zk_result){0}, c);
+        }
+}
+
+static void read_everything(struct topic_configs *t)
+{
+        read_known(t);
         if (t->o.on_broker_change)
                 t->o.on_broker_change(NULL, t->o.userdata);
         if (t->o.on_topic_change)

@@ -13,7 +13,7 @@ struct topic_configs;
 struct topic_configs_options {
         struct zk *zk;
         struct loop *loop;
-        struct log_config defaults;
+        struct topic_config defaults;
         /* A topic's configuration is known, or changed; valid during the call. */
         void (*on_config)(const char *topic, const struct topic_config *c, void *userdata);
         /* That of a broker changed, or may have: @name as in /config/brokers/NAME; NULL: any. NULL allowed.
@@ -29,6 +29,11 @@ struct topic_configs *
 topic_configs_free(struct topic_configs *t); /* after the zk was freed: completions come first */
 DEFINE_FREEP(struct topic_configs, topic_configs_free)
 
+/* The defaults are being read. Topics wait for them, so that none is judged by outdated ones. */
+void topic_configs_pause(struct topic_configs *t);
+/* Ends the pause. @defaults NULL: they are unchanged. With @retention_unknown no topic deletes records. */
+void topic_configs_resume(struct topic_configs *t, const struct topic_config *defaults,
+                          bool retention_unknown);
 /* Start (or, in a new session, start again) watching for changes. */
 void topic_configs_on_session(struct topic_configs *t);
 /* Make sure that these topics' configurations have been handed to on_config, then call @fn: at once when all

@@ -54,7 +54,7 @@ static void close_one(struct describe *d)
 
 static struct wire_str keep(struct item *it, const char *s)
 {
-        return wire_str(arena_strndup(it->d->a, s, strlen(s)));
+        return wire_str(s ? arena_strndup(it->d->a, s, strlen(s)) : NULL);
 }
 
 static void item_fail(struct item *it, int16_t code, const char *sentence)
@@ -90,13 +90,13 @@ struct layer {
         enum setting_source source;
 };
 
-static void put(struct item *it, int8_t type, bool read_only, const char *help, const struct layer *layers,
-                size_t n)
+static void put(struct item *it, const char *name, int8_t type, bool read_only, const char *help,
+                const struct layer *layers, size_t n)
 {
         struct describe_configs_response_config *c = &it->out->configs.items[it->out->configs.n++];
 
         *c = (struct describe_configs_response_config){
-                .name = keep(it, layers[n - 1].name),
+                .name = keep(it, name),
                 .value = keep(it, layers[0].value),
                 .read_only = read_only,
                 .config_source = (int8_t)layers[0].source,
@@ -117,14 +117,27 @@ static void put(struct item *it, int8_t type, bool read_only, const char *help, 
 }
 
 /* A value that does not hold because it is none is not shown as if it did. */
-static void add_layer(enum settings_scope scope, const struct znode_config *z, const char *name,
-                      enum setting_source source, struct layer *layers, size_t *n)
+static void add_layer(struct item *it, enum settings_scope scope, const struct znode_config *z,
+                      const char *name, enum setting_source source, struct layer *layers, size_t *n)
 {
         const char *value = znode_config_get(z, name);
-        char error[256];
+        char error[256], canonical[SETTING_VALUE_SIZE];
 
-        if (value && settings_check(scope, name, value, error) == 0)
-                layers[(*n)++] = (struct layer){name, value, source};
+        if (!value || settings_check(scope, name, value, error) < 0)
+                return;
+        if (settings_canonical(scope, name, value, canonical))
+                value = keep(it, canonical).data;
+        layers[(*n)++] = (struct layer){name, value, source};
+}
+
+static void add_static_layers(struct item *it, const struct setting *s, struct layer *layers, size_t *n)
+{
+        const char *name = settings_name(SETTINGS_BROKER, s);
+        char text[TEXT_SIZE];
+
+        if (settings_default(s, it->d->s->config, NULL, text, sizeof(text)) == SOURCE_FILE)
+                layers[(*n)++] = (struct layer){name, keep(it, text).data, SOURCE_FILE};
+        layers[(*n)++] = (struct layer){name, s->default_text, SOURCE_DEFAULT};
 }
 
 static int describe_topic(struct item *it)
@@ -135,17 +148,18 @@ static int describe_topic(struct item *it)
                 return -ENOMEM;
         for (size_t i = 0; i < count; i++) {
                 const struct setting *s = settings_at(SETTINGS_TOPIC, i);
-                char text[TEXT_SIZE];
-                struct layer layers[3];
+                const struct broker_dynamic *dynamic = &it->d->s->dynamic;
+                struct layer layers[4];
                 size_t n = 0;
 
                 if (!is_asked_for(it, s->name))
                         continue;
-                add_layer(SETTINGS_TOPIC, &it->own, s->name, SOURCE_TOPIC, layers, &n);
-                if (settings_default(s, it->d->s->config, text, sizeof(text)) == SOURCE_FILE)
-                        layers[n++] = (struct layer){s->broker_key, text, SOURCE_FILE};
-                layers[n++] = (struct layer){s->name, s->default_text, SOURCE_DEFAULT};
-                put(it, (int8_t)s->type, false, NULL, layers, n);
+                add_layer(it, SETTINGS_TOPIC, &it->own, s->name, SOURCE_TOPIC, layers, &n);
+                if (dynamic->sources[i])
+                        layers[n++] = (struct layer){s->broker_key, dynamic->values[i],
+                                                     (enum setting_source)dynamic->sources[i]};
+                add_static_layers(it, s, layers, &n);
+                put(it, s->name, (int8_t)s->type, false, NULL, layers, n);
         }
         return 0;
 }
@@ -154,18 +168,20 @@ static void describe_dynamic(struct item *it, bool only_all)
 {
         for (size_t i = 0; i < settings_count(SETTINGS_BROKER); i++) {
                 const struct setting *s = settings_at(SETTINGS_BROKER, i);
-                struct layer layers[3];
+                const char *name = settings_name(SETTINGS_BROKER, s);
+                const struct config_row *row = broker_config_row(name);
+                struct layer layers[4];
                 size_t n = 0;
 
-                if (!is_asked_for(it, s->name))
+                if (!is_asked_for(it, name))
                         continue;
                 if (!only_all)
-                        add_layer(SETTINGS_BROKER, &it->own, s->name, SOURCE_BROKER, layers, &n);
-                add_layer(SETTINGS_BROKER, &it->all, s->name, SOURCE_ALL_BROKERS, layers, &n);
+                        add_layer(it, SETTINGS_BROKER, &it->own, name, SOURCE_BROKER, layers, &n);
+                add_layer(it, SETTINGS_BROKER, &it->all, name, SOURCE_ALL_BROKERS, layers, &n);
                 if (!only_all)
-                        layers[n++] = (struct layer){s->name, s->default_text, SOURCE_DEFAULT};
+                        add_static_layers(it, s, layers, &n);
                 if (n > 0)
-                        put(it, (int8_t)s->type, false, NULL, layers, n);
+                        put(it, name, (int8_t)s->type, false, row ? row->help : NULL, layers, n);
         }
 }
 
@@ -188,14 +204,15 @@ static int describe_broker(struct item *it)
                 struct layer layers[2];
                 size_t n = 0;
 
-                if (rows[i].type == CONFIG_PREFIXED || !is_asked_for(it, rows[i].key))
+                if (rows[i].type == CONFIG_PREFIXED || !is_asked_for(it, rows[i].key) ||
+                    settings_find(SETTINGS_BROKER, rows[i].key))
                         continue;
                 (void)config_row_text(&rows[i], it->d->s->config, text, sizeof(text));
                 if (!rows[i].default_text || strcmp(rows[i].default_text, text) != 0)
                         layers[n++] = (struct layer){rows[i].key, text, SOURCE_FILE};
                 if (rows[i].default_text)
                         layers[n++] = (struct layer){rows[i].key, rows[i].default_text, SOURCE_DEFAULT};
-                put(it, row_types[rows[i].type], true, rows[i].help, layers, n);
+                put(it, rows[i].key, row_types[rows[i].type], true, rows[i].help, layers, n);
         }
         return 0;
 }

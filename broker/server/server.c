@@ -260,15 +260,17 @@ static int check_setting(enum config_scope scope, const char *name, const char *
 
 static bool setting(enum config_scope scope, size_t i, struct config_setting *ret, void *userdata)
 {
-        const struct server *s = userdata;
+        struct server *s = userdata;
         const struct setting *row;
 
         if (i >= settings_count(settings_scope_of(scope)))
                 return false;
         row = settings_at(settings_scope_of(scope), i);
-        ret->name = row->name;
+        ret->name = settings_name(settings_scope_of(scope), row);
         ret->list = row->type == SETTING_LIST;
-        ret->source = (int8_t)settings_default(row, s->config, ret->value, sizeof(ret->value));
+        pthread_mutex_lock(&s->dynamic_lock);
+        ret->source = (int8_t)settings_default(row, s->config, &s->dynamic, ret->value, sizeof(ret->value));
+        pthread_mutex_unlock(&s->dynamic_lock);
         return true;
 }
 
@@ -509,6 +511,8 @@ int server_new(struct loop *control_loop, const struct broker_config *c, struct 
                 return -ENOMEM;
         s->config = c;
         s->control_loop = control_loop;
+        s->dynamic = (struct broker_dynamic)BROKER_DYNAMIC_DEFAULTS;
+        s->dynamic_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
         s->started_real_ms = clock_real_ms();
         atomic_store(&s->broker_epoch, -1);
         atomic_store(&s->known_cluster_id, "");

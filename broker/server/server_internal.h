@@ -1,6 +1,8 @@
 /* What server.c, startup.c and shutdown.c share. */
 #pragma once
 
+#include <pthread.h>
+
 #include "admin/admin.h"
 #include "api/api.h"
 #include "base/slog.h"
@@ -69,7 +71,11 @@ struct server {
         struct restore_probe *restore_probe;
         struct topic_configs *topic_configs;
         struct broker_configs *broker_configs;
-        struct broker_dynamic dynamic; /* in force */
+        struct broker_dynamic dynamic;      /* in force */
+        pthread_mutex_t dynamic_lock;       /* the controller's thread reads it too */
+        struct topic_config topic_defaults; /* by it and the file */
+        int32_t registered_min_isr;         /* the default in this broker's registration; 0: unknown */
+        bool awaits_settings;               /* the registration follows their read */
         struct producer_ids *producer_ids;
         struct dir_report *dir_report;
         struct loop_task disks_task; /* posted once, when none of log.dirs is in service */
@@ -138,6 +144,7 @@ int server_start_loading(struct server *s) must_check; /* the rest of the start 
 /* session.c */
 int server_init_session(struct server *s) must_check;
 void server_connect(struct server *s);
+void server_on_settings_read(struct server *s, bool session_ended);
 void server_on_zk_event(enum zk_event e, void *userdata);
 
 /* shutdown.c */

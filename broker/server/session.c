@@ -124,18 +124,10 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         (void)sd_notify(0, "READY=1");
 }
 
-static void register_now(struct server *s)
+static struct znode_broker describe_self(const struct server *s,
+                                         struct znode_endpoint endpoints[LISTENERS_MAX])
 {
         const struct listeners *all = &s->config->named;
-        struct znode_endpoint endpoints[LISTENERS_MAX];
-        struct znode_broker self = {
-                .endpoints = endpoints,
-                .n_endpoints = all->n,
-                .admin_endpoint = s->admin_endpoint,
-                .min_insync_replicas = s->config->min_insync_replicas,
-                .timestamp_ms = clock_real_ms(),
-        };
-        int r;
 
         /* The inter-broker listener comes first, for readers that do not know its name. */
         for (size_t k = 0; k < all->n; k++) {
@@ -147,11 +139,79 @@ static void register_now(struct server *s)
                         .host = (char *)all->items[i].advertised.host,
                         .port = s->listening.items[i].advertised_port};
         }
-        r = zk_register_broker(s->zk, s->control_loop, s->config->broker_id, &self, on_registered, s);
-        if (r < 0) {
+        return (struct znode_broker){
+                .endpoints = endpoints,
+                .n_endpoints = all->n,
+                .rack = is_set(s->config->rack) ? s->config->rack : NULL,
+                .admin_endpoint = (char *)s->admin_endpoint,
+                .min_insync_replicas = s->topic_defaults.min_insync_replicas,
+                .timestamp_ms = clock_real_ms(),
+        };
+}
+
+static void register_now(struct server *s)
+{
+        struct znode_endpoint endpoints[LISTENERS_MAX];
+        const struct znode_broker self = describe_self(s, endpoints);
+
+        s->registered_min_isr = self.min_insync_replicas;
+        if (zk_register_broker(s->zk, s->control_loop, s->config->broker_id, &self, on_registered, s) < 0) {
                 s->registering = false;
                 loop_timer_arm(s->retry_timer, RETRY_MS, 0);
         }
+}
+
+static void on_republished(const struct zk_result *res, void *userdata)
+{
+        struct server *s = userdata;
+
+        if (res->r == 0)
+                return;
+        s->registered_min_isr = 0;
+        if (res->r == -ECONNRESET || res->r == -ETIMEDOUT)
+                broker_configs_changed(s->broker_configs, NULL);
+        else if (res->r != -EOWNERDEAD && res->r != -ECANCELED)
+                slog_warning(
+                        "registration-outdated",
+                        "cannot publish the new min.insync.replicas to the controller; restart this broker",
+                        SL_ERR(res->r));
+}
+
+/* The controller needs each leader's min ISR to know which replicas hold every committed record. It does not
+ * watch registrations, so a notification tells it to read them. */
+static void republish(struct server *s)
+{
+        cleanup_with(buf_donep) struct buf data = {0}, change = {0};
+        struct znode_endpoint endpoints[LISTENERS_MAX];
+        const struct znode_broker self = describe_self(s, endpoints);
+        char path[ZNODE_PATH_SIZE], entity[32];
+        struct zk_op ops[] = {{.type = ZK_OP_SET, .path = path, .version = -1},
+                              {.type = ZK_OP_CREATE_SEQUENTIAL, .path = ZNODE_CONFIG_CHANGE_PREFIX}};
+
+        znode_path_broker(s->config->broker_id, path);
+        (void)snprintf(entity, sizeof(entity), "brokers/%d", s->config->broker_id);
+        if (znode_broker_encode(&self, &data) >= 0 && znode_config_change_encode(entity, &change) >= 0) {
+                ops[0].data = buf_cstr(&data);
+                ops[1].data = buf_cstr(&change);
+        }
+        s->registered_min_isr = self.min_insync_replicas;
+        if (!ops[0].data || !ops[1].data ||
+            zk_multi(s->zk, s->control_loop, ops, ARRAY_SIZE(ops), on_republished, s) < 0)
+                on_republished(&(struct zk_result){.r = -ENOMEM}, s);
+}
+
+void server_on_settings_read(struct server *s, bool session_ended)
+{
+        bool awaited = s->awaits_settings, usable = !session_ended && s->state < SERVER_STOPPING;
+
+        s->awaits_settings = false;
+        if (awaited && usable)
+                register_now(s);
+        else if (awaited)
+                s->registering = false;
+        else if (usable && atomic_load(&s->broker_epoch) >= 0 &&
+                 s->registered_min_isr != s->topic_defaults.min_insync_replicas)
+                republish(s);
 }
 
 /* @id "": ZooKeeper knows no cluster yet. The logs of one cluster must not be offered to another. */
@@ -212,8 +272,9 @@ static void on_cluster_id(const struct zk_result *res, void *userdata)
         }
         if (!cluster_id_fits(s, id))
                 return;
-        s->registering = true;
-        register_now(s);
+        /* Dynamic defaults must hold before the first replica or election. */
+        s->registering = s->awaits_settings = true;
+        broker_configs_changed(s->broker_configs, NULL);
 }
 
 static void begin_registration(struct server *s)

@@ -8,30 +8,7 @@
 #include "base/fs.h"
 #include "base/processors.h"
 #include "base/slog.h"
-#include "wire/internal_topics.h"
-
-static void log_defaults(const struct broker_config *c, struct log_config *ret)
-{
-        log_config_default(ret);
-        ret->segment_bytes = c->log_segment_bytes;
-        ret->segment_ms = c->log_roll_ms;
-        ret->segment_jitter_ms = c->log_roll_jitter_ms;
-        ret->codec = c->compression;
-        ret->timestamp_type = c->log_timestamp_type;
-        ret->timestamp_before_max_ms = c->log_timestamp_before_max_ms;
-        ret->timestamp_after_max_ms = c->log_timestamp_after_max_ms;
-        ret->index_interval_bytes = c->log_index_interval_bytes;
-        ret->retention_ms = c->log_retention_ms;
-        ret->retention_bytes = c->log_retention_bytes;
-        ret->max_message_bytes = c->message_max_bytes;
-        ret->producer_id_expiration_ms = c->producer_id_expiration_ms;
-        ret->flush_messages = c->log_flush_interval_messages;
-        ret->flush_ms = c->log_flush_interval_ms;
-        ret->cleanup = c->log_cleanup_policy + 1;
-        ret->delete_retention_ms = c->log_cleaner_delete_retention_ms;
-        ret->min_compaction_lag_ms = c->log_cleaner_min_compaction_lag_ms;
-        ret->max_compaction_lag_ms = c->log_cleaner_max_compaction_lag_ms;
-}
+#include "server/dynamic_config.h"
 
 static int say(char **ret_error, int r, const char *what, const char *about)
 {
@@ -77,7 +54,7 @@ static int load_logs(void *userdata)
         };
         int r;
 
-        log_defaults(c, &o.defaults);
+        server_log_defaults(c, &o.defaults);
         r = log_manager_open(&o, NULL, &s->logs, &s->work_error);
         return r < 0 ? say(&s->work_error, r, "cannot open the log directories", c->log_dirs) : 0;
 }
@@ -112,7 +89,7 @@ static int start_replicas(struct server *s)
         o.log_cleaner_backoff_ms = c->log_cleaner_backoff_ms;
         o.log_cleaner_dedupe_buffer_size = c->log_cleaner_dedupe_buffer_size;
         o.log_cleaner_io_max_bytes_per_s = c->log_cleaner_io_max;
-        log_defaults(c, &o.log_defaults);
+        server_log_defaults(c, &o.log_defaults);
         server_fill_replica_ops(s, &ops);
         return replica_manager_new(&o, &ops, s->logs, s->metadata, &s->replicas);
 }
@@ -176,86 +153,11 @@ static int start_controller(struct server *s)
         return r;
 }
 
-static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
-{
-        struct server *s = userdata;
-        struct log_config log = c->log;
-        const struct replica_topic_config config = {
-                .unclean_leader_election = c->unclean_leader_election
-                                                   ? strcmp(c->unclean_leader_election, "true") == 0
-                                                   : s->config->unclean_leader_election,
-                .min_isr = c->min_insync_replicas,
-                .log = &log,
-                .leader_throttled = c->leader_throttled,
-                .follower_throttled = c->follower_throttled,
-        };
-
-        if (strcmp(topic, OFFSETS_TOPIC) == 0)
-                offsets_topic_adjust_config(s->offsets_topic, &log);
-        if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
-                slog_warning("topic-config-lost",
-                             "not enough memory for a topic's configuration; using the defaults",
-                             SL_STR("topic", topic));
-}
-
-static void on_broker_change(const char *name, void *userdata)
-{
-        struct server *s = userdata;
-
-        broker_configs_changed(s->broker_configs, name);
-}
-
-static void on_topic_change(const char *topic, void *userdata)
-{
-        struct server *s = userdata;
-
-        controller_on_topic_settings(s->controller, topic);
-}
-
-static void on_broker_config(const struct broker_dynamic *c, void *userdata)
-{
-        struct server *s = userdata;
-        bool same = memcmp(c, &s->dynamic, sizeof(*c)) == 0;
-
-        if (same)
-                return;
-        s->dynamic = *c;
-        slog_notice("broker-config-changed", "this broker's dynamic settings changed",
-                    SL_INT("leader_throttle", c->leader_throttle),
-                    SL_INT("follower_throttle", c->follower_throttle));
-        replica_manager_set_throttles(s->replicas, c->leader_throttle, c->follower_throttle);
-}
-
-static int start_configs(struct server *s)
-{
-        struct topic_configs_options o = {
-                .zk = s->zk,
-                .loop = s->control_loop,
-                .on_config = on_topic_config,
-                .on_broker_change = on_broker_change,
-                .on_topic_change = on_topic_change,
-                .userdata = s,
-        };
-        const struct broker_configs_options b = {
-                .zk = s->zk,
-                .loop = s->control_loop,
-                .broker_id = s->config->broker_id,
-                .on_config = on_broker_config,
-                .userdata = s,
-        };
-        int r;
-
-        s->dynamic = (struct broker_dynamic)BROKER_DYNAMIC_DEFAULTS;
-        log_defaults(s->config, &o.defaults);
-        r = topic_configs_new(&o, &s->topic_configs);
-        return r < 0 ? r : broker_configs_new(&b, &s->broker_configs);
-}
-
 static int start_helpers(struct server *s)
 {
         int r;
 
-        r = start_configs(s);
+        r = server_start_configs(s);
         if (r == 0)
                 r = security_store_new(s->zk,
                                        &(struct security_options){is_set(s->config->authorizer),

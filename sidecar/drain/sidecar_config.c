@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -166,19 +165,6 @@ const struct config_row sidecar_config_rows[] = {
 };
 const size_t sidecar_config_n_rows = ARRAY_SIZE(sidecar_config_rows);
 
-static int fail(char **ret_error, const char *fmt, ...) printf_like(2, 3);
-
-static int fail(char **ret_error, const char *fmt, ...)
-{
-        va_list ap;
-
-        va_start(ap, fmt);
-        if (ret_error && vasprintf(ret_error, fmt, ap) < 0)
-                *ret_error = NULL;
-        va_end(ap);
-        return -EINVAL;
-}
-
 static int check_endpoints(const struct sidecar_config *c, char **ret_error)
 {
         cleanup_with(freep) char *list = strdup(c->admin_endpoints);
@@ -189,9 +175,10 @@ static int check_endpoints(const struct sidecar_config *c, char **ret_error)
                 return -ENOMEM;
         for (char *e = strtok_r(list, ", ", &save); e; e = strtok_r(NULL, ", ", &save), n++)
                 if (endpoint_normalise(e, out, sizeof(out)) < 0)
-                        return fail(ret_error, "admin.endpoints: '%s' is not of the form http://host:port",
-                                    e);
-        return n > 0 ? 0 : fail(ret_error, "admin.endpoints is empty; list at least the local broker");
+                        return config_problem(ret_error,
+                                              "admin.endpoints: '%s' is not of the form http://host:port", e);
+        return n > 0 ? 0
+                     : config_problem(ret_error, "admin.endpoints is empty; list at least the local broker");
 }
 
 static int check_bootstrap(const struct sidecar_config *c, char **ret_error)
@@ -204,13 +191,13 @@ static int check_bootstrap(const struct sidecar_config *c, char **ret_error)
         while ((r = bootstrap_next(&list, host, &port)) > 0)
                 n++;
         if (r < 0 || n == 0)
-                return fail(ret_error,
-                            "bootstrap.servers (--bootstrap-server): '%s' is not a list of host:port",
-                            c->bootstrap_servers);
+                return config_problem(
+                        ret_error, "bootstrap.servers (--bootstrap-server): '%s' is not a list of host:port",
+                        c->bootstrap_servers);
         /* Otherwise every stop would wait for an admin API that Kafka does not have. */
         if (c->broker_kind != BROKER_KAFKA && strcmp(c->bootstrap_servers, DEFAULT_BOOTSTRAP) != 0)
-                return fail(ret_error,
-                            "bootstrap.servers applies only to Apache Kafka: add broker.kind: kafka");
+                return config_problem(
+                        ret_error, "bootstrap.servers applies only to Apache Kafka: add broker.kind: kafka");
         return 0;
 }
 
@@ -237,7 +224,8 @@ static int take_id(struct sidecar_config *c, char **ret_error)
         if (c->broker_id >= 0 || c->broker_name[0] == '\0')
                 return 0;
         if (!dash || parse_int32(dash + 1, 0, INT32_MAX - c->broker_id_offset, &c->broker_id) < 0)
-                return fail(ret_error, "broker.name: '%s' does not end in '-' and a number", c->broker_name);
+                return config_problem(ret_error, "broker.name: '%s' does not end in '-' and a number",
+                                      c->broker_name);
         c->broker_id += c->broker_id_offset;
         return 0;
 }
@@ -251,42 +239,51 @@ static int take_grace_period(struct sidecar_config *c, char **ret_error)
         if (!text || text[0] == '\0')
                 return 0;
         if (parse_int64(text, 1, INT64_MAX / 1000, &seconds) < 0)
-                return fail(ret_error, "TERMINATION_GRACE_PERIOD_SECONDS: '%s' is not a number of seconds",
-                            text);
+                return config_problem(
+                        ret_error, "TERMINATION_GRACE_PERIOD_SECONDS: '%s' is not a number of seconds", text);
         c->stop_timeout_ms = MIN(c->stop_timeout_ms, seconds * 1000);
         return 0;
+}
+
+static int first_error(int r, int next)
+{
+        return r < 0 ? r : next;
 }
 
 static int check(const struct sidecar_config *c, char **ret_error)
 {
         char host[256];
         uint16_t port;
+        int r = 0;
 
         if (c->drain_reserve_ms >= c->stop_timeout_ms)
-                return fail(ret_error,
-                            "drain.reserve (%" PRId64 " s) leaves nothing of stop.timeout (%" PRId64
-                            " s) for the drain; shorten drain.reserve or raise stop.timeout",
-                            c->drain_reserve_ms / 1000, c->stop_timeout_ms / 1000);
-        if (c->drain_deadline_ms + c->drain_reserve_ms > c->stop_timeout_ms)
-                return fail(ret_error,
-                            "drain.deadline (%" PRId64 " s) plus drain.reserve (%" PRId64
-                            " s) is longer than stop.timeout (%" PRId64
-                            " s): the platform would kill the broker first; shorten the deadline (0: the "
-                            "maximum) or raise stop.timeout",
-                            c->drain_deadline_ms / 1000, c->drain_reserve_ms / 1000,
-                            c->stop_timeout_ms / 1000);
+                r = config_problem(ret_error,
+                                   "drain.reserve (%" PRId64 " s) leaves nothing of stop.timeout (%" PRId64
+                                   " s) for the drain; shorten drain.reserve or raise stop.timeout",
+                                   c->drain_reserve_ms / 1000, c->stop_timeout_ms / 1000);
+        else if (c->drain_deadline_ms + c->drain_reserve_ms > c->stop_timeout_ms)
+                r = config_problem(
+                        ret_error,
+                        "drain.deadline (%" PRId64 " s) plus drain.reserve (%" PRId64
+                        " s) is longer than stop.timeout (%" PRId64
+                        " s): the platform would kill the broker first; shorten the deadline (0: the "
+                        "maximum) or raise stop.timeout",
+                        c->drain_deadline_ms / 1000, c->drain_reserve_ms / 1000, c->stop_timeout_ms / 1000);
         if (c->backoff_min_ms > c->backoff_max_ms)
-                return fail(ret_error,
-                            "retry.backoff.min (%" PRId64 " ms) is above retry.backoff.max (%" PRId64 " ms)",
-                            c->backoff_min_ms, c->backoff_max_ms);
+                r = config_problem(ret_error,
+                                   "retry.backoff.min (%" PRId64 " ms) is above retry.backoff.max (%" PRId64
+                                   " ms)",
+                                   c->backoff_min_ms, c->backoff_max_ms);
         if (c->connect_ms > c->request_ms)
-                return fail(ret_error,
-                            "admin.connect.timeout (%" PRId64 " ms) is above admin.request.timeout (%" PRId64
-                            " ms)",
-                            c->connect_ms, c->request_ms);
+                r = config_problem(ret_error,
+                                   "admin.connect.timeout (%" PRId64
+                                   " ms) is above admin.request.timeout (%" PRId64 " ms)",
+                                   c->connect_ms, c->request_ms);
         if (c->http_listener[0] != '\0' && sidecar_config_listener(c->http_listener, host, &port) < 0)
-                return fail(ret_error, "http.listener: '%s' is not of the form host:port", c->http_listener);
-        return check_bootstrap(c, ret_error) < 0 ? -EINVAL : check_endpoints(c, ret_error);
+                r = config_problem(ret_error, "http.listener: '%s' is not of the form host:port",
+                                   c->http_listener);
+        r = first_error(r, check_bootstrap(c, ret_error));
+        return first_error(r, check_endpoints(c, ret_error));
 }
 
 static int read_token(struct sidecar_config *c, char **ret_error)
@@ -301,7 +298,8 @@ static int read_token(struct sidecar_config *c, char **ret_error)
                 return 0;
         r = fs_read_file(c->admin_token_file, 4000, &b);
         if (r < 0) {
-                (void)fail(ret_error, "admin.token.file %s: %s", c->admin_token_file, strerrordesc_np(-r));
+                (void)config_problem(ret_error, "admin.token.file %s: %s", c->admin_token_file,
+                                     strerrordesc_np(-r));
                 return r;
         }
         text = buf_cstr(&b);
@@ -310,8 +308,8 @@ static int read_token(struct sidecar_config *c, char **ret_error)
         len = strcspn(text, "\r\n");
         /* The token becomes part of a header line: nothing in it may end that line. */
         if (len == 0 || strlen(text) != b.len || strspn(text + len, "\r\n") != b.len - len)
-                return fail(ret_error, "admin.token.file %s: expected one line with the token",
-                            c->admin_token_file);
+                return config_problem(ret_error, "admin.token.file %s: expected one line with the token",
+                                      c->admin_token_file);
         c->token = strndup(text, len);
         return c->token ? 0 : -ENOMEM;
 }
@@ -319,19 +317,19 @@ static int read_token(struct sidecar_config *c, char **ret_error)
 int sidecar_config_load(const char *path, const char *const *overrides, struct sidecar_config *c,
                         char **ret_error)
 {
+        const struct config_sources from = {path, SIDECAR_ENV_PREFIX, overrides, NULL};
+        struct config_outcome outcome = {0};
         int r;
 
-        r = config_load(sidecar_config_rows, sidecar_config_n_rows, path, SIDECAR_ENV_PREFIX, overrides, c,
-                        ret_error);
-        if (r == 0)
-                r = take_id(c, ret_error);
-        if (r == 0)
-                r = take_grace_period(c, ret_error);
-        if (r == 0)
-                r = check(c, ret_error);
-        if (r == 0)
-                r = read_token(c, ret_error);
-        return r;
+        if (ret_error)
+                *ret_error = NULL;
+        r = config_read(sidecar_config_rows, sidecar_config_n_rows, &from, c, &outcome, ret_error);
+        if (!outcome.filled)
+                return r;
+        r = first_error(r, take_id(c, ret_error));
+        r = first_error(r, take_grace_period(c, ret_error));
+        r = first_error(r, check(c, ret_error));
+        return first_error(r, read_token(c, ret_error));
 }
 
 void sidecar_config_done(struct sidecar_config *c)
@@ -416,7 +414,7 @@ int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error)
 
         if (c->broker_kind == BROKER_KAFKA &&
             command_config_load(c->client_properties[0] ? c->client_properties : NULL, &why) < 0)
-                return fail(ret_error, "%s", why.text);
+                return config_problem(ret_error, "%s", why.text);
         return 0;
 }
 

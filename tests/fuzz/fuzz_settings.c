@@ -23,7 +23,8 @@ static void check_setting(const char *name, const char *value)
                 if (scope == SETTINGS_TOPIC)
                         FUZZ_CHECK(allowed == (topic_config_set(&topic, name, value, error) == 0));
                 else
-                        FUZZ_CHECK(allowed == (broker_dynamic_set(&broker, name, value, error) == 0));
+                        FUZZ_CHECK(allowed ==
+                                   (broker_dynamic_set(&broker, SOURCE_BROKER, name, value, error) == 0));
         }
         (void)throttled_list_has(topic.leader_throttled, 1, 1);
         (void)throttled_list_has(topic.follower_throttled, 1, 1);

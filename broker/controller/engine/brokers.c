@@ -149,6 +149,16 @@ static void on_alive(struct controller *c, struct ctx_broker *b, struct found *f
         c->events->broker_up(c, b);
 }
 
+/* It decides which replicas stay eligible. */
+static void take_min_isr(struct controller *c, struct ctx_broker *b, int32_t min_isr)
+{
+        if (b->info.min_insync_replicas == min_isr)
+                return;
+        b->info.min_insync_replicas = min_isr;
+        for (size_t i = 0; i < b->n_hosted; i++)
+                writer_mark(c, ctx_partition(&c->ctx, b->hosted[i].partition), WRITER_URGENT);
+}
+
 static struct found *find(struct reading *r, int32_t id)
 {
         for (size_t i = 0; i < r->n; i++)
@@ -183,8 +193,10 @@ static bool apply(struct controller *c, struct reading *r)
                         ctl_resign_soon(c, "out of memory for a new broker");
                         return changed;
                 }
-                if (b->alive)
+                if (b->alive) {
+                        take_min_isr(c, b, r->found[i].info.min_insync_replicas);
                         continue;
+                }
                 on_alive(c, b, &r->found[i]);
                 changed = true;
         }

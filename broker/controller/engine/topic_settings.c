@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/parse.h"
+#include "base/properties.h"
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
 
@@ -20,18 +20,18 @@ static void say_ignored(const struct ctx_topic *t, const struct znode_config_ent
 
 static void take_one(struct ctx_topic *t, const struct znode_config_entry *e)
 {
-        bool is_true = strcmp(e->value, "true") == 0;
+        int64_t min_isr;
 
         if (strcmp(e->key, "min.insync.replicas") == 0) {
-                if (parse_int32(e->value, 1, INT32_MAX, &t->min_isr) < 0)
+                if (properties_int64(e->value, 1, INT32_MAX, &min_isr) < 0) {
                         say_ignored(t, e);
-                else
-                        t->own_min_isr = true;
-        } else if (strcmp(e->key, "unclean.leader.election.enable") == 0) {
-                if (is_true || strcmp(e->value, "false") == 0)
-                        t->unclean = is_true;
-                else
-                        say_ignored(t, e);
+                        return;
+                }
+                t->min_isr = (int32_t)min_isr;
+                t->own_min_isr = true;
+        } else if (strcmp(e->key, "unclean.leader.election.enable") == 0 &&
+                   properties_bool(e->value, &t->unclean) < 0) {
+                say_ignored(t, e);
         }
 }
 
@@ -155,5 +155,42 @@ void controller_on_topic_settings(struct controller *c, const char *topic)
         if (topic)
                 memcpy(call->topic, topic, len);
         call->task = (struct loop_task){.fn = on_call, .userdata = call};
+        loop_post_task(c->loop, &call->task);
+}
+
+struct defaults_call {
+        struct loop_task task;
+        struct controller *c;
+        int32_t min_isr;
+        bool unclean;
+};
+
+static void on_defaults(void *userdata)
+{
+        cleanup_with(freep) struct defaults_call *call = userdata;
+        struct controller *c = call->c;
+        bool changed = c->o.default_min_insync_replicas != call->min_isr ||
+                       c->o.unclean_leader_election != call->unclean;
+
+        c->o.default_min_insync_replicas = call->min_isr;
+        c->o.unclean_leader_election = call->unclean;
+        if (c->state != CTL_LOADING && c->state != CTL_ACTIVE)
+                return;
+        if (changed)
+                c->settings.left = c->ctx.n_indexes;
+        pump(c);
+        brokers_refresh(c);
+}
+
+void controller_on_broker_settings(struct controller *c, int32_t min_isr, bool unclean)
+{
+        struct defaults_call *call = malloc(sizeof(*call));
+
+        if (!call) {
+                slog_warning("broker-config-unread",
+                             "not enough memory to notify the controller of a change");
+                return;
+        }
+        *call = (struct defaults_call){{.fn = on_defaults, .userdata = call}, c, min_isr, unclean};
         loop_post_task(c->loop, &call->task);
 }

@@ -12,6 +12,7 @@ extern const struct cli_verb cli_verb_preferred_election;
 extern const struct cli_verb cli_verb_unclean_election;
 extern const struct cli_verb cli_verb_topics;
 extern const struct cli_verb cli_verb_partitions;
+extern const struct cli_verb cli_verb_configs;
 extern const struct cli_verb cli_verb_groups;
 extern const struct cli_verb cli_verb_users;
 extern const struct cli_verb cli_verb_acls;

@@ -44,9 +44,16 @@ struct cluster_options {
          CLI_STRING,                                                                                         \
          offsetof(type, m.bootstrap),                                                                        \
          "HOST:PORT,…",                                                                                      \
-         "bootstrap brokers, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",               \
+         "the same as --bootstrap-server",                                                                   \
          0,                                                                                                  \
          0},                                                                                                 \
+                {"bootstrap-server",                                                                         \
+                 CLI_STRING,                                                                                 \
+                 offsetof(type, m.bootstrap),                                                                \
+                 "HOST:PORT,…",                                                                              \
+                 "bootstrap brokers, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",       \
+                 0,                                                                                          \
+                 0},                                                                                         \
                 COMMAND_CONFIG_OPTION(offsetof(type, m.command_config)), {"timeout",                         \
                                                                           CLI_DURATION_MS,                   \
                                                                           offsetof(type, m.timeout_ms),      \

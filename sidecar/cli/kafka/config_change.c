@@ -47,8 +47,10 @@ static int fill_edit(struct cluster *c, const struct config_edit *e,
 
 static int refused(struct cluster *c, const struct incremental_alter_configs_response_response *r)
 {
-        (void)snprintf(c->error, sizeof(c->error), "the configuration of %s %.*s was not changed: %s%s%.*s",
-                       r->resource_type == CONFIG_ENTITY_TOPIC ? "topic" : "broker",
+        (void)snprintf(c->error, sizeof(c->error), "the configuration of %s%.*s was not changed: %s%s%.*s",
+                       r->resource_type == CONFIG_ENTITY_TOPIC ? "topic "
+                       : r->resource_name.len > 0              ? "broker "
+                                                               : "all brokers",
                        MIN(MAX(r->resource_name.len, 0), 250), r->resource_name.data,
                        kafka_error_name(r->error_code), r->error_message.len > 0 ? ": " : "",
                        MIN(MAX(r->error_message.len, 0), 200),

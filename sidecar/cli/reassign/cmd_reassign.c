@@ -14,9 +14,12 @@
 static const struct cli_option options[] = {
         {"manual-assignment-json-file", CLI_STRING, AT(manual_file), "FILE",
          "new replicas, as {\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[1,2]}]}", 0, 0},
+        {"reassignment-json-file", CLI_STRING, AT(manual_file), "FILE", "the same, under Kafka's name", 0, 0},
         {"topics-to-move-json-file", CLI_STRING, AT(topics_file), "FILE",
          "topics to spread over --broker-list, as {\"topics\":[{\"topic\":\"t\"}]}", 0, 0},
         {"broker-list", CLI_STRING, AT(broker_list), "0,1,2", "brokers to spread the topics over", 0, 0},
+        {"generate", CLI_FLAG, AT(generate), NULL,
+         "dry run that prints the current and the proposed assignment as Kafka does", 0, 0},
         {"execute", CLI_MAYBE, AT(execute), NULL, "start the reassignment (default: dry run)", 0, 0},
         {"verify", CLI_FLAG, AT(verify), NULL,
          "report the progress of the assignment in --manual-assignment-json-file", 0, 0},
@@ -74,8 +77,8 @@ static int choose_mode(const struct cli_verb *self, const struct reassign_option
 
         if (o->execute && o->execute[0] && parse_bool(o->execute, &yes) < 0)
                 return cli_usage(self, "--execute accepts only true or false");
-        if ((o->status_file || o->verify) + o->cancel + (o->execute && yes) > 1)
-                return cli_usage(self, "specify only one of --execute, --verify and --cancel");
+        if ((o->status_file || o->verify) + o->cancel + o->generate + (o->execute && yes) > 1)
+                return cli_usage(self, "specify only one of --generate, --execute, --verify and --cancel");
         *ret = o->status_file || o->verify ? MODE_VERIFY
                : o->cancel                 ? MODE_CANCEL
                : o->execute && yes         ? MODE_EXECUTE

@@ -158,8 +158,15 @@ static int print_plan(struct reassign *x)
                 r = reassign_size_ask(x->c, &x->list, &x->before, x->m, &size);
         if (r < 0)
                 return cluster_fail(x->c, r);
-        puts("This is a dry run (Use --execute to do the actual reassignment. The following is the replica "
-             "assignment. Save it for the status check option.");
+        if (x->o->generate) {
+                puts("Current partition replica assignment");
+                print_document(&x->before);
+                puts("\nProposed partition reassignment configuration");
+        } else {
+                puts("This is a dry run (Use --execute to do the actual reassignment. The following is the "
+                     "replica "
+                     "assignment. Save it for the status check option.");
+        }
         print_document(&x->list);
         if (x->o->where.json) {
                 j = document_json(&x->list);

@@ -5,6 +5,7 @@
 
 #include "cli/kafka/cluster.h"
 #include "cli/kafka/placement.h"
+#include "cli/kafka/setting_list.h"
 #include "cli/topics/topic_change.h"
 #include "cli/topics/topic_report.h"
 #include "cli/topics/topics_list.h"
@@ -58,62 +59,6 @@ static int report(const struct topics_options *o, const char *doing, int16_t err
         return topic_report(&o->where, o->topic, doing, error, why, NULL);
 }
 
-/* --- settings --- */
-
-static size_t count(const char *s, char c)
-{
-        size_t n = 0;
-
-        for (; *s; s++)
-                n += *s == c;
-        return n;
-}
-
-/* "k=v,k=v" behind what is there, into the arena. A word without '=' belongs to the value before it, as in
- * cleanup.policy=compact,delete. */
-static int parse_settings(struct arena *a, const char *text, struct znode_config *ret)
-{
-        char *list = arena_strndup(a, text, strlen(text)), *rest = list, *one;
-
-        if (!list)
-                return -ENOMEM;
-        while ((one = strsep(&rest, ","))) {
-                char *value = strchr(one, '=');
-
-                if (value == one || *one == '\0' || (!value && one == list))
-                        return -EINVAL;
-                if (!value) {
-                        one[-1] = ',';
-                        continue;
-                }
-                *value++ = '\0';
-                ret->entries[ret->n++] = (struct znode_config_entry){.key = one, .value = value};
-        }
-        return 0;
-}
-
-/* Not znode_config_done()d. */
-static int parse_config(struct arena *a, const struct cli_list *l, struct znode_config *ret)
-{
-        size_t most = 0;
-        int r = 0;
-
-        for (size_t i = 0; i < l->n; i++)
-                most += count(l->items[i], ',') + 1;
-        ret->entries = arena_alloc(a, most + 1, sizeof(*ret->entries));
-        if (!ret->entries)
-                return -ENOMEM;
-        for (size_t i = 0; r == 0 && i < l->n; i++) {
-                r = parse_settings(a, l->items[i], ret);
-                if (r == -EINVAL)
-                        (void)fprintf(
-                                stderr,
-                                "stepdown topics: --config '%s' is not of the form KEY=VALUE,KEY=VALUE\n",
-                                l->items[i]);
-        }
-        return r;
-}
-
 /* What the command line says of a topic. */
 struct wanted {
         struct znode_topic assignment; /* no partitions: not given by hand */
@@ -135,7 +80,7 @@ static int read_wanted(struct cluster *c, const struct topics_options *o, struct
         if (r == -EINVAL)
                 return topic_report_bad_assignment("topics", o->assignment);
         if (r == 0)
-                r = parse_config(&c->arena, &o->config, &ret->config);
+                r = setting_list_parse(&c->arena, "topics: --config", &o->config, &ret->config);
         return r == 0 ? CLI_OK : r == -EINVAL ? CLI_USAGE : cluster_fail(c, r);
 }
 

@@ -26,11 +26,12 @@ static void the_tables_agree_with_themselves(void **state)
                 for (size_t i = 0; i < settings_count(scope); i++) {
                         const struct setting *s = settings_at(scope, i);
 
-                        assert_int_equal(settings_check(scope, s->name, s->default_text, error), 0);
-                        assert_ptr_equal(settings_find(scope, s->name), s);
-                        if (i > 0)
+                        assert_int_equal(
+                                settings_check(scope, settings_name(scope, s), s->default_text, error), 0);
+                        assert_ptr_equal(settings_find(scope, settings_name(scope, s)), s);
+                        if (i > 0 && scope == SETTINGS_TOPIC)
                                 assert_true(strcmp(settings_at(scope, i - 1)->name, s->name) < 0);
-                        if (s->broker_key)
+                        if (s->broker_key && s->store != STORE_NOT)
                                 assert_non_null(broker_config_row(s->broker_key));
                 }
 }
@@ -49,7 +50,7 @@ static void a_default_comes_from_the_broker_s_file(void **state)
                 bool ours = strcmp(s->name, "retention.ms") == 0;
 
                 /* With nothing in the file both tables say the same. */
-                assert_int_equal(settings_default(s, &c, text, sizeof(text)),
+                assert_int_equal(settings_default(s, &c, NULL, text, sizeof(text)),
                                  ours ? SOURCE_FILE : SOURCE_DEFAULT);
                 assert_string_equal(text, ours ? "5000" : s->default_text);
         }
@@ -116,10 +117,13 @@ static void values_arrive_where_they_belong(void **state)
         assert_int_equal(t.log.codec, COMPRESSION_ZSTD);
         assert_int_equal(t.log.timestamp_type, TIMESTAMP_LOG_APPEND);
         assert_null(t.follower_throttled);
-        assert_int_equal(broker_dynamic_set(&d, "follower.replication.throttled.rate", "7", error), 0);
+        assert_int_equal(
+                broker_dynamic_set(&d, SOURCE_BROKER, "follower.replication.throttled.rate", "7", error), 0);
         assert_int_equal(d.follower_throttle, 7);
         assert_int_equal(d.leader_throttle, INT64_MAX);
-        assert_int_equal(broker_dynamic_set(&d, "follower.replication.throttled.rate", "-1", error), -EINVAL);
+        assert_int_equal(
+                broker_dynamic_set(&d, SOURCE_BROKER, "follower.replication.throttled.rate", "-1", error),
+                -EINVAL);
         assert_int_equal(d.follower_throttle, 7);
 }
 

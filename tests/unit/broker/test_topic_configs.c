@@ -124,7 +124,7 @@ static void set_up(struct fixture *f)
 
         *f = (struct fixture){.min_isr = -1};
         n_calls = 0;
-        log_config_default(&o.defaults);
+        log_config_default(&o.defaults.log);
         assert_int_equal(topic_configs_new(&o, &f->configs), 0);
 }
 

@@ -1,0 +1,70 @@
+/* A Java properties file as a configuration source. */
+#include <errno.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/config_loader.h"
+#include "base/properties.h"
+
+#define MAX_SETTINGS  2000
+#define KEY_MAX_BYTES 255
+
+static bool assigns(const char *line)
+{
+        line += strcspn(line, "=: \t\r\n");
+        return line[strspn(line, " \t")] == '=';
+}
+
+/* The two formats have different defaults, so one mistyped line must not turn YAML into properties. */
+bool config_is_properties(const char *path, const char *text)
+{
+        bool named = fnmatch("*.properties", path, 0) == 0;
+
+        if (fnmatch("*.yaml", path, 0) == 0 || fnmatch("*.yml", path, 0) == 0)
+                return false;
+        text += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+        for (; *text; text += strcspn(text, "\r\n")) {
+                text += strspn(text, " \t\r\n");
+                if (*text == '#' || *text == '!')
+                        continue;
+                if (assigns(text) || !named)
+                        return assigns(text);
+        }
+        return false;
+}
+
+/* Lines are counted in a copy, because parsing in place overwrites line ends. */
+int config_read_properties(struct loader *l, char *text)
+{
+        cleanup_with(freep) char *original = strdup(text);
+        size_t line = 1, counted = 0;
+        char *rest = text;
+
+        if (!original)
+                return -ENOMEM;
+        for (size_t n = 0;; n++) {
+                cleanup_with(freep) char *origin = NULL;
+                char *key = NULL, *value;
+                int r = properties_next(&rest, &key, &value);
+
+                if (r == 0)
+                        return 0;
+                for (; text + counted < key; counted++)
+                        line += original[counted] == '\n' ||
+                                (original[counted] == '\r' && original[counted + 1] != '\n');
+                if (r < 0)
+                        return loader_fail(l, "%s:%zu: malformed \\u escape; write a backslash as \\\\",
+                                           l->path, line);
+                if (n == MAX_SETTINGS || strlen(key) > KEY_MAX_BYTES)
+                        return loader_fail(l, "%s:%zu: the limits are %d settings and %d bytes per key",
+                                           l->path, line, MAX_SETTINGS, KEY_MAX_BYTES);
+                if (asprintf(&origin, "%s:%zu", l->path, line) < 0) {
+                        origin = NULL;
+                        return -ENOMEM;
+                }
+                r = loader_take(l, origin, line, key, value);
+                if (r < 0)
+                        return r;
+        }
+}

@@ -1,0 +1,116 @@
+#include "config/config_resolve.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+#include "base/parse.h"
+#include "base/properties.h"
+
+#define META_MAX_BYTES 65536
+
+static bool given(const struct broker_config *c, const char *key)
+{
+        return broker_config_is_given(c, broker_config_row(key));
+}
+
+/* Whether @synonym decides @key, which then counts as given. */
+static bool decides(struct broker_config *c, const char *synonym, const char *key)
+{
+        size_t n;
+
+        if (given(c, key) || !given(c, synonym))
+                return false;
+        c->given[broker_config_row(key) - broker_config_rows(&n)] = true;
+        return true;
+}
+
+static int replace(char **member, const char *text)
+{
+        char *copy = strdup(text);
+
+        if (!copy)
+                return -ENOMEM;
+        free(*member);
+        *member = copy;
+        return 0;
+}
+
+static int take_synonyms(struct broker_config *c)
+{
+        const int64_t minute_ms = 60000, hour_ms = 60 * minute_ms;
+
+        if (decides(c, "log.retention.minutes", "log.retention.ms"))
+                c->log_retention_ms = c->log_retention_minutes * minute_ms;
+        if (decides(c, "log.retention.hours", "log.retention.ms"))
+                c->log_retention_ms = c->log_retention_hours * hour_ms;
+        if (decides(c, "log.roll.hours", "log.roll.ms"))
+                c->log_roll_ms = c->log_roll_hours * hour_ms;
+        if (decides(c, "log.roll.jitter.hours", "log.roll.jitter.ms"))
+                c->log_roll_jitter_ms = c->log_roll_jitter_hours * hour_ms;
+        if (decides(c, "log.flush.scheduler.interval.ms", "log.flush.interval.ms"))
+                c->log_flush_interval_ms = c->log_flush_scheduler_interval_ms;
+        if (c->broker_id < 0)
+                c->broker_id = c->node_id;
+        c->log_retention_ms = MAX(c->log_retention_ms, INT64_C(-1));
+        c->log_retention_bytes = MAX(c->log_retention_bytes, INT64_C(-1));
+        return decides(c, "log.dir", "log.dirs") ? replace(&c->log_dirs, c->log_dir) : 0;
+}
+
+/* Kafka stores an ID that it generated only here. */
+static void take_stored_id(struct broker_config *c)
+{
+        const char *list = c->log_dirs;
+
+        for (struct wire_str dir; c->broker_id < 0 && list_next_item(&list, ',', &dir);) {
+                cleanup_with(buf_donep) struct buf content = {0};
+                char path[PATH_MAX], *text, *key, *value;
+
+                (void)snprintf(path, sizeof(path), "%.*s/meta.properties", dir.len, dir.data);
+                text = fs_read_file(path, META_MAX_BYTES, &content) == 0 ? (char *)buf_cstr(&content) : NULL;
+                while (text && properties_next(&text, &key, &value) > 0)
+                        if (strcmp(key, "broker.id") == 0 &&
+                            parse_int32(value, 0, INT32_MAX, &c->broker_id) == 0)
+                                return;
+        }
+}
+
+/* Java's canonical host name: the name of the address of the host name. */
+static void take_host_name(struct broker_config *c)
+{
+        const struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+        char name[sizeof(c->default_host)];
+        struct addrinfo *found;
+
+        if (gethostname(c->default_host, sizeof(c->default_host)) < 0 ||
+            getaddrinfo(c->default_host, NULL, &hints, &found) != 0)
+                return;
+        if (getnameinfo(found->ai_addr, found->ai_addrlen, name, sizeof(name), NULL, 0, 0) == 0)
+                memcpy(c->default_host, name, sizeof(name));
+        freeaddrinfo(found);
+}
+
+/* A file that Kafka ran with must give the same directories, ID and addresses here. */
+static int take_kafka_defaults(struct broker_config *c)
+{
+        if ((!given(c, "listeners") && replace(&c->listeners, "PLAINTEXT://:9092") < 0) ||
+            (!given(c, "log.dirs") && replace(&c->log_dirs, "/tmp/kafka-logs") < 0))
+                return -ENOMEM;
+        c->auto_leader_rebalance |= !given(c, "auto.leader.rebalance.enable");
+        if (!is_set(c->broker_name))
+                take_stored_id(c);
+        if (strstr(is_set(c->advertised_listeners) ? c->advertised_listeners : c->listeners, "://:"))
+                take_host_name(c);
+        return 0;
+}
+
+int broker_config_resolve(struct broker_config *c, bool properties)
+{
+        int r = take_synonyms(c);
+
+        return r == 0 && properties ? take_kafka_defaults(c) : r;
+}

@@ -1,0 +1,132 @@
+#include "server/dynamic_config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "wire/internal_topics.h"
+
+void server_log_defaults(const struct broker_config *c, struct log_config *ret)
+{
+        struct topic_config defaults;
+
+        topic_config_defaults(c, NULL, &defaults);
+        *ret = defaults.log;
+}
+
+static bool allows_unclean(const struct topic_config *c)
+{
+        return strcmp(c->unclean_leader_election, "true") == 0;
+}
+
+static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
+{
+        struct server *s = userdata;
+        struct log_config log = c->log;
+        const struct replica_topic_config config = {
+                .unclean_leader_election = allows_unclean(c),
+                .min_isr = c->min_insync_replicas,
+                .log = &log,
+                .leader_throttled = c->leader_throttled,
+                .follower_throttled = c->follower_throttled,
+        };
+
+        if (strcmp(topic, OFFSETS_TOPIC) == 0)
+                offsets_topic_adjust_config(s->offsets_topic, &log);
+        if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
+                slog_warning("topic-config-lost",
+                             "not enough memory for a topic's configuration; using the defaults",
+                             SL_STR("topic", topic));
+}
+
+static void tell_controller(struct server *s)
+{
+        controller_on_broker_settings(s->controller, s->topic_defaults.min_insync_replicas,
+                                      allows_unclean(&s->topic_defaults));
+}
+
+static void on_broker_change(const char *name, void *userdata)
+{
+        struct server *s = userdata;
+
+        broker_configs_changed(s->broker_configs, name);
+        tell_controller(s);
+}
+
+static void on_topic_change(const char *topic, void *userdata)
+{
+        struct server *s = userdata;
+
+        controller_on_topic_settings(s->controller, topic);
+}
+
+static void on_reading(void *userdata)
+{
+        struct server *s = userdata;
+
+        topic_configs_pause(s->topic_configs);
+}
+
+/* Returns whether the topic defaults changed. */
+static bool adopt(struct server *s, const struct broker_dynamic *c)
+{
+        bool defaults_changed = c->retention_unknown != s->dynamic.retention_unknown ||
+                                memcmp(c->values, s->dynamic.values, sizeof(c->values)) != 0;
+        bool throttles_changed = c->leader_throttle != s->dynamic.leader_throttle ||
+                                 c->follower_throttle != s->dynamic.follower_throttle;
+
+        pthread_mutex_lock(&s->dynamic_lock);
+        s->dynamic = *c;
+        pthread_mutex_unlock(&s->dynamic_lock);
+        topic_config_defaults(s->config, c, &s->topic_defaults);
+        if (defaults_changed || throttles_changed)
+                slog_notice("broker-config-changed", "this broker's dynamic settings changed",
+                            SL_INT("leader_throttle", c->leader_throttle),
+                            SL_INT("follower_throttle", c->follower_throttle),
+                            SL_INT("retention_ms", s->topic_defaults.log.retention_ms),
+                            SL_INT("min_isr", s->topic_defaults.min_insync_replicas));
+        if (throttles_changed)
+                replica_manager_set_throttles(s->replicas, c->leader_throttle, c->follower_throttle);
+        if (defaults_changed)
+                tell_controller(s);
+        return defaults_changed;
+}
+
+static void on_broker_config(int r, const struct broker_dynamic *c, void *userdata)
+{
+        struct server *s = userdata;
+        struct broker_dynamic previous = s->dynamic;
+        bool session_ended = r == -EOWNERDEAD || r == -ECANCELED;
+        bool changed;
+
+        previous.retention_unknown = true;
+        changed = !session_ended && s->state < SERVER_STOPPING && adopt(s, c ? c : &previous);
+        topic_configs_resume(s->topic_configs, changed ? &s->topic_defaults : NULL,
+                             s->dynamic.retention_unknown);
+        server_on_settings_read(s, session_ended);
+}
+
+int server_start_configs(struct server *s)
+{
+        struct topic_configs_options o = {
+                .zk = s->zk,
+                .loop = s->control_loop,
+                .on_config = on_topic_config,
+                .on_broker_change = on_broker_change,
+                .on_topic_change = on_topic_change,
+                .userdata = s,
+        };
+        const struct broker_configs_options b = {
+                .zk = s->zk,
+                .loop = s->control_loop,
+                .broker_id = s->config->broker_id,
+                .on_reading = on_reading,
+                .on_config = on_broker_config,
+                .userdata = s,
+        };
+        int r;
+
+        topic_config_defaults(s->config, NULL, &s->topic_defaults);
+        o.defaults = s->topic_defaults;
+        r = topic_configs_new(&o, &s->topic_configs);
+        return r < 0 ? r : broker_configs_new(&b, &s->broker_configs);
+}

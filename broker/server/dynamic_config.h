@@ -1,0 +1,8 @@
+/* Passes topic and broker settings from ZooKeeper to the replicas and the controller. Control loop. */
+#pragma once
+
+#include "server/server_internal.h"
+
+int server_start_configs(struct server *s) must_check;
+/* The log settings of a topic if neither it nor ZooKeeper has any. Any thread. */
+void server_log_defaults(const struct broker_config *c, struct log_config *ret);
