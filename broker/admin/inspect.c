@@ -81,6 +81,9 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
         admin_set_slot(o, &c->slot);
         (void)json_object_set_new(o, "waits_for_slot", json_boolean(waits_for_slot(c)));
         (void)json_object_set_new(o, "estimate", estimate_json(&c->estimate));
+        if (c->rack)
+                (void)json_object_update_new(o, json_pack("{s:s, s:o}", "rack", c->rack, "brokers",
+                                                          json_of_ids(c->group, c->n_group)));
         if (budget_ms > 0)
                 (void)json_object_set_new(o, "budget", budget_json(c, budget_ms));
         (void)json_object_set_new(o, "controller", json_integer(c->controller_id));
@@ -110,13 +113,19 @@ static void on_check(int16_t error, const struct broker_check *c, void *userdata
 
 void admin_get_check(struct http_request *r)
 {
+        const char *scope = http_query(r, "scope");
+
+        if (scope && strcmp(scope, "rack") != 0) {
+                http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request", "scope must be rack, or absent");
+                return;
+        }
         if (!take_number(r, "budget_ms", 0, 1, DAY_MS)) {
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
                                  "budget_ms must be a number of milliseconds, at most a day");
                 return;
         }
         http_wait_begin(r);
-        controller_check(admin_of(r)->env.controller, r->id, on_check, r);
+        controller_check(admin_of(r)->env.controller, r->id, scope != NULL, on_check, r);
 }
 
 /* --- a broker --- */

@@ -31,10 +31,11 @@ static json_t *broker_json(const struct cluster_broker *b)
 
         if (b->admin_host[0] != '\0')
                 admin_format_address(b->admin_host, b->admin_port, b->admin_tls, admin);
-        return json_pack("{s:i, s:I, s:s, s:i, s:s, s:b, s:s, s:i, s:i}", "id", (int)b->id, "epoch",
+        return json_pack("{s:i, s:I, s:s, s:i, s:s, s:b, s:s, s:i, s:i, s:s*}", "id", (int)b->id, "epoch",
                          (json_int_t)b->epoch, "host", b->host, "port", (int)b->port, "admin", admin,
                          "draining", (int)(b->drain != DRAIN_NONE), "drain_state", drain_state_name(b->drain),
-                         "leaders", (int)b->leaders, "replicas", (int)b->replicas);
+                         "leaders", (int)b->leaders, "replicas", (int)b->replicas, "rack",
+                         b->rack && b->rack[0] ? b->rack : NULL);
 }
 
 static json_t *topic_json(const struct cluster_topic *t)

@@ -17,6 +17,7 @@ enum assignment_fault {
         ASSIGNMENT_BAD_FACTOR,     /* the replication factor */
         ASSIGNMENT_BAD_REPLICAS,   /* a list given by hand */
         ASSIGNMENT_BAD_NAME,
+        ASSIGNMENT_NO_MEMORY,
         N_ASSIGNMENT_FAULTS,
 };
 
@@ -27,6 +28,10 @@ struct assignment_request {
         int32_t replication_factor;
         int32_t start_partition;           /* number of the first new partition; 0 for a new topic */
         uint32_t start_index, start_shift; /* random, or both the fixed start */
+        /* Returns the length of a broker's rack, 0 if it has none. NULL, or any broker without a rack:
+         * racks are ignored. Otherwise each partition's replicas are spread evenly across them. */
+        size_t (*rack_of)(const void *cluster, int32_t broker, const char **ret_name);
+        const void *cluster;
 };
 
 /* Fill @ret with n_partitions * replication_factor ids, partition by partition.

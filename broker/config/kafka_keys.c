@@ -20,7 +20,7 @@ struct key_group {
 static const struct key_group groups[] = {
         {"process.roles", "", "Stepdown needs ZooKeeper and cannot join a KRaft cluster"},
         {"zookeeper.metadata.migration.enable", "false", "Stepdown cannot take part in a migration to KRaft"},
-        {"inter.broker.protocol.version", "3.*", "raise it to 3.0 or later on all Kafka brokers first"},
+        {"inter.broker.protocol.version", "3.[4-9]*", "Stepdown needs 3.4 or later on all Kafka brokers"},
         {"control.plane.listener.name", "", "controller requests use the inter-broker listener; remove it"},
         {"zookeeper.ssl.client.enable", "false", "Stepdown has no TLS to ZooKeeper; use a TLS tunnel"},
         {"remote.log.storage.system.enable", "false", "Stepdown has no tiered storage"},

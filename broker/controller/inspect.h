@@ -34,9 +34,14 @@ struct broker_check {
         const struct draining_broker *draining; /* the others */
         size_t n_draining;
         struct slot_view slot;
+        const char *rack;     /* NULL: the broker alone was checked */
+        const int32_t *group; /* the brokers that `sum` covers */
+        int32_t n_group;
 };
 typedef void (*controller_check_fn)(int16_t error, const struct broker_check *check, void *userdata);
-void controller_check(struct controller *c, int32_t broker_id, controller_check_fn fn, void *userdata);
+/* With @whole_rack, every online broker in its rack would stop too. */
+void controller_check(struct controller *c, int32_t broker_id, bool whole_rack, controller_check_fn fn,
+                      void *userdata);
 
 struct broker_info {
         int32_t broker_id, controller_id, controller_epoch;

@@ -68,8 +68,9 @@ struct driver_request {
         int32_t broker;              /* -1: the local broker, or all brokers */
         const struct drain_ask *ask; /* required for DRIVER_DRAIN_START; with a poll it renews the lease */
         int64_t budget_ms;           /* DRIVER_CHECK: the time available for the drain; 0: not stated */
-        bool local_stop;             /* a service on this host is stopping the broker */
-        bool upkeep;                 /* a query may also perform DRIVER_UPKEEP */
+        bool whole_rack; /* DRIVER_CHECK: the broker's rack would stop; if understood, the reply names it */
+        bool local_stop; /* a service on this host is stopping the broker */
+        bool upkeep;     /* a query may also perform DRIVER_UPKEEP */
 };
 
 struct driver_config { /* copied by driver_open() */

@@ -84,6 +84,8 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
         } else if (q->op == DRIVER_DRAIN_POLL && q->ask && q->ask->drain_id[0]) {
                 query = "?drain_id=";
                 url_escape(q->ask->drain_id, value, sizeof(value));
+        } else if (q->op == DRIVER_CHECK && q->whole_rack) {
+                query = "?scope=rack";
         } else if (q->op == DRIVER_CHECK && q->budget_ms > 0) {
                 query = "?budget_ms=";
                 (void)snprintf(value, sizeof(value), "%" PRId64, q->budget_ms);

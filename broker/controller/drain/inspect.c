@@ -15,7 +15,7 @@ struct inspect_call {
         struct ctl_call call;
         enum ask ask;
         int32_t broker_id;
-        bool refreshed;
+        bool refreshed, whole_rack;
         union {
                 controller_check_fn check;
                 controller_broker_info_fn info;
@@ -101,6 +101,23 @@ static void count_work(const struct controller *c, const struct ctx_broker *b, s
         }
 }
 
+static int fill_group(const struct controller *c, struct arena *a, struct broker_check *ret)
+{
+        int32_t n = 0;
+        cleanup_with(freep) int32_t *alive = ctx_alive_ids(&c->ctx, true, &n);
+        int32_t *group = arena_alloc(a, (size_t)n + 1, sizeof(*group));
+        const char *rack;
+
+        if (!alive || !group)
+                return -ENOMEM;
+        for (int32_t i = 0; i < n; i++)
+                if (alive[i] == ret->broker_id ||
+                    (ret->rack && ctx_rack_of(&c->ctx, alive[i], &rack) > 0 && strcmp(rack, ret->rack) == 0))
+                        group[ret->n_group++] = alive[i];
+        ret->group = group;
+        return 0;
+}
+
 static void answer_check(struct controller *c, const struct ctx_broker *b, struct inspect_call *q)
 {
         cleanup_with(arena_donep) struct arena a = {0};
@@ -114,7 +131,9 @@ static void answer_check(struct controller *c, const struct ctx_broker *b, struc
         size_t n;
 
         arena_init(&a, 0);
-        if (stop_check_broker(c, b, INSPECT_LISTED, &a, &check.sum) < 0 ||
+        check.rack = q->whole_rack && b->info.rack && b->info.rack[0] ? b->info.rack : NULL;
+        if (fill_group(c, &a, &check) < 0 ||
+            stop_check_group(c, check.group, check.n_group, INSPECT_LISTED, &a, &check.sum) < 0 ||
             fill_draining(c, b, &a, &check) < 0 || slot_describe(c, &a, &check.slot) < 0) {
                 refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
                 return;
@@ -122,7 +141,8 @@ static void answer_check(struct controller *c, const struct ctx_broker *b, struc
         for (int r = STOP_SAFE + 1; r < N_STOP_RISKS; r++)
                 qsort(check.sum.listed[r], check.sum.n_listed[r], sizeof(*check.sum.listed[r]),
                       compare_items);
-        count_work(c, b, &check);
+        for (int32_t i = 0; i < check.n_group; i++)
+                count_work(c, ctx_broker(&c->ctx, check.group[i]), &check);
         past = drain_history_items(c, &n);
         drain_estimate(past, n, check.replicas, &check.estimate);
         q->fn.check(KAFKA_NONE, &check, q->userdata);
@@ -286,10 +306,14 @@ static void post(struct controller *c, const struct inspect_call *what)
         ctl_post(c, &q->call, run);
 }
 
-void controller_check(struct controller *c, int32_t broker_id, controller_check_fn fn, void *userdata)
+void controller_check(struct controller *c, int32_t broker_id, bool whole_rack, controller_check_fn fn,
+                      void *userdata)
 {
-        post(c, &(struct inspect_call){
-                        .ask = ASK_CHECK, .broker_id = broker_id, .fn.check = fn, .userdata = userdata});
+        post(c, &(struct inspect_call){.ask = ASK_CHECK,
+                                       .broker_id = broker_id,
+                                       .whole_rack = whole_rack,
+                                       .fn.check = fn,
+                                       .userdata = userdata});
 }
 
 void controller_broker_info(struct controller *c, int32_t broker_id, controller_broker_info_fn fn,

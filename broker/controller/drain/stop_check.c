@@ -5,12 +5,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void add(const struct controller *c, const struct ctx_broker *b, const struct ctx_partition *p,
-                struct stop_check *sum)
+static void add(const struct controller *c, const int32_t *group, int32_t n_group,
+                const struct ctx_partition *p, struct stop_check *sum)
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
-        struct stop_check_partition view = {
-                .broker_id = b->id, .min_isr = p->topic->min_isr, .deleting = p->topic->deleting};
+        struct stop_check_partition view = {.group = group,
+                                            .n_group = n_group,
+                                            .min_isr = p->topic->min_isr,
+                                            .deleting = p->topic->deleting};
         struct stop_check_item item = {.topic = p->topic->name,
                                        .partition = p->number,
                                        .leader = p->leader,
@@ -27,25 +29,42 @@ static void add(const struct controller *c, const struct ctx_broker *b, const st
         stop_check_add(sum, &item);
 }
 
-int stop_check_broker(const struct controller *c, const struct ctx_broker *b, size_t max, struct arena *a,
-                      struct stop_check *ret)
+static bool is_on_any(const struct ctx_partition *p, const int32_t *ids, int32_t n)
+{
+        for (int32_t i = 0; i < n; i++)
+                if (ids_contain(p->replicas, p->n_slots, ids[i]))
+                        return true;
+        return false;
+}
+
+int stop_check_group(const struct controller *c, const int32_t *group, int32_t n_group, size_t max,
+                     struct arena *a, struct stop_check *ret)
 {
         struct stop_check sum = {.max = max};
 
         for (int i = STOP_SAFE + 1; max > 0 && i < N_STOP_RISKS; i++) {
-                sum.listed[i] = arena_alloc(a, MIN(max, b->n_hosted + 1), sizeof(*sum.listed[i]));
+                sum.listed[i] = arena_alloc(a, max, sizeof(*sum.listed[i]));
                 if (!sum.listed[i])
                         return -ENOMEM;
         }
-        sum.max = MIN(max, b->n_hosted + 1);
-        for (size_t i = 0; i < b->n_hosted; i++) {
-                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+        for (int32_t k = 0; k < n_group; k++) {
+                const struct ctx_broker *b = ctx_broker(&c->ctx, group[k]);
 
-                if (p)
-                        add(c, b, p, &sum);
+                for (size_t i = 0; i < b->n_hosted; i++) {
+                        const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+
+                        if (p && !is_on_any(p, group, k))
+                                add(c, group, n_group, p, &sum);
+                }
         }
         *ret = sum;
         return 0;
+}
+
+int stop_check_broker(const struct controller *c, const struct ctx_broker *b, size_t max, struct arena *a,
+                      struct stop_check *ret)
+{
+        return stop_check_group(c, &b->id, 1, max, a, ret);
 }
 
 static int compare_topics(const void *a, const void *b)
@@ -71,7 +90,7 @@ const struct stopped_topic *stop_check_topics(const struct controller *c, const 
 
                 if (!p || p->topic->deleting)
                         continue;
-                add(c, b, p, &one);
+                add(c, &b->id, 1, p, &one);
                 /* In a cluster shutdown the other replicas stop too. */
                 risk = b->stopping ? STOP_UNAVAILABLE : stop_check_worst(&one);
                 if (risk >= STOP_BELOW_MIN_ISR)

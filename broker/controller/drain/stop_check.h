@@ -9,6 +9,9 @@
  * they refer to live in @a and in the context: use them before anything changes. 0: counts only. -ENOMEM. */
 int stop_check_broker(const struct controller *c, const struct ctx_broker *b, size_t max, struct arena *a,
                       struct stop_check *ret) must_check;
+/* The same for known brokers that stop together. */
+int stop_check_group(const struct controller *c, const int32_t *group, int32_t n_group, size_t max,
+                     struct arena *a, struct stop_check *ret) must_check;
 /* The topics that are unavailable or unwritable once @b has stopped, sorted by name; same lifetime as above.
  * NULL: out of memory. */
 const struct stopped_topic *stop_check_topics(const struct controller *c, const struct ctx_broker *b,

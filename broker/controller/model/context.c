@@ -652,3 +652,11 @@ bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s
                         return false;
         return true;
 }
+
+size_t ctx_rack_of(const void *context, int32_t broker, const char **ret_name)
+{
+        const struct ctx_broker *b = ctx_broker(context, broker);
+
+        *ret_name = b && b->alive && b->info.rack ? b->info.rack : "";
+        return strlen(*ret_name);
+}

@@ -215,3 +215,6 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         struct election_replica *replicas, struct election_input *ret);
 /* Whether a finishing reassignment removes the replica now. */
 bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s);
+
+/* For struct assignment_request. @context: a struct ctx. */
+size_t ctx_rack_of(const void *context, int32_t broker, const char **ret_name);

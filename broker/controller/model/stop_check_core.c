@@ -52,21 +52,37 @@ static bool in_isr(const struct election_input *s, int32_t id)
         return false;
 }
 
+static bool stops(const struct stop_check_partition *p, int32_t id)
+{
+        return p->n_group > 0 ? ids_contain(p->group, p->n_group, id) : id == p->broker_id;
+}
+
+static bool serves(const struct stop_check_partition *p, const struct election_replica *r)
+{
+        return in_isr(&p->state, r->id) && r->alive && !r->bounced;
+}
+
 /* The other replicas, by what can be expected of them. */
 struct others {
         int32_t in_sync, catching_up, draining, offline;
-        bool unclean; /* one that lives is outside the ISR */
+        int32_t stopping, stopping_in_sync; /* the rest of the group */
+        bool unclean;                       /* one that lives is outside the ISR */
 };
 
-static void count_others(const struct stop_check_partition *p, struct others *ret)
+static void count_others(const struct stop_check_partition *p, int32_t me, struct others *ret)
 {
         *ret = (struct others){0};
         for (int i = 0; i < p->state.n_replicas; i++) {
                 const struct election_replica *r = &p->state.replicas[i];
 
                 /* Who is not assigned is never elected, and who leaves the assignment is no help either. */
-                if (r->id == p->broker_id || !r->assigned || r->leaving)
+                if (r->id == me || !r->assigned || r->leaving)
                         continue;
+                if (stops(p, r->id)) {
+                        ret->stopping++;
+                        ret->stopping_in_sync += serves(p, r) && !r->draining;
+                        continue;
+                }
                 if (!r->alive)
                         ret->offline++;
                 else if (r->draining)
@@ -122,12 +138,19 @@ static enum stop_wait wait_for(const struct others *o, int32_t want)
         return n + o->offline >= want ? STOP_WAIT_OFFLINE : STOP_WAIT_NEVER;
 }
 
+/* Of a group, the replica whose stop matters most. */
 static const struct election_replica *self(const struct stop_check_partition *p)
 {
-        for (int i = 0; i < p->state.n_replicas; i++)
-                if (p->state.replicas[i].id == p->broker_id)
-                        return &p->state.replicas[i];
-        return NULL;
+        const struct election_replica *found = NULL;
+
+        for (int i = 0; i < p->state.n_replicas; i++) {
+                const struct election_replica *r = &p->state.replicas[i];
+
+                if (stops(p, r->id) &&
+                    (!found || (serves(p, r) && (!serves(p, found) || r->id == p->state.leader))))
+                        found = r;
+        }
+        return found;
 }
 
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret)
@@ -140,15 +163,16 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
         *ret = (struct stop_verdict){.risk = STOP_SAFE};
         if (!me || p->deleting || !p->state.has_state)
                 return; /* a partition whose first state is not written holds nothing yet */
-        count_others(p, &o);
-        factor = 1 + o.in_sync + o.catching_up + o.draining + o.offline;
-        counts = in_isr(&p->state, p->broker_id) && me->alive && !me->bounced;
+        count_others(p, me->id, &o);
+        factor = 1 + o.in_sync + o.catching_up + o.draining + o.offline + o.stopping;
+        counts = serves(p, me);
         ret->left = o.in_sync;
-        ret->leads = p->state.leader == p->broker_id && factor > 1;
+        ret->leads = p->state.leader == me->id && factor > 1;
         ret->never_safe = factor <= min_isr;
         /* A drain takes it out of the ISR, unless it is needed there. */
         ret->before =
-                classify(o.in_sync + (counts && (!me->draining || o.in_sync < min_isr)), factor, min_isr);
+                classify(o.in_sync + o.stopping_in_sync + (counts && (!me->draining || o.in_sync < min_isr)),
+                         factor, min_isr);
         /* One that is not in sync takes nothing away, unless it is its own drain that keeps it out: then what
          * the drain has done already is what its stop means. */
         if (!counts && !me->draining) {

@@ -9,9 +9,11 @@
 
 struct stop_check_partition {
         struct election_input state;
-        int32_t broker_id; /* who would stop */
-        int32_t min_isr;   /* of the topic; below 1 counts as 1 */
-        bool deleting;     /* its topic is being deleted: nothing is lost */
+        int32_t broker_id;    /* who would stop */
+        int32_t min_isr;      /* of the topic; below 1 counts as 1 */
+        const int32_t *group; /* instead of broker_id: brokers that would stop together */
+        int32_t n_group;
+        bool deleting; /* its topic is being deleted: nothing is lost */
 };
 
 /* The worse, the later. */

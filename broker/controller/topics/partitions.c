@@ -73,6 +73,7 @@ static const int16_t fault_codes[N_ASSIGNMENT_FAULTS] = {
         [ASSIGNMENT_BAD_FACTOR] = KAFKA_INVALID_REPLICATION_FACTOR,
         [ASSIGNMENT_BAD_REPLICAS] = KAFKA_INVALID_REPLICA_ASSIGNMENT,
         [ASSIGNMENT_BAD_NAME] = KAFKA_INVALID_TOPIC_EXCEPTION,
+        [ASSIGNMENT_NO_MEMORY] = KAFKA_UNKNOWN_SERVER_ERROR,
 };
 
 /* As in topics_check.c: a request of some bytes must not ask for millions, nor many requests together. */
@@ -183,6 +184,8 @@ static int16_t place(struct controller *c, const struct grow_item *it, const str
         if (!brokers || !ids)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
         r.brokers = brokers;
+        r.rack_of = ctx_rack_of;
+        r.cluster = &c->ctx;
         for (int32_t i = 0; i < r.n_brokers; i++)
                 if (brokers[i] == t->partitions[0]->replicas[0])
                         r.start_index = r.start_shift = (uint32_t)i;

@@ -13,6 +13,7 @@ static const int16_t fault_codes[N_ASSIGNMENT_FAULTS] = {
         [ASSIGNMENT_BAD_FACTOR] = KAFKA_INVALID_REPLICATION_FACTOR,
         [ASSIGNMENT_BAD_REPLICAS] = KAFKA_INVALID_REPLICA_ASSIGNMENT,
         [ASSIGNMENT_BAD_NAME] = KAFKA_INVALID_TOPIC_EXCEPTION,
+        [ASSIGNMENT_NO_MEMORY] = KAFKA_UNKNOWN_SERVER_ERROR,
 };
 
 /* --- names --- */
@@ -150,6 +151,8 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
                 return code;
         (void)!getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
         r.brokers = brokers;
+        r.rack_of = ctx_rack_of;
+        r.cluster = &c->ctx;
         r.start_index = start[0];
         r.start_shift = start[1];
         ids = arena_alloc(&it->q->w.arena,

@@ -90,6 +90,9 @@ bool cli_begin(const struct cli_verb *verb, int argc, char **argv, void *target,
  * -1: none has. */
 bool cli_begin_broker(const struct cli_verb *verb, int argc, char **argv, void *target, int32_t *broker,
                       int *ret_status) must_check;
+/* Its second half, after cli_begin() has found @n arguments. */
+bool cli_take_broker(const struct cli_verb *verb, int n, char **argv, int32_t *broker, int *ret_status)
+        must_check;
 /* Does the command line ask for JSON, whatever else is wrong with it? Changes nothing in @argv. */
 bool cli_wants_json(const struct cli_verb *verb, int argc, char **argv);
 void cli_print_verb_help(const struct cli_verb *verb, FILE *to);

@@ -196,8 +196,12 @@ bool cli_begin_broker(const struct cli_verb *verb, int argc, char **argv, void *
 {
         int n = 0;
 
-        if (!cli_begin(verb, argc, argv, target, &n, ret_status))
-                return false;
+        return cli_begin(verb, argc, argv, target, &n, ret_status) &&
+               cli_take_broker(verb, n, argv, broker, ret_status);
+}
+
+bool cli_take_broker(const struct cli_verb *verb, int n, char **argv, int32_t *broker, int *ret_status)
+{
         if (*broker >= 0 ? n == 0 : n == 1 && parse_int32(argv[1], 0, INT32_MAX, broker) == 0)
                 return true;
         *ret_status = cli_usage(verb, "specify exactly one broker ID");

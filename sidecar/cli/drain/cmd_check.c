@@ -12,12 +12,15 @@
 
 struct options {
         struct admin_options where;
+        const char *rack;
         int32_t broker;
         int64_t deadline_ms;
         bool ignore_rf1, strict;
 };
 
 static const struct cli_option options[] = {
+        {"rack", CLI_STRING, offsetof(struct options, rack), "RACK",
+         "instead of BROKER: all brokers with this broker.rack stop together", 0, 0},
         {"deadline", CLI_DURATION_MS, offsetof(struct options, deadline_ms), "TIME",
          "time budget for the drain, e.g. 25min (default: drain.deadline of this broker's local sidecar, if "
          "any)",
@@ -32,7 +35,7 @@ static const struct cli_option options[] = {
 
 static const struct cli_exit_row exits[] = {
         {CLI_OK, "safe to stop: clients see only leader changes"},
-        {CLI_FAILED, "no such broker"},
+        {CLI_FAILED, "no such broker or rack"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
         {CLI_INCOMPLETE, "not safe yet, retry later: replicas are catching up, another broker holds the "
@@ -80,6 +83,42 @@ static bool is_check(const json_t *v)
 {
         return json_is_integer(json_object_get(v, "broker")) && json_is_object(json_object_get(v, "risks")) &&
                json_is_object(json_object_get(v, "estimate"));
+}
+
+static bool is_cluster(const json_t *v)
+{
+        return json_is_array(json_object_get(v, "brokers"));
+}
+
+/* Sets o->broker to any broker in the rack. Returns an exit status. */
+static int find_rack(const struct cli_verb *self, struct options *o)
+{
+        cleanup_with(json_decrefp) json_t *cluster = NULL;
+        struct admin_options quiet = o->where;
+        const json_t *b;
+        size_t i;
+        int r;
+
+        quiet.json = false;
+        r = admin_ask(self->name, &quiet, (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
+                      is_cluster, &cluster);
+        if (r != CLI_OK)
+                return r;
+        json_array_foreach(json_object_get(cluster, "brokers"), i,
+                           b) if (o->rack[0] && strcmp(admin_text(b, "rack"), o->rack) == 0)
+        {
+                o->broker = (int32_t)admin_int(b, "id");
+                return CLI_OK;
+        }
+        (void)fprintf(stderr, "stepdown %s: no online broker has broker.rack '%s'; see stepdown cluster\n",
+                      self->name, o->rack);
+        return CLI_FAILED;
+}
+
+/* An older controller ignores the scope and judges one broker. */
+static bool is_rack_check(const json_t *v)
+{
+        return is_check(v) && json_is_string(json_object_get(v, "rack"));
 }
 
 /* --- what is said --- */
@@ -236,10 +275,16 @@ static void print_check(const json_t *v, int status)
 {
         const json_t *all = json_object_get(v, "risks"), *conditions = json_object_get(v, "conditions");
 
-        printf("broker %" PRId64 ": %s\n", admin_int(v, "broker"),
-               status == CLI_OK           ? "it can be stopped"
-               : status == CLI_INCOMPLETE ? "not now; waiting helps"
-                                          : "stopping it does harm");
+        if (json_object_get(v, "rack")) {
+                printf("rack %s (brokers ", admin_text(v, "rack"));
+                print_ids(json_object_get(v, "brokers"));
+                printf(")");
+        } else {
+                printf("broker %" PRId64, admin_int(v, "broker"));
+        }
+        printf(": %s\n", status == CLI_OK           ? "it can be stopped"
+                         : status == CLI_INCOMPLETE ? "not now; waiting helps"
+                                                    : "stopping it does harm");
         for (size_t i = 0; i < json_array_size(conditions); i++)
                 printf("%s: %s\n", admin_text(json_array_get(conditions, i), "name"),
                        admin_text(json_array_get(conditions, i), "message"));
@@ -253,7 +298,10 @@ static void print_check(const json_t *v, int status)
         if (admin_int(v, "delays") > 0)
                 printf("%" PRId64 " partitions are waiting for its replicas to catch up\n",
                        admin_int(v, "delays"));
-        print_estimate(v);
+        if (json_object_get(v, "rack"))
+                printf("not checked: the racks of ZooKeeper servers and controller-only nodes are unknown\n");
+        else
+                print_estimate(v);
         print_draining(v);
         admin_print_slot(v);
         admin_print_staleness(v, "");
@@ -263,16 +311,22 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
         json_t *v = NULL;
-        int r;
+        int n, r;
 
-        if (!cli_begin_broker(self, argc, argv, &o, &o.broker, &r))
+        if (!cli_begin(self, argc, argv, &o, &n, &r))
                 return r;
-        if (load_budget(self, &o) < 0)
-                return CLI_USAGE;
-        r = admin_ask(
-                self->name, &o.where,
-                (struct driver_request){.op = DRIVER_CHECK, .broker = o.broker, .budget_ms = o.deadline_ms},
-                is_check, &v);
+        if (o.rack && (n > 0 || o.broker >= 0 || o.deadline_ms > 0))
+                return cli_usage(self, "--rack cannot be combined with a broker ID or --deadline");
+        if (!o.rack && !cli_take_broker(self, n, argv, &o.broker, &r))
+                return r;
+        r = o.rack ? find_rack(self, &o) : load_budget(self, &o) < 0 ? CLI_USAGE : CLI_OK;
+        if (r == CLI_OK)
+                r = admin_ask(self->name, &o.where,
+                              (struct driver_request){.op = DRIVER_CHECK,
+                                                      .broker = o.broker,
+                                                      .budget_ms = o.deadline_ms,
+                                                      .whole_rack = o.rack != NULL},
+                              o.rack ? is_rack_check : is_check, &v);
         if (r != CLI_OK)
                 return r;
         r = judge(&o, v);
@@ -285,9 +339,10 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_check = {
         .name = "check",
-        .synopsis = "BROKER [--deadline TIME] [--ignore-rf1] [--strict] [--json] [--endpoints URL,… | "
+        .synopsis = "BROKER [--deadline TIME] | --rack RACK\n       [--ignore-rf1] [--strict] [--json] "
+                    "[--endpoints URL,… | "
                     "--bootstrap-server HOST:PORT,…]",
-        .summary = "check whether a broker can be stopped safely now",
+        .summary = "check whether a broker or a rack can be stopped safely now",
         .details = "Queries the active controller through any broker's admin listener, or Apache Kafka\n"
                    "through any of its brokers. Changes nothing.",
         .options = options,

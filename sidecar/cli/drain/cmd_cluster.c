@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "base/text.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/verbs.h"
 
@@ -23,13 +24,15 @@ static void print_broker(const json_t *b, json_int_t controller)
         json_int_t id = json_integer_value(json_object_get(b, "id"));
         const char *state = json_string_value(json_object_get(b, "drain_state"));
         const char *detail = json_object_get(b, "roles") ? "roles" : "admin";
-        char address[HOST_PORT_SIZE], leaders[24], replicas[24];
+        char address[HOST_PORT_SIZE], rack[256], leaders[24], replicas[24];
 
+        text_copy(rack, sizeof(rack), admin_text(b, "rack"));
         format_host_port(json_string_value(json_object_get(b, "host")),
                          (uint16_t)json_integer_value(json_object_get(b, "port")), address);
-        printf("%6lld%s  %-24s %-24s %8s %9s  %s\n", (long long)id, id == controller ? "*" : " ", address,
+        printf("%6lld%s  %-24s %-24s %8s %9s  %s%s%s\n", (long long)id, id == controller ? "*" : " ", address,
                admin_text(b, detail), admin_count(b, "leaders", leaders),
-               admin_count(b, "replicas", replicas), state && strcmp(state, "none") != 0 ? state : "serving");
+               admin_count(b, "replicas", replicas), state && strcmp(state, "none") != 0 ? state : "serving",
+               rack[0] ? ", rack " : "", rack);
 }
 
 static void print_waiting(const json_t *v)

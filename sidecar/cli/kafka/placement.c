@@ -64,8 +64,20 @@ int placement_check(const struct znode_topic *t, const int32_t *brokers, int32_t
         return r;
 }
 
-int placement_make(struct arena *a, const struct assignment_request *r, struct znode_topic *ret,
-                   char error[ASSIGNMENT_TEXT_SIZE])
+static size_t rack_of(const void *cluster, int32_t broker, const char **ret_name)
+{
+        const struct metadata_response *m = cluster;
+
+        for (int32_t i = 0; i < m->brokers.n; i++)
+                if (m->brokers.items[i].node_id == broker) {
+                        *ret_name = m->brokers.items[i].rack.data;
+                        return (size_t)MAX(m->brokers.items[i].rack.len, 0);
+                }
+        return 0;
+}
+
+int placement_make(struct arena *a, const struct metadata_response *m, struct assignment_request *r,
+                   struct znode_topic *ret, char error[ASSIGNMENT_TEXT_SIZE])
 {
         size_t n = (size_t)MAX(r->n_partitions, 0), factor = (size_t)MAX(r->replication_factor, 0);
         struct znode_topic t = {.n_partitions = n};
@@ -77,6 +89,8 @@ int placement_make(struct arena *a, const struct assignment_request *r, struct z
         t.partitions = arena_alloc(a, n + 1, sizeof(*t.partitions));
         if (!ids || !t.partitions)
                 return -ENOMEM;
+        r->rack_of = rack_of;
+        r->cluster = m;
         q = assignment_make(r, ids, error, &fault);
         if (q < 0)
                 return q;

@@ -59,7 +59,10 @@ static int take_broker(const struct view *v, const char *path, int32_t id, const
         e = znode_broker_endpoint(&broker, LISTENER);
         host = e ? keep(v->a, e->host) : NULL;
         *b = (struct metadata_response_broker){
-                .node_id = id, .host = wire_str(host), .port = e ? e->port : 0, .rack = WIRE_NULL_STR};
+                .node_id = id,
+                .host = wire_str(host),
+                .port = e ? e->port : 0,
+                .rack = wire_str(broker.rack ? keep(v->a, broker.rack) : NULL)};
         v->m->brokers.n++;
         znode_broker_done(&broker);
         return 0;

@@ -25,9 +25,9 @@ static int append(struct znode_partition_list *l, const char *topic, int32_t par
         return 0;
 }
 
-static int spread_topic(struct arena *a, const struct metadata_response_topic *t, const char *name,
-                        const int32_t *brokers, int32_t n_brokers, struct znode_partition_list *l,
-                        char error[JSON_FILE_TEXT_SIZE])
+static int spread_topic(struct arena *a, const struct metadata_response *m,
+                        const struct metadata_response_topic *t, const char *name, const int32_t *brokers,
+                        int32_t n_brokers, struct znode_partition_list *l, char error[JSON_FILE_TEXT_SIZE])
 {
         struct assignment_request request = {
                 .brokers = brokers,
@@ -40,7 +40,7 @@ static int spread_topic(struct arena *a, const struct metadata_response_topic *t
         int r;
 
         placement_random_start(&request);
-        r = placement_make(a, &request, &placed, why);
+        r = placement_make(a, m, &request, &placed, why);
         if (r == -EINVAL)
                 (void)snprintf(error, JSON_FILE_TEXT_SIZE, "topic %.250s: %.200s", name, why);
         for (size_t i = 0; r == 0 && i < placed.n_partitions; i++)
@@ -62,7 +62,7 @@ int reassign_spread(const struct topic_names *topics, const struct metadata_resp
                 const struct metadata_response_topic *t = cluster_topic(m, topics->items[i]);
 
                 if (t && t->partitions.n > 0) {
-                        r = spread_topic(&a, t, topics->items[i], brokers, n_brokers, &l, error);
+                        r = spread_topic(&a, m, t, topics->items[i], brokers, n_brokers, &l, error);
                         continue;
                 }
                 (void)fprintf(stderr, "Skipping reassignment of topic %s since it doesn't exist\n",

@@ -369,15 +369,36 @@ static int rank(const struct planning *p, int32_t id)
         return 0;
 }
 
-/* As roll_core.h takes them: who is down, the others as they were named, the controller. */
+static void add_rack(const struct planning *p, const char *rack, int32_t *ids, int32_t *n)
+{
+        for (int32_t i = 0; i < p->n; i++)
+                if (rank(p, p->ids[i]) == 1 && !ids_contain(ids, *n, p->ids[i]) &&
+                    strcmp(roll_watch_rack(p->watch, p->ids[i]), rack) == 0)
+                        ids[(*n)++] = p->ids[i];
+}
+
+/* As roll_core.h takes them: who is down, the others rack by rack as they were named, the controller. Its
+ * rack comes last, so that a faulty release is confined to as few racks as possible. */
 static void sort(const struct planning *p, int32_t *ret)
 {
-        int32_t n = 0;
+        int32_t n = 0, controller = -1;
 
-        for (int k = 0; k < 3; k++)
-                for (int32_t i = 0; i < p->n; i++)
-                        if (rank(p, p->ids[i]) == k)
-                                ret[n++] = p->ids[i];
+        for (int32_t i = 0; i < p->n; i++) {
+                if (rank(p, p->ids[i]) == 0)
+                        ret[n++] = p->ids[i];
+                if (rank(p, p->ids[i]) == 2)
+                        controller = p->ids[i];
+        }
+        for (int32_t i = 0; i < p->n; i++) {
+                const char *rack = roll_watch_rack(p->watch, p->ids[i]);
+
+                if (controller < 0 || strcmp(rack, roll_watch_rack(p->watch, controller)) != 0)
+                        add_rack(p, rack, ret, &n);
+        }
+        add_rack(p, roll_watch_rack(p->watch, controller), ret, &n);
+        for (int32_t i = 0; i < p->n; i++)
+                if (rank(p, p->ids[i]) == 2)
+                        ret[n++] = p->ids[i];
 }
 
 static int place(const struct planning *p, struct roll_record *record)

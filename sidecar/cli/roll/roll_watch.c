@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "cli/common/admin_ask.h"
 #include "driver/endpoints.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
@@ -14,7 +15,7 @@
 struct known { /* a broker, as it was registered last */
         int32_t id;
         int64_t epoch, life;
-        char host[256];
+        char host[256], rack[256];
 };
 
 struct detail { /* a call for one broker of the look */
@@ -161,6 +162,7 @@ static void learn_broker(struct roll_watch *w, const json_t *item)
                 k->life = ROLL_UNKNOWN;
         k->epoch = epoch;
         text_copy(k->host, sizeof(k->host), host ? host : "");
+        text_copy(k->rack, sizeof(k->rack), admin_text(item, "rack"));
         if (admin && admin[0])
                 endpoints_set_broker(&w->endpoints, endpoints_add(&w->endpoints, admin), id);
 }
@@ -170,6 +172,13 @@ const char *roll_watch_host(const struct roll_watch *w, int32_t id)
         const struct known *k = find_known(w, id);
 
         return k ? k->host : "";
+}
+
+const char *roll_watch_rack(const struct roll_watch *w, int32_t id)
+{
+        const struct known *k = find_known(w, id);
+
+        return k ? k->rack : "";
 }
 
 const char *roll_watch_trouble(const struct roll_watch *w)

@@ -33,6 +33,7 @@ int roll_watch_get(struct roll_watch *w, struct driver_request request, roll_bod
 const char *roll_watch_trouble(const struct roll_watch *w);
 /* Where clients reach a broker, as it was registered last; "" when it never was. */
 const char *roll_watch_host(const struct roll_watch *w, int32_t id);
+const char *roll_watch_rack(const struct roll_watch *w, int32_t id); /* "": none or unknown */
 /* Bodies of /v1/cluster, /v1/brokers/{id} and /v1/broker. -EBADMSG; *ret is written only on success. */
 int roll_parse_cluster(const json_t *body, struct roll_look *ret) must_check;
 int roll_parse_replicas(const json_t *body, struct roll_sight *ret) must_check;

@@ -86,7 +86,7 @@ static int ask_describe(struct cluster *c, const struct entity *e, void **ret)
                                                       &req, ret);
         if (r == 0)
                 (void)snprintf(c->error, sizeof(c->error), "broker %" PRId32 " is not online", e->broker);
-        return r < 0 ? r : -EPROTO;
+        return r < 0 ? r : -ENOENT;
 }
 
 static int compare_configs(const void *a, const void *b)
@@ -113,7 +113,7 @@ static int describe(struct cluster *c, const struct configs_options *o, const st
         if (result->error_code != KAFKA_NONE) {
                 (void)snprintf(c->error, sizeof(c->error), "cannot describe '%.250s': %s", e->name,
                                kafka_error_name(result->error_code));
-                return cluster_fail(c, -EPROTO);
+                return cluster_fail(c, -EPERM);
         }
         if (result->configs.n > 1)
                 qsort(result->configs.items, (size_t)result->configs.n, sizeof(*result->configs.items),
@@ -176,8 +176,8 @@ static int alter(const struct cli_verb *self, struct cluster *c, const struct co
                 return cli_usage(self, "alter requires --add-config KEY=VALUE,… or --delete-config KEY,…");
         if (r == 0)
                 r = config_change(c, &edit, 1);
-        if (r < 0)
-                return cluster_fail(c, r);
+        if (r < 0) /* a rejection is not an unavailable cluster */
+                return cluster_fail(c, r == -EPROTO ? -EPERM : r);
         if (o->where.json)
                 json_out_print(json_pack("{s:I}", "altered", (json_int_t)edit.n));
         else

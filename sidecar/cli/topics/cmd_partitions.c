@@ -136,7 +136,7 @@ static int place(struct cluster *c, const struct partitions_options *o, const st
         request.replication_factor = zero->replica_nodes.n;
         request.start_index = request.start_shift =
                 place_of(ids, request.n_brokers, zero->replica_nodes.items[0]);
-        return placement_make(&c->arena, &request, ret, error);
+        return placement_make(&c->arena, m, &request, ret, error);
 }
 
 /* --- over Kafka's protocol --- */

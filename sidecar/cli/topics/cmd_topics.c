@@ -174,7 +174,7 @@ static int place(struct cluster *c, const struct topics_options *o, const struct
                 return placement_check(&w->assignment, ids, request.n_brokers, error);
         request.brokers = ids;
         placement_random_start(&request);
-        return placement_make(&c->arena, &request, &w->assignment, error);
+        return placement_make(&c->arena, m, &request, &w->assignment, error);
 }
 
 /* Only names with one of these characters can collide with others, so that only they need to know all topics.

@@ -278,11 +278,12 @@ static json_t *roles_json(const struct kafka_node *n)
 static json_t *node_json(struct kafka *k, const struct kafka_node *n)
 {
         const char *state = kafka_drain_state(k, n->id);
+        json_t *rack = n->rack[0] ? json_string(n->rack) : NULL;
 
-        return json_pack("{s:i, s:o, s:s, s:i, s:s, s:o, s:b, s:s, s:i, s:i}", "id", n->id, "epoch",
+        return json_pack("{s:i, s:o, s:s, s:i, s:s, s:o, s:b, s:s, s:i, s:i, s:o*}", "id", n->id, "epoch",
                          epoch_json(k, n->id), "host", n->host, "port", (int)n->port, "admin", "", "roles",
                          roles_json(n), "draining", strcmp(state, "none") != 0, "drain_state", state,
-                         "leaders", n->leaders, "replicas", n->replicas);
+                         "leaders", n->leaders, "replicas", n->replicas, "rack", rack);
 }
 
 static int compare_ids(const void *a, const void *b)
@@ -381,6 +382,7 @@ int kafka_report_broker(struct kafka *k)
 int kafka_report_check(struct kafka *k)
 {
         const struct stop_check *sum = &k->round->check.sum;
+        struct kafka_view *v = &k->round->view;
         cleanup_with(json_decrefp) json_t *conditions = NULL;
         const struct slot_drain *h;
         struct kafka_node *n;
@@ -393,28 +395,32 @@ int kafka_report_check(struct kafka *k)
                 return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
         if (!node_is_up(n))
                 return kafka_reject_unknown(k);
+        if (k->request->whole_rack)
+                view_group_rack(v, n);
         r = kafka_assess(k, n);
         if (r == 0)
                 r = kafka_confirm_peers(k, n);
         if (r < 0)
                 return r;
+        qsort(v->group, (size_t)v->n_group, sizeof(*v->group), compare_ids);
         kafka_judge(k, n->id);
         conditions = conditions_json(k, n);
         h = kafka_holder(k);
         return respond(
-                k,
-                json_pack("{s:i, s:o, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:o, s:O, s:b, s:{s:I, s:s}}",
-                          "broker", n->id, "epoch", epoch_json(k, n->id), "safe",
-                          stop_check_worst(sum) <= STOP_ONE_COPY && json_array_size(conditions) == 0, "worst",
-                          stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions, "replicas",
-                          sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "leaders", sum->leaders,
-                          "delays", sum->delays, "never_safe", sum->never_safe, "drain_state",
-                          kafka_drain_state(k, n->id), "risks", stop_check_risks_json(sum), "conditions",
-                          conditions, "waits_for_slot", h && h->broker != n->id && !kafka_cluster_stops(k),
-                          "estimate", "ms",
-                          (json_int_t)ESTIMATE_BASE_MS +
-                                  (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
-                          "source", "default"));
+                k, json_pack("{s:i, s:o, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:o, s:O, s:b, s:{s:I, "
+                             "s:s}, s:s*, s:o*}",
+                             "broker", n->id, "epoch", epoch_json(k, n->id), "safe",
+                             stop_check_worst(sum) <= STOP_ONE_COPY && json_array_size(conditions) == 0,
+                             "worst", stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions,
+                             "replicas", sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "leaders",
+                             sum->leaders, "delays", sum->delays, "never_safe", sum->never_safe,
+                             "drain_state", kafka_drain_state(k, n->id), "risks", stop_check_risks_json(sum),
+                             "conditions", conditions, "waits_for_slot",
+                             h && h->broker != n->id && !kafka_cluster_stops(k), "estimate", "ms",
+                             (json_int_t)ESTIMATE_BASE_MS +
+                                     (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
+                             "source", "default", "rack", v->n_group > 0 ? n->rack : NULL, "brokers",
+                             v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL));
 }
 
 /* --- the history --- */

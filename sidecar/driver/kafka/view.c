@@ -241,7 +241,7 @@ static int load_min_isr(struct kafka *k, int32_t broker)
         for (int32_t i = 0; i < v->n_partitions; i++) {
                 struct kafka_topic *t = v->partitions[i].topic;
 
-                if (t->hosted || !partition_is_on(&v->partitions[i], broker))
+                if (t->hosted || !view_affects(v, &v->partitions[i], broker))
                         continue;
                 t->hosted = true;
                 req.resources.items[req.resources.n++] = (struct describe_configs_request_resource){
@@ -294,7 +294,7 @@ int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n)
 {
         struct kafka_view *v = &k->round->view;
         bool responded[KAFKA_NODES_MAX] = {0};
-        int r = n->voter ? confirm_voters(k, n->id) : 0;
+        int r = n->voter || (v->kraft && v->n_group > 0) ? confirm_voters(k, n->id) : 0;
 
         for (int32_t i = 0; i < v->n_nodes; i++)
                 responded[i] = v->nodes[i].responds;

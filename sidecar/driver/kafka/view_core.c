@@ -41,6 +41,8 @@ int view_set_brokers(struct kafka_view *v, const struct metadata_response *m)
                 if (!n)
                         return -E2BIG;
                 n->registered = true;
+                (void)snprintf(n->rack, sizeof(n->rack), "%.*s", MAX(m->brokers.items[i].rack.len, 0),
+                               m->brokers.items[i].rack.len > 0 ? m->brokers.items[i].rack.data : "");
                 set_address(n, m->brokers.items[i].host, (uint16_t)m->brokers.items[i].port);
         }
         if (!v->kraft) /* with KRaft, Metadata names a random broker */
@@ -243,6 +245,27 @@ static int32_t effective_min_isr(const struct kafka_partition *p)
         return MIN(p->topic->min_isr, p->m->replica_nodes.n);
 }
 
+void view_group_rack(struct kafka_view *v, const struct kafka_node *n)
+{
+        v->n_group = 0;
+        for (const struct kafka_node *o = v->nodes; n->rack[0] && o < v->nodes + v->n_nodes; o++)
+                if (o->registered && strcmp(o->rack, n->rack) == 0)
+                        v->group[v->n_group++] = o->id;
+}
+
+static bool stops(const struct kafka_view *v, int32_t node, int32_t id)
+{
+        return node == id || ids_contain(v->group, v->n_group, node);
+}
+
+bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
+{
+        for (int32_t i = 0; i < p->m->replica_nodes.n; i++)
+                if (stops(v, p->m->replica_nodes.items[i], id))
+                        return true;
+        return false;
+}
+
 struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
                                int32_t leaving)
 {
@@ -256,17 +279,19 @@ struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_pa
                           .replicas = replicas,
                           .n_replicas = p->m->replica_nodes.n},
                 .broker_id = id,
+                .group = v->group,
+                .n_group = v->n_group,
                 .min_isr = effective_min_isr(p),
         };
 
         for (int32_t i = 0; i < p->m->replica_nodes.n; i++) {
                 int32_t replica = p->m->replica_nodes.items[i];
 
-                replicas[i] =
-                        (struct election_replica){.id = replica,
-                                                  .assigned = true,
-                                                  .alive = replica == id || replica_is_alive(v, p, replica),
-                                                  .draining = replica == leaving && replica != id};
+                replicas[i] = (struct election_replica){
+                        .id = replica,
+                        .assigned = true,
+                        .alive = stops(v, replica, id) || replica_is_alive(v, p, replica),
+                        .draining = replica == leaving && !stops(v, replica, id)};
         }
         stop_check_judge(&input, &verdict);
         return verdict;
@@ -274,22 +299,23 @@ struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_pa
 
 static void check_quorum(const struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *c)
 {
-        const struct kafka_node *self = view_node(v, id);
         bool with_leaving = false;
+        int32_t stopping = 0;
 
         for (int32_t i = 0; i < v->n_nodes; i++) {
                 const struct kafka_node *n = &v->nodes[i];
 
                 c->voters += n->voter;
                 /* The active controller still lists a combined node as caught up just after its exit. */
-                c->voters_left +=
-                        n->caught_up && (n->responds || !n->registered) && n->id != id && n->id != leaving;
-                with_leaving |= n->voter && n->id == leaving && n->id != id;
+                c->voters_left += n->caught_up && (n->responds || !n->registered) && !stops(v, n->id, id) &&
+                                  n->id != leaving;
+                stopping += n->voter && stops(v, n->id, id);
+                with_leaving |= n->voter && n->id == leaving && !stops(v, n->id, id);
         }
         c->voters_needed = c->voters / 2 + 1;
-        if (!self || !self->voter || c->voters_left >= c->voters_needed)
+        if (stopping == 0 || c->voters_left >= c->voters_needed)
                 c->quorum = STOP_WAIT_NOTHING;
-        else if (c->voters - 1 < c->voters_needed)
+        else if (c->voters - stopping < c->voters_needed)
                 c->quorum = STOP_WAIT_NEVER;
         else if (with_leaving && c->voters_left + 1 >= c->voters_needed)
                 c->quorum = STOP_WAIT_DRAINED;
@@ -306,7 +332,7 @@ void view_check(const struct kafka_view *v, int32_t id, int32_t leaving, struct 
         for (int32_t i = 0; i < v->n_partitions; i++) {
                 const struct kafka_partition *p = &v->partitions[i];
 
-                if (partition_is_on(p, id))
+                if (view_affects(v, p, id))
                         stop_check_add(&ret->sum, &(struct stop_check_item){
                                                           .topic = p->topic->name,
                                                           .partition = p->m->partition_index,

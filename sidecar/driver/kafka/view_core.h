@@ -15,7 +15,7 @@
 
 struct kafka_node {
         int32_t id;
-        char host[256];
+        char host[256], rack[256];
         uint16_t port;
         bool registered; /* Metadata lists it as a broker */
         bool responds;   /* it answered a request during this operation */
@@ -48,6 +48,7 @@ struct kafka_view {
         struct kafka_topic *topics; /* sorted by name */
         struct kafka_partition *partitions;
         int32_t n_topics, n_partitions, under_replicated, offline;
+        int32_t group[KAFKA_NODES_MAX], n_group; /* brokers that stop with the one under assessment */
 };
 
 /* Both return -E2BIG beyond KAFKA_NODES_MAX nodes. view_set_topics() sorts @m, and may return -ENOMEM. */
@@ -81,6 +82,11 @@ static inline bool partition_has_in_sync(const struct kafka_partition *p, int32_
 {
         return ids_contain(p->m->isr_nodes.items, p->m->isr_nodes.n, id);
 }
+
+/* Makes the registered brokers in the rack of @n the group. */
+void view_group_rack(struct kafka_view *v, const struct kafka_node *n);
+/* Whether @p has a replica on @id or in the group. */
+bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
 
 /* Out of sync, although it has a leader to follow and no reassignment is still adding the replica. */
 bool partition_is_behind(const struct kafka_partition *p, int32_t id);

@@ -216,6 +216,91 @@ static void names_that_collide_fold_into_one(void **state)
         assert_int_equal(strlen(a), TOPIC_NAME_FOLDED_SIZE - 1);
 }
 
+static size_t letter_of(const void *racks, int32_t broker, const char **ret_name)
+{
+        *ret_name = (const char *)racks + broker;
+        return **ret_name != '-';
+}
+
+enum { ROUNDS = 12, MOST_BROKERS = 12 };
+
+/* @racks: a letter per broker; '-': none. */
+static void place_in_racks(const char *racks, int32_t factor, uint32_t start, int32_t *ret)
+{
+        static const int32_t ids[MOST_BROKERS] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11};
+        const struct assignment_request r = {.brokers = ids,
+                                             .n_brokers = (int32_t)strlen(racks),
+                                             .n_partitions = ROUNDS * (int32_t)strlen(racks),
+                                             .replication_factor = factor,
+                                             .start_index = start,
+                                             .start_shift = start * 7,
+                                             .rack_of = letter_of,
+                                             .cluster = racks};
+        char error[ASSIGNMENT_TEXT_SIZE];
+        enum assignment_fault fault;
+
+        assert_int_equal(assignment_make(&r, ret, error, &fault), 0);
+}
+
+/* No rack has two replicas more than another one that still has a free broker. */
+static void assert_even(const char *racks, const int32_t *replicas, int32_t factor)
+{
+        int in_rack[26] = {0};
+
+        for (int32_t j = 0; j < factor; j++) {
+                assert_false(ids_contain(replicas, j, replicas[j]));
+                in_rack[racks[replicas[j]] - 'a']++;
+        }
+        for (int32_t spare = 0; racks[spare]; spare++)
+                for (int32_t j = 0; j < factor && !ids_contain(replicas, factor, spare); j++)
+                        assert_true(in_rack[racks[replicas[j]] - 'a'] <= in_rack[racks[spare] - 'a'] + 1);
+}
+
+static void check_racks(const char *racks, int32_t factor, uint32_t start, bool equal_racks)
+{
+        int32_t placed[ROUNDS * MOST_BROKERS * MOST_BROKERS], n = (int32_t)strlen(racks);
+        int leaders[MOST_BROKERS] = {0}, replicas[MOST_BROKERS] = {0};
+
+        place_in_racks(racks, factor, start, placed);
+        for (int32_t i = 0; i < ROUNDS * n * factor; i++) {
+                if (i % factor == 0)
+                        assert_even(racks, placed + i, factor);
+                leaders[placed[i]] += i % factor == 0;
+                replicas[placed[i]]++;
+        }
+        for (int32_t b = 0; b < n; b++) {
+                assert_int_equal(leaders[b], ROUNDS);
+                if (equal_racks)
+                        assert_int_equal(replicas[b], ROUNDS * factor);
+        }
+}
+
+static void racks_and_brokers_get_even_shares(void **state)
+{
+        static const char *const equal[] = {"a", "aaa", "abc", "aabb", "aabbcc", "abcabcabcabc", "aaabbbccc"};
+        static const char *const unequal[] = {"aab", "abbbbc", "cabacab"};
+
+        (void)state;
+        for (uint32_t start = UINT32_MAX - 5; start != 12; start++) {
+                for (size_t i = 0; i < ARRAY_SIZE(equal); i++)
+                        for (int32_t factor = 1; factor <= (int32_t)strlen(equal[i]); factor++)
+                                check_racks(equal[i], factor, start, true);
+                for (size_t i = 0; i < ARRAY_SIZE(unequal); i++)
+                        for (int32_t factor = 1; factor <= (int32_t)strlen(unequal[i]); factor++)
+                                check_racks(unequal[i], factor, start, false);
+        }
+}
+
+static void one_broker_without_a_rack_disables_racks(void **state)
+{
+        int32_t mixed[ROUNDS * 4 * 2], none[ROUNDS * 4 * 2];
+
+        (void)state;
+        place_in_racks("aab-", 2, 1, mixed);
+        place_in_racks("----", 2, 1, none);
+        assert_memory_equal(mixed, none, sizeof(mixed));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -225,6 +310,8 @@ int main(void)
                 cmocka_unit_test(one_broker_takes_everything),
                 cmocka_unit_test(replicas_of_a_partition_are_on_different_brokers),
                 cmocka_unit_test(preferred_leaders_are_spread_evenly),
+                cmocka_unit_test(racks_and_brokers_get_even_shares),
+                cmocka_unit_test(one_broker_without_a_rack_disables_racks),
                 cmocka_unit_test(refusals_say_what_kafka_says),
                 cmocka_unit_test(an_assignment_by_hand_is_checked),
                 cmocka_unit_test(topic_names_follow_kafkas_rule),

@@ -380,6 +380,24 @@ static void a_change_is_read_once_and_only_what_it_names(void **state)
         tear_down(&f);
 }
 
+static void a_topic_waits_for_defaults_that_are_being_read(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        set_up(&f);
+        prepare(&f, false);
+        topic_configs_pause(f.configs);
+        answer(GET, -ENOENT, NULL);
+        assert_int_equal(f.told + f.ready, 0);
+        topic_configs_resume(f.configs, &(struct topic_config){.min_insync_replicas = 3}, true);
+        answer(GET, 0, "{\"version\":1,\"config\":{\"retention.ms\":\"5\"}}");
+        assert_int_equal(f.ready, 1);
+        assert_int_equal(f.min_isr, 3);
+        assert_int_equal(f.log.retention_ms, -1);
+        tear_down(&f);
+}
+
 int main(void)
 {
         static const struct CMUnitTest tests[] = {
@@ -388,6 +406,7 @@ int main(void)
                 cmocka_unit_test(with_the_session_gone_the_wait_ends_and_the_topic_is_read_again_later),
                 cmocka_unit_test(with_settings_that_nobody_understands_nothing_is_deleted),
                 cmocka_unit_test(settings_that_were_mended_are_read_when_they_change),
+                cmocka_unit_test(a_topic_waits_for_defaults_that_are_being_read),
                 cmocka_unit_test(a_new_topic_of_an_old_name_is_read_anew),
                 cmocka_unit_test(another_topic_of_an_old_name_is_known_by_its_id),
                 cmocka_unit_test(a_watch_that_was_not_armed_is_armed_later),

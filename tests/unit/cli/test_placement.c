@@ -74,16 +74,16 @@ static void every_partition_of_a_list_is_checked(void **state)
 static void new_partitions_have_their_numbers_and_replicas(void **state)
 {
         const int32_t brokers[] = {10, 20, 30};
-        const struct assignment_request r = {.brokers = brokers,
-                                             .n_brokers = 3,
-                                             .n_partitions = 2,
-                                             .replication_factor = 2,
-                                             .start_partition = 1};
+        struct assignment_request r = {.brokers = brokers,
+                                       .n_brokers = 3,
+                                       .n_partitions = 2,
+                                       .replication_factor = 2,
+                                       .start_partition = 1};
         struct assignment_request too_many = r;
         char error[ASSIGNMENT_TEXT_SIZE];
         struct znode_topic t;
 
-        assert_int_equal(placement_make(*state, &r, &t, error), 0);
+        assert_int_equal(placement_make(*state, &(struct metadata_response){0}, &r, &t, error), 0);
         assert_int_equal(t.n_partitions, 2);
         assert_int_equal(t.partitions[0].partition, 1);
         assert_int_equal(t.partitions[0].replicas[0], 20);
@@ -93,7 +93,8 @@ static void new_partitions_have_their_numbers_and_replicas(void **state)
         assert_int_equal(t.partitions[1].replicas[1], 10);
 
         too_many.replication_factor = 4;
-        assert_int_equal(placement_make(*state, &too_many, &t, error), -EINVAL);
+        assert_int_equal(placement_make(*state, &(struct metadata_response){0}, &too_many, &t, error),
+                         -EINVAL);
         assert_string_equal(error, "replication factor: 4 larger than available brokers: 3");
 }
 

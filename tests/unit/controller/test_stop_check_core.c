@@ -258,6 +258,28 @@ static void only_what_waiting_can_mend_holds_a_stop_up(void **state)
         }
 }
 
+static void brokers_that_stop_together_are_judged_together(void **state)
+{
+        static const struct row group_rows[] = {
+                {"i1 i2 i3", 3, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_NEVER, STOP_SAFE, 1, false},
+                {"i1 i2", 2, 1, STOP_UNAVAILABLE, STOP_WAIT_NEVER, STOP_SAFE, 0, false},
+                {"o1 i2 i3 o4", 2, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_CATCH_UP, STOP_SAFE, 1, false},
+                {"i2 i3 i4", 2, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_SAFE, 2, false},
+                {"o1 o2 i3", 3, 1, STOP_SAFE, STOP_WAIT_NOTHING, STOP_ONE_COPY, 1, false},
+        };
+
+        (void)state;
+        for (const struct row *row = group_rows; row < group_rows + ARRAY_SIZE(group_rows); row++) {
+                struct stop_verdict v =
+                        judge(row, &(struct stop_check_partition){.group = (int32_t[]){1, 2}, .n_group = 2});
+
+                assert_int_equal(v.risk, row->risk);
+                assert_int_equal(v.wait, row->wait);
+                assert_int_equal(v.before, row->before);
+                assert_int_equal(v.leads, row->leader <= 2);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -266,6 +288,7 @@ int main(void)
                 cmocka_unit_test(a_topic_that_is_deleted_or_not_yet_written_is_no_risk),
                 cmocka_unit_test(a_replica_that_catches_up_is_told_when_it_is_needed),
                 cmocka_unit_test(an_unclean_election_is_named_where_it_would_happen),
+                cmocka_unit_test(brokers_that_stop_together_are_judged_together),
                 cmocka_unit_test(only_the_leader_would_have_to_move),
                 cmocka_unit_test(counts_are_whole_when_lists_are_full),
                 cmocka_unit_test(only_what_waiting_can_mend_holds_a_stop_up),
