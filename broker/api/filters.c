@@ -11,9 +11,8 @@
 
 #define GROUP_OPERATIONS (ACL_BIT(ACL_READ) | ACL_BIT(ACL_DELETE) | ACL_BIT(ACL_DESCRIBE))
 
-void filter_metadata(struct api_request *r, struct metadata_response *res)
+void filter_metadata(struct api_request *r, const struct metadata_request *req, struct metadata_response *res)
 {
-        const struct metadata_request *req = r->body;
         bool by_id = false;
         int32_t kept = 0;
 

@@ -6,6 +6,7 @@
 #include "api/request.h"
 
 struct group_call;
+struct metadata_request;
 struct metadata_response;
 
 /* Any thread. */
@@ -15,6 +16,7 @@ bool api_may(struct api_request *r, enum acl_operation op, enum acl_resource typ
 bool api_authorize(struct api_request *r, enum acl_operation op, enum acl_resource type,
                    struct wire_str name);
 bool api_authorize_creation(struct api_request *r, struct wire_str topic);
+int32_t api_topic_rights(struct api_request *r, struct wire_str topic); /* as authorized operations */
 #define THE_CLUSTER ACL_CLUSTER, wire_str(ACL_CLUSTER_NAME)
 
 /* These answer the request with @error and return false. */
@@ -42,5 +44,6 @@ void guard_note_fetch_session(struct api_request *r, int32_t id);
 void guard_metrics_register(void);
 
 /* Remove from a response what the client may not see, and add its authorized operations. */
-void filter_metadata(struct api_request *r, struct metadata_response *res);
+void filter_metadata(struct api_request *r, const struct metadata_request *req,
+                     struct metadata_response *res);
 void filter_groups(struct api_request *r, struct group_call *c);

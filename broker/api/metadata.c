@@ -96,15 +96,22 @@ static int32_t cluster_rights(struct api_request *r)
         return allowed & MAY_DESCRIBE ? allowed & ALL_OF_CLUSTER : 0;
 }
 
+int32_t api_topic_rights(struct api_request *r, struct wire_str topic)
+{
+        return ALL_OF_TOPIC & api_allowed(r, ACL_TOPIC, topic);
+}
+
 static void tell_rights(struct api_request *r, const struct metadata_request *req,
                         struct metadata_response *res)
 {
         if (req->include_cluster_authorized_operations)
                 res->cluster_authorized_operations = cluster_rights(r);
         for (int32_t i = 0; req->include_topic_authorized_operations && i < res->topics.n; i++)
-                if (res->topics.items[i].error_code == KAFKA_NONE)
+                if (res->topics.items[i].name.len >= 0 &&
+                    res->topics.items[i].error_code != KAFKA_TOPIC_AUTHORIZATION_FAILED &&
+                    res->topics.items[i].error_code != KAFKA_UNKNOWN_TOPIC_ID)
                         res->topics.items[i].topic_authorized_operations =
-                                ALL_OF_TOPIC & api_allowed(r, ACL_TOPIC, res->topics.items[i].name);
+                                api_topic_rights(r, res->topics.items[i].name);
 }
 
 void api_handle_metadata(struct api_request *r)
@@ -117,7 +124,7 @@ void api_handle_metadata(struct api_request *r)
                 api_abort(r);
                 return;
         }
-        filter_metadata(r, res);
+        filter_metadata(r, req, res);
         api_translate_metadata(r, res);
         /* Before v4 the request had no word about it and creation was implied. */
         if (r->api->env.auto_create_topics && req->topics.n > 0 &&

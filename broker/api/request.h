@@ -76,7 +76,7 @@ struct api {
         struct list control_queue; /* struct api_request; control loop only */
         bool control_busy, control_running, control_paused;
         struct api_commander commander; /* control loop only */
-        struct slog_gate refusals, freed, slow, uncoordinated, failed_logins, denials;
+        struct slog_gate refusals, freed, slow, uncoordinated, failed_logins, denials, dir_moves;
         struct strays strays; /* [any thread] */
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */
@@ -147,6 +147,9 @@ void api_handle_elect_leaders(struct api_request *r);
 void api_handle_alter_reassignments(struct api_request *r);
 void api_handle_list_reassignments(struct api_request *r);
 void api_handle_describe_log_dirs(struct api_request *r);
+void api_handle_alter_replica_log_dirs(struct api_request *r);
+void api_handle_describe_producers(struct api_request *r);
+void api_handle_describe_topic_partitions(struct api_request *r);
 void api_handle_describe_configs(struct api_request *r);
 void api_handle_alter_configs(struct api_request *r);
 void api_handle_incremental_alter_configs(struct api_request *r);

@@ -209,6 +209,16 @@ static struct produced_rules rules_of(const struct log_config *c, int64_t now_ms
         };
 }
 
+void partition_log_rules(const struct partition_log *l, int64_t now_ms, struct produced_rules *ret)
+{
+        *ret = rules_of(&l->config, now_ms);
+}
+
+const struct producer_state *partition_log_producers(const struct partition_log *l)
+{
+        return l->producers;
+}
+
 /* 1: a resend of what is here, *ret is filled in. */
 static int check_producer(const struct partition_log *l, const struct record_batch *b,
                           struct log_append_info *ret)

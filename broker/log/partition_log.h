@@ -100,6 +100,11 @@ struct log_append_info {
  * log's latest: who calls is no leader of this log -ENOMEM, -EMFILE */
 int partition_log_append_leader(struct partition_log *l, uint8_t *data, size_t len, int32_t leader_epoch,
                                 int64_t now_ms, struct log_append_info *ret) must_check;
+/* The rules that an append at @now_ms applies. */
+struct produced_rules;
+void partition_log_rules(const struct partition_log *l, int64_t now_ms, struct produced_rules *ret);
+/* Valid until the log changes; NULL: there are none. */
+const struct producer_state *partition_log_producers(const struct partition_log *l);
 /* Does the idempotent producer's batch begin behind what is here of it? partition_log_append_leader() would
  * say -EILSEQ, or accept it when the producer is not known (any more). */
 bool partition_log_skips_sequences(const struct partition_log *l, const uint8_t *data, size_t len);

@@ -93,3 +93,26 @@ int produced_prepare(uint8_t *data, size_t len, const struct produced_rules *rul
                 return 0;
         return repack(&b, &it, rules, repacked, ret);
 }
+
+void produced_find_faults(const uint8_t *data, size_t len, const struct produced_rules *rules,
+                          struct produced_faults *ret)
+{
+        cleanup_with(buf_donep) struct buf unpacked = {0};
+        struct record_rules record_rules = record_rules_of(rules);
+        struct record_batch b;
+        struct record_iter it;
+        struct record record;
+
+        ret->n = 0;
+        if (check_header(data, len, rules, &b) < 0 ||
+            unpack_records(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it) < 0)
+                return;
+        for (int32_t i = 0; ret->n < PRODUCED_FAULTS_MAX && record_iter_next(&it, &record) > 0; i++) {
+                int r = record_check(&b, &record, &record_rules);
+
+                if (r < 0) {
+                        ret->items[ret->n].index = i;
+                        ret->items[ret->n++].timestamp = r == -ETIME;
+                }
+        }
+}

@@ -28,3 +28,17 @@ struct produced_rules {
  */
 int produced_prepare(uint8_t *data, size_t len, const struct produced_rules *rules, struct buf *repacked,
                      struct record_batch *ret) must_check;
+
+#define PRODUCED_FAULTS_MAX 1000
+
+struct produced_faults {
+        int32_t n;
+        struct {
+                int32_t index;
+                bool timestamp; /* otherwise a missing key */
+        } items[PRODUCED_FAULTS_MAX];
+};
+
+/* The first records for which produced_prepare() rejects a well-formed batch. */
+void produced_find_faults(const uint8_t *data, size_t len, const struct produced_rules *rules,
+                          struct produced_faults *ret);

@@ -62,6 +62,23 @@ size_t producer_state_count(const struct producer_state *s)
         return map_count(s->by_id);
 }
 
+void producer_state_each(const struct producer_state *s,
+                         void (*fn)(const struct producer_summary *p, void *userdata), void *userdata)
+{
+        size_t cursor = 0;
+        void *value;
+
+        while (map_next(s->by_id, &cursor, NULL, NULL, &value)) {
+                const struct producer *p = value;
+
+                if (p->epoch >= 0)
+                        fn(&(struct producer_summary){p->id, p->last_append_ms,
+                                                      p->n > 0 ? p->batches[p->n - 1].last_sequence : -1,
+                                                      p->epoch},
+                           userdata);
+        }
+}
+
 int64_t producer_state_last_offset(const struct producer_state *s, int64_t producer_id)
 {
         const struct producer *p = map_get_int(s->by_id, producer_id);

@@ -31,6 +31,15 @@ DEFINE_FREEP(struct producer_state, producer_state_free)
 size_t producer_state_count(const struct producer_state *s);
 void producer_state_clear(struct producer_state *s);
 
+struct producer_summary {
+        int64_t id, last_append_ms;
+        int32_t last_sequence; /* -1: none in this epoch */
+        int16_t epoch;
+};
+/* At most producer_state_count() calls, in no order. */
+void producer_state_each(const struct producer_state *s,
+                         void (*fn)(const struct producer_summary *p, void *userdata), void *userdata);
+
 /* The sequence @n records after @sequence: MAX_INT is followed by 0. */
 int32_t producer_sequence_add(int32_t sequence, int32_t n);
 

@@ -5,7 +5,7 @@ replica_lib = static_library('replica', files(
         'partition_isr.c', 'purgatory.c', 'replica_cleaner.c', 'replica_control.c', 'replica_delete_records.c',
         'replica_dirs.c', 'replica_fetch.c', 'replica_flush.c', 'replica_hints.c', 'replica_isr.c',
         'replica_manager.c', 'replica_map.c', 'replica_metrics.c', 'replica_offsets.c', 'replica_produce.c',
-        'stale.c', 'throttle.c', 'throttle_core.c',
+        'replica_producers.c', 'stale.c', 'throttle.c', 'throttle_core.c',
     ), include_directories: inc, dependencies: [base_dep, wire_dep, client_dep, log_dep])
 replica_dep = declare_dependency(link_with: replica_lib, include_directories: inc,
     dependencies: [base_dep, wire_dep, client_dep, log_dep, threads_dep])

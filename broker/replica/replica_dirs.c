@@ -206,3 +206,37 @@ int replica_manager_describe_log_dirs(struct replica_manager *m, const struct de
         replica_snapshot_free(&s);
         return r;
 }
+
+/* By the name that DescribeLogDirs gives it, or the configured one. */
+static size_t find_dir(const struct replica_manager *m, struct wire_str name)
+{
+        const char *dir;
+
+        for (size_t i = 0; (dir = log_manager_dir(m->logs, i)); i++) {
+                cleanup_with(freep) char *absolute = wire_str_equal(name, dir) ? NULL : realpath(dir, NULL);
+
+                if (wire_str_equal(name, absolute ? absolute : dir))
+                        return i;
+        }
+        return SIZE_MAX;
+}
+
+int16_t replica_manager_check_log_dir(struct replica_manager *m, struct wire_str topic, int32_t partition,
+                                      struct wire_str dir)
+{
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, topic, partition);
+        size_t wanted = find_dir(m, dir);
+        struct row row;
+
+        if (wanted == SIZE_MAX)
+                return KAFKA_LOG_DIR_NOT_FOUND;
+        if (log_manager_dir_failed(m->logs, wanted))
+                return KAFKA_STORAGE_ERROR;
+        if (!p) /* Kafka's tool retries until a reassignment has created the replica */
+                return replica_missing_error(m, topic, partition) == KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                               ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
+                               : KAFKA_REPLICA_NOT_AVAILABLE;
+        if (!measure(m, p, &row))
+                return KAFKA_STORAGE_ERROR;
+        return row.dir == wanted ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
+}

@@ -29,6 +29,8 @@ struct alter_partition_request;
 struct alter_partition_response;
 struct describe_log_dirs_request;
 struct describe_log_dirs_response;
+struct describe_producers_request;
+struct describe_producers_response;
 struct list_offsets_request;
 struct list_offsets_response;
 struct offset_for_leader_epoch_request;
@@ -201,6 +203,14 @@ int replica_manager_offset_for_leader_epoch(struct replica_manager *m,
 /* What lies in which log directory, and how large it is. -ENOMEM. [any thread] */
 int replica_manager_describe_log_dirs(struct replica_manager *m, const struct describe_log_dirs_request *req,
                                       struct arena *a, struct describe_log_dirs_response *ret) must_check;
+/* The error for a request to keep a replica in @dir. Replicas do not move: INVALID_REQUEST if it is
+ * elsewhere. */
+int16_t replica_manager_check_log_dir(struct replica_manager *m, struct wire_str topic, int32_t partition,
+                                      struct wire_str dir);
+/* @ret has the schema's defaults, and borrows from @req and @a afterwards. -ENOMEM. */
+int replica_manager_describe_producers(struct replica_manager *m,
+                                       const struct describe_producers_request *req, struct arena *a,
+                                       struct describe_producers_response *ret) must_check;
 
 /* Completion of ops.alter_partition: @r 0 and the decoded @resp, or -errno and NULL (tried again). [any
  * thread] */

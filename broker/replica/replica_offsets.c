@@ -48,12 +48,12 @@ static void list_one(struct replica_manager *m, struct wire_str topic, const str
         cleanup_with(partition_unrefp) struct partition *p = replica_find(m, topic, q->partition_index);
         struct partition_offset o;
 
-        if (!p) {
-                to->error_code = replica_missing_error(m, topic, q->partition_index);
-                return;
-        }
         if (!timestamp_known(q->timestamp, version)) {
                 to->error_code = KAFKA_UNSUPPORTED_VERSION;
+                return;
+        }
+        if (!p) {
+                to->error_code = replica_missing_error(m, topic, q->partition_index);
                 return;
         }
         to->error_code =

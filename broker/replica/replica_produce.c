@@ -8,6 +8,7 @@
 #include "base/slog.h"
 #include "log/segment.h"
 #include "wire/internal_topics.h"
+#include "log/produced_core.h"
 #include "wire/produce.h"
 #include "wire/record_batch.h"
 
@@ -325,6 +326,35 @@ static int16_t check_batch(struct wire_bytes records, int16_t version)
         return b.attributes & RECORD_ATTR_TRANSACTIONAL ? KAFKA_INVALID_TXN_STATE : KAFKA_NONE;
 }
 
+/* KIP-467: lets a producer fail only these records. A second pass keeps this work out of valid appends. */
+static void name_invalid_records(struct produce_op *op, struct produce_status *s, struct wire_bytes records)
+{
+        struct produce_response_record_error *errors;
+        struct produced_faults faults;
+        struct produced_rules rules;
+        bool known;
+
+        pthread_mutex_lock(&s->p->lock);
+        known = s->p->log != NULL;
+        if (known)
+                partition_log_rules(s->p->log, clock_real_ms(), &rules);
+        pthread_mutex_unlock(&s->p->lock);
+        if (!known)
+                return;
+        produced_find_faults(records.data, (size_t)records.len, &rules, &faults);
+        errors = WIRE_NEW(&op->response->arena, produce_response_record_error, (size_t)faults.n);
+        for (int32_t i = 0; errors && i < faults.n; i++) {
+                errors[i].batch_index = faults.items[i].index;
+                errors[i].batch_index_error_message =
+                        wire_str(faults.items[i].timestamp ? "the timestamp is out of range"
+                                                           : "a compacted topic needs a key");
+                if (faults.items[i].timestamp) /* takes precedence in Kafka */
+                        s->out->error_code = KAFKA_INVALID_TIMESTAMP;
+        }
+        s->out->record_errors.items = errors;
+        s->out->record_errors.n = errors ? faults.n : 0;
+}
+
 static void append_one(struct produce_op *op, struct produce_status *s,
                        const struct produce_request_partition *from)
 {
@@ -344,6 +374,8 @@ static void append_one(struct produce_op *op, struct produce_status *s,
         partition_produce(s->p, (uint8_t *)(uintptr_t)from->records.data, (size_t)from->records.len, op->acks,
                           &a, &s->effects);
         s->out->error_code = a.error;
+        if (a.error == KAFKA_INVALID_RECORD || a.error == KAFKA_INVALID_TIMESTAMP)
+                name_invalid_records(op, s, from->records);
         s->out->base_offset = a.base_offset; /* of the first record, whatever acks is (KAFKA-1255) */
         s->out->log_append_time_ms = a.append_time_ms;
         s->out->log_start_offset = a.log_start_offset;

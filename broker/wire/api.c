@@ -10,6 +10,7 @@
 #include "wire/alter_configs.h"
 #include "wire/alter_partition.h"
 #include "wire/alter_partition_reassignments.h"
+#include "wire/alter_replica_log_dirs.h"
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/api_versions.h"
 #include "wire/consumer_group_describe.h"
@@ -28,6 +29,8 @@
 #include "wire/describe_configs.h"
 #include "wire/describe_groups.h"
 #include "wire/describe_log_dirs.h"
+#include "wire/describe_producers.h"
+#include "wire/describe_topic_partitions.h"
 #include "wire/describe_user_scram_credentials.h"
 #include "wire/elect_leaders.h"
 #include "wire/fetch.h"
@@ -91,6 +94,7 @@ static const struct wire_api apis[] = {
         API(KEY_DELETE_ACLS, "DeleteAcls", 0, 3, 0, 3, delete_acls),
         API(KEY_DESCRIBE_CONFIGS, "DescribeConfigs", 1, 4, 1, 4, describe_configs),
         API(KEY_ALTER_CONFIGS, "AlterConfigs", 0, 2, 0, 2, alter_configs),
+        API(KEY_ALTER_REPLICA_LOG_DIRS, "AlterReplicaLogDirs", 0, 2, 0, 2, alter_replica_log_dirs),
         API(KEY_DESCRIBE_LOG_DIRS, "DescribeLogDirs", 0, 4, 0, 4, describe_log_dirs),
         API(KEY_SASL_AUTHENTICATE, "SaslAuthenticate", 0, 2, 0, 2, sasl_authenticate),
         API(KEY_CREATE_PARTITIONS, "CreatePartitions", 0, 3, 0, 3, create_partitions),
@@ -109,9 +113,11 @@ static const struct wire_api apis[] = {
             alter_user_scram_credentials),
         API(KEY_ALTER_PARTITION, "AlterPartition", 0, 3, 0, 3, alter_partition),
         API(KEY_DESCRIBE_CLUSTER, "DescribeCluster", 0, 1, 0, 1, describe_cluster),
+        API(KEY_DESCRIBE_PRODUCERS, "DescribeProducers", 0, 0, 0, 0, describe_producers),
         API(KEY_ALLOCATE_PRODUCER_IDS, "AllocateProducerIds", 0, 0, 0, 0, allocate_producer_ids),
         API(KEY_CONSUMER_GROUP_HEARTBEAT, "ConsumerGroupHeartbeat", 0, 1, 0, 1, consumer_group_heartbeat),
         API(KEY_CONSUMER_GROUP_DESCRIBE, "ConsumerGroupDescribe", 0, 1, 0, 1, consumer_group_describe),
+        API(KEY_DESCRIBE_TOPIC_PARTITIONS, "DescribeTopicPartitions", 0, 0, 0, 0, describe_topic_partitions),
 };
 
 const struct wire_api *wire_api_find(int16_t key)

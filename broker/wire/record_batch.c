@@ -81,8 +81,8 @@ int record_batch_check_produced(const struct record_batch *b)
         int r;
 
         r = record_batch_check(b);
-        if (r < 0)
-                return r;
+        if (r < 0) /* producers resend a corrupt batch, which helps only if it was damaged on the way */
+                return compute_crc(b->data, b->size) == b->crc ? -EINVAL : r;
         if (b->n_records < 1 || b->n_records > RECORD_BATCH_MAX_RECORDS ||
             b->n_records - 1 != b->last_offset_delta)
                 return -EINVAL;
@@ -100,6 +100,18 @@ static int64_t add_wrapping(int64_t a, int64_t b)
         return (int64_t)((uint64_t)a + (uint64_t)b);
 }
 
+int record_check(const struct record_batch *b, const struct record *record, const struct record_rules *rules)
+{
+        int64_t timestamp = add_wrapping(b->base_timestamp, record->timestamp_delta);
+
+        if (rules->keyed && record->key.len < 0)
+                return -EINVAL;
+        if (timestamp != RECORD_NO_TIMESTAMP &&
+            (timestamp < rules->earliest_ms || timestamp > rules->latest_ms))
+                return -ETIME;
+        return 0;
+}
+
 int record_batch_check_records(const struct record_batch *b, struct record_iter it,
                                const struct record_rules *rules, int64_t *ret_max_timestamp)
 {
@@ -108,15 +120,11 @@ int record_batch_check_records(const struct record_batch *b, struct record_iter 
         int r;
 
         for (int32_t i = 0; (r = record_iter_next(&it, &record)) > 0; i++) {
-                int64_t timestamp = add_wrapping(b->base_timestamp, record.timestamp_delta);
-
                 /* In order and without gaps: whoever finds a record by counting relies on it. */
-                if (record.offset_delta != i || (rules->keyed && record.key.len < 0))
-                        return -EINVAL;
-                if (timestamp != RECORD_NO_TIMESTAMP &&
-                    (timestamp < rules->earliest_ms || timestamp > rules->latest_ms))
-                        return -ETIME;
-                max = MAX(max, timestamp);
+                r = record.offset_delta == i ? record_check(b, &record, rules) : -EINVAL;
+                if (r < 0)
+                        return r;
+                max = MAX(max, add_wrapping(b->base_timestamp, record.timestamp_delta));
         }
         *ret_max_timestamp = max;
         return r < 0 ? -EINVAL : 0;

@@ -127,6 +127,9 @@ struct record_rules {
         bool keyed;                     /* each needs a key */
 };
 
+/* -EINVAL: it needs a key   -ETIME: its timestamp is outside the bounds */
+int record_check(const struct record_batch *b, const struct record *record, const struct record_rules *rules)
+        must_check;
 /* What must hold of the records of a produced batch: they are as many as the header says and fill the payload
  * exactly, with offset deltas 0, 1, 2 …, and keep to @rules. @it: over them, unpacked if need be.
  * *ret_max_timestamp: their largest, whatever the header says: some clients leave it at -1, which would hide

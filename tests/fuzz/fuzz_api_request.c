@@ -71,6 +71,9 @@ static bool reads_only(int16_t key)
                                        KEY_OFFSET_FOR_LEADER_EPOCH,
                                        KEY_DESCRIBE_CONFIGS,
                                        KEY_DESCRIBE_LOG_DIRS,
+                                       KEY_ALTER_REPLICA_LOG_DIRS,
+                                       KEY_DESCRIBE_PRODUCERS,
+                                       KEY_DESCRIBE_TOPIC_PARTITIONS,
                                        KEY_LIST_PARTITION_REASSIGNMENTS};
 
         for (size_t i = 0; i < ARRAY_SIZE(keys); i++)

@@ -1,5 +1,6 @@
-/* Any bytes as a configuration file: of the broker, of the sidecar, and for a table with a row of every type.
- * A file that is refused comes with a sentence; one that is accepted has every value within its bounds. */
+/* Any bytes as a configuration file: of the broker (YAML or properties), of the sidecar, and for a table with
+ * a row of every type. A file that is refused comes with a sentence; one that is accepted has every value
+ * within its bounds. */
 #include "fuzz.h"
 
 #include <stdlib.h>

@@ -56,6 +56,8 @@ CLIENT_APIS = {
                                        NO_CLUSTER),
     "AlterConfigs": Row(33, 0, ([(i8(2), "t", [])], i8(1)), "i[", (TOPIC, ALTER_CONFIGS), NO_TOPIC),
     "DescribeLogDirs": Row(35, 3, ([],), "i", (CLUSTER, DESCRIBE), NO_CLUSTER, 0, True),
+    "AlterReplicaLogDirs": Row(34, 1, ([("/absent", [("t", [0])])],), "i[s[i", (CLUSTER, ALTER), NO_CLUSTER, 57),
+    "DescribeProducers": Row(61, 0, ([("t", [0])],), "i[s[i", (TOPIC, READ), NO_TOPIC, 0, True),
     "CreatePartitions": Row(37, 0, ([("t", 2, -1)], 9000, i8(1)), "i[s", (TOPIC, ALTER), NO_TOPIC),
     "ElectLeaders": Row(43, 0, ([("t", [0])], 9000), "i[s[i", (CLUSTER, ALTER), NO_CLUSTER, 84),
     "IncrementalAlterConfigs": Row(44, 0, ([(i8(2), "t", [])], i8(1)), "i[", (TOPIC, ALTER_CONFIGS), NO_TOPIC),
@@ -69,6 +71,7 @@ CLIENT_APIS = {
     "ConsumerGroupHeartbeat": Row(68, 0, ("g", "", 5, None, None, -1, None, None, None), "i", (GROUP, READ), NO_GROUP,
                                   42, True),
     "ConsumerGroupDescribe": Row(69, 0, (["g"], i8(0)), "i[", (GROUP, DESCRIBE), NO_GROUP, 69, True),
+    "DescribeTopicPartitions": Row(75, 0, ([("t",)], 9, i8(-1)), "i[", (TOPIC, DESCRIBE), NO_TOPIC, 0, True),
     "DeleteGroups": Row(42, 0, (["g"],), "i[s", (GROUP, DELETE), NO_GROUP),
     "DeleteTopics": Row(20, 1, (["t"], 60000), "i[s", (TOPIC, DELETE), NO_TOPIC),
 }

@@ -295,11 +295,11 @@ static void lies_in_a_produced_header_are_found(void **state)
                 {21, 2, RECORD_ATTR_CONTROL, -EINVAL},         /* control batch */
                 {21, 2, RECORD_ATTR_LOG_APPEND_TIME, -EINVAL}, /* the broker's clock */
                 {23, 4, 3, -EINVAL},                           /* a gap in the offsets */
-                {23, 4, 1, -EBADMSG},                          /* more records than offsets */
-                {23, 4, -1, -EBADMSG},                         /* */
+                {23, 4, 1, -EINVAL},                           /* more records than offsets */
+                {23, 4, -1, -EINVAL},                          /* */
                 {57, 4, 2, -EINVAL},                           /* fewer records than there are */
                 {57, 4, 0, -EINVAL},                           /* none */
-                {57, 4, -1, -EBADMSG},                         /* */
+                {57, 4, -1, -EINVAL},                          /* */
                 {43, 8, 7, -EINVAL},                           /* a producer without epoch and sequence */
         };
         struct record_batch_spec spec = RECORD_BATCH_SPEC_PLAIN;

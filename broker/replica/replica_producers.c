@@ -1,0 +1,90 @@
+/* DescribeProducers: the idempotent producers that a replica, leader or follower, remembers. */
+#include "replica/replica_internal.h"
+
+#include <errno.h>
+
+#include "log/producer_state_core.h"
+#include "wire/describe_producers.h"
+
+/* A request may name a partition any number of times. */
+#define RESPONSE_PRODUCERS_MAX 1000000
+
+static void add_producer(const struct producer_summary *p, void *userdata)
+{
+        struct describe_producers_response_partition *to = userdata;
+
+        to->active_producers.items[to->active_producers.n++] =
+                (struct describe_producers_response_producer){.producer_id = p->id,
+                                                              .producer_epoch = p->epoch,
+                                                              .last_sequence = p->last_sequence,
+                                                              .last_timestamp = p->last_append_ms,
+                                                              .coordinator_epoch = -1,
+                                                              .current_txn_start_offset = -1};
+}
+
+static int list_producers(const struct producer_state *s, size_t *room, struct arena *a,
+                          struct describe_producers_response_partition *to)
+{
+        size_t n = s ? producer_state_count(s) : 0;
+
+        if (n > *room) {
+                to->error_code = KAFKA_INVALID_REQUEST;
+                to->error_message = wire_str("more than a million producers; request fewer partitions");
+        } else if (n > 0) {
+                *room -= n;
+                to->active_producers.items = WIRE_NEW(a, describe_producers_response_producer, n);
+                if (!to->active_producers.items)
+                        return -ENOMEM;
+                producer_state_each(s, add_producer, to);
+        }
+        return 0;
+}
+
+static int describe(struct replica_manager *m, struct wire_str topic, size_t *room, struct arena *a,
+                    struct describe_producers_response_partition *to)
+{
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, topic, to->partition_index);
+        int r = 0;
+
+        if (!p) {
+                to->error_code = replica_missing_error(m, topic, to->partition_index);
+                if (!topic_name_valid(topic))
+                        to->error_code = KAFKA_INVALID_TOPIC_EXCEPTION;
+                return 0;
+        }
+        pthread_mutex_lock(&p->lock);
+        if (p->log)
+                r = list_producers(partition_log_producers(p->log), room, a, to);
+        else
+                to->error_code = KAFKA_STORAGE_ERROR;
+        pthread_mutex_unlock(&p->lock);
+        return r;
+}
+
+int replica_manager_describe_producers(struct replica_manager *m,
+                                       const struct describe_producers_request *req, struct arena *a,
+                                       struct describe_producers_response *ret)
+{
+        size_t room = RESPONSE_PRODUCERS_MAX;
+
+        ret->topics.items = WIRE_NEW(a, describe_producers_response_topic, (size_t)req->topics.n);
+        if (!ret->topics.items)
+                return -ENOMEM;
+        for (int32_t i = 0; i < req->topics.n; i++) {
+                const struct describe_producers_request_topic *t = &req->topics.items[i];
+                struct describe_producers_response_topic *to = &ret->topics.items[ret->topics.n++];
+
+                to->name = t->name;
+                to->partitions.n = t->partition_indexes.n;
+                to->partitions.items =
+                        WIRE_NEW(a, describe_producers_response_partition, (size_t)to->partitions.n);
+                if (!to->partitions.items)
+                        return -ENOMEM;
+                for (int32_t k = 0; k < to->partitions.n; k++) {
+                        to->partitions.items[k].partition_index = t->partition_indexes.items[k];
+                        if (describe(m, t->name, &room, a, &to->partitions.items[k]) < 0)
+                                return -ENOMEM;
+                }
+        }
+        return 0;
+}
