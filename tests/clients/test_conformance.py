@@ -80,6 +80,17 @@ class Tools(ClusterCase):
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr[-2000:])
         return r.stdout
 
+    def test_kafkas_admin_tools_work(self):
+        Group(self.cluster, "admin", [], partitions=3).produce()
+        for name, arguments, expected in (
+            ("TopicCommand", "--describe --topic admin --partition-size-limit-per-response 2",
+             "(?s)Partition: 0.*Partition: 2"),
+            ("TransactionsCommand", "describe-producers --topic admin --partition 0", "ProducerId"),
+            ("ConfigCommand", "--alter --broker-defaults --add-config log.retention.ms=-1", "Completed"),
+            ("ConfigCommand", "--describe --broker-defaults", "log.retention.ms=-1"),
+        ):
+            self.assertRegex(self.tool(name, arguments), expected)
+
     def test_kafkas_consumer_tools_work(self):
         Group(self.cluster, "t", [], partitions=1).produce()
         groups = "consumer.group.ConsumerGroupCommand"

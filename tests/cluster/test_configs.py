@@ -74,7 +74,7 @@ class Configs(ClusterCase):
         before = self.described(admin, TOPIC, "set")
         self.assertEqual(before["retention.ms"], ("60000", FROM_TOPIC, False))
         self.assertEqual(before["cleanup.policy"], ("delete", FROM_DEFAULT, False))
-        self.assertEqual(len(before), 28)
+        self.assertEqual(len(before), 36)
         notified = len(self.zk.children("/config/changes"))
         for broker in self.cluster.brokers:
             bytes_ = str(1 << 20 | broker.id)
@@ -100,8 +100,8 @@ class Configs(ClusterCase):
         self.assertEqual(self.znode("/config/topics/kept"), {})
         self.assertEqual(self.altered(admin, TOPIC, "none", **{"segment.ms": "1"})[0], 3)
         own = str(self.other())
-        self.assertEqual(self.altered(admin, BROKER, own, **{"log.segment.bytes": "1000"}), (
-            40, "log.segment.bytes cannot be changed while the broker runs: set it in the broker's configuration file and "
+        self.assertEqual(self.altered(admin, BROKER, own, **{"num.partitions": "1000"}), (
+            40, "num.partitions cannot be changed while the broker runs: set it in the broker's configuration file and "
             "restart it"))
         self.assertEqual(self.altered(admin, BROKER, "one")[0], 42)
 

@@ -32,6 +32,15 @@ class Kraft39(Restarts, StockKafkaCase):
     class cluster_class(StockKafka):
         version = "3.9"
 
+        def kafka_settings(self, node):
+            return {"broker.rack": "east" if node.id < 3 else "west"}
+
+    def test_a_rack_with_two_of_three_nodes_cannot_stop(self):
+        c.wait_for("the small rack can stop", lambda: self.cluster.ask("check", "--rack", "west").returncode == 0)
+        r = self.cluster.ask("check", "--rack", "east")
+        self.assertEqual(r.returncode, 80, r.stdout + r.stderr)
+        self.assertRegex(r.stdout, r"(?s)^rack east \(brokers 1,2\).*controller_quorum.*below_min_isr")
+
 
 class ZooKeeper39(Restarts, StockKafkaCase):
     class cluster_class(StockKafka):

@@ -187,8 +187,8 @@ class Broker:
         (self.dir / f"{name}.pid").write_text(str(p.pid))
         return p
 
-    def start(self, wait=True):
-        self.process = self._spawn("broker", self.build / "broker" / "stepdown-broker", self.dir / "broker.yaml")
+    def start(self, wait=True, config=None):
+        self.process = self._spawn("broker", self.build / "broker" / "stepdown-broker", config or self.dir / "broker.yaml")
         if wait:
             self.wait_running()
 
@@ -201,7 +201,7 @@ class Broker:
         except (OSError, ValueError):
             return None
         self._reap()
-        return pid if alive(pid, self.dir / f"{name}.yaml") else None
+        return pid if alive(pid, f"{self.dir}/") else None
 
     def _reap(self):
         if self.process:

@@ -1,0 +1,266 @@
+"""The same seeded requests, with boundary and contradictory values, to Stepdown and to Apache Kafka 4.4.
+
+Responses must be equal apart from addresses, IDs, clock readings and message texts. docs/compatibility.md gives the
+reasons for the other differences that are accepted or avoided here. STEPDOWN_SEED repeats a run.
+"""
+
+import os
+import random
+import shutil
+import tempfile
+import time
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from harness import ClusterCase
+from kafka_schema import call
+from stock_kafka import StockKafka
+
+SEED = int(os.environ.get("STEPDOWN_SEED") or random.randrange(1 << 30))
+REQUESTS = int(os.environ.get("STEPDOWN_REQUESTS", "300"))
+NOW = int(time.time()) * 1000
+INT_MAX, LONG_MAX = 2**31 - 1, 2**63 - 1
+SETTINGS = {"auto.create.topics.enable": "false", "min.insync.replicas": 1, "default.replication.factor": 1,
+            "log.retention.ms": -1}
+UNCOMPARED = {"ErrorMessage", "BatchIndexErrorMessage", "TopicId", "Host", "Port", "ClusterId", "Documentation",
+              "LastTimestamp", "LogAppendTimeMs", "AbortedTransactions", "ThrottleTimeMs"}
+UNCOMPARED_AFTER_ERROR = {"LogStartOffset", "HighWatermark", "LastStableOffset"}
+TOPIC_VALUES = {
+    "retention.ms": ["-2", "-1", "0", " 5 ", "+5", "5.0", "", "x", str(LONG_MAX), str(LONG_MAX + 1)],
+    "retention.bytes": ["-2", "0", "1k"],
+    "cleanup.policy": ["compact", "compact, compact", "Compact", "compact,x"],
+    "unclean.leader.election.enable": ["False", " TRUE", "yes", "1"],
+    "compression.type": ["zstd", " lz4", "ZSTD", "none"],
+    "compression.gzip.level": ["-1", "0", "9", "10"],
+    "min.cleanable.dirty.ratio": ["0.25", "1.5", "-0.1", "x"],
+    "min.insync.replicas": ["0", "1", "5", str(INT_MAX + 1)],
+    "max.message.bytes": ["-1", "0", str(INT_MAX)],
+    "message.timestamp.type": ["LogAppendTime", "createtime"],
+    "segment.bytes": ["0", "1048576"],
+    "flush.messages": ["0", "1"],
+    "retention.hours": ["1"],
+}
+
+
+def comparable(value):
+    if isinstance(value, dict):
+        skipped = UNCOMPARED | UNCOMPARED_AFTER_ERROR if value.get("ErrorCode") else UNCOMPARED
+        return {key: comparable(item) for key, item in value.items() if key not in skipped}
+    if isinstance(value, list):
+        items = [comparable(item) for item in value]
+        if items and isinstance(items[0], dict):
+            return [item for _, item in sorted({repr(item): item for item in items}.items())]
+        return items
+    return value
+
+
+def differences(ours, theirs, path=""):
+    if isinstance(ours, dict) and isinstance(theirs, dict):
+        if ours.get("ErrorCode") != theirs.get("ErrorCode"):
+            return [(path + ".ErrorCode", ours["ErrorCode"], theirs["ErrorCode"])]
+        return [d for key in ours for d in differences(ours[key], theirs[key], f"{path}.{key}")]
+    if isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
+        return [d for a, b in zip(ours, theirs, strict=True) for d in differences(a, b, path)]
+    return [] if ours == theirs else [(path, ours, theirs)]
+
+
+def known_difference(api, field, ours, theirs):
+    return field == "ErrorCode" and (api, ours, theirs) in {("Produce", 6, 45), ("Produce", 76, -1),
+                                                            ("DeleteRecords", 1, 44)}
+
+
+class OneKafka(StockKafka):
+    layout = {1: "broker,controller"}
+
+    def kafka_settings(self, _node):
+        return SETTINGS
+
+
+class Differential(ClusterCase):
+    brokers = 1
+    sidecars = False
+    config = ClusterCase.config | SETTINGS
+
+    @classmethod
+    def setUpClass(cls):
+        kafka = OneKafka(tempfile.mkdtemp(prefix="stepdown-kafka-"))
+        cls.addClassCleanup(shutil.rmtree, kafka.dir, ignore_errors=True)
+        cls.addClassCleanup(kafka.down)
+        kafka.launch()
+        super().setUpClass()
+        cls.both = (cls.cluster[1], kafka[1])
+
+    def setUp(self):
+        self.rng, self.found = random.Random(f"{SEED} {self.id()}"), {}
+        self.topic = self.id().rpartition(".")[2]
+
+    def tearDown(self):
+        super().tearDown()
+        self.assertFalse(self.found, f"STEPDOWN_SEED={SEED}\n" + "\n".join(self.found.values()))
+
+    def pick(self, *values):
+        """Mostly the first, so that a request has few unusual values."""
+        return values[0] if self.rng.random() < 0.7 else self.rng.choice(values)
+
+    def pick_topic(self, *known):
+        return self.pick(self.rng.choice(known or [self.topic]), "absent", "", "a/b", "x" * 250)
+
+    def compare(self, api, version, body, view=lambda response: response):
+        responses = [call(broker, api, version, body) for broker in self.both]
+        for path, ours, theirs in differences(*(r if r == "closed" else comparable(view(r)) for r in responses)):
+            if not known_difference(api, path.rpartition(".")[2], ours, theirs):
+                summary = f"{api}{path}: Stepdown {ours!r:.200}, Kafka {theirs!r:.200}"
+                self.found.setdefault(summary[:90], f"{summary}\n    for v{version} {body!r:.600}")
+        return responses
+
+    def create(self, name, partitions=1, **configs):
+        topic = {"Name": name, "NumPartitions": partitions, "ReplicationFactor": 1,
+                 "Configs": [{"Name": key.replace("_", "."), "Value": str(value)} for key, value in configs.items()]}
+        ends = {"ReplicaId": -1, "Topics": [{"Name": name, "Partitions": [
+            {"PartitionIndex": i, "Timestamp": -1} for i in range(partitions)]}]}
+        for broker in self.both:
+            self.assertEqual(call(broker, "CreateTopics", 7, {"Topics": [topic]})["Topics"][0]["ErrorCode"], 0)
+            c.wait_for("the topic is served", lambda b=broker: not any(
+                p["ErrorCode"] for p in call(b, "ListOffsets", 7, ends)["Topics"][0]["Partitions"]) and
+                not call(b, "Metadata", 9, {"Topics": [{"Name": name}]})["Topics"][0]["ErrorCode"])
+
+    def produce(self, topic, records, version=9, partition=0, acks=-1):
+        return self.compare("Produce", version, {"Acks": acks, "TimeoutMs": 60000, "TopicData": [
+            {"Name": topic, "PartitionData": [{"Index": partition, "Records": records}]}]})
+
+    def fill(self):
+        """Ten batches of three records, with timestamps that do not ascend."""
+        self.create(self.topic)
+        for i in range(10):
+            self.produce(self.topic, k.batch([b"v"] * 3, timestamp=1000 * (i * 7 % 10 + 1), producer=(5, 0, 3 * i)))
+
+    def test_produce(self):
+        self.create("plain", max_message_bytes=500)
+        self.create("compacted", cleanup_policy="compact", message_timestamp_before_max_ms=86400000)
+        for _ in range(REQUESTS):
+            records = b"".join(k.record(self.pick(b"v", None, bytes(600)), self.pick(b"k", None), i,
+                                        self.pick(0, -10**9)) for i in range(3))
+            defect = self.pick({}, {"crc": 1}, {"n": 0}, {"n": 4}, {"last_offset_delta": 1}, {"attributes": 0x20},
+                               {"attributes": 7}, {"leader_epoch": 9})
+            if defect:  # which of several errors is reported is unspecified
+                records = b"".join(k.record(b"v", b"k", i) for i in range(3))
+            batch = k.batch(**{"records": records, "n": 3, "timestamp": NOW} | defect)
+            odd = self.rng.choice([{}, {}, {"partition": self.rng.choice([1, -1])},
+                                   {"acks": self.rng.choice([1, 2, -2])},
+                                   {"topic": self.pick_topic("absent")}])
+            if odd:
+                batch = k.batch(records=k.record(b"v", b"k"), timestamp=NOW)
+            self.produce(**{"topic": self.rng.choice(["plain", "compacted"]), "records": batch,
+                            "version": self.rng.randint(3, 11)} | odd)
+
+    def test_idempotence(self):
+        self.create(self.topic)
+        for producer in range(REQUESTS // 10):
+            for step in range(10):
+                epoch, sequence = (self.pick(1, 0, 2), self.pick(step, step - 1, step + 1, 0)) if step else (1, 0)
+                self.produce(self.topic, k.batch(timestamp=NOW, producer=(producer, epoch, sequence)))
+        for _ in range(20):
+            self.compare("DescribeProducers", 0, {"Topics": [
+                {"Name": self.pick_topic(), "PartitionIndexes": [self.pick(0, 1, -1)]}]})
+
+    def test_fetch(self):
+        self.fill()
+        for _ in range(REQUESTS):
+            partition = {"Partition": self.pick(0, 1, -1), "FetchOffset": self.pick(4, 0, 29, 30, 31, -1, LONG_MAX),
+                         "PartitionMaxBytes": self.pick(1 << 20, 0, 1, 170), "CurrentLeaderEpoch": self.pick(-1, 0, 1)}
+            self.compare("Fetch", self.rng.randint(4, 12), {
+                "MaxBytes": self.pick(1 << 20, 0, 1), "IsolationLevel": self.pick(0, 1),
+                "MinBytes": self.pick(0, -1, 1),
+                "Topics": [{"Topic": self.pick_topic(), "Partitions": [partition]}]})
+
+    def test_list_offsets(self):
+        self.fill()
+        for _ in range(REQUESTS):
+            partition = {"PartitionIndex": self.pick(0, 1, -1), "CurrentLeaderEpoch": self.pick(-1, 0, 1),
+                         "Timestamp": self.rng.choice([-6, -5, -4, -3, -2, -1, 0, 1000, 1001, 9000, 10001, LONG_MAX])}
+            self.compare("ListOffsets", self.rng.randint(1, 9), {
+                "ReplicaId": -1, "IsolationLevel": self.pick(0, 1),
+                "Topics": [{"Name": self.pick_topic(), "Partitions": [partition] * self.pick(1, 2)}]})
+
+    def test_delete_records(self):
+        self.fill()
+        self.create("undeletable", cleanup_policy="compact")
+        for i in range(60):
+            partition = {"PartitionIndex": self.pick(0, 1, -1), "Offset": self.pick(i // 2, 0, -2, 31, LONG_MAX)}
+            self.compare("DeleteRecords", self.rng.randint(0, 2), {"TimeoutMs": 60000, "Topics": [
+                {"Name": self.pick_topic(self.topic, self.topic, "undeletable"), "Partitions": [partition]}]})
+            self.compare("ListOffsets", 7, {"ReplicaId": -1, "Topics": [
+                {"Name": self.topic, "Partitions": [{"Timestamp": -2}]}]})
+
+    def test_metadata(self):
+        names = ("page-a", "page-b", "page-c")
+        for name in names:
+            self.create(name, 3)
+        for _ in range(REQUESTS):
+            topics = [{"Name": self.pick_topic(*names)} for _ in range(self.rng.randint(1, 4))]
+            self.compare("Metadata", self.rng.randint(0, 12), {
+                "Topics": topics, "AllowAutoTopicCreation": self.pick(0, 1),
+                "IncludeTopicAuthorizedOperations": self.pick(0, 1)})
+            self.compare("DescribeTopicPartitions", 0, {
+                "Topics": [t for t in topics if t["Name"]] or [{"Name": "absent"}],
+                "ResponsePartitionLimit": self.rng.choice([2000, -1, 0, 1, 3, 4]),
+                "Cursor": self.pick(None, {"TopicName": self.rng.choice(names),
+                                           "PartitionIndex": self.pick(1, 0, -1, 3)})})
+
+    def test_topics(self):
+        def without_configs(response):
+            return [topic | {"Configs": None} for topic in response["Topics"]]
+
+        self.create("ex.ists", 2)
+        for _ in range(REQUESTS):
+            topic = {"Name": "new", "NumPartitions": 2, "ReplicationFactor": 1} | self.rng.choice([
+                {"Name": self.rng.choice(["ex.ists", "ex_ists", "", ".", "..", "a b", "x" * 249, "x" * 250])},
+                {"NumPartitions": self.rng.choice([-2, -1, 0, 1])},
+                {"ReplicationFactor": self.rng.choice([-2, -1, 0, 2])},
+                {"NumPartitions": self.pick(-1, 1), "ReplicationFactor": -1, "Assignments": [
+                    {"PartitionIndex": self.pick(0, 1), "BrokerIds": self.pick([1], [], [9], [1, 1])}]}])
+            self.compare("CreateTopics", self.rng.randint(2, 7), {"Topics": [topic], "validateOnly": True},
+                         without_configs)
+            self.compare("CreatePartitions", self.rng.randint(0, 3), {
+                "ValidateOnly": True, "TimeoutMs": 60000, "Topics": [
+                {"Name": self.pick("ex.ists", "absent"), "Count": self.pick(3, 2, 1, 0, -1),
+                 "Assignments": self.pick(None, [], [{"BrokerIds": [1]}], [{"BrokerIds": [9]}])}]})
+        for version in range(1, 6):
+            self.compare("DeleteTopics", version, {"TopicNames": ["absent"], "TimeoutMs": 60000})
+
+    def test_configs(self):
+        self.create(self.topic)
+        for key, values in TOPIC_VALUES.items():
+            for value in (*values, None):
+                def only_this(response, key=key):
+                    return [(t["ErrorCode"], [(x["Value"], x["ConfigSource"])
+                                              for x in t["Configs"] or () if x["Name"] == key])
+                            for t in response["Topics"]]
+
+                topic = {"Name": "new", "NumPartitions": 1, "ReplicationFactor": 1,
+                         "Configs": [{"Name": key, "Value": value}]}
+                if value is not None:
+                    self.compare("CreateTopics", 7, {"validateOnly": True, "Topics": [topic]}, only_this)
+                for operation in (0, 2, 3) if key == "retention.hours" else range(4):
+                    self.compare("IncrementalAlterConfigs", 1, {"ValidateOnly": True, "Resources": [
+                        {"ResourceType": 2, "ResourceName": self.topic,
+                         "Configs": [{"Name": key, "ConfigOperation": operation, "Value": value}]}]})
+        for name in (self.topic, "absent"):
+            self.compare("DescribeConfigs", 4, {"IncludeSynonyms": True, "Resources": [
+                {"ResourceType": 2, "ResourceName": name,
+                 "ConfigurationKeys": ["cleanup.policy", "max.message.bytes"]}]})
+
+    def test_log_directories(self):
+        self.create(self.topic)
+        for broker in self.both:
+            own = call(broker, "DescribeLogDirs", 4, {"Topics": []})["Results"][0]["LogDir"]
+            errors = [call(broker, "AlterReplicaLogDirs", 2, {"Dirs": [
+                {"Path": path, "Topics": [{"Name": self.topic, "Partitions": [partition]}]}]})
+                ["Results"][0]["Partitions"][0]["ErrorCode"]
+                for path, partition in ((own, 0), (own, 1), ("/absent", 0))]
+            self.assertEqual(errors, [0, 3, 57], broker)
+
+
+if __name__ == "__main__":
+    unittest.main()
