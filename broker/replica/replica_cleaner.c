@@ -12,6 +12,17 @@
  * room that was left for clients. */
 #define FAILED_PAUSE_MS (10 * INT64_C(60000))
 
+static bool has_unsynced_segment(struct partition *p)
+{
+        bool unsynced;
+
+        pthread_mutex_lock(&p->lock);
+        unsynced = p->log && (partition_log_cleanup(p->log) & CLEANUP_COMPACT) &&
+                   partition_log_flush_wanted(p->log);
+        pthread_mutex_unlock(&p->lock);
+        return unsynced;
+}
+
 static int begin(struct partition *p, size_t map_bytes, struct log_compaction **ret)
 {
         int r = 0;
@@ -68,6 +79,9 @@ static void compact(struct replica_manager *m, struct partition *p)
 
         if (clock_mono_ms() < p->compact_at_ms)
                 return;
+        if (has_unsynced_segment(
+                    p)) /* only synced ones are compacted, and the next checkpoint may be far off */
+                replica_flush_now(m, p);
         r = begin(p, (size_t)m->options.log_cleaner_dedupe_buffer_size, &c);
         if (r < 0)
                 report_failure(p, r);

@@ -69,5 +69,18 @@ class Logs(ClusterCase):
         self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0), totals)
 
 
+class RareCheckpoints(ClusterCase):
+    brokers = 1
+    sidecars = False
+    config = Logs.config | {"log.flush.offset.checkpoint.interval.ms": "1d"}
+    write, read = Logs.write, Logs.read
+
+    def test_compaction_does_not_wait_for_a_checkpoint(self):
+        self.cluster.create_topic("states", 1, 1, cleanup_policy="compact", segment_bytes=1024)
+        for i in range(4):
+            self.write("states", [("key", str(i) * 800)], "none")
+        c.wait_for("only the active and the last closed segment have a record", lambda: len(self.read("states")) == 2)
+
+
 if __name__ == "__main__":
     unittest.main()
