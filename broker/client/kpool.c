@@ -150,7 +150,7 @@ static void send_request(struct exchange *x)
 static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata)
 {
         struct exchange *x = userdata;
-        struct api_versions_response res;
+        struct api_versions_response res = {0};
 
         if (r == 0)
                 r = decode(x, &api_versions_response_wire, frame, len, &res);

@@ -36,7 +36,8 @@ static void end(struct broker_configs *b, int r)
         b->reading = false;
         if (r < 0 && r != -EOWNERDEAD && r != -ECANCELED) /* those: the next session reads them */
                 slog_warning("broker-config-unread",
-                             "cannot read the dynamic broker configuration; keeping the previous values",
+                             "cannot read the dynamic broker configuration; keeping the previous values and "
+                             "deleting no records",
                              SL_ERR(r));
         if (b->again)
                 start(b);

@@ -155,13 +155,14 @@ static int start_probe(struct call *call)
 static void on_reply(const struct http_reply *reply, void *userdata)
 {
         struct call *call = userdata;
-        enum listener *listener = call->endpoint >= 0 ? &call->driver->listeners[call->endpoint] : NULL;
+        enum listener *listeners = call->driver->listeners;
+        bool known = call->endpoint >= 0;
         bool redirected = reply->url && strcmp(reply->url, call->url) != 0;
 
         call->http = NULL;
-        if (listener && (reply->error == 0 || redirected))
-                *listener = LISTENER_OTHER;
-        if (listener && *listener == LISTENER_UNKNOWN && reply->error == -ECONNRESET &&
+        if (known && (reply->error == 0 || redirected))
+                listeners[call->endpoint] = LISTENER_OTHER;
+        if (known && listeners[call->endpoint] == LISTENER_UNKNOWN && reply->error == -ECONNRESET &&
             call->driver->probe_ms > 0 && start_probe(call) == 0)
                 text_copy(call->detail, sizeof(call->detail), reply->detail);
         else

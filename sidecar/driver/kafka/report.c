@@ -27,7 +27,7 @@ json_t *kafka_holder_json(struct kafka *k)
                 return json_null();
         return json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "broker", h->broker, "epoch",
                          (json_int_t)h->epoch, "drain_id", h->id, "state", holder_state(k, h), "since_ms",
-                         (json_int_t)h->started_ms, "expires_ms", (json_int_t)(h->renewed_ms + h->lease_ms),
+                         (json_int_t)h->started_ms, "expires_ms", (json_int_t)h->renewed_ms + h->lease_ms,
                          "reason", h->reason, "requested_by", h->requested_by, "intent",
                          stop_intent_name(h->intent));
 }
