@@ -564,7 +564,7 @@ class Reassign(ClusterCase):
                 (t, "--topics-to-move-json-file and --broker-list must be used together"),
                 ((*t, "--broker-list", "1,x"), "--broker-list '1,x' is not of the form 0,1,2"),
                 ((*t, "--broker-list", "1,1"), "--broker-list '1,1' is not of the form 0,1,2"),
-                ((*m, "--execute", "--verify"), "only one of --execute, --verify and --cancel"),
+                ((*m, "--execute", "--verify"), "only one of --generate, --execute, --verify and --cancel"),
                 ((*m, "--execute", "maybe"), "--execute accepts only true or false"),
                 ((*m, "--cancel", "--zookeeper", "h:1"), "--cancel and --additional require --bootstrap"),
                 (("--manual-assignment-json-file", self.file("e.json", {"partitions": []})), "e.json is empty"),
