@@ -57,6 +57,7 @@ class Racks(ClusterCase):
         r = self.admin("check", "--rack", "zone a")
         self.assertEqual(r.returncode, 80, r.stdout + r.stderr)
         self.assertRegex(r.stdout, r"(?s)^rack zone a \(brokers 1,4\).*below_min_isr: 1 partition:.*\[lopsided,0\]")
+        self.assertIn("too few replicas outside the rack", r.stdout)
 
         topics, plan = self.dir / "topics.json", self.dir / "plan.json"
         topics.write_text('{"version": 1, "topics": [{"topic": "lopsided"}]}')

@@ -201,7 +201,7 @@ static void print_item(const json_t *p)
                admin_flag(p, "already") ? ", so already" : "");
 }
 
-static void print_risk(const char *name, const json_t *risk)
+static void print_risk(const char *name, const json_t *risk, bool of_rack)
 {
         const json_t *list = json_object_get(risk, "list"), *p;
         int64_t n = admin_int(risk, "partitions");
@@ -213,7 +213,8 @@ static void print_risk(const char *name, const json_t *risk)
                 int64_t of = admin_int(json_object_get(risk, "goes_away"), waits[i].name);
 
                 if (of > 0)
-                        printf("  %" PRId64 " %s\n", of, waits[i].text);
+                        printf("  %" PRId64 " %s%s\n", of, waits[i].text,
+                               of_rack && strcmp(waits[i].name, "never") == 0 ? " outside the rack" : "");
         }
         json_array_foreach(list, i, p)
         {
@@ -290,7 +291,7 @@ static void print_check(const json_t *v, int status)
                        admin_text(json_array_get(conditions, i), "message"));
         for (size_t i = 0; i < ARRAY_SIZE(risks); i++)
                 if (json_object_get(all, risks[i]))
-                        print_risk(risks[i], json_object_get(all, risks[i]));
+                        print_risk(risks[i], json_object_get(all, risks[i]), json_object_get(v, "rack"));
         if (admin_int(v, "unclean") > 0)
                 printf("unclean.leader.election.enable would lose records in %" PRId64
                        " of these partitions\n",
