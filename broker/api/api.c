@@ -6,6 +6,7 @@
 
 #include "api/guards.h"
 #include "api/session.h"
+#include "api/transactions.h"
 #include "base/clock.h"
 #include "base/slog.h"
 #include "replica/replica_manager.h"
@@ -207,6 +208,16 @@ static void wait_turn(struct api *a, struct net_request *net, int16_t key)
         replica_manager_hurry(a->env.replicas, net->connection);
 }
 
+/* A transactional Produce may wait for its coordinator, and the producer's next one must not overtake it. */
+static bool runs_in_turn(const struct api_handler *handler, const struct wire_request_header *h,
+                         const struct net_request *net, size_t header_len)
+{
+        if (handler->key == KEY_PRODUCE)
+                return api_produce_is_transactional(h, net->frame.data + header_len,
+                                                    net->frame.len - header_len);
+        return handler->when == API_IN_TURN;
+}
+
 static void route(struct api *a, struct net_request *net)
 {
         const char *objection;
@@ -240,7 +251,7 @@ static void route(struct api *a, struct net_request *net)
         objection = session_objection(net, h.api_key);
         if (objection)
                 refuse(a, net, objection, &h);
-        else if (handler->when == API_IN_TURN && !net_request_is_next(net))
+        else if (runs_in_turn(handler, &h, net, header_len) && !net_request_is_next(net))
                 wait_turn(a, net, h.api_key);
         else
                 dispatch(a, net, &h, header_len, desc, handler);

@@ -9,6 +9,7 @@
 #include "base/uuid.h"
 #include "net/net.h"
 #include "wire/api_topic.h"
+#include "wire/internal_topics.h"
 
 struct controller;
 struct arena;
@@ -19,6 +20,7 @@ struct group_coordinator;
 struct metadata_cache;
 struct replica_manager;
 struct security_store;
+struct txn_coordinator;
 
 /* The userdata of a network listener. NULL stands for a plain inter-broker listener. */
 struct api_listener {
@@ -37,6 +39,7 @@ struct api_env {
         struct metadata_cache *metadata;
         struct controller *controller;
         struct group_coordinator *groups;
+        struct txn_coordinator *transactions;
         struct security_store *security;
         bool authorizes;
         const char *super_users;
@@ -47,8 +50,8 @@ struct api_env {
         /* Ask the active controller, wherever it is, to create these topics; nobody waits for the answer (the
          * client asks for the metadata again). @req is valid during the call. [any thread] */
         void (*auto_create)(const struct create_topics_request *req, void *userdata);
-        /* A client needs __consumer_offsets. [any thread] */
-        void (*want_offsets_topic)(void *userdata);
+        /* A client needs a coordinator's topic. [any thread] */
+        void (*want_topic)(enum internal_topic topic, void *userdata);
         /* Have the configuration of these topics ready, then call @fn on the control loop, at once or later
          * (KAFKA-9769). Called on the control loop. -ENOMEM: @fn is not called. */
         int (*prepare_topics)(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),

@@ -1,51 +1,46 @@
-/* FindCoordinator (10) and InitProducerId (22). */
+/* FindCoordinator (10) and AllocateProducerIds (67). */
 #include "api/request.h"
 
 #include "api/guards.h"
-#include "base/clock.h"
 #include "group/coordinator.h"
+#include "replica/internal_host.h"
 #include "replica/metadata_cache.h"
+#include "txn/coordinator.h"
 #include "wire/allocate_producer_ids.h"
 #include "wire/find_coordinator.h"
-#include "wire/init_producer_id.h"
 #include "wire/internal_topics.h"
 
 enum { KEY_TYPE_GROUP, KEY_TYPE_TRANSACTION };
 
-#define NO_TRANSACTIONS "this cluster does not support transactions: produce without a transactional.id"
-
-static int16_t find_group_coordinator(const struct api_env *env, struct wire_str group_id,
-                                      struct metadata_broker *ret)
+int32_t api_internal_partitions(struct api_request *r, enum internal_topic topic)
 {
-        int32_t n = group_coordinator_partitions(env->groups);
+        const struct api_env *env = &r->api->env;
+        int32_t n = (topic == INTERNAL_OFFSETS ? group_coordinator_hosts(env->groups)
+                                               : txn_coordinator_hosts(env->transactions))
+                            ->n_partitions;
+
+        if (n == PARTITIONS_UNKNOWN)
+                env->want_topic(topic, env->userdata);
+        return n;
+}
+
+/* While groups are deferred, each broker serves the consumers that need no coordinator. */
+static int16_t locate(struct api_request *r, enum internal_topic topic, struct wire_str key,
+                      struct metadata_broker *ret, struct wire_str *ret_message)
+{
+        const struct api_env *env = &r->api->env;
+        int32_t n = api_internal_partitions(r, topic);
         struct metadata_leader leader = {.leader_id = -1};
 
-        if (n == OFFSETS_TOPIC_UNKNOWN)
-                env->want_offsets_topic(env->userdata);
-        else if (n == OFFSETS_TOPIC_DEFERRED)
+        if (n == PARTITIONS_DEFERRED && topic == INTERNAL_OFFSETS)
                 leader.leader_id = env->broker_id;
-        else if (!metadata_cache_leader(env->metadata, wire_str(OFFSETS_TOPIC),
-                                        internal_topic_partition_for(group_id, n), &leader))
+        else if (n == PARTITIONS_DEFERRED)
+                *ret_message = wire_str("transactions become available when all brokers are upgraded");
+        else if (n > 0 && !metadata_cache_leader(env->metadata, wire_str(internal_topic_names[topic]),
+                                                 internal_topic_partition_for(key, n), &leader))
                 return KAFKA_COORDINATOR_NOT_AVAILABLE;
         return metadata_cache_broker(env->metadata, leader.leader_id, ret) ? KAFKA_NONE
                                                                            : KAFKA_COORDINATOR_NOT_AVAILABLE;
-}
-
-/* In a mixed cluster the client retries until it asks an Apache Kafka broker. Otherwise the error is final,
- * because clients retry COORDINATOR_NOT_AVAILABLE forever and in silence. */
-static int16_t refuse_transactions(struct api_request *r, struct wire_str *ret_message)
-{
-        struct metadata_cache *m = r->api->env.metadata;
-        int64_t suppressed;
-
-        if (metadata_cache_is_filling(m, clock_mono_ms()) ||
-            metadata_cache_partition_count(m, wire_str(TRANSACTIONS_TOPIC)) > 0)
-                return KAFKA_COORDINATOR_NOT_AVAILABLE;
-        if (slog_gate_pass(&r->api->uncoordinated, clock_mono_ms(), &suppressed))
-                slog_notice("coordinator-refused", NO_TRANSACTIONS, SL_STR("peer", r->net->peer),
-                            SL_STR("client", r->client), SL_INT("suppressed", suppressed));
-        *ret_message = wire_str(NO_TRANSACTIONS);
-        return KAFKA_INVALID_REQUEST;
 }
 
 static struct find_coordinator_response_coordinator find(struct api_request *r, int8_t key_type,
@@ -63,10 +58,10 @@ static struct find_coordinator_response_coordinator find(struct api_request *r, 
         else if (key_type == KEY_TYPE_TRANSACTION &&
                  !api_authorize(r, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, key))
                 c.error_code = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-        else if (key_type == KEY_TYPE_GROUP)
-                c.error_code = find_group_coordinator(&r->api->env, key, &broker);
-        else if (key_type == KEY_TYPE_TRANSACTION)
-                c.error_code = refuse_transactions(r, &c.error_message);
+        else if (key_type == KEY_TYPE_GROUP || key_type == KEY_TYPE_TRANSACTION)
+                c.error_code =
+                        locate(r, key_type == KEY_TYPE_GROUP ? INTERNAL_OFFSETS : INTERNAL_TRANSACTIONS, key,
+                               &broker, &c.error_message);
         if (c.error_code == KAFKA_NONE) {
                 struct wire_str host = wire_str(arena_strndup(&r->arena, broker.host, strlen(broker.host)));
 
@@ -106,42 +101,6 @@ void api_handle_find_coordinator(struct api_request *r)
                 res->coordinators.items[res->coordinators.n++] =
                         find(r, req->key_type, req->coordinator_keys.items[i]);
         api_reply(r, res);
-}
-
-static void reply_producer_id(struct api_request *r, int16_t error, int64_t id, int16_t epoch)
-{
-        struct init_producer_id_response *res = api_response_new(r);
-
-        if (!res) {
-                api_abort(r);
-                return;
-        }
-        res->error_code = error;
-        res->producer_id = id;
-        res->producer_epoch = epoch;
-        api_reply(r, res);
-}
-
-static void on_producer_id(int e, int64_t id, void *userdata)
-{
-        /* Retriable: the client asks again. */
-        reply_producer_id(userdata, e < 0 ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE, e < 0 ? -1 : id,
-                          e < 0 ? -1 : 0);
-}
-
-void api_handle_init_producer_id(struct api_request *r)
-{
-        const struct init_producer_id_request *req = r->body;
-
-        /* A transactional id wants its coordinator, which is not here. */
-        if (req->transactional_id.len >= 0) {
-                reply_producer_id(
-                        r, req->transactional_id.len == 0 ? KAFKA_INVALID_REQUEST : KAFKA_NOT_COORDINATOR, -1,
-                        -1);
-                return;
-        }
-        /* KIP-360: an idempotent producer that lost its state gets a fresh id, which needs no fencing. */
-        r->api->env.new_producer_id(on_producer_id, r, r->api->env.userdata);
 }
 
 static void on_producer_ids(int e, int64_t first, int32_t n, void *userdata)

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "api/guards.h"
+#include "api/transactions.h"
 #include "base/clock.h"
 #include "log/segment.h"
 #include "replica/replica_manager.h"
@@ -188,6 +189,15 @@ static struct replica_call call_of(struct api_request *r, replica_done_fn fn)
         };
 }
 
+/* The request keeps its input, because this may run outside the connection's loop. */
+static void produce_guarded(struct api_request *r, const struct txn_guard *guards)
+{
+        struct replica_call call = call_of(r, on_produced);
+
+        call.guards = guards;
+        replica_manager_produce(r->api->env.replicas, r->body, &call);
+}
+
 /* Both calls may have answered, and @r be gone, when they return; the input is ours. */
 void api_handle_produce(struct api_request *r)
 {
@@ -197,6 +207,10 @@ void api_handle_produce(struct api_request *r)
         struct api_input in;
 
         r->silent = req->acks == 0;
+        if (req->transactional_id.len >= 0) {
+                api_guard_produce(r, produce_guarded);
+                return;
+        }
         in = api_take_input(r);
         replica_manager_produce(m, req, &call);
         api_input_done(&in);

@@ -11,6 +11,7 @@
 #include "wire/offset_commit.h"
 #include "wire/offset_delete.h"
 #include "wire/produce.h"
+#include "wire/txn_offset_commit.h"
 
 enum { CONFIG_OF_TOPIC = 2, CONFIG_OF_GROUP = 32 };
 
@@ -197,7 +198,7 @@ bool guard_produce(struct api_request *r)
 {
         const struct produce_request *req = r->body;
 
-        if (req->transactional_id.len > 0 &&
+        if (req->transactional_id.len >= 0 &&
             !api_authorize(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, req->transactional_id))
                 return split(r, judge_all_alike, &(int16_t){KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED});
         return guard_topics(r);
@@ -252,6 +253,23 @@ bool guard_producer_id(struct api_request *r)
         return r->session->unrestricted ||
                security_store_allows_some_write(r->api->env.security, &r->session->identity) ||
                guard_cluster(r);
+}
+
+/* From version 4 on it is a broker's request. The handler authorizes producers. */
+bool guard_add_partitions(struct api_request *r)
+{
+        return r->header.api_version < 4 || guard_broker(r);
+}
+
+bool guard_txn_offsets(struct api_request *r)
+{
+        const struct txn_offset_commit_request *req = r->body;
+
+        if (!api_authorize(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, req->transactional_id))
+                return api_deny_items(r, KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+        if (!api_authorize(r, ACL_READ, ACL_GROUP, req->group_id))
+                return api_deny_items(r, KAFKA_GROUP_AUTHORIZATION_FAILED);
+        return guard_topics(r);
 }
 
 /* The handler denies the group, and that error takes precedence over those of topics. */

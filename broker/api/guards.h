@@ -37,6 +37,8 @@ bool guard_produce(struct api_request *r);
 bool guard_fetch(struct api_request *r);
 bool guard_configs(struct api_request *r);
 bool guard_producer_id(struct api_request *r);
+bool guard_add_partitions(struct api_request *r);
+bool guard_txn_offsets(struct api_request *r);
 bool guard_group_offsets(struct api_request *r);
 bool guard_subscription(struct api_request *r);
 

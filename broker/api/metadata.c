@@ -35,8 +35,8 @@ static void create_missing(struct api_request *r, struct metadata_response *res)
                         continue;
                 }
                 t->error_code = KAFKA_LEADER_NOT_AVAILABLE;
-                if (wire_str_equal(t->name, OFFSETS_TOPIC))
-                        r->api->env.want_offsets_topic(r->api->env.userdata);
+                if (internal_topic_find(t->name) < N_INTERNAL_TOPICS)
+                        r->api->env.want_topic(internal_topic_find(t->name), r->api->env.userdata);
                 else if (auto_create_wants(&r->api->auto_create, t->name, now_ms))
                         topics[n++] = (struct create_topics_request_topic){
                                 .name = t->name, .num_partitions = -1, .replication_factor = -1};

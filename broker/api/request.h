@@ -76,7 +76,7 @@ struct api {
         struct list control_queue; /* struct api_request; control loop only */
         bool control_busy, control_running, control_paused;
         struct api_commander commander; /* control loop only */
-        struct slog_gate refusals, freed, slow, uncoordinated, failed_logins, denials, dir_moves;
+        struct slog_gate refusals, freed, slow, failed_logins, denials, dir_moves;
         struct strays strays; /* [any thread] */
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */
@@ -89,6 +89,10 @@ struct node_endpoint;
 bool api_translate_endpoint(struct api_request *r, int32_t broker_id, struct wire_str *host, int32_t *port);
 void api_translate_hints(struct api_request *r, struct node_endpoint *nodes, int32_t *n);
 void api_translate_metadata(struct api_request *r, struct metadata_response *res);
+
+/* --- coordinator.c --- */
+/* The topic's partition count, or PARTITIONS_…. Has the topic created if it is unknown. */
+int32_t api_internal_partitions(struct api_request *r, enum internal_topic topic);
 
 /* --- trace.c --- */
 void api_trace_begin(struct api_request *r);
@@ -136,6 +140,13 @@ void api_handle_describe_quotas(struct api_request *r);
 void api_handle_users(struct api_request *r);
 void api_handle_group(struct api_request *r);
 void api_handle_init_producer_id(struct api_request *r);
+void api_handle_add_partitions_to_txn(struct api_request *r);
+void api_handle_add_offsets_to_txn(struct api_request *r);
+void api_handle_end_txn(struct api_request *r);
+void api_handle_write_txn_markers(struct api_request *r);
+void api_handle_txn_offset_commit(struct api_request *r);
+void api_handle_describe_transactions(struct api_request *r);
+void api_handle_list_transactions(struct api_request *r);
 void api_handle_allocate_producer_ids(struct api_request *r);
 void api_handle_leader_and_isr(struct api_request *r);
 void api_handle_stop_replica(struct api_request *r);

@@ -5,6 +5,7 @@
 #include "base/config.h"
 #include "config/listeners.h"
 #include "group/options.h"
+#include "txn/options.h"
 
 #define NUM_NETWORK_THREADS_MAX 64
 #define BROKER_CONFIG_ROWS_MAX  192
@@ -12,6 +13,12 @@
 
 enum session_expired_policy { SESSION_POLICY_SHUTDOWN, SESSION_POLICY_RECONNECT, N_SESSION_POLICIES };
 enum outage_policy { OUTAGE_SERVE, OUTAGE_FENCE };
+
+struct coordinator_topic_config {
+        int32_t num_partitions, replication_factor;
+        int32_t min_isr; /* of __transaction_state */
+        int64_t segment_bytes;
+};
 
 struct broker_config {
         int32_t broker_id;
@@ -47,8 +54,9 @@ struct broker_config {
         bool auto_create_topics, unclean_leader_election, delete_topic_enable;
 
         struct group_options groups;
-        int32_t offsets_topic_num_partitions, offsets_topic_replication_factor;
-        int64_t offsets_topic_segment_bytes, group_lag_interval_ms;
+        struct txn_options transactions;
+        struct coordinator_topic_config offsets_topic, transactions_topic;
+        int64_t group_lag_interval_ms;
 
         bool controlled_shutdown_enable;
         int32_t controlled_shutdown_max_retries;

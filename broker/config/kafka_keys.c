@@ -45,7 +45,7 @@ static const struct key_group groups[] = {
 
         {"background.threads num.io.threads num.replica.fetchers num.replica.alter.log.dirs.threads "
          "group.coordinator.threads log.cleaner.threads log.cleaner.io.buffer.* queued.max.requests "
-         "*.purgatory.purge.interval.requests offsets.load.buffer.size socket.*.buffer.bytes "
+         "*.purgatory.purge.interval.requests *.load.buffer.size socket.*.buffer.bytes "
          "replica.socket.receive.buffer.bytes socket.listen.backlog.size zookeeper.max.in.flight.requests "
          "group.coordinator.append.linger.ms fetch.max.bytes max.request.partition.size.limit "
          "sasl.server.max.receive.size listener.name.*.num.network.threads",
@@ -54,11 +54,14 @@ static const struct key_group groups[] = {
          "socket.connection.setup.timeout.* connection.failed.authentication.delay.ms "
          "log.flush.start.offset.checkpoint.interval.ms log.initial.task.delay.ms "
          "log.segment.delete.delay.ms producer.id.expiration.check.interval.ms "
-         "unclean.leader.election.interval.ms *quota.window.* zookeeper.sync.time.ms",
+         "transaction.*.cleanup.interval.ms unclean.leader.election.interval.ms *quota.window.* "
+         "zookeeper.sync.time.ms",
          NULL, "Stepdown uses its own intervals and timeouts"},
         {"log.preallocate log.message.downconversion.enable log.message.format.version compression.*.level "
          "offsets.topic.compression.codec",
          NULL, "Stepdown writes message format 2 at default compression levels, without preallocation"},
+        {"transaction.partition.verification.enable", NULL,
+         "Stepdown always verifies the partitions of a transaction"},
         {"metric.reporters metrics.* kafka.metrics.* auto.include.jmx.reporter telemetry.max.bytes", NULL,
          "Stepdown serves Prometheus metrics on its admin listener"},
         {"broker.heartbeat.interval.ms broker.session.timeout.ms controller.listener.names "
@@ -76,7 +79,7 @@ static const struct key_group groups[] = {
         {"ssl.allow.*.changes ssl.*manager.algorithm ssl.protocol ssl.secure.random.implementation "
          "zookeeper.clientCnxnSocket password.encoder.*",
          NULL, "it configures a Java library"},
-        {"transaction.* transactional.id.expiration.ms group.share.* remote.* log.local.retention.* "
+        {"group.share.* remote.* log.local.retention.* "
          "delegation.token.* sasl.kerberos.* sasl.oauthbearer.* sasl.login.* zookeeper.ssl.* "
          "replica.selector.class",
          NULL, "it tunes a feature that Stepdown lacks"},

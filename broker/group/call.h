@@ -2,12 +2,14 @@
  * in different partitions of __consumer_offsets. Used by one thread at a time. */
 #pragma once
 
-#include "base/list.h"
+#include "replica/host_wait.h"
 #include "wire/codec.h"
+#include "wire/txn_marker.h"
 
 struct group_call {
         int16_t key, version;
         const void *request;
+        const struct txn_producer *transaction; /* of an OffsetCommit that stands for a TxnOffsetCommit */
         struct wire_str client_id, client_host;
         struct arena *arena; /* holds the parts, and the response with everything it points to */
 
@@ -23,8 +25,7 @@ struct group_part {
         struct wire_str group_id;
         int16_t *error; /* its error code in the response; NULL if there are only partition errors */
         bool denied;    /* by the authorizer */
-        struct list node;
-        int64_t required_offset, deadline_ms; /* while the response waits for replication */
+        struct host_wait wait;
 };
 
 /* Allocates the response and the parts. ListGroups has none. -ENOMEM. */

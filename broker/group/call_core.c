@@ -58,7 +58,7 @@ static void add_part(struct group_call *c, struct wire_str group_id, int16_t *er
                 return;
         c->parts[c->n_parts] =
                 (struct group_part){.call = c, .index = c->n_parts, .group_id = group_id, .error = error};
-        list_init(&c->parts[c->n_parts++].node);
+        list_init(&c->parts[c->n_parts++].wait.node);
 }
 
 static void prepare_commit(struct group_call *c)

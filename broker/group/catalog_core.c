@@ -1,13 +1,8 @@
 #include "group/catalog.h"
 
 #include <errno.h>
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
 
-#include "group/options.h"
-
-#define REGEX_WORKSPACE      8192
-#define REGEX_SUBMATCHES_MAX 16 /* per name; only lookarounds and recursion start one */
+#include "group/regex.h"
 
 struct catalog *catalog_new(uint64_t version)
 {
@@ -61,49 +56,19 @@ bool catalog_has_partition(const struct catalog *c, struct wire_str topic, int32
         return t && partition >= 0 && partition < t->n_partitions;
 }
 
-DEFINE_FREEP(pcre2_code, pcre2_code_free_8)
-DEFINE_FREEP(pcre2_match_data, pcre2_match_data_free_8)
-DEFINE_FREEP(pcre2_match_context, pcre2_match_context_free_8)
-
-/* Like the RE2 engine that Kafka uses, the DFA matcher does not backtrack. */
-static int match_all(const struct catalog *c, const pcre2_code *code, struct map *matches)
-{
-        cleanup_with(pcre2_match_data_free_8p) pcre2_match_data *data = pcre2_match_data_create(1, NULL);
-        cleanup_with(pcre2_match_context_free_8p) pcre2_match_context *limits =
-                pcre2_match_context_create(NULL);
-        int workspace[REGEX_WORKSPACE];
-
-        if (!data || !limits)
-                return -ENOMEM;
-        pcre2_set_match_limit(limits, REGEX_SUBMATCHES_MAX);
-        map_for_each (struct catalog_topic, t, c->by_name) {
-                int r = pcre2_dfa_match(code, (PCRE2_SPTR)t->name.data, (size_t)t->name.len, 0, 0, data,
-                                        limits, workspace, ARRAY_SIZE(workspace));
-
-                if (r < 0 && r != PCRE2_ERROR_NOMATCH)
-                        return -EINVAL;
-                /* The longest match comes first. */
-                if (r >= 0 && pcre2_get_ovector_pointer(data)[1] == (size_t)t->name.len &&
-                    map_set(matches, t->name.data, (size_t)t->name.len, t, NULL) < 0)
-                        return -ENOMEM;
-        }
-        return 0;
-}
-
 int catalog_match(const struct catalog *c, struct wire_str regex, struct map *matches)
 {
-        cleanup_with(pcre2_code_free_8p) pcre2_code *code = NULL;
-        uint32_t back_references = 0;
-        size_t error_at;
-        int error;
+        cleanup_with(regex_freep) struct regex *re = NULL;
+        int r = regex_new(regex, &re);
 
-        if (regex.len <= 0 || regex.len > GROUP_REGEX_MAX_BYTES)
-                return -EINVAL;
-        code = pcre2_compile((PCRE2_SPTR)regex.data, (size_t)regex.len,
-                             PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS, &error, &error_at, NULL);
-        if (!code)
-                return error == PCRE2_ERROR_HEAP_FAILED ? -ENOMEM : -EINVAL;
-        if (pcre2_pattern_info(code, PCRE2_INFO_BACKREFMAX, &back_references) < 0 || back_references > 0)
-                return -EINVAL;
-        return matches ? match_all(c, code, matches) : 0;
+        if (r < 0 || !matches)
+                return r;
+        map_for_each (struct catalog_topic, t, c->by_name) {
+                r = regex_matches(re, t->name);
+                if (r > 0)
+                        r = map_set(matches, t->name.data, (size_t)t->name.len, t, NULL);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }

@@ -5,6 +5,8 @@
 #include "base/loop.h"
 #include "group/call.h"
 #include "group/options.h"
+#include "replica/marker_write.h"
+#include "replica/txn_guard.h"
 
 struct group_coordinator;
 struct metadata_cache;
@@ -16,25 +18,23 @@ int group_coordinator_new(struct loop *loop, const struct group_options *o, stru
                           struct metadata_cache *metadata, struct group_coordinator **ret) must_check;
 struct group_coordinator *group_coordinator_free(struct group_coordinator *c);
 
-/* [any thread] The partition count of __consumer_offsets, or: */
-#define OFFSETS_TOPIC_UNKNOWN  0
-#define OFFSETS_TOPIC_DEFERRED (-1) /* it does not exist, and some broker could not coordinate groups */
-void group_coordinator_set_partitions(struct group_coordinator *c, int32_t n);
-int32_t group_coordinator_partitions(const struct group_coordinator *c);
-
-/* [any thread] The role or high watermark of a partition changed, or with -1 the cluster's metadata. */
-void group_coordinator_notify(struct group_coordinator *c, int32_t partition);
+/* [any thread] For notices and the partition count. A notice of -1 means that the cluster's metadata changed.
+ */
+struct internal_hosts *group_coordinator_hosts(struct group_coordinator *c);
 
 struct group_request {
         struct group_call call;                /* after group_call_prepare() */
         void (*done)(struct group_request *r); /* exactly once, on the loop */
         void *userdata;
+        struct txn_guard guard; /* with call.transaction */
         /* private */
         struct group_coordinator *coordinator;
         struct loop_task task;
         int32_t unanswered;
 };
 void group_coordinator_submit(struct group_coordinator *c, struct group_request *r); /* [any thread] */
+/* [any thread] Ends the offset commits of a transaction. @w lives until its callback. */
+void group_coordinator_write_marker(struct group_coordinator *c, struct marker_write *w);
 
 /* Calls @fn for each loaded group. */
 struct group;

@@ -2,6 +2,7 @@
 #include "group/classic.h"
 #include "group/consumer.h"
 #include "group/offsets.h"
+#include "group/pending.h"
 #include "group/requests.h"
 #include "wire/consumer_protocol.h"
 #include "wire/offset_delete.h"
@@ -41,13 +42,13 @@ static struct map *subscriptions(struct group *g)
 
 int16_t handle_delete(struct shard *s, struct group *g, struct group_part *p)
 {
-        (void)s;
         (void)p;
         if (!g)
                 return KAFKA_GROUP_ID_NOT_FOUND;
         if (group_size(g) > 0)
                 return KAFKA_NON_EMPTY_GROUP;
         offsets_delete_if(g, NULL, NULL);
+        pending_delete(s, g->id, NULL);
         classic_delete(g);
         consumer_delete(g);
         return KAFKA_NONE;
@@ -60,7 +61,7 @@ static int16_t delete_offset(struct group *g, struct wire_str topic, int32_t par
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         if (!subscribed || find_named(subscribed, topic))
                 return KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
-        if (offsets_find(g, topic, partition))
+        if (offsets_find(g, topic, partition) || pending_has(g->shard, g->id, topic, partition))
                 offsets_store(g, topic, partition, NULL);
         return KAFKA_NONE;
 }
@@ -105,7 +106,7 @@ static bool is_expired(const struct group *g, struct wire_str topic, const struc
         bool old = c->expire_real_ms >= 0 ? c->expire_real_ms <= env->real_ms
                                           : since_ms <= env->real_ms - env->options.retention_minutes * 60000;
 
-        return old && !find_named(subscribed, topic);
+        return old && !find_named(subscribed, topic) && !pending_has(g->shard, g->id, topic, c->partition);
 }
 
 static bool is_rebalancing(const struct classic *c)
@@ -141,6 +142,7 @@ static bool is_listed(const struct group *g, struct wire_str topic, const struct
 
 void shard_forget_topics(struct shard *s, const struct map *names)
 {
+        pending_delete(s, WIRE_NULL_STR, names);
         map_for_each (struct group, g, s->groups) {
                 offsets_delete_if(g, is_listed, names);
                 group_free_if_unused(g);

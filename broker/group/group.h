@@ -46,7 +46,6 @@ size_t shard_tally(struct shard *s, struct map *m, const void *key, size_t len, 
 struct wire_str shard_new_member_id(struct shard *s, struct wire_str prefix); /* in the scratch arena */
 /* Whether the broker's limits allow more state in @g, or with NULL a new group. */
 bool shard_has_room(const struct shard *s, const struct group *g);
-void shard_drop_transactions(struct shard *s);
 /* Queues the reply. With an error, the response says nothing else about the group. */
 void shard_reply(struct shard *s, struct group_part *p, int16_t error);
 
@@ -55,6 +54,12 @@ struct record_format {
         const struct wire_message *key, *value;
 };
 const struct record_format *group_record_format(int type);
+/* A key or value with its 16-bit @prefix, in the scratch arena. */
+struct wire_bytes shard_encode(struct shard *s, int prefix, const struct wire_message *m, int16_t version,
+                               const void *body);
+/* Changes the state as an encoded record says. -EBADMSG. */
+int shard_apply_record(struct shard *s, struct wire_bytes key, struct wire_bytes value, int64_t timestamp_ms)
+        must_check;
 /* @value NULL: a tombstone. */
 void shard_write(struct shard *s, enum group_record_type type, const void *key, const void *value,
                  int16_t version);

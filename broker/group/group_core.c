@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/slog.h"
+#include "group/pending.h"
 #include "wire/cursor.h"
 
 #define GROUP_OVERHEAD_BYTES 256
@@ -84,7 +85,7 @@ void shard_reply(struct shard *s, struct group_part *p, int16_t error)
 {
         if (error != KAFKA_NONE)
                 group_part_refuse(p, error);
-        list_push_back(&s->replies, &p->node);
+        list_push_back(&s->replies, &p->wait.node);
 }
 
 const struct record_format *group_record_format(int type)
@@ -103,8 +104,8 @@ const struct record_format *group_record_format(int type)
         return type >= 0 && type < N_GROUP_RECORD_TYPES && formats[type].key ? &formats[type] : NULL;
 }
 
-static struct wire_bytes encode(struct shard *s, int prefix, const struct wire_message *m, int16_t version,
-                                const void *body)
+struct wire_bytes shard_encode(struct shard *s, int prefix, const struct wire_message *m, int16_t version,
+                               const void *body)
 {
         uint8_t bytes[2];
 
@@ -124,14 +125,21 @@ void shard_write(struct shard *s, enum group_record_type type, const void *key, 
 
         if (s->failed)
                 return;
-        r.key = encode(s, type, f->key, 0, key);
+        r.key = shard_encode(s, type, f->key, 0, key);
         if (value)
-                r.value = encode(s, version, f->value, version, value);
+                r.value = shard_encode(s, version, f->value, version, value);
         s->failed |= buf_append(&s->records, &r, sizeof(r)) < 0;
+        if (s->failed || type != RECORD_OFFSET)
+                return;
+        if (s->transaction)
+                pending_add(s, s->transaction->id, r.key, r.value);
+        else
+                pending_supersede(s, r.key);
 }
 
 void shard_clear_records(struct shard *s)
 {
+        s->transaction = NULL;
         buf_done(&s->records);
         buf_done(&s->encoded);
         arena_done(&s->scratch);

@@ -18,6 +18,8 @@ group_lib = static_library('group', files(
         'offset_requests_core.c',
         'offsets_core.c',
         'partition_set_core.c',
+        'pending_core.c',
+        'regex_core.c',
         'replay_core.c',
         'shard_core.c',
     ), include_directories: inc, dependencies: [replica_dep, pcre2_dep])

@@ -2,6 +2,7 @@
 #include "group/classic.h"
 #include "group/consumer.h"
 #include "group/offsets.h"
+#include "group/pending.h"
 #include "group/requests.h"
 #include "wire/offset_commit.h"
 #include "wire/offset_fetch.h"
@@ -65,6 +66,24 @@ static int16_t check_committer(struct group *g, const struct offset_commit_reque
         return KAFKA_NONE;
 }
 
+/* KIP-447. A producer that names no member is fenced by its transactional ID alone. */
+static int16_t check_txn_committer(struct group *g, const struct offset_commit_request *req)
+{
+        int32_t generation = req->generation_id_or_member_epoch;
+        struct classic_member *m;
+        int16_t error;
+
+        if (generation < 0 &&
+            (group_size(g) == 0 || (req->member_id.len == 0 && req->group_instance_id.len < 0)))
+                return KAFKA_NONE;
+        if (!g)
+                return KAFKA_ILLEGAL_GENERATION;
+        if (!g->consumer)
+                return classic_identify(g, req->member_id, req->group_instance_id, generation, &m);
+        error = check_consumer_committer(g, req, INT16_MAX);
+        return error == KAFKA_STALE_MEMBER_EPOCH ? KAFKA_ILLEGAL_GENERATION : error;
+}
+
 static int64_t commit_bytes(const struct offset_commit_request *req)
 {
         int64_t bytes = 0;
@@ -97,7 +116,7 @@ static int16_t commit(struct group *g, struct wire_str topic, const struct offse
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         if (v.metadata.len > env->options.offset_metadata_max_bytes)
                 return KAFKA_OFFSET_METADATA_TOO_LARGE;
-        if ((!old || v.metadata.len > (old->metadata ? old->metadata->len : 0)) &&
+        if ((!old || g->shard->transaction || v.metadata.len > (old->metadata ? old->metadata->len : 0)) &&
             !shard_has_room(g->shard, g))
                 return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
         offsets_store(g, topic, p->partition_index, &v);
@@ -109,13 +128,15 @@ int16_t handle_commit(struct shard *s, struct group *g, struct group_part *p)
 {
         const struct offset_commit_request *req = p->call->request;
         struct offset_commit_response *res = p->call->response;
-        int16_t error = check_committer(g, req, p->call->version);
+        int16_t error = p->call->transaction ? check_txn_committer(g, req)
+                                             : check_committer(g, req, p->call->version);
 
         if (error != KAFKA_NONE)
                 return error;
         if (commit_bytes(req) > GROUP_COMMIT_MAX_BYTES || (!g && !shard_has_room(s, NULL)))
                 return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
         g = group_get(s, p->group_id);
+        s->transaction = p->call->transaction;
         for (int32_t i = 0; g && i < req->topics.n; i++) {
                 const struct offset_commit_request_topic *t = &req->topics.items[i];
 
@@ -167,38 +188,58 @@ static int32_t fetch_all(struct group_call *call, const struct group *g,
         return n;
 }
 
-static int16_t fetch_group(struct group_call *call, const struct group *g,
-                           const struct offset_fetch_request_group *req,
-                           struct offset_fetch_response_group *res)
+static int16_t check_fetcher(const struct group *g, const struct offset_fetch_request_group *req)
 {
-        if (g->consumer && (req->member_id.len > 0 || req->member_epoch >= 0)) {
-                const struct consumer_member *m = find_named(g->consumer->members, req->member_id);
+        const struct consumer_member *m;
 
-                if (!m)
-                        return KAFKA_UNKNOWN_MEMBER_ID;
-                if (req->member_epoch != m->progress.epoch)
-                        return KAFKA_STALE_MEMBER_EPOCH;
+        if (!g || !g->consumer || (req->member_id.len <= 0 && req->member_epoch < 0))
+                return KAFKA_NONE;
+        m = find_named(g->consumer->members, req->member_id);
+        if (!m)
+                return KAFKA_UNKNOWN_MEMBER_ID;
+        return req->member_epoch == m->progress.epoch ? KAFKA_NONE : KAFKA_STALE_MEMBER_EPOCH;
+}
+
+/* KIP-447: a consumer must not resume from an offset that an open transaction may still replace. */
+static void hide_unstable(struct shard *s, struct wire_str group_id, struct offset_fetch_response_topic *t)
+{
+        for (int32_t i = 0; i < t->partitions.n; i++) {
+                struct offset_fetch_response_partition *q = &t->partitions.items[i];
+
+                if (pending_has(s, group_id, t->name, q->partition_index))
+                        *q = (struct offset_fetch_response_partition){
+                                q->partition_index, -1, -1, wire_str(""), KAFKA_UNSTABLE_OFFSET_COMMIT};
         }
-        if (req->topics.n < 0)
-                res->topics.n = fetch_all(call, g, &res->topics.items);
+}
+
+static void fetch_topics(struct shard *s, const struct group *g, struct group_part *p, bool all,
+                         struct offset_fetch_response_topic **topics, int32_t *n)
+{
+        const struct offset_fetch_request *req = p->call->request;
+
+        if (g && all)
+                *n = fetch_all(p->call, g, topics);
         else
-                fetch_named(call, g, res->topics.items, res->topics.n);
-        return KAFKA_NONE;
+                fetch_named(p->call, g, *topics, *n);
+        for (int32_t i = 0; req->require_stable && i < *n; i++)
+                hide_unstable(s, p->group_id, &(*topics)[i]);
 }
 
 int16_t handle_fetch(struct shard *s, struct group *g, struct group_part *p)
 {
         const struct offset_fetch_request *req = p->call->request;
         struct offset_fetch_response *res = p->call->response;
+        struct offset_fetch_response_group *to;
+        int16_t error;
 
-        (void)s;
-        if (!g)
+        if (p->call->version < 8) {
+                fetch_topics(s, g, p, req->topics.n < 0, &res->topics.items, &res->topics.n);
                 return KAFKA_NONE;
-        if (p->call->version >= 8)
-                return fetch_group(p->call, g, &req->groups.items[p->index], &res->groups.items[p->index]);
-        if (req->topics.n < 0)
-                res->topics.n = fetch_all(p->call, g, &res->topics.items);
-        else
-                fetch_named(p->call, g, res->topics.items, res->topics.n);
-        return KAFKA_NONE;
+        }
+        to = &res->groups.items[p->index];
+        error = check_fetcher(g, &req->groups.items[p->index]);
+        if (error == KAFKA_NONE)
+                fetch_topics(s, g, p, req->groups.items[p->index].topics.n < 0, &to->topics.items,
+                             &to->topics.n);
+        return error;
 }

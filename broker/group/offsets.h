@@ -17,7 +17,8 @@ struct topic_offsets {
 };
 
 const struct committed *offsets_find(const struct group *g, struct wire_str topic, int32_t partition);
-/* Both set an offset, or delete it if @v is NULL. Only the second writes a record. */
+/* Both set an offset, or delete it if @v is NULL. Only the second writes a record; inside a
+ * transaction, it changes nothing else. */
 void offsets_apply(struct group *g, struct wire_str topic, int32_t partition,
                    const struct offset_commit_value *v);
 void offsets_store(struct group *g, struct wire_str topic, int32_t partition,

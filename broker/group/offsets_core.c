@@ -146,7 +146,8 @@ void offsets_store(struct group *g, struct wire_str topic, int32_t partition,
                    const struct offset_commit_value *v)
 {
         write_offset(g, topic, partition, v);
-        offsets_apply(g, topic, partition, v);
+        if (!g->shard->transaction)
+                offsets_apply(g, topic, partition, v);
 }
 
 void offsets_delete_if(struct group *g,

@@ -26,13 +26,15 @@ struct shard {
         struct group_env *env;
         void *userdata;
         struct map *groups;
-        struct map *transactions; /* during replay: the offsets of open transactions, by producer ID */
-        struct arena scratch;     /* lives until shard_clear_records() */
+        struct map *transactions; /* by producer ID; see group/pending.h */
+        uint64_t n_pending_added;
+        struct arena scratch; /* lives until shard_clear_records() */
         struct buf encoded;
 
-        struct buf records;  /* of struct record_spec */
-        struct list replies; /* of struct group_part */
-        bool failed;         /* out of memory */
+        const struct txn_producer *transaction; /* that the records belong to; NULL: none */
+        struct buf records;                     /* of struct record_spec */
+        struct list replies;                    /* of struct group_part */
+        bool failed;                            /* out of memory */
 };
 
 struct shard *shard_new(struct group_env *env); /* NULL on out of memory */

@@ -2,6 +2,7 @@
 #include "group/classic.h"
 #include "group/consumer.h"
 #include "group/offsets.h"
+#include "group/pending.h"
 #include "group/requests.h"
 
 static const struct {
@@ -44,7 +45,7 @@ struct shard *shard_free(struct shard *s, struct list *unanswered)
                 group_free_if_unused(g);
         }
         list_splice_back(unanswered, &s->replies);
-        shard_drop_transactions(s);
+        pending_free(s);
         shard_clear_records(s);
         map_free(s->groups);
         free(s);
@@ -53,7 +54,6 @@ struct shard *shard_free(struct shard *s, struct list *unanswered)
 
 void shard_activate(struct shard *s)
 {
-        shard_drop_transactions(s);
         map_for_each (struct group, g, s->groups) {
                 if (g->classic)
                         map_for_each (struct classic_member, m, g->classic->members)

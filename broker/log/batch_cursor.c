@@ -7,9 +7,10 @@
 
 #include "base/fs.h"
 #include "wire/crc32c.h"
-#include "wire/record_batch.h"
+#include "wire/txn_marker.h"
 
-#define CRC_START 21 /* attributes: the checksum's first byte */
+#define MARKER_MAX_BYTES 512 /* Kafka writes 78 */
+#define CRC_START        21  /* attributes: the checksum's first byte */
 
 static int16_t be16_at(const uint8_t *p)
 {
@@ -65,6 +66,18 @@ int batch_meta_parse(const uint8_t *header, int64_t position, struct batch_meta 
                 .producer_epoch = be16_at(header + 51),
         };
         return 0;
+}
+
+void batch_meta_parse_marker(struct batch_meta *b, const uint8_t *data)
+{
+        struct record_batch batch;
+        struct txn_marker m;
+
+        if (!(b->attributes & RECORD_ATTR_CONTROL) || record_batch_parse(data, (size_t)b->size, &batch) < 0 ||
+            !txn_marker_parse(&batch, &m))
+                return;
+        b->marker = m.commit ? MARKER_COMMIT : MARKER_ABORT;
+        b->coordinator_epoch = m.coordinator_epoch;
 }
 
 void batch_cursor_init(struct batch_cursor *c, int fd, int64_t position, int64_t end, uint8_t *window,
@@ -123,6 +136,20 @@ int batch_cursor_next(struct batch_cursor *c, struct batch_meta *ret)
                 return -ENODATA;
         c->position += b.size;
         *ret = b;
+        return 1;
+}
+
+int batch_cursor_next_with_marker(struct batch_cursor *c, struct batch_meta *ret)
+{
+        uint8_t bytes[MARKER_MAX_BYTES];
+        int r = batch_cursor_next(c, ret);
+
+        if (r <= 0 || !(ret->attributes & RECORD_ATTR_CONTROL) || ret->size > MARKER_MAX_BYTES)
+                return r;
+        r = fs_pread_full(c->fd, bytes, (size_t)ret->size, ret->position);
+        if (r < 0)
+                return r;
+        batch_meta_parse_marker(ret, bytes);
         return 1;
 }
 

@@ -5,12 +5,6 @@
 #include "log/compress.h"
 #include "log/decompress.h"
 
-/* Batches that are taken as they are. */
-static bool is_opaque(const struct record_batch *b)
-{
-        return b->attributes & (RECORD_ATTR_CONTROL | RECORD_ATTR_TRANSACTIONAL);
-}
-
 /* --- the newest record of each key --- */
 
 int compaction_note_keys(struct key_offsets *newest, const struct record_batch *b, int64_t from,
@@ -21,12 +15,12 @@ int compaction_note_keys(struct key_offsets *newest, const struct record_batch *
         struct record rec;
         int r;
 
-        if (is_opaque(b))
+        if (record_batch_is_control(b))
                 return 1;
         r = unpack_records(b, COMPACTION_MAX_UNPACKED, &unpacked, &it);
         if (r == -ENOMEM)
                 return r;
-        /* A batch that ends early is opaque, too: the filter keeps what is left of it. */
+        /* A batch that ends early is kept as it is. */
         while (r == 0 && record_iter_next(&it, &rec) > 0) {
                 int64_t offset = b->base_offset + rec.offset_delta;
 
@@ -56,14 +50,20 @@ static int64_t timestamp_of(const struct record_batch *b, const struct record *r
         return (int64_t)((uint64_t)b->base_timestamp + (uint64_t)rec->timestamp_delta);
 }
 
+static bool expires(const struct filtering *f, const struct record *rec)
+{
+        return rec->value.len < 0 || record_batch_is_control(f->b);
+}
+
 static bool is_kept(const struct filtering *f, const struct record *rec)
 {
         if (rec->key.len < 0)
                 return false; /* nobody could ever replace it */
-        if (f->b->base_offset + rec->offset_delta <
-            key_offsets_get(f->rules->newest, rec->key.data, (size_t)rec->key.len))
+        if (!record_batch_is_control(f->b) &&
+            f->b->base_offset + rec->offset_delta <
+                    key_offsets_get(f->rules->newest, rec->key.data, (size_t)rec->key.len))
                 return false;
-        return rec->value.len >= 0 || f->horizon < 0 || f->sets_horizon || f->rules->now_ms < f->horizon;
+        return !expires(f, rec) || f->horizon < 0 || f->sets_horizon || f->rules->now_ms < f->horizon;
 }
 
 /* First look: how many are kept, and does the batch get a horizon? */
@@ -77,7 +77,7 @@ static int count_kept(struct filtering *f, struct record_iter it)
                 if (!is_kept(f, &rec))
                         continue;
                 f->n_kept++;
-                f->n_tombstones += rec.value.len < 0;
+                f->n_tombstones += expires(f, &rec);
                 f->max_timestamp = MAX(f->max_timestamp, timestamp_of(f->b, &rec));
         }
         /* Their time begins when what they delete is taken away. */
@@ -138,24 +138,24 @@ static int append_empty(const struct record_batch *b, struct buf *out)
         const struct record_batch_body body = {
                 .base_timestamp = b->max_timestamp,
                 .max_timestamp = b->max_timestamp,
-                .attributes = b->attributes & RECORD_ATTR_LOG_APPEND_TIME,
+                .attributes = b->attributes &
+                              (RECORD_ATTR_LOG_APPEND_TIME | RECORD_ATTR_TRANSACTIONAL | RECORD_ATTR_CONTROL),
         };
 
         return record_batch_append_changed(b, &body, out);
 }
 
-int compaction_filter(const struct record_batch *b, const struct compaction_rules *rules, bool keep,
-                      struct buf *out, struct compacted *sum)
+static int filter_records(const struct record_batch *b, const struct compaction_rules *rules, bool keep,
+                          struct buf *out, struct compacted *sum)
 {
         cleanup_with(buf_donep) struct buf unpacked = {0};
-        struct filtering f = {.b = b, .rules = rules, .horizon = -1, .no_horizon = sum->hides};
+        struct filtering f = {.b = b,
+                              .rules = rules,
+                              .horizon = -1,
+                              .no_horizon = sum->hides && !record_batch_is_control(b)};
         struct record_iter it;
         int r;
 
-        if (is_opaque(b)) {
-                sum->hides |= !(b->attributes & RECORD_ATTR_CONTROL);
-                return buf_append(out, b->data, b->size);
-        }
         if (b->attributes & RECORD_ATTR_DELETE_HORIZON && !f.no_horizon)
                 f.horizon = b->base_timestamp;
         r = unpack_records(b, COMPACTION_MAX_UNPACKED, &unpacked, &it);
@@ -175,4 +175,26 @@ int compaction_filter(const struct record_batch *b, const struct compaction_rule
         if (f.n_kept == b->n_records && !f.sets_horizon)
                 return buf_append(out, b->data, b->size);
         return append_rest(&f, it, out);
+}
+
+int compaction_filter(const struct record_batch *b, const struct compaction_rules *rules, bool keep,
+                      bool aborted, struct buf *out, struct compacted *sum)
+{
+        size_t start = out->len;
+        int r;
+
+        if (record_batch_is_control(b) && b->n_records > 0 && map_remove_int(sum->in_txn, b->producer_id))
+                return buf_append(out, b->data, b->size);
+        if (record_batch_is_control(b))
+                return filter_records(b, rules, keep, out, sum);
+        if (aborted) {
+                sum->dropped += b->n_records;
+                r = keep ? append_empty(b, out) : 0;
+        } else {
+                r = filter_records(b, rules, keep, out, sum);
+        }
+        /* An empty batch counts too: a replica that replays it opens the transaction. */
+        if (r == 0 && out->len > start && b->attributes & RECORD_ATTR_TRANSACTIONAL)
+                r = map_put_int(sum->in_txn, b->producer_id, sum);
+        return r == -EEXIST ? 0 : r;
 }

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "log/produced_core.h"
-#include "wire/record_batch.h"
+#include "wire/txn_marker.h"
 
 #define GROUP_MAX 64                 /* batches written at once */
 #define GAP_MAX   (INT64_C(1) << 40) /* offsets of one answer. More than that is no compaction but damage */
@@ -114,6 +114,7 @@ int log_roll(struct partition_log *l)
                 r = sync_below_checkpoint(l);
         if (r == 0)
                 r = log_begin_segment(l);
+        txn_index_stamp(old);
         if (r == 0 && segment_seal(old) < 0) /* cannot be: its indexes are written */
                 slog_warning("seal-failed", "cannot close a sealed segment", SL_STR("dir", l->dir));
         return r;
@@ -140,7 +141,9 @@ static int write_group(struct partition_log *l, struct group *g, int64_t now_ms)
         if (g->n == 0)
                 return 0;
         r = prepare(l, g);
-        if (r == 0)
+        if (r == 0 && g->metas[0].marker != MARKER_NONE)
+                r = log_append_marker(l, g->data, g->metas);
+        else if (r == 0)
                 r = segment_append(log_active(l), g->data, g->len, g->metas, g->n);
         if (r < 0)
                 return log_storage_error(l, r);
@@ -157,13 +160,14 @@ static int write_group(struct partition_log *l, struct group *g, int64_t now_ms)
         return 0;
 }
 
-/* Add a batch to the group, writing out what has to go first. */
+/* Add a batch to the group, writing out what has to go first. A marker is a group of its own, because its
+ * index entry depends on all batches before it. */
 static int add_batch(struct partition_log *l, struct group *g, const struct batch_meta *b, int64_t now_ms)
 {
         bool roll = must_roll(l, g->len, b, now_ms);
         int r = 0;
 
-        if (roll || g->n == GROUP_MAX)
+        if (roll || g->n == GROUP_MAX || b->marker != MARKER_NONE)
                 r = write_group(l, g, now_ms);
         if (r == 0 && roll)
                 r = log_storage_error(l, log_roll(l));
@@ -171,7 +175,16 @@ static int add_batch(struct partition_log *l, struct group *g, const struct batc
                 return r;
         g->metas[g->n++] = *b;
         g->len += (size_t)b->size;
-        return 0;
+        return b->marker != MARKER_NONE ? write_group(l, g, now_ms) : 0;
+}
+
+static int parse_whole(const uint8_t *data, struct batch_meta *ret)
+{
+        int r = batch_meta_parse(data, 0, ret);
+
+        if (r == 0)
+                batch_meta_parse_marker(ret, data);
+        return r;
 }
 
 static void info_add(struct log_append_info *info, const struct batch_meta *b)
@@ -223,13 +236,16 @@ const struct producer_state *partition_log_producers(const struct partition_log 
 static int check_producer(const struct partition_log *l, const struct record_batch *b,
                           struct log_append_info *ret)
 {
+        struct producer_summary p;
         struct producer_batch known;
         int r;
 
-        if (b->producer_id < 0 || !l->producers)
+        if (!producer_state_find(l->producers, b->producer_id, &p))
                 return 0;
         r = producer_state_check(l->producers, b->producer_id, b->producer_epoch, b->base_sequence,
                                  producer_sequence_add(b->base_sequence, b->last_offset_delta), &known);
+        if (r == 0 && p.txn_first_offset >= 0 && !(b->attributes & RECORD_ATTR_TRANSACTIONAL))
+                return -EPROTOTYPE;
         if (r <= 0)
                 return r;
         *ret = (struct log_append_info){
@@ -243,22 +259,35 @@ static int check_producer(const struct partition_log *l, const struct record_bat
         return 1;
 }
 
+static int check_epochs(const struct partition_log *l, const struct record_batch *b)
+{
+        struct producer_summary p;
+        struct txn_marker m;
+
+        if (!producer_state_find(l->producers, b->producer_id, &p))
+                return 0;
+        if (b->producer_epoch < p.epoch)
+                return -ESTALE;
+        return txn_marker_parse(b, &m) && m.coordinator_epoch < p.coordinator_epoch ? -EKEYEXPIRED : 0;
+}
+
 bool partition_log_skips_sequences(const struct partition_log *l, const uint8_t *data, size_t len)
 {
+        struct producer_summary p;
         struct producer_batch known;
         struct record_batch b;
 
         if (record_batch_parse(data, len, &b) < 0 || b.producer_id < 0 || b.base_sequence <= 0)
                 return false;
-        if (!l->producers || !producer_state_knows(l->producers, b.producer_id))
+        if (!producer_state_find(l->producers, b.producer_id, &p) || p.last_sequence < 0)
                 return true;
         return producer_state_check(l->producers, b.producer_id, b.producer_epoch, b.base_sequence,
                                     producer_sequence_add(b.base_sequence, b.last_offset_delta),
                                     &known) == -EILSEQ;
 }
 
-int partition_log_append_leader(struct partition_log *l, uint8_t *data, size_t len, int32_t leader_epoch,
-                                int64_t now_ms, struct log_append_info *ret)
+static int append_own(struct partition_log *l, bool of_client, uint8_t *data, size_t len,
+                      int32_t leader_epoch, int64_t now_ms, struct log_append_info *ret)
 {
         int64_t base = atomic_load_explicit(&l->end_offset, memory_order_relaxed);
         struct produced_rules rules = rules_of(&l->config, now_ms);
@@ -275,9 +304,12 @@ int partition_log_append_leader(struct partition_log *l, uint8_t *data, size_t l
                 return -EIO;
         if (leader_epoch < epoch_cache_latest(&l->epochs))
                 return -EPERM;
-        r = produced_prepare(data, len, &rules, &repacked, &b);
+        if (!of_client && record_batch_parse(data, len, &b) == 0 && record_batch_is_control(&b))
+                r = 0; /* no topic setting may reject or compress a marker */
+        else
+                r = produced_prepare(data, len, &rules, &repacked, &b);
         if (r == 0)
-                r = check_producer(l, &b, ret);
+                r = of_client ? check_producer(l, &b, ret) : check_epochs(l, &b);
         if (r != 0)
                 return MIN(r, 0);
         if (repacked.len > 0)
@@ -285,7 +317,7 @@ int partition_log_append_leader(struct partition_log *l, uint8_t *data, size_t l
         g.data = data;
         record_batch_set_base_offset(data, base);
         record_batch_set_leader_epoch(data, leader_epoch);
-        r = batch_meta_parse(data, 0, &meta);
+        r = parse_whole(data, &meta);
         if (r == 0)
                 r = add_batch(l, &g, &meta, now_ms);
         if (r == 0)
@@ -295,6 +327,18 @@ int partition_log_append_leader(struct partition_log *l, uint8_t *data, size_t l
         info_add(&info, &meta);
         *ret = info;
         return 0;
+}
+
+int partition_log_append_leader(struct partition_log *l, uint8_t *data, size_t len, int32_t leader_epoch,
+                                int64_t now_ms, struct log_append_info *ret)
+{
+        return append_own(l, true, data, len, leader_epoch, now_ms, ret);
+}
+
+int partition_log_append_coordinator(struct partition_log *l, uint8_t *data, size_t len, int32_t leader_epoch,
+                                     int64_t now_ms, struct log_append_info *ret)
+{
+        return append_own(l, false, data, len, leader_epoch, now_ms, ret);
 }
 
 /* --- follower --- */
@@ -380,7 +424,7 @@ int partition_log_append_follower(struct partition_log *l, const uint8_t *data, 
         for (size_t at = 0; r == 0 && at < whole;) {
                 struct batch_meta b;
 
-                r = batch_meta_parse(data + at, 0, &b);
+                r = parse_whole(data + at, &b);
                 if (r == 0)
                         r = fill_gap(l, &g, &b, now_ms);
                 if (r == 0)

@@ -36,6 +36,7 @@ struct log_compaction {
         int64_t dirty_from, clean_end; /* offsets: keys were noted of this range */
         struct key_offsets *newest;
         struct producer_state *producers; /* a copy; NULL: none */
+        struct buf aborted;               /* the sources' struct aborted_txn, by producer ID and offset */
         struct compaction_rules rules;
         struct compacted sum;
         struct log_compaction_result result;
@@ -177,7 +178,7 @@ static int choose(struct log_compaction *c, int64_t hw, int64_t now_ms)
 {
         struct partition_log *l = c->log;
         int64_t clean = atomic_load(&l->clean_offset), total = 0, dirty = 0;
-        int64_t bound = MIN(hw, atomic_load(&l->recovery_point));
+        int64_t bound = MIN(partition_log_stable_offset(l, hw), atomic_load(&l->recovery_point));
         bool overdue = false;
         int r = 0;
 
@@ -249,7 +250,8 @@ int log_compaction_begin(struct partition_log *l, int64_t hw, int64_t now_ms, si
         c->newest = key_offsets_new(map_bytes, secret);
         c->rules = (struct compaction_rules){
                 .newest = c->newest, .now_ms = now_ms, .delete_retention_ms = l->config.delete_retention_ms};
-        r = c->newest ? copy_producers(l, &c->producers) : -ENOMEM;
+        c->sum.in_txn = map_new();
+        r = c->newest && c->sum.in_txn ? copy_producers(l, &c->producers) : -ENOMEM;
         if (r < 0)
                 return r;
         *ret = TAKE_PTR(c);
@@ -266,6 +268,8 @@ struct log_compaction *log_compaction_free(struct log_compaction *c)
         segment_list_done(&c->sources);
         c->newest = key_offsets_free(c->newest);
         c->producers = producer_state_free(c->producers);
+        map_free(c->sum.in_txn);
+        buf_done(&c->aborted);
         buf_done(&c->in);
         buf_done(&c->out);
         partition_log_unref(c->log);
@@ -278,26 +282,57 @@ struct log_compaction_result log_compaction_result(const struct log_compaction *
         return c->result;
 }
 
-/* --- step: the keys, then group after group --- */
+/* --- step: the aborted transactions, the keys, then group after group --- */
+
+/* Overlapping ranges of one producer are equal. */
+static int compare_txns(const void *a, const void *b)
+{
+        const struct aborted_txn *x = a, *y = b;
+
+        if (x->producer_id != y->producer_id)
+                return x->producer_id < y->producer_id ? -1 : 1;
+        return (x->first_offset > y->last_offset) - (x->last_offset < y->first_offset);
+}
+
+static int load_aborted(struct log_compaction *c)
+{
+        int r;
+
+        pthread_rwlock_rdlock(&c->log->content);
+        r = log_collect_aborted(c->log, c->sources.items[0]->base_offset, c->end, &c->aborted);
+        pthread_rwlock_unlock(&c->log->content);
+        if (r == 0 && c->aborted.len > 0)
+                qsort(c->aborted.data, c->aborted.len / sizeof(struct aborted_txn),
+                      sizeof(struct aborted_txn), compare_txns);
+        return r;
+}
+
+/* The aborted transaction that @b is a batch or the marker of; NULL if there is none. */
+static const struct aborted_txn *find_aborted(const struct log_compaction *c, const struct record_batch *b)
+{
+        const struct aborted_txn key = {b->producer_id, b->base_offset, b->base_offset, 0};
+
+        if (c->aborted.len == 0 || !(b->attributes & RECORD_ATTR_TRANSACTIONAL))
+                return NULL;
+        return bsearch(&key, c->aborted.data, c->aborted.len / sizeof(key), sizeof(key), compare_txns);
+}
 
 static int note_keys(struct log_compaction *c)
 {
-        int r = 1;
+        int r = load_aborted(c);
 
-        for (size_t i = segment_list_floor(&c->sources, c->dirty_from); r > 0 && i < c->sources.n; i++) {
+        for (size_t i = segment_list_floor(&c->sources, c->dirty_from); r == 0 && i < c->sources.n; i++) {
                 struct batches it = batches_of(c, c->sources.items[i]);
                 struct record_batch b;
 
                 while ((r = next_batch(&it, &b)) > 0) {
-                        if (record_batch_last_offset(&b) < c->dirty_from)
+                        if (record_batch_last_offset(&b) < c->dirty_from || find_aborted(c, &b))
                                 continue;
                         r = is_stopped(c) ? -ECANCELED
                                           : compaction_note_keys(c->newest, &b, c->dirty_from, &c->clean_end);
                         if (r <= 0)
                                 return r; /* no room: the rest is for the next time */
                 }
-                if (r == 0)
-                        r = 1;
         }
         return MIN(r, 0);
 }
@@ -333,11 +368,28 @@ static int write_out(struct log_compaction *c, struct batch_meta *metas, size_t 
         return r;
 }
 
-/* The producer's next batch is compared with it. */
+/* The producer's next batch is compared with it. A marker may be all that records a new epoch. */
 static bool is_producers_last(const struct log_compaction *c, const struct record_batch *b)
 {
-        return b->producer_id >= 0 && c->producers &&
-               producer_state_last_offset(c->producers, b->producer_id) == record_batch_last_offset(b);
+        struct producer_summary p;
+
+        if (!producer_state_find(c->producers, b->producer_id, &p))
+                return false;
+        return p.last_offset >= 0 ? p.last_offset == record_batch_last_offset(b)
+                                  : record_batch_is_control(b) && p.epoch == b->producer_epoch;
+}
+
+/* An abort marker keeps its index entry for as long as it keeps its record. */
+static int keep_entry(struct log_compaction *c, const struct aborted_txn *t, const struct batch_meta *kept)
+{
+        int r;
+
+        if (!t || t->last_offset != kept->last_offset || kept->n_records == 0)
+                return 0;
+        r = txn_index_write(c->cleaned, t);
+        if (r == 0)
+                txn_index_publish(c->cleaned, t);
+        return r;
 }
 
 static int filter_segment(struct log_compaction *c, struct segment *s, bool last)
@@ -349,14 +401,17 @@ static int filter_segment(struct log_compaction *c, struct segment *s, bool last
         int r;
 
         while ((r = next_batch(&it, &b)) > 0) {
+                const struct aborted_txn *aborted = find_aborted(c, &b);
                 size_t start = c->out.len;
                 bool keep = (last && it.position == s->size) || is_producers_last(c, &b);
 
                 if (is_stopped(c))
                         return -ECANCELED;
-                r = compaction_filter(&b, &c->rules, keep, &c->out, &c->sum);
+                r = compaction_filter(&b, &c->rules, keep, aborted, &c->out, &c->sum);
                 if (r == 0 && c->out.len > start)
                         r = batch_meta_parse(c->out.data + start, 0, &metas[n++]);
+                if (r == 0 && c->out.len > start)
+                        r = keep_entry(c, aborted, &metas[n - 1]);
                 if (r == 0 && (n == METAS_MAX || c->out.len >= CHUNK))
                         r = write_out(c, metas, &n);
                 if (r < 0)
@@ -386,8 +441,10 @@ static int write_group(struct log_compaction *c)
                 r = filter_segment(c, c->sources.items[c->at + i], i + 1 == c->n);
         if (r == 0)
                 r = segment_seal(c->cleaned);
-        if (r == 0)
+        if (r == 0) {
+                txn_index_stamp(c->cleaned);
                 r = segment_sync(c->cleaned);
+        }
         if (r == 0)
                 r = segment_sync_indexes(c->cleaned);
         if (r == 0)

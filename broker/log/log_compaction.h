@@ -4,8 +4,9 @@
  *   step   [no lock; long]         reads them and writes what is left of some of them beside them
  *   swap   [the partition's lock]  what step() wrote takes their place; then step() again
  *
- * Only sealed segments that are committed and on disk are touched. Appends, reads, retention and truncation
- * go on meanwhile; what they did to the segments in hand ends the compaction, which loses nothing. */
+ * Only sealed segments that are on disk and below the last stable offset are touched. Appends, reads,
+ * retention and truncation go on meanwhile; what they did to the segments in hand ends the compaction, which
+ * loses nothing. */
 #pragma once
 
 #include <stdatomic.h>

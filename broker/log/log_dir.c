@@ -9,7 +9,16 @@
 
 #define OFFSET_DIGITS 20
 
-enum file_kind { FILE_OTHER, FILE_LOG, FILE_INDEX, FILE_TIMEINDEX, FILE_SNAPSHOT, FILE_SWAP, FILE_LEFTOVER };
+enum file_kind {
+        FILE_OTHER,
+        FILE_LOG,
+        FILE_INDEX,
+        FILE_TIMEINDEX,
+        FILE_TXNINDEX,
+        FILE_SNAPSHOT,
+        FILE_SWAP,
+        FILE_LEFTOVER
+};
 
 static const struct {
         const char *suffix;
@@ -18,13 +27,22 @@ static const struct {
         {SEGMENT_SUFFIX_LOG, FILE_LOG},
         {SEGMENT_SUFFIX_INDEX, FILE_INDEX},
         {SEGMENT_SUFFIX_TIMEINDEX, FILE_TIMEINDEX},
+        {SEGMENT_SUFFIX_TXNINDEX, FILE_TXNINDEX},
         {LOG_SUFFIX_SNAPSHOT, FILE_SNAPSHOT},
         {SEGMENT_SUFFIX_LOG SEGMENT_SUFFIX_SWAP, FILE_SWAP},
 };
 
-static const char *const LEFTOVERS[] = {SEGMENT_SUFFIX_DELETED, SEGMENT_SUFFIX_CLEANED, ".tmp",
+static const char *const LEFTOVERS[] = {SEGMENT_SUFFIX_DELETED,
+                                        SEGMENT_SUFFIX_CLEANED,
+                                        ".tmp",
                                         SEGMENT_SUFFIX_INDEX SEGMENT_SUFFIX_SWAP,
-                                        SEGMENT_SUFFIX_TIMEINDEX SEGMENT_SUFFIX_SWAP};
+                                        SEGMENT_SUFFIX_TIMEINDEX SEGMENT_SUFFIX_SWAP,
+                                        SEGMENT_SUFFIX_TXNINDEX SEGMENT_SUFFIX_SWAP};
+
+static bool is_index(enum file_kind kind)
+{
+        return kind == FILE_INDEX || kind == FILE_TIMEINDEX || kind == FILE_TXNINDEX;
+}
 
 static bool ends_with(const char *name, const char *suffix)
 {
@@ -126,7 +144,7 @@ static void mark_index(struct log_dir_listing *l, int64_t offset, enum file_kind
                 l->n_leftovers++;
         else if (kind == FILE_INDEX)
                 f->has_index = true;
-        else
+        else if (kind == FILE_TIMEINDEX)
                 f->has_timeindex = true;
 }
 
@@ -155,7 +173,7 @@ int log_dir_list(const char *dir, struct log_dir_listing *ret)
                 qsort(l.snapshots, l.n_snapshots, sizeof(*l.snapshots), by_offset);
         }
         for (size_t i = 0; r == 0 && i < c.n; i++)
-                if (c.items[i].kind == FILE_INDEX || c.items[i].kind == FILE_TIMEINDEX)
+                if (is_index(c.items[i].kind))
                         mark_index(&l, c.items[i].offset, c.items[i].kind);
         free(c.items);
         if (r < 0)
@@ -195,7 +213,7 @@ int log_dir_clean(const char *dir)
         for (errno = 0; (e = readdir(d)); errno = 0) {
                 int64_t offset;
                 enum file_kind kind = file_kind(e->d_name, &offset);
-                bool orphan = (kind == FILE_INDEX || kind == FILE_TIMEINDEX) && !has_segment(&l, offset);
+                bool orphan = is_index(kind) && !has_segment(&l, offset);
 
                 if ((kind == FILE_LEFTOVER || orphan) && unlinkat(dirfd(d), e->d_name, 0) < 0)
                         return -errno;

@@ -29,6 +29,8 @@ int log_producers_note(struct partition_log *l, const struct batch_meta *b, int6
                 .last_offset = b->last_offset,
                 .timestamp_ms = now_ms,
         };
+        bool control = b->attributes & RECORD_ATTR_CONTROL;
+        int r;
 
         if (b->producer_id < 0 || b->producer_epoch < 0)
                 return 0;
@@ -36,12 +38,19 @@ int log_producers_note(struct partition_log *l, const struct batch_meta *b, int6
                 l->producers = producer_state_new();
         if (!l->producers)
                 return -ENOMEM;
-        if (b->attributes & RECORD_ATTR_CONTROL)
-                return producer_state_marker(l->producers, b->producer_id, b->producer_epoch, now_ms);
-        if (b->base_sequence < 0)
-                return 0;
-        pb.last_sequence = producer_sequence_add(pb.first_sequence, pb.offset_delta);
-        return producer_state_update(l->producers, b->producer_id, b->producer_epoch, &pb);
+        if (control || b->base_sequence < 0) {
+                if (!control && !(b->attributes & RECORD_ATTR_TRANSACTIONAL))
+                        return 0;
+                r = producer_state_marker(l->producers, b->producer_id, b->producer_epoch, now_ms);
+        } else {
+                pb.last_sequence = producer_sequence_add(pb.first_sequence, pb.offset_delta);
+                r = producer_state_update(l->producers, b->producer_id, b->producer_epoch, &pb);
+        }
+        if (r == 0 && b->marker != MARKER_NONE)
+                producer_state_end_txn(l->producers, b->producer_id, b->coordinator_epoch, b->last_offset);
+        else if (r == 0 && !control && b->attributes & RECORD_ATTR_TRANSACTIONAL)
+                producer_state_begin_txn(l->producers, b->producer_id, b->base_offset);
+        return r;
 }
 
 int log_producers_reserve(struct partition_log *l, const struct batch_meta *b)
@@ -172,7 +181,7 @@ static int replay_segment(struct partition_log *l, struct segment *s, int64_t fr
         if (r < 0)
                 return r;
         /* Not a look further: what follows @to may be torn. */
-        while (from < to && (r = batch_cursor_next(&w.cursor, &b)) > 0 && b.base_offset < to) {
+        while (from < to && (r = batch_cursor_next_with_marker(&w.cursor, &b)) > 0 && b.base_offset < to) {
                 r = log_producers_note(l, &b, now_ms);
                 if (r < 0)
                         break;

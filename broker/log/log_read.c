@@ -15,10 +15,11 @@ struct reading {
         struct buf *out;
         struct segment_loan *loan; /* NULL: copy */
         size_t n;                  /* the result */
+        int64_t end_offset;        /* of what was copied */
 };
 
 /* Keep the whole batches of @out from @start on that end below @bound. */
-static int trim(struct buf *out, size_t start, int64_t bound)
+static int trim(struct buf *out, size_t start, int64_t bound, int64_t *ret_end_offset)
 {
         struct record_batch_iter it = record_batch_iter(out->data + start, out->len - start);
         const uint8_t *keep = it.pos;
@@ -37,6 +38,7 @@ static int trim(struct buf *out, size_t start, int64_t bound)
         if (r < 0 && keep == out->data + start)
                 return -EBADMSG; /* bytes rotted on the disk */
         out->len = (size_t)(keep - out->data);
+        *ret_end_offset = next;
         return 0;
 }
 
@@ -46,7 +48,7 @@ static int copy(struct segment *s, int64_t position, size_t want, struct reading
         int r = segment_read(s, position, want, rd->out);
 
         if (r == 0)
-                r = trim(rd->out, start, rd->bound);
+                r = trim(rd->out, start, rd->bound, &rd->end_offset);
         if (r < 0)
                 rd->out->len = start;
         else
@@ -119,15 +121,38 @@ static int read_locked(struct partition_log *l, int64_t offset, struct reading *
         return r == -ENXIO ? 0 : r;
 }
 
+/* Under one hold of the content lock, so that no compaction comes between the batches and their index
+ * entries. The end offset of lent batches is not known, so batches that may be aborted are copied. */
+static int read_with_aborted(struct partition_log *l, int64_t offset, struct reading *rd, struct buf *aborted)
+{
+        size_t start = rd->out->len;
+        int r;
+
+        rd->loan = NULL;
+        r = read_locked(l, offset, rd);
+        if (r < 0 || rd->n == 0)
+                return r;
+        r = log_collect_aborted(l, offset, rd->end_offset, aborted);
+        if (offset < atomic_load(&l->start_offset))
+                r = -ERANGE; /* retention may have taken index entries */
+        if (r < 0)
+                rd->out->len = start;
+        return r;
+}
+
 int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes,
-                               bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan)
+                               bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
+                               struct buf *aborted)
 {
         struct reading rd = {
                 .bound = bound, .max_bytes = max_bytes, .min_one = min_one, .out = out, .loan = ret_loan};
         int r;
 
         pthread_rwlock_rdlock(&l->content);
-        r = read_locked(l, offset, &rd);
+        if (aborted && offset < atomic_load(&l->aborted_end))
+                r = read_with_aborted(l, offset, &rd, aborted);
+        else
+                r = read_locked(l, offset, &rd);
         pthread_rwlock_unlock(&l->content);
         if (r == 0)
                 *ret_n = rd.n;
@@ -137,7 +162,7 @@ int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t 
 int partition_log_read(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes, bool min_one,
                        struct buf *out, size_t *ret_n)
 {
-        return partition_log_read_or_lend(l, offset, bound, max_bytes, min_one, out, ret_n, NULL);
+        return partition_log_read_or_lend(l, offset, bound, max_bytes, min_one, out, ret_n, NULL, NULL);
 }
 
 /* --- counting --- */

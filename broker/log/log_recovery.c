@@ -138,6 +138,8 @@ static int accept_batch(struct scan *sc, struct segment *s, const struct batch_m
         if (b->leader_epoch > epoch_cache_latest(&sc->l->epochs))
                 r = enter_epochs(sc, b);
         if (r >= 0)
+                r = log_index_marker(sc->l, s, b);
+        if (r >= 0)
                 r = log_producers_note(sc->l, b, now_ms);
         if (r < 0)
                 return r;
@@ -157,7 +159,7 @@ static int scan_batches(struct scan *sc, struct segment *s, int64_t position, in
 
         if (r < 0)
                 return r;
-        while ((r = batch_cursor_next(&w.cursor, &b)) > 0) {
+        while ((r = batch_cursor_next_with_marker(&w.cursor, &b)) > 0) {
                 r = check_batch(sc, s, &w.cursor, &b);
                 if (r == 0)
                         r = accept_batch(sc, s, &b, now_ms);
@@ -175,6 +177,8 @@ static int scan_segment(struct scan *sc, struct segment *s, int64_t position)
         int64_t good = position;
         int r = position == 0 ? segment_reset_indexes(s) : 0;
 
+        if (r == 0)
+                r = txn_index_truncate(s, sc->end);
         if (r == 0)
                 r = scan_batches(sc, s, position, &good);
         if (r == 0)
@@ -207,6 +211,7 @@ static int seal(struct partition_log *l, struct segment *s)
 {
         int r = segment_write_indexes(s);
 
+        txn_index_stamp(s);
         if (r == -ENOSPC) {
                 atomic_store(&l->rolled, true);
                 return 0;
@@ -461,6 +466,8 @@ static int load_segments(struct partition_log *l, const struct log_dir_listing *
         int64_t end = 0;
         int r = refuse_old_messages(l, clean ? last : segment_list_floor(&l->segments, recovery_point));
 
+        if (r == 0)
+                r = log_load_txn_indexes(l, clean ? INT64_MAX : recovery_point);
         if (r < 0)
                 return r;
         if (clean) {

@@ -202,6 +202,7 @@ static bool set_offsets(struct partition_log *l, int64_t start, int64_t clean, i
         atomic_store(&l->start_offset, start);
         atomic_store(&l->clean_offset, clean);
         atomic_store(&l->end_offset, end);
+        log_forget_markers(l, start == end ? 0 : end);
         return lower_recovery_point(l, end);
 }
 

@@ -269,6 +269,7 @@ struct partition_log *partition_log_unref(struct partition_log *l)
         segment_list_done(&l->segments);
         segment_list_done(&l->retired);
         epoch_cache_done(&l->epochs);
+        buf_done(&l->ending);
         l->producers = producer_state_free(l->producers);
         (void)pthread_rwlock_destroy(&l->content);
         (void)pthread_mutex_destroy(&l->lock);
@@ -329,6 +330,7 @@ int partition_log_close(struct partition_log *l)
         (void)partition_log_reap(l); /* what stays is removed at the next start */
         if (atomic_load(&l->failed))
                 return -EIO;
+        txn_index_stamp(log_active(l));
         r = write_all_indexes(l);
         if (r == 0 && l->epochs_unwritten)
                 r = log_write_epochs(l);

@@ -97,9 +97,14 @@ struct log_append_info {
  * codec   -ETIME a timestamp that the topic does not allow   -EILSEQ out-of-order sequence   -ESTALE old
  * producer epoch   -EIO/-ENOSPC storage (the log then refuses appends until reopened after -EIO: KAFKA-10778;
  * after -ENOSPC nothing was appended and the next try may succeed) -EPERM @leader_epoch is older than the
- * log's latest: who calls is no leader of this log -ENOMEM, -EMFILE */
+ * log's latest: who calls is no leader of this log -ENOMEM, -EMFILE
+ * -EPROTOTYPE: a batch that is not transactional, while its producer has an open transaction */
 int partition_log_append_leader(struct partition_log *l, uint8_t *data, size_t len, int32_t leader_epoch,
                                 int64_t now_ms, struct log_append_info *ret) must_check;
+/* The same for a coordinator's records and for markers: sequences are not checked. -ESTALE: old producer
+ * epoch; -EKEYEXPIRED: a marker with an old coordinator epoch. */
+int partition_log_append_coordinator(struct partition_log *l, uint8_t *data, size_t len, int32_t leader_epoch,
+                                     int64_t now_ms, struct log_append_info *ret) must_check;
 /* The rules that an append at @now_ms applies. */
 struct produced_rules;
 void partition_log_rules(const struct partition_log *l, int64_t now_ms, struct produced_rules *ret);
@@ -124,11 +129,16 @@ int partition_log_read(struct partition_log *l, int64_t offset, int64_t bound, s
 /* The same, but when there are many they are not appended to @out: *ret_loan, which the caller has emptied,
  * says where in a file they are. They are sent later, when the log is not locked: a truncation meanwhile may
  * end the file before them, and nothing else is ever written there. For what is seldom truncated, that is
- * below the high watermark. NULL: append them. Any thread. */
+ * below the high watermark. NULL: append them. For read_committed, @aborted receives the struct aborted_txn
+ * that overlap the batches; otherwise it is NULL. Any thread. */
 struct segment_loan;
 int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes,
-                               bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan)
-        must_check;
+                               bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
+                               struct buf *aborted) must_check;
+/* The last stable offset: below it, every transaction has a marker below the high watermark @hw. */
+int64_t partition_log_stable_offset(const struct partition_log *l, int64_t hw);
+/* Releases what was remembered of the markers below @hw. */
+void partition_log_note_high_watermark(struct partition_log *l, int64_t hw);
 /* Bytes that reads would find, counted in O(log segments): for fetch.min.bytes (R70); whole batches, so that
  * nothing counts that cannot be sent (R71). Any thread. */
 int64_t partition_log_bytes_between(const struct partition_log *l, int64_t from, int64_t to);

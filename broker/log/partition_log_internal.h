@@ -16,7 +16,7 @@
 #include "log/log_dir.h"
 #include "log/partition_log.h"
 #include "log/producer_state_core.h"
-#include "log/segment.h"
+#include "log/txn_index.h"
 
 #define EPOCH_CHECKPOINT "leader-epoch-checkpoint"
 
@@ -52,8 +52,10 @@ struct partition_log {
         struct producer_state *producers; /* NULL: never saw an idempotent producer */
         int64_t snapshot_offset;          /* of the newest producer snapshot on disk; -1: none */
         bool snapshot_unsynced;
-        struct uuid topic_id;    /* zero: not known. Set once */
-        bool topic_id_unwritten; /* partition.metadata comes with the first data */
+        struct buf ending; /* struct aborted_txn, also for commits: markers above the high watermark */
+        _Atomic int64_t aborted_end; /* no abort marker lies at or above it */
+        struct uuid topic_id;        /* zero: not known. Set once */
+        bool topic_id_unwritten;     /* partition.metadata comes with the first data */
 };
 
 /* --- segment lists --- */
@@ -130,6 +132,22 @@ int log_producers_replay(struct partition_log *l, int64_t from, int64_t to) must
 void log_producers_reset(struct partition_log *l);
 /* Remove the snapshots that belong to no segment's base offset, but the newest. */
 void log_producers_sweep(struct partition_log *l);
+
+/* log_transactions.c */
+/* The transaction that @b ends, before @b is noted. false: none. */
+bool log_txn_ended_by(const struct partition_log *l, const struct batch_meta *b, struct aborted_txn *ret);
+/* Appends the marker @b, at @data, to the active segment, with its index entry. */
+int log_append_marker(struct partition_log *l, const uint8_t *data, struct batch_meta *b) must_check;
+/* Recovery: enters @b in the index of @s if it aborts a transaction, before @b is noted. */
+int log_index_marker(struct partition_log *l, struct segment *s, const struct batch_meta *b) must_check;
+/* The log was truncated to @end_offset. */
+void log_forget_markers(struct partition_log *l, int64_t end_offset);
+/* Appends the struct aborted_txn that overlap [@from, @to) to @out. The caller holds the content lock. */
+int log_collect_aborted(struct partition_log *l, int64_t from, int64_t to, struct buf *out) must_check;
+/* log_txn_rebuild.c: loads the transaction indexes of the segments that begin below @recovery_point
+ * (INT64_MAX after a clean shutdown), and rebuilds them and the producer snapshots if they may be incomplete.
+ */
+int log_load_txn_indexes(struct partition_log *l, int64_t recovery_point) must_check;
 
 /* log_topic_id.c */
 int log_read_topic_id(struct partition_log *l) must_check; /* 0 also when there is none */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/list.h"
 #include "base/map.h"
 #include "wire/crc32c.h"
 
@@ -11,16 +12,20 @@
 #define SNAPSHOT_HEAD    10 /* version, CRC, count */
 #define SNAPSHOT_CRC_END 6
 #define SNAPSHOT_ENTRY   46
+#define SNAPSHOT_TXN_AT  34 /* in an entry */
 
 struct producer {
-        int64_t id, last_append_ms;
+        int64_t id, last_append_ms, txn_first_offset, marker_offset;
+        struct list txn_node;
+        int32_t coordinator_epoch;
         int16_t epoch; /* -1: none seen, as after producer_state_reserve() */
         uint8_t n;
         struct producer_batch batches[PRODUCER_BATCHES]; /* oldest first */
 };
 
 struct producer_state {
-        struct map *by_id; /* struct producer, owned */
+        struct map *by_id;  /* struct producer, owned */
+        struct list in_txn; /* those with an open transaction, the oldest first */
 };
 
 struct producer_state *producer_state_new(void)
@@ -29,6 +34,7 @@ struct producer_state *producer_state_new(void)
 
         if (!s)
                 return NULL;
+        list_init(&s->in_txn);
         s->by_id = map_new();
         if (!s->by_id) {
                 free(s);
@@ -45,6 +51,7 @@ void producer_state_clear(struct producer_state *s)
         while (map_next(s->by_id, &cursor, NULL, NULL, &p))
                 free(p);
         map_clear(s->by_id);
+        list_init(&s->in_txn);
 }
 
 struct producer_state *producer_state_free(struct producer_state *s)
@@ -62,35 +69,33 @@ size_t producer_state_count(const struct producer_state *s)
         return map_count(s->by_id);
 }
 
+bool producer_state_find(const struct producer_state *s, int64_t producer_id, struct producer_summary *ret)
+{
+        const struct producer *p = s ? map_get_int(s->by_id, producer_id) : NULL;
+
+        if (!p || p->epoch < 0)
+                return false;
+        *ret = (struct producer_summary){
+                .id = p->id,
+                .last_append_ms = p->last_append_ms,
+                .last_offset = p->n > 0 ? p->batches[p->n - 1].last_offset : -1,
+                .txn_first_offset = p->txn_first_offset,
+                .marker_offset = p->marker_offset,
+                .last_sequence = p->n > 0 ? p->batches[p->n - 1].last_sequence : -1,
+                .coordinator_epoch = p->coordinator_epoch,
+                .epoch = p->epoch,
+        };
+        return true;
+}
+
 void producer_state_each(const struct producer_state *s,
                          void (*fn)(const struct producer_summary *p, void *userdata), void *userdata)
 {
-        size_t cursor = 0;
-        void *value;
+        struct producer_summary summary;
 
-        while (map_next(s->by_id, &cursor, NULL, NULL, &value)) {
-                const struct producer *p = value;
-
-                if (p->epoch >= 0)
-                        fn(&(struct producer_summary){p->id, p->last_append_ms,
-                                                      p->n > 0 ? p->batches[p->n - 1].last_sequence : -1,
-                                                      p->epoch},
-                           userdata);
-        }
-}
-
-int64_t producer_state_last_offset(const struct producer_state *s, int64_t producer_id)
-{
-        const struct producer *p = map_get_int(s->by_id, producer_id);
-
-        return p && p->n > 0 ? p->batches[p->n - 1].last_offset : -1;
-}
-
-bool producer_state_knows(const struct producer_state *s, int64_t producer_id)
-{
-        const struct producer *p = map_get_int(s->by_id, producer_id);
-
-        return p && p->epoch >= 0;
+        map_for_each (struct producer, p, s->by_id)
+                if (producer_state_find(s, p->id, &summary))
+                        fn(&summary, userdata);
 }
 
 int32_t producer_sequence_add(int32_t sequence, int32_t n)
@@ -141,6 +146,7 @@ static int producer_get(struct producer_state *s, int64_t producer_id, struct pr
                 return -ENOMEM;
         p->id = producer_id;
         p->epoch = -1;
+        p->txn_first_offset = p->marker_offset = p->coordinator_epoch = -1;
         r = map_put_int(s->by_id, producer_id, p);
         if (r < 0)
                 return r;
@@ -196,7 +202,7 @@ static void forget_some(struct producer_state *s, const struct producer *keep)
         while (left > 0 && map_next(s->by_id, &cursor, NULL, NULL, &value)) {
                 struct producer *p = value;
 
-                if (p == keep || p->epoch < 0 || p->last_append_ms > until_ms)
+                if (p == keep || p->epoch < 0 || p->txn_first_offset >= 0 || p->last_append_ms > until_ms)
                         continue;
                 (void)map_remove_int(s->by_id, p->id); /* it is @p */
                 free(p);
@@ -236,6 +242,45 @@ int producer_state_marker(struct producer_state *s, int64_t producer_id, int16_t
         return 0;
 }
 
+void producer_state_begin_txn(struct producer_state *s, int64_t producer_id, int64_t first_offset)
+{
+        struct producer *p = map_get_int(s->by_id, producer_id);
+        struct list *before = s->in_txn.prev;
+
+        if (p->txn_first_offset >= 0)
+                return;
+        p->txn_first_offset = first_offset;
+        while (before != &s->in_txn &&
+               list_entry(before, struct producer, txn_node)->txn_first_offset > first_offset)
+                before = before->prev; /* snapshots are unordered */
+        list_push_front(before, &p->txn_node);
+}
+
+void producer_state_end_txn(struct producer_state *s, int64_t producer_id, int32_t coordinator_epoch,
+                            int64_t marker_offset)
+{
+        struct producer *p = map_get_int(s->by_id, producer_id);
+
+        if (p->txn_first_offset >= 0)
+                list_remove(&p->txn_node);
+        p->txn_first_offset = -1;
+        p->coordinator_epoch = coordinator_epoch;
+        p->marker_offset = marker_offset;
+}
+
+int64_t producer_state_oldest_txn(const struct producer_state *s, int64_t except_id)
+{
+        if (!s)
+                return INT64_MAX;
+        list_for_each (node, &s->in_txn) {
+                const struct producer *p = list_entry(node, struct producer, txn_node);
+
+                if (p->id != except_id)
+                        return p->txn_first_offset;
+        }
+        return INT64_MAX;
+}
+
 size_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t max_age_ms)
 {
         size_t cursor = 0, n = 0;
@@ -244,7 +289,7 @@ size_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t m
         while (map_next(s->by_id, &cursor, NULL, NULL, &value)) {
                 struct producer *p = value;
 
-                if (now_ms - p->last_append_ms <= max_age_ms)
+                if (p->txn_first_offset >= 0 || now_ms - p->last_append_ms <= max_age_ms)
                         continue;
                 (void)map_remove_int(s->by_id, p->id); /* it is @p */
                 free(p);
@@ -316,8 +361,8 @@ static int encode_entry(const struct producer *p, const struct producer_batch *b
         put64(&at, b->last_offset);
         put32(&at, b->offset_delta);
         put64(&at, b->timestamp_ms);
-        put32(&at, -1); /* coordinator epoch: no transactions here */
-        put64(&at, -1);
+        put32(&at, p->coordinator_epoch);
+        put64(&at, p->txn_first_offset);
         return buf_append(out, raw, sizeof(raw));
 }
 
@@ -381,6 +426,17 @@ static int decode_entry(struct producer_state *s, const uint8_t *at)
         return producer_state_update(s, id, epoch, &b);
 }
 
+static void decode_txn(struct producer_state *s, const uint8_t *entry)
+{
+        const uint8_t *at = entry + SNAPSHOT_TXN_AT;
+        int64_t id = take64(&entry), first_offset;
+
+        producer_state_end_txn(s, id, take32(&at), -1);
+        first_offset = take64(&at);
+        if (first_offset >= 0)
+                producer_state_begin_txn(s, id, first_offset);
+}
+
 int producer_state_decode(struct producer_state *s, const uint8_t *data, size_t len)
 {
         const uint8_t *at = data;
@@ -396,8 +452,11 @@ int producer_state_decode(struct producer_state *s, const uint8_t *data, size_t 
         if (count < 0 || (size_t)count != (len - SNAPSHOT_HEAD) / SNAPSHOT_ENTRY ||
             (len - SNAPSHOT_HEAD) % SNAPSHOT_ENTRY != 0)
                 return -EBADMSG;
-        for (int32_t i = 0; r == 0 && i < count; i++, at += SNAPSHOT_ENTRY)
+        for (int32_t i = 0; r == 0 && i < count; i++, at += SNAPSHOT_ENTRY) {
                 r = decode_entry(s, at);
+                if (r == 0)
+                        decode_txn(s, at);
+        }
         if (r < 0)
                 producer_state_clear(s);
         return r;

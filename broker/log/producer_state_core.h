@@ -33,7 +33,11 @@ void producer_state_clear(struct producer_state *s);
 
 struct producer_summary {
         int64_t id, last_append_ms;
-        int32_t last_sequence; /* -1: none in this epoch */
+        int64_t last_offset;       /* of its newest batch; -1: none in this epoch */
+        int64_t txn_first_offset;  /* -1: no open transaction */
+        int64_t marker_offset;     /* of its newest marker since the log was opened; -1: none */
+        int32_t last_sequence;     /* -1: none in this epoch */
+        int32_t coordinator_epoch; /* of its newest marker; -1: none */
         int16_t epoch;
 };
 /* At most producer_state_count() calls, in no order. */
@@ -43,9 +47,8 @@ void producer_state_each(const struct producer_state *s,
 /* The sequence @n records after @sequence: MAX_INT is followed by 0. */
 int32_t producer_sequence_add(int32_t sequence, int32_t n);
 
-int64_t producer_state_last_offset(const struct producer_state *s,
-                                   int64_t producer_id); /* of its newest batch; -1: none */
-bool producer_state_knows(const struct producer_state *s, int64_t producer_id);
+/* false: not known. @s may be NULL. */
+bool producer_state_find(const struct producer_state *s, int64_t producer_id, struct producer_summary *ret);
 /* May this producer's batch be appended by a leader?
  * 0: yes. 1: it is here already, *ret says where. -EILSEQ: a gap, or a new epoch that does not begin at 0.
  * -ESTALE: an epoch older than the known one. */
@@ -61,6 +64,14 @@ int producer_state_reserve(struct producer_state *s, int64_t producer_id) must_c
 /* A transaction marker: carries the epoch and no sequence. */
 int producer_state_marker(struct producer_state *s, int64_t producer_id, int16_t epoch, int64_t now_ms)
         must_check;
+/* Both follow an update or a marker of that producer. A producer with an open transaction is never forgotten.
+ */
+void producer_state_begin_txn(struct producer_state *s, int64_t producer_id, int64_t first_offset);
+void producer_state_end_txn(struct producer_state *s, int64_t producer_id, int32_t coordinator_epoch,
+                            int64_t marker_offset);
+/* Where the oldest open transaction of any producer but @except_id begins; INT64_MAX: none. @s may be NULL.
+ */
+int64_t producer_state_oldest_txn(const struct producer_state *s, int64_t except_id);
 /* Forget producers whose last append is older than @max_age_ms. Returns how many. */
 size_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t max_age_ms);
 

@@ -10,6 +10,8 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "log/txn_index.h"
+#include "wire/record_batch.h"
 
 int segment_path(const char *dir, int64_t base_offset, const char *suffix, char out[4096])
 {
@@ -114,6 +116,8 @@ int segment_create(const char *dir, const atomic_bool *gone, int64_t base_offset
         if (end != 0)
                 return end < 0 ? -errno : -EEXIST;
         r = segment_reset_indexes(s); /* left over from a segment of this name that was cut off */
+        if (r == 0)
+                r = txn_index_remove(s);
         if (r < 0)
                 return r;
         *ret = TAKE_PTR(s);
@@ -134,6 +138,8 @@ int segment_create_beside(const struct segment *s, const char *suffix, struct se
                 return fd;
         file_put(new);
         r = segment_reset_indexes(new);
+        if (r == 0)
+                r = txn_index_remove(new);
         if (r == 0)
                 *ret = TAKE_PTR(new);
         return r;
@@ -266,6 +272,8 @@ static void note_in_indexes(struct segment *s, const struct batch_meta *b)
 static void note_locked(struct segment *s, const struct batch_meta *b)
 {
         note_maxima(s, b);
+        if (b->attributes & RECORD_ATTR_TRANSACTIONAL)
+                atomic_store_explicit(&s->txns.transactional, true, memory_order_relaxed);
         if (s->bytes_since_index > s->index_interval_bytes)
                 note_in_indexes(s, b);
         s->bytes_since_index += b->size;
@@ -325,7 +333,7 @@ int segment_sync(struct segment *s)
                 return fd;
         r = cached_file_sync(&s->file, fd);
         file_put(s);
-        return r;
+        return r < 0 ? r : txn_index_sync(s);
 }
 
 /* --- looking up --- */

@@ -1,4 +1,4 @@
-/* One segment of a partition's log: `<base offset, 20 digits>.log` and its two sparse indexes.
+/* One segment of a partition's log: `<base offset, 20 digits>.log` and its indexes.
  *
  * Reference-counted: readers and the flusher hold a reference, so that retention may unlink under them.
  * Appending, sealing and truncating need the partition's lock; all else may run at the same time as an
@@ -17,6 +17,7 @@
 #define SEGMENT_SUFFIX_LOG       ".log"
 #define SEGMENT_SUFFIX_INDEX     ".index"
 #define SEGMENT_SUFFIX_TIMEINDEX ".timeindex"
+#define SEGMENT_SUFFIX_TXNINDEX  ".txnindex"
 /* After the other suffix: */
 #define SEGMENT_SUFFIX_DELETED ".deleted" /* unlinked at the next occasion */
 #define SEGMENT_SUFFIX_CLEANED ".cleaned" /* being written by a compaction */
@@ -25,6 +26,14 @@
 
 #define SEGMENT_UNKNOWN INT64_MIN
 #define SEGMENT_HINTS   4 /* readers that go on where they stopped without searching */
+
+struct txn_index {                   /* see log/txn_index.h */
+        _Atomic int64_t n, n_synced; /* entries */
+        _Atomic int64_t last_offset; /* of the newest entry's marker */
+        int64_t stamped_size;        /* of the segment */
+        atomic_bool exists;
+        atomic_bool transactional; /* a transactional batch was noted */
+};
 
 struct segment {
         atomic_int refs;
@@ -36,6 +45,7 @@ struct segment {
         _Atomic int64_t
                 sealed_max_timestamp; /* what segment_read_max_timestamp() found, or SEGMENT_UNKNOWN */
         struct cached_file file;
+        struct txn_index txns;
         pthread_mutex_t lock; /* guards what follows; the partition's lock is enough to read it */
         struct sparse_index offsets, times;
         bool nameless; /* its files were unlinked, and another segment's may have their names */
@@ -138,11 +148,11 @@ int segment_rebuild_indexes(struct segment *s, int64_t *ret_end_offset) must_che
 int segment_keep_indexes(struct segment *s, int64_t position, int64_t offset) must_check;
 /* Cut at @position, where the batch with base offset @offset began. */
 int segment_truncate(struct segment *s, int64_t position, int64_t offset) must_check;
-/* fdatasync. */
+/* fdatasync, with the transaction index. */
 int segment_sync(struct segment *s) must_check;
 /* A sealed one's indexes, too, for they are never rebuilt after this. */
 int segment_sync_indexes(struct segment *s) must_check;
-/* Give the three files @suffix (a literal) instead of the one they have; the .log last: where it is, the
+/* Give its files @suffix (a literal) instead of the one they have; the .log last: where it is, the
  * others are. SEGMENT_SUFFIX_DELETED: gone after a crash, too. */
 int segment_rename(struct segment *s, const char *suffix) must_check;
 /* From now on nothing is written to files by its names: whoever holds a reference may still want to. */

@@ -9,10 +9,13 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "log/txn_index.h"
 
 #define DIRECT_BLOCK 4096 /* a direct write begins and ends with one */
 
-static const char *const SUFFIXES[] = {SEGMENT_SUFFIX_LOG, SEGMENT_SUFFIX_INDEX, SEGMENT_SUFFIX_TIMEINDEX};
+static const char *const SUFFIXES[] = {SEGMENT_SUFFIX_LOG, SEGMENT_SUFFIX_INDEX, SEGMENT_SUFFIX_TIMEINDEX,
+                                       SEGMENT_SUFFIX_TXNINDEX};
+#define N_SPARSE_INDEXES 2
 
 /* Note the batches from @position on; *ret_end_offset: behind the last, or unchanged when there is none. */
 static int note_from(struct segment *s, int64_t position, int64_t *ret_end_offset)
@@ -269,6 +272,9 @@ int segment_truncate(struct segment *s, int64_t position, int64_t offset)
                 return r;
         s->size = position;
         atomic_store(&s->sealed_max_timestamp, SEGMENT_UNKNOWN);
+        r = txn_index_truncate(s, offset);
+        if (r < 0)
+                return r;
         if (position == 0)
                 return segment_reset_indexes(s); /* KAFKA-6492: an emptied segment has empty indexes */
         r = truncate_indexes(s, offset);
@@ -289,7 +295,7 @@ int segment_sync_indexes(struct segment *s)
 {
         char path[PATH_MAX];
 
-        for (size_t i = 1; i < ARRAY_SIZE(SUFFIXES); i++) {
+        for (size_t i = 1; i <= N_SPARSE_INDEXES; i++) {
                 int r = segment_own_path(s, SUFFIXES[i], path);
 
                 if (r == 0)

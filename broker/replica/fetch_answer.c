@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "log/segment.h"
+#include "log/txn_index.h"
 
 /* While memory for answers is short followers may use this much more: without them nothing is committed. */
 #define FOLLOWER_RESERVE_BYTES ((size_t)64 * 1024 * 1024)
@@ -38,11 +38,11 @@ static void read_throttled(const struct fetch_op *op, struct fetch_part *part, b
         if (taken == 0)
                 return;
         partition_fetch_read(part->p, &part->fetch, lease, (size_t)taken, true, records, &part->read_n, NULL,
-                             &part->state);
+                             NULL, &part->state);
         throttle_settle(t, taken, (int64_t)part->read_n);
 }
 
-static void read_or_borrow(const struct fetch_op *op, struct fetch_part *part, bool lease, size_t max_bytes,
+static void read_or_borrow(struct fetch_op *op, struct fetch_part *part, bool lease, size_t max_bytes,
                            bool min_one, struct replica_response *r)
 {
         struct segment_loan loan = {0};
@@ -51,7 +51,8 @@ static void read_or_borrow(const struct fetch_op *op, struct fetch_part *part, b
         if (may_lend && !r->loans)
                 r->loans = arena_alloc(&r->arena, MIN(op->n_parts, (size_t)MAX_LOANS), sizeof(*r->loans));
         partition_fetch_read(part->p, &part->fetch, lease, max_bytes, min_one, &r->records, &part->read_n,
-                             may_lend && r->loans ? &loan : NULL, &part->state);
+                             may_lend && r->loans ? &loan : NULL, &op->aborted, &part->state);
+        part->aborted_n = op->aborted.len / sizeof(struct aborted_txn) - part->aborted_at;
         if (!loan.segment)
                 return;
         r->loans[r->n_loans++] = loan;
@@ -60,7 +61,7 @@ static void read_or_borrow(const struct fetch_op *op, struct fetch_part *part, b
 
 /* KIP-74: limits are for whole requests and partitions, but the first that has anything gets at least one
  * batch, or a reader could never get past a large one. */
-static void read_part(const struct fetch_op *op, struct fetch_part *part, bool lease, size_t limit,
+static void read_part(struct fetch_op *op, struct fetch_part *part, bool lease, size_t limit,
                       struct reading *rd)
 {
         size_t left = rd->n < limit ? limit - rd->n : 0;
@@ -68,7 +69,8 @@ static void read_part(const struct fetch_op *op, struct fetch_part *part, bool l
         struct buf *records = &rd->r->records;
 
         part->read_at = records->len;
-        part->read_n = part->loan = 0;
+        part->aborted_at = op->aborted.len / sizeof(struct aborted_txn);
+        part->read_n = part->loan = part->aborted_n = 0;
         if (!part->p)
                 return;
         if (part->state.bytes == 0 || part->state.throttled)
@@ -124,7 +126,7 @@ static void fill_partition(struct fetch_op *op, const struct fetch_part *part, c
         out->partition_index = part->index;
         out->error_code = replica_client_error(part->p, s->error, &fetch_response_wire, op->call.version);
         out->high_watermark = s->hw;
-        out->last_stable_offset = s->hw; /* no transactions: everything committed is stable */
+        out->last_stable_offset = s->stable_offset;
         out->log_start_offset = s->log_start_offset;
         out->diverging_epoch.epoch = s->diverging_epoch;
         out->diverging_epoch.end_offset = s->diverging_end_offset;
@@ -136,6 +138,37 @@ static void fill_partition(struct fetch_op *op, const struct fetch_part *part, c
         if (replica_error_has_hint(s->error))
                 replica_hint(op->m, part->topic->name, part->index, part->p, s->error, hints,
                              &out->current_leader.leader_id, &out->current_leader.leader_epoch);
+}
+
+static int compare_first_offsets(const void *a, const void *b)
+{
+        const struct fetch_response_aborted_transaction *x = a, *y = b;
+
+        return (x->first_offset > y->first_offset) - (x->first_offset < y->first_offset);
+}
+
+/* Sorted, because some clients rely on that. */
+static int fill_aborted(const struct fetch_op *op, const struct fetch_part *part, struct arena *a,
+                        struct fetch_response_partition *out)
+{
+        const struct aborted_txn *all = (const struct aborted_txn *)op->aborted.data;
+        struct fetch_response_aborted_transaction *items;
+
+        if (!op->read_committed || part->state.error != KAFKA_NONE)
+                return 0;
+        out->aborted_transactions.n = (int32_t)part->aborted_n;
+        if (part->aborted_n == 0)
+                return 0;
+        items = arena_alloc(a, part->aborted_n, sizeof(*items));
+        if (!items)
+                return -ENOMEM;
+        for (size_t i = 0; i < part->aborted_n; i++) {
+                items[i].producer_id = all[part->aborted_at + i].producer_id;
+                items[i].first_offset = all[part->aborted_at + i].first_offset;
+        }
+        qsort(items, part->aborted_n, sizeof(*items), compare_first_offsets);
+        out->aborted_transactions.items = items;
+        return 0;
 }
 
 static bool is_said(const struct fetch_op *op, const struct fetch_part *part)
@@ -197,8 +230,8 @@ static void sort_loans(struct reading *rd)
         }
 }
 
-static void fill_all(struct fetch_op *op, struct reading *rd, struct fetch_response *body,
-                     struct fetch_response_partition *outs, struct replica_hints *hints)
+static int fill_all(struct fetch_op *op, struct reading *rd, struct fetch_response *body,
+                    struct fetch_response_partition *outs, struct replica_hints *hints)
 {
         struct replica_response *r = rd->r;
         size_t at = 0;
@@ -210,13 +243,16 @@ static void fill_all(struct fetch_op *op, struct reading *rd, struct fetch_respo
                         continue;
                 if (part->loan > 0)
                         rd->out[part->loan - 1] = part->topic->at;
-                fill_partition(op, part, &r->records, hints, &outs[part->topic->at++]);
+                fill_partition(op, part, &r->records, hints, &outs[part->topic->at]);
+                if (fill_aborted(op, part, &r->arena, &outs[part->topic->at++]) < 0)
+                        return -ENOMEM;
                 r->failed |= part->state.error != KAFKA_NONE;
         }
         for (int32_t i = 0; i < body->responses.n; i++) {
                 body->responses.items[i].partitions.items = &outs[at];
                 at += (size_t)body->responses.items[i].partitions.n;
         }
+        return 0;
 }
 
 static int build(struct fetch_op *op, struct replica_response *r)
@@ -243,7 +279,8 @@ static int build(struct fetch_op *op, struct replica_response *r)
         outs = WIRE_NEW(&r->arena, fetch_response_partition, op->n_parts);
         if (!outs)
                 return -ENOMEM;
-        fill_all(op, &rd, body, outs, &hints);
+        if (fill_all(op, &rd, body, outs, &hints) < 0)
+                return -ENOMEM;
         sort_loans(&rd);
         return replica_hints_put(&hints, &r->arena, &body->node_endpoints.items, &body->node_endpoints.n);
 }

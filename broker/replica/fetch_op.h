@@ -21,9 +21,10 @@ struct fetch_part {
         int32_t index;
         size_t max_bytes;
         struct partition_fetch_state
-                state;          /* as last seen; valid while the partition's count of changes stands */
-        size_t read_at, read_n; /* in the response's records */
-        size_t loan;            /* 1 + which of the response's they are instead; 0: none */
+                state;                /* as last seen; valid while the partition's count of changes stands */
+        size_t read_at, read_n;       /* in the response's records */
+        size_t loan;                  /* 1 + which of the response's they are instead; 0: none */
+        size_t aborted_at, aborted_n; /* in the operation's */
 };
 
 struct fetch_op {
@@ -40,6 +41,9 @@ struct fetch_op {
         int64_t replica_epoch, min_bytes;
         size_t max_bytes;
         int32_t max_wait_ms;
+        bool read_committed;
+
+        struct buf aborted; /* struct aborted_txn of all partitions that were read */
 
         /* Looked at for the answer: all that were asked for, or, in a session, what may have news. */
         struct fetch_part **parts;

@@ -230,6 +230,7 @@ static int take_due(struct fetch_op *op)
         while (r == 0 && (sp = next_due(op->session))) {
                 if (!sp->taken) {
                         sp->part.fetch.replica_epoch = op->replica_epoch;
+                        sp->part.fetch.read_committed = op->read_committed;
                         if (sp->part.state.error != KAFKA_NONE)
                                 look_for(op, sp);
                 }

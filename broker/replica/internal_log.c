@@ -2,6 +2,7 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "log/decompress.h"
 #include "replica/partition_internal.h"
 #include "replica/replica_internal.h"
@@ -65,6 +66,7 @@ struct internal_log_status internal_log_status(struct internal_log *l)
                         .has_min_isr = leader_isr_size(&p->leader) >= leader_effective_min_isr(&p->leader),
                         .high_watermark = p->hw,
                         .end_offset = partition_log_end_offset(p->log),
+                        .leader_epoch = p->leader_epoch,
                 };
         pthread_mutex_unlock(&p->lock);
         return status;
@@ -135,34 +137,64 @@ void internal_log_mark_loaded(struct internal_log *l)
         pthread_mutex_unlock(&l->partition->lock);
 }
 
-static int16_t append_batch(struct internal_log *l, const struct record_spec *records, size_t n)
+static int16_t append_batch(struct internal_log *l, struct buf *batch)
 {
-        cleanup_with(buf_donep) struct buf batch = {0};
         struct partition_append result = {.error = KAFKA_NOT_LEADER_OR_FOLLOWER};
         struct partition_effects effects = {0};
         struct partition *p = l->partition;
         bool lease = partition_lease_valid(p);
 
-        if (record_batch_build(&RECORD_BATCH_SPEC_PLAIN, records, n, &batch) < 0)
-                return KAFKA_UNKNOWN_SERVER_ERROR;
         pthread_mutex_lock(&p->lock);
         if (leads(l) && partition_leader_error(p, lease) == KAFKA_NONE) {
                 p->leader.may_commit = lease;
-                partition_append_locked(p, batch.data, batch.len, &result, &effects);
+                partition_append_locked(p, partition_log_append_coordinator, batch->data, batch->len, &result,
+                                        &effects);
         }
         pthread_mutex_unlock(&p->lock);
         replica_perform(l->manager, p, &effects);
         return result.error;
 }
 
-int16_t internal_log_append(struct internal_log *l, const struct record_spec *records, size_t n)
+int16_t internal_log_append(struct internal_log *l, const struct txn_producer *transaction,
+                            const struct record_spec *records, size_t n)
 {
+        struct record_batch_spec spec = RECORD_BATCH_SPEC_PLAIN;
         int16_t error = KAFKA_NONE;
 
+        if (transaction)
+                spec = (struct record_batch_spec){.producer_id = transaction->id,
+                                                  .producer_epoch = transaction->epoch,
+                                                  .attributes = RECORD_ATTR_TRANSACTIONAL};
         for (size_t first = 0, end = 0; error == KAFKA_NONE && first < n; first = end) {
+                cleanup_with(buf_donep) struct buf batch = {0};
+
                 for (int64_t bytes = 0; end < n && bytes < BATCH_BYTES; end++)
                         bytes += records[end].key.len + records[end].value.len;
-                error = append_batch(l, records + first, end - first);
+                if (record_batch_build(&spec, records + first, end - first, &batch) < 0)
+                        return KAFKA_UNKNOWN_SERVER_ERROR;
+                error = append_batch(l, &batch);
         }
         return error;
+}
+
+int16_t internal_log_append_marker(struct internal_log *l, const struct txn_marker *m)
+{
+        cleanup_with(buf_donep) struct buf batch = {0};
+
+        if (txn_marker_build(m, clock_real_ms(), &batch) < 0)
+                return KAFKA_UNKNOWN_SERVER_ERROR;
+        return append_batch(l, &batch);
+}
+
+int16_t internal_log_guard_error(struct internal_log *l, const struct txn_producer *p,
+                                 const struct txn_guard *g)
+{
+        const struct record_batch b = {.producer_id = p->id, .producer_epoch = p->epoch};
+        int16_t error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+
+        pthread_mutex_lock(&l->partition->lock);
+        if (leads(l))
+                error = partition_guard_error(l->partition, &b, g);
+        pthread_mutex_unlock(&l->partition->lock);
+        return error == KAFKA_NOT_LEADER_OR_FOLLOWER ? KAFKA_NOT_COORDINATOR : error;
 }

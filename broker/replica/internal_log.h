@@ -3,7 +3,8 @@
  * elections, resignations and high watermark moves. One thread uses a handle. */
 #pragma once
 
-#include "wire/record_batch.h"
+#include "replica/txn_guard.h"
+#include "wire/txn_marker.h"
 
 struct internal_log;
 struct replica_manager;
@@ -18,6 +19,7 @@ struct internal_log_status {
         bool serves; /* and is not fenced */
         bool has_min_isr;
         int64_t high_watermark, end_offset;
+        int32_t leader_epoch;
 };
 struct internal_log_status internal_log_status(struct internal_log *l);
 
@@ -31,5 +33,11 @@ int internal_log_replay(struct internal_log *l, int64_t *offset, internal_replay
 void internal_log_mark_loaded(struct internal_log *l);
 
 /* Appends locally; the records are committed when the high watermark reaches the new end offset. Up to 8 MiB
- * are atomic. Returns a Kafka error, after which some of the records may have been appended. */
-int16_t internal_log_append(struct internal_log *l, const struct record_spec *records, size_t n) must_check;
+ * are atomic. Returns a Kafka error, after which some of the records may have been appended. @transaction may
+ * be NULL. */
+int16_t internal_log_append(struct internal_log *l, const struct txn_producer *transaction,
+                            const struct record_spec *records, size_t n) must_check;
+int16_t internal_log_append_marker(struct internal_log *l, const struct txn_marker *m) must_check;
+/* Whether the producer may append now. */
+int16_t internal_log_guard_error(struct internal_log *l, const struct txn_producer *p,
+                                 const struct txn_guard *g) must_check;

@@ -74,9 +74,9 @@ void partition_set_role(struct partition *p, enum replica_role role)
                 leader_done(&p->leader);
         if (role != REPLICA_FOLLOWER)
                 p->caught_up = p->truncation_refused = false;
-        if (p->coordinated && (old == REPLICA_LEADER) != (role == REPLICA_LEADER)) {
+        if (p->internal < N_INTERNAL_TOPICS && (old == REPLICA_LEADER) != (role == REPLICA_LEADER)) {
                 partition_set_loading(p, role == REPLICA_LEADER);
-                p->env->internal_changed(p->env->userdata, p->index);
+                p->env->internal_changed(p->env->userdata, p->internal, p->index);
         }
         partition_verify(p);
         if (old != role)
@@ -106,10 +106,12 @@ void partition_take_effects(struct partition *p, const struct leader_effects *e,
                             struct partition_effects *ret)
 {
         p->hw = p->leader.hw;
-        if (e->hw_moved)
+        if (e->hw_moved) {
+                partition_log_note_high_watermark(p->log, p->hw);
                 partition_changed(p);
-        if (e->hw_moved && p->coordinated)
-                p->env->internal_changed(p->env->userdata, p->index);
+        }
+        if (e->hw_moved && p->internal < N_INTERNAL_TOPICS)
+                p->env->internal_changed(p->env->userdata, p->internal, p->index);
         ret->hw_moved |= e->hw_moved;
         ret->settled |= e->start_moved;
         ret->propose |= e->propose;
@@ -158,7 +160,7 @@ int partition_new(const struct partition_env *env, const char *topic, int32_t in
                 return r;
         p->env = env;
         p->index = index;
-        p->coordinated = env->internal_changed && strcmp(topic, OFFSETS_TOPIC) == 0;
+        p->internal = env->internal_changed ? internal_topic_find(wire_str(topic)) : N_INTERNAL_TOPICS;
         p->log = log;
         p->leader_id = p->leader_epoch = p->partition_epoch = -1;
         p->min_isr = 1;
@@ -436,6 +438,8 @@ static int16_t append_error(int r)
                 {-ETIME, KAFKA_INVALID_TIMESTAMP},
                 {-EILSEQ, KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER},
                 {-ESTALE, KAFKA_INVALID_PRODUCER_EPOCH},
+                {-EKEYEXPIRED, KAFKA_TRANSACTION_COORDINATOR_FENCED},
+                {-EPROTOTYPE, KAFKA_INVALID_TXN_STATE},
                 {-EIO, KAFKA_STORAGE_ERROR},
                 {-ENOSPC, KAFKA_STORAGE_ERROR},
                 {-EMFILE, KAFKA_STORAGE_ERROR},         /* passes: clients try again */
@@ -459,14 +463,24 @@ int16_t partition_leader_error(const struct partition *p, bool lease)
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
-void partition_append_locked(struct partition *p, uint8_t *data, size_t len, struct partition_append *ret,
-                             struct partition_effects *effects)
+int16_t partition_write_error(const struct partition *p, bool lease, int16_t acks)
+{
+        int16_t error = partition_leader_error(p, lease);
+
+        if (error == KAFKA_NONE && acks == -1 &&
+            leader_isr_size(&p->leader) < leader_effective_min_isr(&p->leader))
+                return KAFKA_NOT_ENOUGH_REPLICAS; /* I11: nothing appended */
+        return error;
+}
+
+void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t *data, size_t len,
+                             struct partition_append *ret, struct partition_effects *effects)
 {
         struct log_append_info info;
         struct leader_effects e;
         int r;
 
-        r = partition_log_append_leader(p->log, data, len, p->leader_epoch, clock_real_ms(), &info);
+        r = append(p->log, data, len, p->leader_epoch, clock_real_ms(), &info);
         ret->error = append_error(r);
         if (r == -EIO)
                 partition_go_offline(p, r); /* KAFKA-10778: no append after a failed one */
@@ -487,7 +501,7 @@ void partition_append_locked(struct partition *p, uint8_t *data, size_t len, str
 }
 
 /* KAFKA_NONE, or why the batch before this one was refused a moment ago. */
-static int16_t refused_before(struct partition *p, const uint8_t *data, size_t len)
+int16_t partition_refused_before(struct partition *p, const uint8_t *data, size_t len)
 {
         if (p->refusal == KAFKA_NONE)
                 return KAFKA_NONE;
@@ -510,8 +524,26 @@ static int16_t judge_gap(struct partition *p)
         return p->refusal;
 }
 
+static int16_t check_transaction(struct partition *p, const uint8_t *data, size_t len,
+                                 const struct txn_guard *guard)
+{
+        struct record_batch b;
+        int16_t error;
+
+        if (record_batch_parse(data, len, &b) < 0 || !(b.attributes & RECORD_ATTR_TRANSACTIONAL) ||
+            b.producer_id < 0)
+                return KAFKA_NONE; /* the log rejects what is invalid */
+        error = guard ? partition_guard_error(p, &b, guard) : KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        /* Later batches must not overtake a first one that will be retried. */
+        if (b.base_sequence == 0 &&
+            (error == KAFKA_NOT_ENOUGH_REPLICAS || error == KAFKA_NOT_LEADER_OR_FOLLOWER))
+                note_refusal(p, error);
+        return error;
+}
+
 void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t acks,
-                       struct partition_append *ret, struct partition_effects *ret_effects)
+                       const struct txn_guard *guard, struct partition_append *ret,
+                       struct partition_effects *ret_effects)
 {
         bool lease = partition_lease_valid(p);
 
@@ -519,17 +551,16 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         *ret = (struct partition_append){.base_offset = -1, .append_time_ms = -1, .log_start_offset = -1};
         pthread_mutex_lock(&p->lock);
         ret->term = p->term;
-        ret->error = partition_leader_error(p, lease);
-        if (ret->error == KAFKA_NONE && acks == -1 &&
-            leader_isr_size(&p->leader) < leader_effective_min_isr(&p->leader))
-                ret->error = KAFKA_NOT_ENOUGH_REPLICAS; /* I11: nothing appended */
+        ret->error = partition_write_error(p, lease, acks);
         if (ret->error != KAFKA_NONE)
                 note_refusal(p, ret->error);
         else
-                ret->error = refused_before(p, data, len);
+                ret->error = partition_refused_before(p, data, len);
+        if (ret->error == KAFKA_NONE)
+                ret->error = check_transaction(p, data, len, guard);
         if (ret->error == KAFKA_NONE) {
                 p->leader.may_commit = lease;
-                partition_append_locked(p, data, len, ret, ret_effects);
+                partition_append_locked(p, partition_log_append_leader, data, len, ret, ret_effects);
         }
         if (ret->error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
                 ret->error = judge_gap(p);

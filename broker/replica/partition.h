@@ -28,7 +28,7 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         /* A replica has gone offline. Called under its lock: only to post. NULL allowed. */
         void (*went_offline)(void *userdata);
         /* See replica_ops. Under the partition's lock. NULL allowed. */
-        void (*internal_changed)(void *userdata, int32_t partition);
+        void (*internal_changed)(void *userdata, enum internal_topic topic, int32_t partition);
         _Atomic int32_t *n_loading; /* partitions with `loading` set */
         void *userdata;
 };
@@ -37,7 +37,7 @@ struct partition {
         char topic[TOPIC_NAME_SIZE];
         int32_t index;
         const struct partition_env *env;
-        bool coordinated; /* of __consumer_offsets */
+        enum internal_topic internal; /* N_INTERNAL_TOPICS: no coordinator reads it */
         _Atomic int refs;
         struct purgatory_key produce_key, fetch_key;
         pthread_rwlock_t
@@ -145,8 +145,10 @@ struct partition_append {
         bool syncs;             /* with acks=1: partition_sync_state() is to be waited for */
         bool replicates;        /* with acks=1: partition_ack_state() instead, because there is no lease */
 };
+/* @guard NULL: the request has no transactional ID. */
 void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t acks,
-                       struct partition_append *ret, struct partition_effects *ret_effects);
+                       const struct txn_guard *guard, struct partition_append *ret,
+                       struct partition_effects *ret_effects);
 /* Is an append of @term up to @required_offset decided? Then *ret_error is its outcome. */
 bool partition_ack_state(struct partition *p, uint32_t term, int64_t required_offset, int16_t *ret_error);
 
@@ -185,12 +187,14 @@ struct partition_fetch {
         int32_t current_leader_epoch, last_fetched_epoch;
         int64_t offset, log_start_offset; /* where a follower's own log begins; -1: not told */
         bool repeated;                    /* known from an earlier request of the session */
+        bool read_committed;
 };
 struct partition_fetch_state {
         int16_t error;
         int64_t hw, log_start_offset; /* one snapshot (KAFKA-7104, 9807) */
-        int64_t bytes;                /* that a read would find */
-        int32_t diverging_epoch;      /* -1: none */
+        int64_t stable_offset;
+        int64_t bytes;           /* that a read would find */
+        int32_t diverging_epoch; /* -1: none */
         int64_t diverging_end_offset;
         uint32_t changes; /* the partition's count that this is the state of */
         bool throttled;   /* for a follower that is not in sync, of a partition whose throttle counts here */
@@ -208,10 +212,10 @@ void partition_fetch_confirm(struct partition *p, const struct partition_fetch *
 /* Whether this replica leads and may serve clients without the lease. */
 bool partition_is_confirmed(struct partition *p);
 /* Check again and append the batches to @out; *ret_n bytes. With @ret_loan consumers may get them there; what
- * followers read can still be truncated. */
+ * followers read can still be truncated. For read_committed, @aborted receives the struct aborted_txn. */
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,
                           bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
-                          struct partition_fetch_state *ret);
+                          struct buf *aborted, struct partition_fetch_state *ret);
 
 /* --- follower (replication thread) --- */
 struct partition_position {
@@ -258,13 +262,14 @@ void partition_tick(struct partition *p, int64_t now_ms, struct partition_effect
 
 /* --- the rest --- */
 /* The offset for @timestamp (-1 latest, -2 earliest, -3 of the largest timestamp, else the first at or after
- * it), as ListOffsets answers it. @follower: up to the log end. Returns a Kafka error. */
+ * it), as ListOffsets answers it. Returns a Kafka error. */
+enum offset_bound { BOUND_HIGH_WATERMARK, BOUND_STABLE_OFFSET, BOUND_LOG_END };
 struct partition_offset {
         int64_t offset, timestamp;
         int32_t leader_epoch;
 };
 int16_t partition_list_offset(struct partition *p, int64_t timestamp, int32_t current_leader_epoch,
-                              bool follower, struct partition_offset *ret);
+                              enum offset_bound limit, struct partition_offset *ret);
 int16_t partition_end_offset_for_epoch(struct partition *p, int32_t current_leader_epoch, int32_t epoch,
                                        int32_t *ret_epoch, int64_t *ret_end_offset);
 int64_t partition_high_watermark(struct partition *p);

@@ -46,7 +46,9 @@ static int16_t check_history(const struct partition *p, const struct partition_f
 
 static int64_t read_bound(const struct partition *p, const struct partition_fetch *f)
 {
-        return f->replica_id >= 0 ? partition_log_end_offset(p->log) : p->hw;
+        if (f->replica_id >= 0)
+                return partition_log_end_offset(p->log);
+        return f->read_committed ? partition_log_stable_offset(p->log, p->hw) : p->hw;
 }
 
 /* KAFKA-5758: what is wrong with one partition is that partition's error. */
@@ -101,6 +103,7 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
 
         *ret = (struct partition_fetch_state){
                 .hw = -1,
+                .stable_offset = -1,
                 .log_start_offset = -1,
                 .diverging_epoch = -1,
                 .diverging_end_offset = -1,
@@ -110,6 +113,7 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         if (ret->error != KAFKA_NONE)
                 return;
         ret->hw = p->hw;
+        ret->stable_offset = partition_log_stable_offset(p->log, p->hw);
         ret->throttled = is_throttled(p, f);
         ret->log_start_offset = partition_log_start_offset(p->log);
         ret->error = check_history(p, f, ret);
@@ -156,6 +160,7 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                 else
                         partition_take_effects(p, &e, ret_effects);
                 ret->hw = p->hw;
+                ret->stable_offset = partition_log_stable_offset(p->log, p->hw);
                 ret->changes = atomic_load_explicit(&p->changes, memory_order_relaxed);
                 ret->at_rest = is_at_rest(p, f, ret);
         }
@@ -192,7 +197,7 @@ static void on_read_error(struct partition *p, int r)
 
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,
                           bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
-                          struct partition_fetch_state *ret)
+                          struct buf *aborted, struct partition_fetch_state *ret)
 {
         int64_t bound;
         int r;
@@ -209,7 +214,8 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         pthread_rwlock_rdlock(&p->reading);
         pthread_mutex_unlock(&p->lock);
         r = partition_log_read_or_lend(p->log, f->offset, bound, max_bytes, min_one, out, ret_n,
-                                       f->replica_id < 0 ? ret_loan : NULL);
+                                       f->replica_id < 0 ? ret_loan : NULL,
+                                       f->read_committed ? aborted : NULL);
         pthread_rwlock_unlock(&p->reading);
         if (r == -ERANGE)
                 ret->error = KAFKA_OFFSET_OUT_OF_RANGE; /* retention was faster */
@@ -263,10 +269,13 @@ static int find_max_timestamp(struct partition_log *log, int64_t bound, struct p
 }
 
 /* What is known without looking into the log. false: @ret is to be searched for below *ret_bound. */
-static bool list_locked(const struct partition *p, int64_t timestamp, bool follower, int64_t *ret_bound,
-                        struct partition_offset *ret, int16_t *ret_error)
+static bool list_locked(const struct partition *p, int64_t timestamp, enum offset_bound limit,
+                        int64_t *ret_bound, struct partition_offset *ret, int16_t *ret_error)
 {
-        *ret_bound = follower ? partition_log_end_offset(p->log) : p->hw;
+        bool follower = limit == BOUND_LOG_END;
+
+        *ret_bound = read_bound(p, &(struct partition_fetch){.replica_id = follower ? 0 : -1,
+                                                             .read_committed = limit == BOUND_STABLE_OFFSET});
         switch (timestamp) {
         case TIMESTAMP_LATEST:
                 /* KIP-207: a new leader's HW may be behind what consumers have seen. */
@@ -315,7 +324,7 @@ static int16_t list_search(struct partition *p, int64_t timestamp, int64_t bound
 }
 
 int16_t partition_list_offset(struct partition *p, int64_t timestamp, int32_t current_leader_epoch,
-                              bool follower, struct partition_offset *ret)
+                              enum offset_bound limit, struct partition_offset *ret)
 {
         bool lease = partition_lease_valid(p);
         int64_t bound = 0;
@@ -325,8 +334,8 @@ int16_t partition_list_offset(struct partition *p, int64_t timestamp, int32_t cu
         pthread_mutex_lock(&p->lock);
         error = p->role == REPLICA_LEADER ? partition_epoch_error(p, current_leader_epoch) : KAFKA_NONE;
         if (error == KAFKA_NONE)
-                error = partition_leader_error(p, lease || follower);
-        if (error == KAFKA_NONE && !list_locked(p, timestamp, follower, &bound, ret, &error))
+                error = partition_leader_error(p, lease || limit == BOUND_LOG_END);
+        if (error == KAFKA_NONE && !list_locked(p, timestamp, limit, &bound, ret, &error))
                 error = list_search(p, timestamp, bound, ret);
         if (error == KAFKA_NONE && ret->offset >= 0)
                 ret->leader_epoch = epoch_of(p, ret->offset);

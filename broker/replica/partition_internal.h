@@ -9,12 +9,19 @@ static inline void partition_changed(struct partition *p)
 }
 void partition_set_role(struct partition *p, enum replica_role role);
 void partition_set_loading(struct partition *p, bool loading);
-void partition_append_locked(struct partition *p, uint8_t *data, size_t len, struct partition_append *ret,
-                             struct partition_effects *effects);
+typedef __typeof__(partition_log_append_leader) log_append_fn;
+void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t *data, size_t len,
+                             struct partition_append *ret, struct partition_effects *effects);
 void partition_go_offline(struct partition *p, int r);
 bool partition_lease_valid(const struct partition *p); /* without the lock: calls out */
 void partition_take_effects(struct partition *p, const struct leader_effects *e,
                             struct partition_effects *ret);
 int16_t partition_leader_error(const struct partition *p, bool lease);
+/* The same, and with @acks -1 the ISR must be large enough. */
+int16_t partition_write_error(const struct partition *p, bool lease, int16_t acks);
+int16_t partition_refused_before(struct partition *p, const uint8_t *data, size_t len);
+/* Whether a leader may append a transactional batch of @b's producer. */
+int16_t partition_guard_error(const struct partition *p, const struct record_batch *b,
+                              const struct txn_guard *g);
 /* KIP-320: -1 is not checked. */
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch);

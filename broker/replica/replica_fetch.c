@@ -160,6 +160,7 @@ static void op_free(struct delayed_op *base)
         for (size_t i = 0; i < op->n_asked; i++)
                 (void)partition_unref(op->asked[i].p);
         arena_done(&op->arena);
+        buf_done(&op->aborted);
         free(op->parts);
         free(op);
 }
@@ -256,8 +257,10 @@ static void take_part(struct fetch_op *op, struct fetch_topic *topic,
                                              .current_leader_epoch = from->current_leader_epoch,
                                              .last_fetched_epoch = from->last_fetched_epoch,
                                              .offset = from->fetch_offset,
-                                             .log_start_offset = from->log_start_offset};
+                                             .log_start_offset = from->log_start_offset,
+                                             .read_committed = op->read_committed};
         to->state = (struct partition_fetch_state){.hw = -1,
+                                                   .stable_offset = -1,
                                                    .log_start_offset = -1,
                                                    .diverging_epoch = -1,
                                                    .diverging_end_offset = -1,
@@ -309,6 +312,7 @@ static int op_new(struct replica_manager *m, const struct fetch_request *req, co
         op->throttled_ms = INT64_MAX;
         op->replica_id = call->version >= 15 ? req->replica_state.replica_id : req->replica_id;
         op->replica_epoch = call->version >= 15 ? req->replica_state.replica_epoch : -1;
+        op->read_committed = op->replica_id < 0 && req->isolation_level == READ_COMMITTED;
         op->max_wait_ms = req->max_wait_ms;
         op->max_bytes = (size_t)MAX(MIN(req->max_bytes, m->options.fetch_max_bytes), 0);
         op->min_bytes = MIN((int64_t)req->min_bytes, (int64_t)op->max_bytes); /* more cannot come */

@@ -15,6 +15,8 @@
 #include "wire/error.h"
 #include "wire/types.h"
 
+#define READ_COMMITTED 1 /* an isolation level */
+
 struct replica_endpoint {
         char host[METADATA_HOST_SIZE];
         uint16_t port;

@@ -183,11 +183,11 @@ static void went_offline(void *userdata)
                 m->ops.replica_offline(m->ops.userdata);
 }
 
-static void internal_changed(void *userdata, int32_t partition)
+static void internal_changed(void *userdata, enum internal_topic topic, int32_t partition)
 {
         const struct replica_manager *m = userdata;
 
-        m->ops.internal_changed(m->ops.userdata, partition);
+        m->ops.internal_changed(m->ops.userdata, topic, partition);
 }
 
 static bool lease_valid(void *userdata)

@@ -13,7 +13,10 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "log/log_manager.h"
+#include "replica/marker_write.h"
 #include "replica/metadata_cache.h"
+#include "replica/txn_guard.h"
+#include "wire/internal_topics.h"
 
 struct replica_manager;
 struct isr_batch;
@@ -79,9 +82,9 @@ struct replica_ops {
         /* The last log directory has failed: no replica here can be served until the broker is started anew.
          * Once, on a thread of the manager: only to post. NULL allowed. */
         void (*all_dirs_failed)(void *userdata);
-        /* This broker gained or lost the leadership of a partition of __consumer_offsets, or its high
+        /* This broker gained or lost the leadership of a partition of an internal topic, or its high
          * watermark moved. With the partition's lock held: only to post. NULL allowed. */
-        void (*internal_changed)(void *userdata, int32_t partition);
+        void (*internal_changed)(void *userdata, enum internal_topic topic, int32_t partition);
         /* The metadata cache was updated. Control thread. NULL allowed. */
         void (*metadata_changed)(void *userdata);
         /* Where broker @id listens for other brokers, if LeaderAndIsr's live leaders didn't say. NULL
@@ -174,6 +177,8 @@ struct replica_call {
         bool (*is_hurried)(void *userdata);
         uint64_t connection;
         bool may_lend; /* can it send records out of files? */
+        const struct txn_guard
+                *guards; /* Produce with a transactional ID: one for each partition, in order */
         void *userdata;
 };
 
@@ -181,8 +186,14 @@ struct replica_call {
  * place). */
 void replica_manager_produce(struct replica_manager *m, const struct produce_request *req,
                              const struct replica_call *call);
-/* Consumers (replica id < 0) read up to the high watermark, followers up to the log end. With sessions
- * (KIP-227), see fetch_session.h. */
+/* Takes the guard for a transactional write of @b's producer; @b may lack data. true: the write needs the
+ * coordinator's verdict in ret->error. */
+bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic, int32_t partition,
+                               const struct record_batch *b, struct txn_guard *ret);
+/* Not for internal topics. @w lives until its callback. */
+void replica_manager_write_marker(struct replica_manager *m, struct marker_write *w);
+/* Consumers (replica id < 0) read up to the high watermark or the last stable offset, followers up to the log
+ * end. With sessions (KIP-227), see fetch_session.h. */
 void replica_manager_fetch(struct replica_manager *m, const struct fetch_request *req,
                            const struct replica_call *call);
 void replica_manager_hurry(struct replica_manager *m, uint64_t connection);

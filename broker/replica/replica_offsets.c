@@ -41,6 +41,13 @@ static struct list_offsets_response_partition *seen_before(struct map *seen, str
         }
 }
 
+static enum offset_bound bound_for(const struct list_offsets_request *req)
+{
+        if (req->replica_id >= 0)
+                return BOUND_LOG_END;
+        return req->isolation_level == READ_COMMITTED ? BOUND_STABLE_OFFSET : BOUND_HIGH_WATERMARK;
+}
+
 static void list_one(struct replica_manager *m, struct wire_str topic, const struct list_offsets_request *req,
                      int16_t version, const struct list_offsets_request_partition *q,
                      struct list_offsets_response_partition *to)
@@ -56,8 +63,7 @@ static void list_one(struct replica_manager *m, struct wire_str topic, const str
                 to->error_code = replica_missing_error(m, topic, q->partition_index);
                 return;
         }
-        to->error_code =
-                partition_list_offset(p, q->timestamp, q->current_leader_epoch, req->replica_id >= 0, &o);
+        to->error_code = partition_list_offset(p, q->timestamp, q->current_leader_epoch, bound_for(req), &o);
         to->error_code = replica_client_error(p, to->error_code, &list_offsets_response_wire, version);
         to->offset = o.offset;
         to->timestamp = o.timestamp;

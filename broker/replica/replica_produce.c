@@ -137,9 +137,14 @@ static struct wire_str explanation(int16_t error)
                 {KAFKA_INVALID_TIMESTAMP,
                  "a record's timestamp is farther from now than the topic's "
                  "message.timestamp.before.max.ms or message.timestamp.after.max.ms"},
-                {KAFKA_INVALID_TOPIC_EXCEPTION, "only the group coordinator writes to this topic"},
+                {KAFKA_INVALID_TOPIC_EXCEPTION, "only a coordinator writes to this topic"},
                 {KAFKA_MESSAGE_TOO_LARGE, "the batch is larger than the topic's max.message.bytes"},
-                {KAFKA_INVALID_TXN_STATE, "this cluster does not support transactions"},
+                {KAFKA_INVALID_TXN_STATE, "the partition is not part of an open transaction of this "
+                                          "producer, or the batch is not transactional although it is"},
+                {KAFKA_TRANSACTION_ABORTABLE,
+                 "the partition is not part of an open transaction of this producer"},
+                {KAFKA_NOT_ENOUGH_REPLICAS,
+                 "too few replicas are in sync, or the transaction coordinator is unavailable"},
         };
 
         for (size_t i = 0; i < ARRAY_SIZE(known); i++)
@@ -311,8 +316,7 @@ static int op_new(struct replica_manager *m, const struct produce_request *req,
 
 /* --- appending --- */
 
-/* What the log cannot judge. Transactions have no coordinator here, so that nobody would ever end one; what
- * was accepted as part of one would be read as committed. */
+/* What the log cannot judge. */
 static int16_t check_batch(struct wire_bytes records, int16_t version)
 {
         struct record_batch b;
@@ -323,7 +327,7 @@ static int16_t check_batch(struct wire_bytes records, int16_t version)
                 return KAFKA_NONE; /* the log says what is wrong with it */
         if (record_batch_codec(&b) == RECORD_ZSTD && version < ZSTD_VERSION)
                 return KAFKA_UNSUPPORTED_COMPRESSION_TYPE;
-        return b.attributes & RECORD_ATTR_TRANSACTIONAL ? KAFKA_INVALID_TXN_STATE : KAFKA_NONE;
+        return KAFKA_NONE;
 }
 
 /* KIP-467: lets a producer fail only these records. A second pass keeps this work out of valid appends. */
@@ -360,7 +364,7 @@ static void append_one(struct produce_op *op, struct produce_status *s,
 {
         struct partition_append a;
 
-        s->out->error_code = wire_str_equal(s->topic, OFFSETS_TOPIC)
+        s->out->error_code = internal_topic_find(s->topic) < N_INTERNAL_TOPICS
                                      ? KAFKA_INVALID_TOPIC_EXCEPTION
                                      : check_batch(from->records, op->call.version);
         if (s->out->error_code != KAFKA_NONE)
@@ -372,7 +376,7 @@ static void append_one(struct produce_op *op, struct produce_status *s,
         }
         /* The frame is ours until the request is answered; offsets are assigned in it. */
         partition_produce(s->p, (uint8_t *)(uintptr_t)from->records.data, (size_t)from->records.len, op->acks,
-                          &a, &s->effects);
+                          op->call.guards ? &op->call.guards[s - op->statuses] : NULL, &a, &s->effects);
         s->out->error_code = a.error;
         if (a.error == KAFKA_INVALID_RECORD || a.error == KAFKA_INVALID_TIMESTAMP)
                 name_invalid_records(op, s, from->records);

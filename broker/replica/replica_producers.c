@@ -13,13 +13,13 @@ static void add_producer(const struct producer_summary *p, void *userdata)
 {
         struct describe_producers_response_partition *to = userdata;
 
-        to->active_producers.items[to->active_producers.n++] =
-                (struct describe_producers_response_producer){.producer_id = p->id,
-                                                              .producer_epoch = p->epoch,
-                                                              .last_sequence = p->last_sequence,
-                                                              .last_timestamp = p->last_append_ms,
-                                                              .coordinator_epoch = -1,
-                                                              .current_txn_start_offset = -1};
+        to->active_producers.items[to->active_producers.n++] = (struct describe_producers_response_producer){
+                .producer_id = p->id,
+                .producer_epoch = p->epoch,
+                .last_sequence = p->last_sequence,
+                .last_timestamp = p->last_append_ms,
+                .coordinator_epoch = p->coordinator_epoch,
+                .current_txn_start_offset = p->txn_first_offset};
 }
 
 static int list_producers(const struct producer_state *s, size_t *room, struct arena *a,

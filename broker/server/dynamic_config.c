@@ -21,6 +21,7 @@ static bool allows_unclean(const struct topic_config *c)
 static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
 {
         struct server *s = userdata;
+        enum internal_topic internal = internal_topic_find(wire_str(topic));
         struct log_config log = c->log;
         const struct replica_topic_config config = {
                 .unclean_leader_election = allows_unclean(c),
@@ -30,8 +31,8 @@ static void on_topic_config(const char *topic, const struct topic_config *c, voi
                 .follower_throttled = c->follower_throttled,
         };
 
-        if (strcmp(topic, OFFSETS_TOPIC) == 0)
-                offsets_topic_adjust_config(s->offsets_topic, &log);
+        if (internal < N_INTERNAL_TOPICS)
+                coordinator_topic_adjust_config(s->coordinator_topics[internal], &log);
         if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
                 slog_warning("topic-config-lost",
                              "not enough memory for a topic's configuration; using the defaults",

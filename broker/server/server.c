@@ -168,20 +168,21 @@ static void replica_offline(void *userdata)
         dir_report_wanted(s->dir_report);
 }
 
-static void internal_changed(void *userdata, int32_t partition)
+static void internal_changed(void *userdata, enum internal_topic topic, int32_t partition)
 {
         struct server *s = userdata;
 
-        if (s->groups)
-                group_coordinator_notify(s->groups, partition);
+        if (s->coordinators[topic])
+                internal_hosts_notify(s->coordinators[topic], partition);
 }
 
 static void metadata_changed(void *userdata)
 {
         struct server *s = userdata;
 
-        offsets_topic_on_metadata(s->offsets_topic);
-        group_coordinator_notify(s->groups, -1);
+        for (int i = 0; i < N_INTERNAL_TOPICS; i++)
+                coordinator_topic_on_metadata(s->coordinator_topics[i]);
+        internal_hosts_notify(s->coordinators[INTERNAL_OFFSETS], -1);
 }
 
 static void on_disks_lost(void *userdata)
@@ -312,11 +313,11 @@ static void on_auto_created(int r, const void *response, struct arena *arena, vo
         }
 }
 
-static void want_offsets_topic(void *userdata)
+static void want_topic(enum internal_topic topic, void *userdata)
 {
         struct server *s = userdata;
 
-        offsets_topic_want(s->offsets_topic);
+        coordinator_topic_want(s->coordinator_topics[topic]);
 }
 
 void server_auto_create(const struct create_topics_request *req, void *userdata)
@@ -328,6 +329,7 @@ void server_auto_create(const struct create_topics_request *req, void *userdata)
 }
 
 struct id_call {
+        struct server *server;
         void (*fn)(int r, int64_t id, void *userdata);
         void *userdata;
 };
@@ -336,7 +338,8 @@ static void on_producer_id(int r, int64_t id, void *userdata)
 {
         cleanup_with(freep) struct id_call *c = userdata;
 
-        c->fn(r, id, c->userdata);
+        /* The caller would pass the ID to the coordinator. */
+        c->fn(c->server->transactions ? r : -ECANCELED, id, c->userdata);
 }
 
 static void new_producer_id(void (*fn)(int r, int64_t id, void *fn_userdata), void *fn_userdata,
@@ -347,7 +350,7 @@ static void new_producer_id(void (*fn)(int r, int64_t id, void *fn_userdata), vo
         int r = -ENOMEM;
 
         if (c) {
-                *c = (struct id_call){.fn = fn, .userdata = fn_userdata};
+                *c = (struct id_call){.server = s, .fn = fn, .userdata = fn_userdata};
                 r = producer_ids_next(s->producer_ids, on_producer_id, c);
         }
         if (r < 0) {
@@ -429,6 +432,7 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .replicas = s->replicas,
                 .metadata = s->metadata,
                 .groups = s->groups,
+                .transactions = s->transactions,
                 .security = s->security,
                 .authorizes = is_set(s->config->authorizer),
                 .super_users = s->config->super_users,
@@ -437,7 +441,7 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .auto_create_topics = s->config->auto_create_topics,
                 .slow_request_ms = s->config->slow_request_ms,
                 .auto_create = server_auto_create,
-                .want_offsets_topic = want_offsets_topic,
+                .want_topic = want_topic,
                 .prepare_topics = prepare_topics,
                 .describe_configs = server_describe_configs,
                 .ask_controller = server_ask_controller,

@@ -12,19 +12,21 @@
 #include "config/broker_configs.h"
 #include "controller/controller.h"
 #include "server/controller_link.h"
+#include "server/coordinator_topic.h"
 #include "server/dir_report.h"
 #include "server/group_lag.h"
 #include "server/handover_record.h"
 #include "log/log_manager.h"
 #include "net/net.h"
+#include "replica/internal_host.h"
 #include "replica/replica_manager.h"
 #include "server/listening.h"
-#include "server/offsets_topic.h"
 #include "server/restore_probe.h"
 #include "server/server.h"
 #include "server/session_core.h"
 #include "server/state_change_log.h"
 #include "config/topic_configs.h"
+#include "txn/coordinator.h"
 #include "zk/producer_ids.h"
 #include "zk/registration.h"
 #include "zk/zk.h"
@@ -62,11 +64,13 @@ struct server {
         struct log_manager *logs;
         struct metadata_cache *metadata;
         struct replica_manager *replicas;
-        struct loop *group_loop;
-        bool group_loop_running;
+        struct loop *group_loop, *txn_loop;
+        bool group_loop_running, txn_loop_running;
         struct group_coordinator *groups;
         struct group_lag *group_lag;
-        struct offsets_topic *offsets_topic;
+        struct txn_coordinator *transactions;
+        struct internal_hosts *coordinators[N_INTERNAL_TOPICS];
+        struct coordinator_topic *coordinator_topics[N_INTERNAL_TOPICS];
         struct zk *zk;
         struct restore_probe *restore_probe;
         struct topic_configs *topic_configs;

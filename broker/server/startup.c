@@ -103,11 +103,31 @@ static int start_groups(struct server *s)
                                           &s->groups);
         if (r == 0)
                 r = group_lag_new(s, &s->group_lag);
-        if (r == 0)
-                r = offsets_topic_new(s, &s->offsets_topic);
+        if (r == 0) {
+                s->coordinators[INTERNAL_OFFSETS] = group_coordinator_hosts(s->groups);
+                r = coordinator_topic_new(s, INTERNAL_OFFSETS, &s->coordinator_topics[INTERNAL_OFFSETS]);
+        }
         if (r == 0)
                 r = loop_thread_start(s->group_loop);
         s->group_loop_running = r == 0;
+        return r;
+}
+
+static int start_transactions(struct server *s)
+{
+        int r = loop_new("transactions", &s->txn_loop);
+
+        if (r == 0)
+                r = txn_coordinator_new(s->txn_loop, &s->config->transactions, API_FORWARD_CLIENT_ID,
+                                        s->replicas, s->metadata, &s->transactions);
+        if (r == 0) {
+                s->coordinators[INTERNAL_TRANSACTIONS] = txn_coordinator_hosts(s->transactions);
+                r = coordinator_topic_new(s, INTERNAL_TRANSACTIONS,
+                                          &s->coordinator_topics[INTERNAL_TRANSACTIONS]);
+        }
+        if (r == 0)
+                r = loop_thread_start(s->txn_loop);
+        s->txn_loop_running = r == 0;
         return r;
 }
 
@@ -324,6 +344,8 @@ static int start_modules(struct server *s, char **ret_error)
         r = start_replicas(s);
         if (r == 0)
                 r = start_groups(s);
+        if (r == 0)
+                r = start_transactions(s);
         if (r == 0)
                 r = start_controller(s);
         if (r == 0)

@@ -76,14 +76,23 @@ static void close_listeners(struct server *s)
         s->n_net_running = 0;
 }
 
-/* After the replicas and listeners, which post to its loop. */
-static void stop_groups(struct server *s)
+static void end_thread(struct loop *l)
 {
-        if (s->group_loop_running) {
-                (void)!loop_call(s->group_loop, do_nothing, NULL);
-                loop_stop(s->group_loop);
-                loop_thread_join(s->group_loop);
-        }
+        (void)!loop_call(l, do_nothing, NULL);
+        loop_stop(l);
+        loop_thread_join(l);
+}
+
+/* After the replicas and listeners, which post to their loops. Verifications post to the groups' loop. */
+static void stop_coordinators(struct server *s)
+{
+        if (s->txn_loop_running)
+                end_thread(s->txn_loop);
+        s->transactions = txn_coordinator_free(s->transactions);
+        s->txn_loop = loop_free(s->txn_loop);
+        if (s->group_loop_running)
+                end_thread(s->group_loop);
+        memset(s->coordinators, 0, sizeof(s->coordinators));
         s->group_lag = group_lag_free(s->group_lag);
         s->groups = group_coordinator_free(s->groups);
         s->group_loop = loop_free(s->group_loop);
@@ -99,7 +108,7 @@ static void stop_serving(struct server *s)
         if (s->replicas)
                 replica_manager_shutdown(s->replicas);
         close_listeners(s);
-        stop_groups(s);
+        stop_coordinators(s);
         if (s->security)
                 security_store_stop(s->security);
         s->link = controller_link_free(s->link);
@@ -122,7 +131,8 @@ static void free_modules(struct server *s)
         for (int i = 0; i < s->n_net_loops; i++)
                 s->net_loops[i] = loop_free(s->net_loops[i]);
         s->topic_configs = topic_configs_free(s->topic_configs);
-        s->offsets_topic = offsets_topic_free(s->offsets_topic);
+        for (int i = 0; i < N_INTERNAL_TOPICS; i++)
+                s->coordinator_topics[i] = coordinator_topic_free(s->coordinator_topics[i]);
         s->broker_configs = broker_configs_free(s->broker_configs);
         s->api = api_free(s->api); /* answers the controller's requests that nobody served any more */
         s->replicas = replica_manager_free(s->replicas);

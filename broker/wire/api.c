@@ -6,6 +6,8 @@
  * AllocateProducerIds are there for it (K3). */
 #include "wire/codec.h"
 
+#include "wire/add_offsets_to_txn.h"
+#include "wire/add_partitions_to_txn.h"
 #include "wire/allocate_producer_ids.h"
 #include "wire/alter_configs.h"
 #include "wire/alter_partition.h"
@@ -31,8 +33,10 @@
 #include "wire/describe_log_dirs.h"
 #include "wire/describe_producers.h"
 #include "wire/describe_topic_partitions.h"
+#include "wire/describe_transactions.h"
 #include "wire/describe_user_scram_credentials.h"
 #include "wire/elect_leaders.h"
+#include "wire/end_txn.h"
 #include "wire/fetch.h"
 #include "wire/find_coordinator.h"
 #include "wire/heartbeat.h"
@@ -44,6 +48,7 @@
 #include "wire/list_groups.h"
 #include "wire/list_offsets.h"
 #include "wire/list_partition_reassignments.h"
+#include "wire/list_transactions.h"
 #include "wire/metadata.h"
 #include "wire/offset_commit.h"
 #include "wire/offset_delete.h"
@@ -54,7 +59,9 @@
 #include "wire/sasl_handshake.h"
 #include "wire/stop_replica.h"
 #include "wire/sync_group.h"
+#include "wire/txn_offset_commit.h"
 #include "wire/update_metadata.h"
+#include "wire/write_txn_markers.h"
 
 #define API(key_, name_, advertise_min_, advertise_max_, serve_min_, serve_max_, message)                    \
         {                                                                                                    \
@@ -89,6 +96,11 @@ static const struct wire_api apis[] = {
         API(KEY_DELETE_RECORDS, "DeleteRecords", 0, 2, 0, 2, delete_records),
         API(KEY_INIT_PRODUCER_ID, "InitProducerId", 0, 5, 0, 5, init_producer_id),
         API(KEY_OFFSET_FOR_LEADER_EPOCH, "OffsetForLeaderEpoch", 2, 4, 2, 4, offset_for_leader_epoch),
+        API(KEY_ADD_PARTITIONS_TO_TXN, "AddPartitionsToTxn", 0, 5, 0, 5, add_partitions_to_txn),
+        API(KEY_ADD_OFFSETS_TO_TXN, "AddOffsetsToTxn", 0, 4, 0, 4, add_offsets_to_txn),
+        API(KEY_END_TXN, "EndTxn", 0, 4, 0, 4, end_txn),
+        API(KEY_WRITE_TXN_MARKERS, "WriteTxnMarkers", 0, 1, 0, 1, write_txn_markers),
+        API(KEY_TXN_OFFSET_COMMIT, "TxnOffsetCommit", 0, 4, 0, 4, txn_offset_commit),
         API(KEY_DESCRIBE_ACLS, "DescribeAcls", 0, 3, 0, 3, describe_acls),
         API(KEY_CREATE_ACLS, "CreateAcls", 0, 3, 0, 3, create_acls),
         API(KEY_DELETE_ACLS, "DeleteAcls", 0, 3, 0, 3, delete_acls),
@@ -114,6 +126,8 @@ static const struct wire_api apis[] = {
         API(KEY_ALTER_PARTITION, "AlterPartition", 0, 3, 0, 3, alter_partition),
         API(KEY_DESCRIBE_CLUSTER, "DescribeCluster", 0, 1, 0, 1, describe_cluster),
         API(KEY_DESCRIBE_PRODUCERS, "DescribeProducers", 0, 0, 0, 0, describe_producers),
+        API(KEY_DESCRIBE_TRANSACTIONS, "DescribeTransactions", 0, 0, 0, 0, describe_transactions),
+        API(KEY_LIST_TRANSACTIONS, "ListTransactions", 0, 2, 0, 2, list_transactions),
         API(KEY_ALLOCATE_PRODUCER_IDS, "AllocateProducerIds", 0, 0, 0, 0, allocate_producer_ids),
         API(KEY_CONSUMER_GROUP_HEARTBEAT, "ConsumerGroupHeartbeat", 0, 1, 0, 1, consumer_group_heartbeat),
         API(KEY_CONSUMER_GROUP_DESCRIBE, "ConsumerGroupDescribe", 0, 1, 0, 1, consumer_group_describe),

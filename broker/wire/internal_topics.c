@@ -2,6 +2,17 @@
 
 #define REPLACEMENT_CHARACTER 0xfffd
 
+const char *const internal_topic_names[N_INTERNAL_TOPICS] = {OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+
+enum internal_topic internal_topic_find(struct wire_str name)
+{
+        enum internal_topic t = 0;
+
+        while (t < N_INTERNAL_TOPICS && !wire_str_equal(name, internal_topic_names[t]))
+                t++;
+        return t;
+}
+
 static uint32_t next_code_point(struct wire_str s, int32_t *at)
 {
         uint32_t c = (uint8_t)s.data[(*at)++];

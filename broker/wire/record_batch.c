@@ -91,6 +91,8 @@ int record_batch_check_produced(const struct record_batch *b)
                 return -EINVAL;
         if (b->producer_id >= 0 && (b->producer_epoch < 0 || b->base_sequence < 0))
                 return -EINVAL;
+        if (b->producer_id < 0 && b->attributes & RECORD_ATTR_TRANSACTIONAL)
+                return -EINVAL;
         return record_batch_codec(b) >= N_RECORD_CODECS ? -ENOPROTOOPT : 0;
 }
 

@@ -9,6 +9,8 @@
 #include "base/slog.h"
 #include "controller/controller.h"
 #include "group/coordinator.h"
+#include "replica/internal_host.h"
+#include "txn/coordinator.h"
 #include "kit.h"
 #include "net/net_internal.h"
 #include "replica/replica_manager.h"
@@ -28,6 +30,7 @@ struct fuzz_core {
         struct replica_manager *replicas;
         struct controller *controller;
         struct group_coordinator *groups;
+        struct txn_coordinator *transactions;
         struct api *api;
         struct net_server *server;
         int64_t next_id;
@@ -41,8 +44,9 @@ static void auto_create(const struct create_topics_request *req, void *userdata)
         (void)userdata;
 }
 
-static void want_offsets_topic(void *userdata)
+static void want_topic(enum internal_topic topic, void *userdata)
 {
+        (void)topic;
         (void)userdata;
 }
 
@@ -164,9 +168,9 @@ static void tell_metadata(struct fuzz_core *c)
                 s[i].isr.items = s[i].replicas.items = &one;
                 s[i].isr.n = s[i].replicas.n = 1;
         }
-        endpoint.host = wire_str("h");
+        endpoint.host = wire_str("127.0.0.1"); /* the transaction coordinator connects to it */
         endpoint.listener = wire_str("PLAINTEXT");
-        endpoint.port = 9092;
+        endpoint.port = 1;
         broker.id = 1;
         broker.endpoints.items = &endpoint;
         broker.endpoints.n = 1;
@@ -237,6 +241,7 @@ static void open_replicas(struct fuzz_core *c)
         lead(c, "t", 1, 1);
         lead(c, "f", 0, 2);
         lead(c, OFFSETS_TOPIC, 0, 1);
+        lead(c, TRANSACTIONS_TOPIC, 0, 1);
         tell_metadata(c);
         fill(c);
 }
@@ -246,7 +251,7 @@ static void open_api(struct fuzz_core *c)
         const struct controller_options co = {.broker_id = 1};
         struct api_env env = {.auto_create_topics = true,
                               .auto_create = auto_create,
-                              .want_offsets_topic = want_offsets_topic,
+                              .want_topic = want_topic,
                               .prepare_topics = prepare_topics,
                               .describe_configs = describe_configs,
                               .ask_controller = ask_controller,
@@ -264,7 +269,11 @@ static void open_api(struct fuzz_core *c)
         FUZZ_CHECK(controller_new(&co, NULL, &c->controller) == 0 && controller_start(c->controller) == 0);
         FUZZ_CHECK(loop_new("fuzz", &c->loop) == 0);
         FUZZ_CHECK(group_coordinator_new(c->loop, &go, c->replicas, c->metadata, &c->groups) == 0);
-        group_coordinator_set_partitions(c->groups, 1);
+        group_coordinator_hosts(c->groups)->n_partitions = 1;
+        FUZZ_CHECK(txn_coordinator_new(c->loop, &(struct txn_options){INT32_MAX, INT32_MAX, 9}, "fuzz",
+                                       c->replicas, c->metadata, &c->transactions) == 0);
+        txn_coordinator_hosts(c->transactions)->n_partitions = 1;
+        env.transactions = c->transactions;
         env.groups = c->groups;
         env.control_loop = c->loop;
         env.replicas = c->replicas;
@@ -303,6 +312,8 @@ struct fuzz_core *fuzz_core_free(struct fuzz_core *c)
         controller_stop(c->controller);
         fuzz_core_run(c);
         c->server = net_server_free(c->server);
+        fuzz_core_run(c);
+        c->transactions = txn_coordinator_free(c->transactions);
         fuzz_core_run(c);
         c->groups = group_coordinator_free(c->groups);
         c->api = api_free(c->api);

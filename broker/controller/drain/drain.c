@@ -292,11 +292,11 @@ static bool all_told(struct controller *c, struct drain *d)
         return loop_now_ms(c->loop) - d->telling_since_ms > TELL_MS;
 }
 
-/* Whether the groups that the broker may have coordinated are served again. An empty UpdateMetadata asks a
+/* Whether what the broker may have coordinated in @topic is served again. An empty UpdateMetadata asks a
  * loading broker for news. */
-static bool coordinators_serve(struct controller *c, struct drain *d)
+static bool topic_is_served(struct controller *c, struct drain *d, const char *topic)
 {
-        const struct ctx_topic *t = ctx_topic(&c->ctx, OFFSETS_TOPIC);
+        const struct ctx_topic *t = ctx_topic(&c->ctx, topic);
         bool serve = true;
 
         for (int32_t i = 0; t && d->state != DRAIN_DRAINED && i < t->n_partitions; i++) {
@@ -312,6 +312,11 @@ static bool coordinators_serve(struct controller *c, struct drain *d)
                         sender_brokers_changed(leader->sender);
         }
         return serve;
+}
+
+static bool coordinators_serve(struct controller *c, struct drain *d)
+{
+        return topic_is_served(c, d, OFFSETS_TOPIC) && topic_is_served(c, d, TRANSACTIONS_TOPIC);
 }
 
 static void set_state(struct controller *c, struct drain *d, enum drain_state to, const struct step *st)

@@ -101,10 +101,10 @@ static int16_t check_topic(struct controller *c, const struct grow_item *it, cha
                 (void)snprintf(error, ASSIGNMENT_TEXT_SIZE, "The topic '%s' does not exist.", it->topic);
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         }
-        if (strcmp(it->topic, OFFSETS_TOPIC) == 0) {
+        if (internal_topic_find(wire_str(it->topic)) < N_INTERNAL_TOPICS) {
                 (void)snprintf(error, ASSIGNMENT_TEXT_SIZE,
-                               "cannot add partitions to %s: groups would lose their committed offsets",
-                               OFFSETS_TOPIC);
+                               "cannot add partitions to %s: its coordinators would lose their state",
+                               it->topic);
                 return KAFKA_INVALID_TOPIC_EXCEPTION;
         }
         for (int32_t i = 0; i < t->n_partitions; i++)

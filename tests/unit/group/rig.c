@@ -34,11 +34,11 @@ static size_t log_size(const struct rig *r)
 
 static void answer(struct rig *r, int16_t error)
 {
-        struct group_part *p = list_entry(r->held.next, struct group_part, node);
+        struct group_part *p = list_entry(r->held.next, struct group_part, wait.node);
         struct exchange *x = container_of(p->call, struct exchange, call);
         cleanup_with(buf_donep) struct buf out = {0};
 
-        list_remove(&p->node);
+        list_remove(&p->wait.node);
         if (error != KAFKA_NONE)
                 group_part_refuse(p, error);
         if (--x->unanswered == 0 && !x->call.failed)

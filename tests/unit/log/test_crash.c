@@ -58,7 +58,7 @@ static void lend(struct partition_log *l, int64_t from)
         struct segment_loan loan = {0};
         size_t n;
 
-        if (partition_log_read_or_lend(l, from, INT64_MAX, 1 << 20, true, &copied, &n, &loan) < 0)
+        if (partition_log_read_or_lend(l, from, INT64_MAX, 1 << 20, true, &copied, &n, &loan, NULL) < 0)
                 _exit(10);
         segment_loan_done(&loan);
 }

@@ -712,8 +712,8 @@ static void a_cut_of_what_was_lent_may_end_anywhere(void **state)
                 (void)snprintf(dir, sizeof(dir), "%s-%d", tmpdir_path(state, "t"), n);
                 l = open_log(dir, NULL, 0, false);
                 append_many(l, 20, (struct made){.value_bytes = 4000}, 1);
-                assert_int_equal(partition_log_read_or_lend(l, 0, 20, 1 << 20, true, &copied, &len, &loan),
-                                 0);
+                assert_int_equal(
+                        partition_log_read_or_lend(l, 0, 20, 1 << 20, true, &copied, &len, &loan, NULL), 0);
                 assert_non_null(loan.segment);
                 segment_loan_done(&loan);
                 arm(n, EIO, true, false);

@@ -442,9 +442,9 @@ static void lend(struct history *h)
         size_t n = 0, copied = 0;
 
         give_back(l);
-        assert_int_equal(
-                partition_log_read_or_lend(h->log, h->start, h->end, 1 << 20, true, &l->bytes, &n, &l->loan),
-                0);
+        assert_int_equal(partition_log_read_or_lend(h->log, h->start, h->end, 1 << 20, true, &l->bytes, &n,
+                                                    &l->loan, NULL),
+                         0);
         if (l->loan.segment)
                 assert_int_equal(partition_log_read(h->log, h->start, h->end, n, true, &l->bytes, &copied),
                                  0);

@@ -135,7 +135,7 @@ static void what_is_lent_is_what_a_read_gives(void **state)
                                 assert_int_equal(partition_log_read(l, from, bound, max, true, &copied, &n),
                                                  0);
                                 assert_int_equal(partition_log_read_or_lend(l, from, bound, max, true, &read,
-                                                                            &n2, &loan),
+                                                                            &n2, &loan, NULL),
                                                  0);
                                 assert_int_equal(n, n2);
                                 if (loan.segment) {
@@ -168,13 +168,14 @@ static void nothing_is_lent_where_an_offset_has_rotted(void **state)
         l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
         append_many(l, 60, (struct made){.value_bytes = 6000}, 0);
         size = partition_log_size_bytes(l) / 60;
-        assert_int_equal(partition_log_read_or_lend(l, 0, 60, 100000, true, &out, &n, &loan), 0);
+        assert_int_equal(partition_log_read_or_lend(l, 0, 60, 100000, true, &out, &n, &loan, NULL), 0);
         assert_non_null(loan.segment);
         next = (int64_t)n / size;
         assert_int_equal(pwrite(loan.fd, &(uint8_t){1}, 1, size + 1), 1); /* of the second batch */
         segment_loan_done(&loan);
 
-        assert_int_equal(partition_log_read_or_lend(l, next, next + 5, 100000, true, &out, &n, &loan), 0);
+        assert_int_equal(partition_log_read_or_lend(l, next, next + 5, 100000, true, &out, &n, &loan, NULL),
+                         0);
         assert_null(loan.segment);
         assert_int_equal(n, 5 * size);
         partition_log_free(l);
@@ -189,7 +190,7 @@ static void what_is_lent_outlives_the_log(void **state)
         uint8_t byte;
         size_t n = 0;
 
-        assert_int_equal(partition_log_read_or_lend(l, 0, 40, 1 << 20, true, &out, &n, &loan), 0);
+        assert_int_equal(partition_log_read_or_lend(l, 0, 40, 1 << 20, true, &out, &n, &loan, NULL), 0);
         assert_non_null(loan.segment);
         assert_int_equal(partition_log_delete(l), 0);
         assert_int_equal(pread(loan.fd, &byte, 1, loan.position + (int64_t)loan.len - 1), 1);

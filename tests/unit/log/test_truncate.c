@@ -222,7 +222,8 @@ static void what_was_lent_is_cut_and_never_written_over(void **state)
                         append_many(l, 50, (struct made){.value_bytes = 2000}, 1);
                         assert_int_equal(partition_log_read(l, 0, 50, 1 << 20, true, &before, &n), 0);
                         assert_int_equal(
-                                partition_log_read_or_lend(l, 0, 50, 1 << 20, true, &after, &n, &loan), 0);
+                                partition_log_read_or_lend(l, 0, 50, 1 << 20, true, &after, &n, &loan, NULL),
+                                0);
                         assert_int_equal(loan.len, before.len);
                         if (afresh)
                                 assert_int_equal(partition_log_truncate_fully_and_start_at(l, cuts[i]), 0);
@@ -342,7 +343,8 @@ static void what_waits_in_a_socket_does_not_change_with_a_cut(void **state)
 
                 append_many(l, 20, (struct made){.value_bytes = 2000}, 1);
                 assert_int_equal(partition_log_read(l, 0, 20, 1 << 20, true, &before, &n), 0);
-                assert_int_equal(partition_log_read_or_lend(l, 0, 20, 1 << 20, true, &got, &n, &loan), 0);
+                assert_int_equal(partition_log_read_or_lend(l, 0, 20, 1 << 20, true, &got, &n, &loan, NULL),
+                                 0);
                 assert_int_equal(loan.len, before.len);
                 connect_two(&from, &to);
                 position = (off_t)loan.position;

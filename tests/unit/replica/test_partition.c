@@ -74,7 +74,7 @@ static struct partition_append append(struct partition *p)
 
         buf_init(&data, 0);
         make_batch(&data, &(struct batch){0});
-        partition_produce(p, data.data, data.len, -1, &a, &e);
+        partition_produce(p, data.data, data.len, -1, NULL, &a, &e);
         return a;
 }
 
@@ -94,7 +94,7 @@ static int16_t append_sequence(struct partition *p, int32_t sequence, int32_t n)
                 records[i] = (struct record_spec){
                         .timestamp_ms = 1000, .key = WIRE_NULL_BYTES, .value = WIRE_NULL_BYTES};
         assert_int_equal(record_batch_build(&spec, records, (size_t)n, &data), 0);
-        partition_produce(p, data.data, data.len, -1, &a, &e);
+        partition_produce(p, data.data, data.len, -1, NULL, &a, &e);
         return a.error;
 }
 

@@ -1,4 +1,4 @@
-#include "server/offsets_topic.h"
+#include "server/coordinator_topic.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -20,10 +20,16 @@
 #define REQUEST_TIMEOUT_MS 10000
 #define RESOURCE_TOPIC     2
 
-struct offsets_topic {
+/* A broker that advertises this API can take part. */
+static const int16_t required_apis[N_INTERNAL_TOPICS] = {KEY_SYNC_GROUP, KEY_WRITE_TXN_MARKERS};
+
+struct coordinator_topic {
         struct server *server;
+        enum internal_topic which;
+        const char *name;
+        const struct coordinator_topic_config *config;
         struct loop_timer *timer;
-        char segment_bytes[24];
+        char segment_bytes[24], min_isr[12];
         atomic_bool want_posted;
         struct loop_task want_task;
         bool wanted, needs_compaction;
@@ -37,65 +43,92 @@ struct offsets_topic {
         int32_t n_asked, n_waiting, n_capable, n_outdated;
 };
 
-static void retry_later(struct offsets_topic *t)
+static _Atomic int32_t *partition_count(const struct coordinator_topic *t)
+{
+        return &t->server->coordinators[t->which]->n_partitions;
+}
+
+/* While the topic has fewer replicas than configured, one of them must still be able to stop. */
+static struct wire_str min_isr_for(struct coordinator_topic *t, int32_t factor)
+{
+        int32_t min_isr = t->config->min_isr;
+
+        if (factor < t->config->replication_factor)
+                min_isr = MIN(min_isr, MAX(factor - 1, 1));
+        (void)snprintf(t->min_isr, sizeof(t->min_isr), "%" PRId32, min_isr);
+        return wire_str(t->min_isr);
+}
+
+static void retry_later(struct coordinator_topic *t)
 {
         if (!loop_timer_armed(t->timer))
                 loop_timer_arm(t->timer, RETRY_MS, 0);
 }
 
-static bool exists(const struct offsets_topic *t)
+static bool exists(const struct coordinator_topic *t)
 {
-        return metadata_cache_partition_count(t->server->metadata, wire_str(OFFSETS_TOPIC)) > 0;
+        return metadata_cache_partition_count(t->server->metadata, wire_str(t->name)) > 0;
 }
 
 /* Each caller repeats its request until it sees the effect. */
-static void send_to_controller(struct offsets_topic *t, int16_t key, const void *body)
+static void send_to_controller(struct coordinator_topic *t, int16_t key, const void *body)
 {
         (void)!controller_link_request(t->server->link, wire_api_find(key), 0, body, REQUEST_TIMEOUT_MS, NULL,
                                        NULL);
         retry_later(t);
 }
 
-static void create(struct offsets_topic *t)
+static void create(struct coordinator_topic *t)
 {
-        const struct broker_config *c = t->server->config;
+        int32_t factor = MIN(t->config->replication_factor, t->n_asked);
         struct create_topics_request_config configs[] = {
                 {wire_str("cleanup.policy"), wire_str("compact")},
-                {wire_str("compression.type"), wire_str("producer")},
+                {wire_str("compression.type"),
+                 wire_str(t->which == INTERNAL_OFFSETS ? "producer" : "uncompressed")},
                 {wire_str("segment.bytes"), wire_str(t->segment_bytes)},
+                /* The rest is for __transaction_state only. */
+                {wire_str("unclean.leader.election.enable"), wire_str("false")},
+                {wire_str("min.insync.replicas"), min_isr_for(t, factor)},
         };
         struct create_topics_request_topic topic = {
-                .name = wire_str(OFFSETS_TOPIC),
-                .num_partitions = c->offsets_topic_num_partitions,
-                .replication_factor = (int16_t)MIN(c->offsets_topic_replication_factor, t->n_asked),
-                .configs = {configs, ARRAY_SIZE(configs)},
+                .name = wire_str(t->name),
+                .num_partitions = t->config->num_partitions,
+                .replication_factor = (int16_t)factor,
+                .configs = {configs, t->which == INTERNAL_OFFSETS ? 3 : ARRAY_SIZE(configs)},
         };
 
-        group_coordinator_set_partitions(t->server->groups, OFFSETS_TOPIC_UNKNOWN);
+        *partition_count(t) = PARTITIONS_UNKNOWN;
         server_auto_create(
                 &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = REQUEST_TIMEOUT_MS},
                 t->server);
 }
 
-/* Once the topic exists, a broker without a coordinator stops serving consumers that use assign(). */
-static void defer(struct offsets_topic *t)
+/* Once the topic exists, a broker without a coordinator stops serving consumers that use assign(), and one
+ * without markers would leave transactions open for ever. */
+static void defer(struct coordinator_topic *t)
 {
-        if (group_coordinator_partitions(t->server->groups) != OFFSETS_TOPIC_DEFERRED)
+        if (*partition_count(t) == PARTITIONS_DEFERRED)
+                return;
+        if (t->which == INTERNAL_OFFSETS)
                 slog_notice("groups-deferred",
                             "consumer groups become available when all brokers are upgraded",
                             SL_INT("outdated_brokers", t->n_outdated));
-        group_coordinator_set_partitions(t->server->groups, OFFSETS_TOPIC_DEFERRED);
+        else
+                slog_notice("transactions-deferred",
+                            "transactions become available when all brokers are upgraded",
+                            SL_INT("outdated_brokers", t->n_outdated));
+        *partition_count(t) = PARTITIONS_DEFERRED;
 }
 
 static void on_versions(int r, const void *response, struct arena *arena, void *userdata)
 {
         const struct api_versions_response *res = response;
-        struct offsets_topic *t = userdata;
+        struct coordinator_topic *t = userdata;
         bool capable = false;
 
         (void)arena;
         for (int32_t i = 0; r == 0 && i < res->api_keys.n; i++)
-                capable |= res->api_keys.items[i].api_key == KEY_SYNC_GROUP;
+                capable |= res->api_keys.items[i].api_key == required_apis[t->which];
         t->n_capable += capable;
         t->n_outdated += r == 0 && !capable;
         if (--t->n_waiting > 0 || t->server->state >= SERVER_STOPPING)
@@ -107,7 +140,7 @@ static void on_versions(int r, const void *response, struct arena *arena, void *
                 defer(t);
 }
 
-static void ask_versions(struct offsets_topic *t, const struct metadata_response *m)
+static void ask_versions(struct coordinator_topic *t, const struct metadata_response *m)
 {
         t->n_asked = m->brokers.n;
         t->n_capable = t->n_outdated = 0;
@@ -120,7 +153,7 @@ static void ask_versions(struct offsets_topic *t, const struct metadata_response
 static void on_assignment(const struct zk_result *res, void *userdata)
 {
         cleanup_with(znode_topic_done) struct znode_topic z = {0};
-        struct offsets_topic *t = userdata;
+        struct coordinator_topic *t = userdata;
 
         t->reading = false;
         if (t->server->state >= SERVER_STOPPING)
@@ -129,42 +162,49 @@ static void on_assignment(const struct zk_result *res, void *userdata)
         if (res->r < 0 || znode_topic_decode(res->data, res->data_len, &z) < 0 || !exists(t))
                 return;
         if (uuid_is_zero(&z.id) || uuid_equal(&z.id, &t->id))
-                group_coordinator_set_partitions(t->server->groups, (int32_t)z.n_partitions);
+                *partition_count(t) = (int32_t)z.n_partitions;
 }
 
 /* The count comes from ZooKeeper. Metadata can list only some of a topic's partitions for a moment, and with
- * a wrong count a group's offsets would be stored where nobody looks for them. */
-static void track_partition_count(struct offsets_topic *t)
+ * a wrong count state would be stored where no coordinator looks for it. */
+static void track_partition_count(struct coordinator_topic *t)
 {
         struct server *s = t->server;
-        int32_t listed = metadata_cache_partition_count(s->metadata, wire_str(OFFSETS_TOPIC));
-        int32_t known = group_coordinator_partitions(s->groups);
+        int32_t listed = metadata_cache_partition_count(s->metadata, wire_str(t->name));
+        int32_t known = *partition_count(t);
         char path[ZNODE_PATH_SIZE];
         struct uuid id = {0};
 
-        (void)metadata_cache_topic_id(s->metadata, wire_str(OFFSETS_TOPIC), &id);
+        (void)metadata_cache_topic_id(s->metadata, wire_str(t->name), &id);
         if (listed > 0 ? listed <= known && uuid_equal(&id, &t->id) : known <= 0)
                 return;
         t->id = id;
         t->wanted = false;
-        group_coordinator_set_partitions(s->groups, OFFSETS_TOPIC_UNKNOWN);
-        znode_path_topic(OFFSETS_TOPIC, path);
+        *partition_count(t) = PARTITIONS_UNKNOWN;
+        znode_path_topic(t->name, path);
         if (listed > 0 && !t->reading)
                 t->reading = zk_get(s->zk, s->control_loop, path, NULL, on_assignment, t) == 0;
         retry_later(t);
 }
 
-static void enable_compaction(struct offsets_topic *t)
+static void alter_configs(struct coordinator_topic *t,
+                          struct incremental_alter_configs_request_config *configs, int32_t n)
+{
+        struct incremental_alter_configs_request_resource topic = {
+                RESOURCE_TOPIC, wire_str(t->name), {configs, n}};
+
+        send_to_controller(t, KEY_INCREMENTAL_ALTER_CONFIGS,
+                           &(struct incremental_alter_configs_request){.resources = {&topic, 1}});
+}
+
+static void enable_compaction(struct coordinator_topic *t)
 {
         struct incremental_alter_configs_request_config configs[] = {
                 {.name = wire_str("cleanup.policy"), .value = wire_str("compact")},
                 {.name = wire_str("segment.bytes"), .value = wire_str(t->segment_bytes)},
         };
-        struct incremental_alter_configs_request_resource topic = {
-                RESOURCE_TOPIC, wire_str(OFFSETS_TOPIC), {configs, ARRAY_SIZE(configs)}};
 
-        send_to_controller(t, KEY_INCREMENTAL_ALTER_CONFIGS,
-                           &(struct incremental_alter_configs_request){.resources = {&topic, 1}});
+        alter_configs(t, configs, ARRAY_SIZE(configs));
 }
 
 /* Rotating by partition spreads the new replicas, and the preferred leaders. */
@@ -183,12 +223,12 @@ static void choose_replicas(const struct metadata_response *m, const struct meta
 }
 
 /* A client may arrive while only the first broker of a cluster is up (KAFKA-3959). */
-static void add_replicas(struct offsets_topic *t, const struct metadata_response *m, struct arena *a)
+static void add_replicas(struct coordinator_topic *t, const struct metadata_response *m, struct arena *a)
 {
         const struct metadata_response_topic *current = &m->topics.items[0];
-        int32_t factor = MIN(t->server->config->offsets_topic_replication_factor, m->brokers.n);
+        int32_t factor = MIN(t->config->replication_factor, m->brokers.n);
         struct alter_partition_reassignments_request_topic topic = {
-                wire_str(OFFSETS_TOPIC),
+                wire_str(t->name),
                 {WIRE_NEW(a, alter_partition_reassignments_request_partition, (size_t)current->partitions.n),
                  0}};
 
@@ -212,8 +252,15 @@ static void add_replicas(struct offsets_topic *t, const struct metadata_response
                 return;
         t->next_growth_ms = clock_mono_ms() + REQUEST_TIMEOUT_MS;
         slog_notice("offsets-topic-growing",
-                    "adding replicas to __consumer_offsets, up to offsets.topic.replication.factor",
-                    SL_INT("partitions", topic.partitions.n), SL_INT("replicas", factor));
+                    "adding replicas to a coordinator's topic, up to its configured replication factor",
+                    SL_STR("topic", t->name), SL_INT("partitions", topic.partitions.n),
+                    SL_INT("replicas", factor));
+        if (t->which == INTERNAL_TRANSACTIONS)
+                alter_configs(
+                        t,
+                        &(struct incremental_alter_configs_request_config){
+                                .name = wire_str("min.insync.replicas"), .value = min_isr_for(t, factor)},
+                        1);
         send_to_controller(
                 t, KEY_ALTER_PARTITION_REASSIGNMENTS,
                 &(struct alter_partition_reassignments_request){REQUEST_TIMEOUT_MS, true, {&topic, 1}});
@@ -222,9 +269,9 @@ static void add_replicas(struct offsets_topic *t, const struct metadata_response
 static int on_timer(struct loop *l, void *userdata)
 {
         cleanup_with(arena_donep) struct arena a = {0};
-        struct offsets_topic *t = userdata;
+        struct coordinator_topic *t = userdata;
         struct server *s = t->server;
-        struct metadata_request_topic name = {.name = wire_str(OFFSETS_TOPIC)};
+        struct metadata_request_topic name = {.name = wire_str(t->name)};
         struct metadata_response m;
 
         if (s->state >= SERVER_STOPPING || t->n_waiting > 0)
@@ -248,7 +295,7 @@ static int on_timer(struct loop *l, void *userdata)
 
 static void on_wanted(void *userdata)
 {
-        struct offsets_topic *t = userdata;
+        struct coordinator_topic *t = userdata;
 
         atomic_store(&t->want_posted, false);
         if (t->wanted || exists(t))
@@ -257,48 +304,52 @@ static void on_wanted(void *userdata)
         loop_timer_arm(t->timer, 0, 0);
 }
 
-void offsets_topic_want(struct offsets_topic *t)
+void coordinator_topic_want(struct coordinator_topic *t)
 {
         if (!atomic_exchange(&t->want_posted, true))
                 loop_post_task(t->server->control_loop, &t->want_task);
 }
 
-void offsets_topic_on_metadata(struct offsets_topic *t)
+void coordinator_topic_on_metadata(struct coordinator_topic *t)
 {
         track_partition_count(t);
         if (exists(t))
                 retry_later(t);
 }
 
-void offsets_topic_adjust_config(struct offsets_topic *t, struct log_config *c)
+void coordinator_topic_adjust_config(struct coordinator_topic *t, struct log_config *c)
 {
         t->needs_compaction = !(c->cleanup & CLEANUP_COMPACT);
         c->max_message_bytes = MAX(c->max_message_bytes, GROUP_BATCH_MAX_BYTES);
         if (!t->needs_compaction)
                 return;
         c->cleanup = CLEANUP_COMPACT;
-        slog_notice("offsets-topic-repaired", "setting cleanup.policy=compact on __consumer_offsets, because "
-                                              "retention would delete committed offsets");
+        slog_notice("offsets-topic-repaired",
+                    "setting cleanup.policy=compact on a coordinator's topic, because retention would delete "
+                    "its state",
+                    SL_STR("topic", t->name));
         retry_later(t);
 }
 
-int offsets_topic_new(struct server *s, struct offsets_topic **ret)
+int coordinator_topic_new(struct server *s, enum internal_topic which, struct coordinator_topic **ret)
 {
-        cleanup_with(freep) struct offsets_topic *t = calloc(1, sizeof(*t));
+        cleanup_with(freep) struct coordinator_topic *t = calloc(1, sizeof(*t));
         int r = t ? loop_add_timer(s->control_loop, on_timer, t, &t->timer) : -ENOMEM;
 
         if (r < 0)
                 return r;
         t->server = s;
+        t->which = which;
+        t->name = internal_topic_names[which];
+        t->config = which == INTERNAL_OFFSETS ? &s->config->offsets_topic : &s->config->transactions_topic;
         t->want_task = (struct loop_task){.fn = on_wanted, .userdata = t};
         t->peers = (struct peers){.loop = s->control_loop, .metadata = s->metadata};
-        (void)snprintf(t->segment_bytes, sizeof(t->segment_bytes), "%" PRId64,
-                       s->config->offsets_topic_segment_bytes);
+        (void)snprintf(t->segment_bytes, sizeof(t->segment_bytes), "%" PRId64, t->config->segment_bytes);
         *ret = TAKE_PTR(t);
         return 0;
 }
 
-struct offsets_topic *offsets_topic_free(struct offsets_topic *t)
+struct coordinator_topic *coordinator_topic_free(struct coordinator_topic *t)
 {
         if (!t)
                 return NULL;

@@ -1,0 +1,135 @@
+/* A leader's part in transactions: guards of first writes (replica/txn_guard.h), and markers. */
+#include "replica/replica_internal.h"
+
+#include "base/clock.h"
+#include "log/producer_state_core.h"
+#include "replica/partition_internal.h"
+#include "wire/txn_marker.h"
+
+#define MARKER_TIMEOUT_MS 8000
+
+static bool is_open(const struct partition *p, const struct record_batch *b)
+{
+        struct producer_summary known;
+
+        return producer_state_find(partition_log_producers(p->log), b->producer_id, &known) &&
+               known.txn_first_offset >= 0 && known.epoch == b->producer_epoch;
+}
+
+bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic, int32_t partition,
+                               const struct record_batch *b, struct txn_guard *ret)
+{
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, topic, partition);
+
+        *ret = (struct txn_guard){.error = KAFKA_NOT_LEADER_OR_FOLLOWER};
+        if (!p)
+                return false;
+        pthread_mutex_lock(&p->lock);
+        if (p->role == REPLICA_LEADER && is_open(p, b))
+                ret->error = KAFKA_INVALID_TXN_STATE;
+        else if (p->role == REPLICA_LEADER)
+                *ret = (struct txn_guard){partition_refused_before(p, b->data, b->size), p->term,
+                                          partition_log_end_offset(p->log)};
+        pthread_mutex_unlock(&p->lock);
+        return ret->error == KAFKA_NONE;
+}
+
+int16_t partition_guard_error(const struct partition *p, const struct record_batch *b,
+                              const struct txn_guard *g)
+{
+        struct producer_summary known = {.marker_offset = -1, .epoch = -1};
+
+        if (is_open(p, b))
+                return KAFKA_NONE;
+        (void)producer_state_find(partition_log_producers(p->log), b->producer_id, &known);
+        if (b->producer_epoch < known.epoch)
+                return KAFKA_INVALID_PRODUCER_EPOCH;
+        if (g->error != KAFKA_NONE)
+                return g->error;
+        if (g->term != p->term)
+                return KAFKA_NOT_LEADER_OR_FOLLOWER;
+        return known.marker_offset >= g->end_offset ? KAFKA_INVALID_TXN_STATE : KAFKA_NONE;
+}
+
+struct marker_op {
+        struct delayed_op base;
+        struct delayed_wait wait;
+        struct partition *p;
+        struct partition_append append;
+        struct marker_write *write;
+        bool pending;
+};
+
+static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key *hint)
+{
+        struct marker_op *op = container_of(base, struct marker_op, base);
+
+        (void)hint;
+        if (op->pending)
+                op->pending = !partition_ack_state(op->p, op->append.term, op->append.required_offset,
+                                                   &op->append.error);
+        return !op->pending;
+}
+
+static void op_complete(struct delayed_op *base, bool expired)
+{
+        struct marker_op *op = container_of(base, struct marker_op, base);
+
+        (void)expired;
+        op->write->done(op->write, op->pending ? KAFKA_REQUEST_TIMED_OUT : op->append.error);
+}
+
+static void op_free(struct delayed_op *base)
+{
+        struct marker_op *op = container_of(base, struct marker_op, base);
+
+        partition_unref(op->p);
+        free(op);
+}
+
+static const struct delayed_op_ops marker_ops = {
+        .is_satisfied = op_is_satisfied, .complete = op_complete, .free = op_free};
+
+static void append_marker(struct replica_manager *m, struct marker_op *op, struct buf *batch)
+{
+        struct partition_effects effects = {0};
+        struct partition *p = op->p;
+        bool lease = partition_lease_valid(p);
+
+        pthread_mutex_lock(&p->lock);
+        op->append.term = p->term;
+        op->append.error = partition_write_error(p, lease, -1);
+        if (op->append.error == KAFKA_NONE) {
+                p->leader.may_commit = lease;
+                partition_append_locked(p, partition_log_append_coordinator, batch->data, batch->len,
+                                        &op->append, &effects);
+        }
+        pthread_mutex_unlock(&p->lock);
+        op->pending = op->append.error == KAFKA_NONE;
+        replica_perform(m, p, &effects);
+}
+
+void replica_manager_write_marker(struct replica_manager *m, struct marker_write *w)
+{
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, w->topic, w->partition);
+        cleanup_with(buf_donep) struct buf batch = {0};
+        struct marker_op *op;
+
+        if (!p || atomic_load(&m->closed)) {
+                w->done(w,
+                        p ? KAFKA_NOT_LEADER_OR_FOLLOWER : replica_missing_error(m, w->topic, w->partition));
+                return;
+        }
+        op = calloc(1, sizeof(*op));
+        if (!op || txn_marker_build(&w->marker, clock_real_ms(), &batch) < 0 ||
+            delayed_op_init(&op->base, &marker_ops) < 0) {
+                free(op);
+                w->done(w, KAFKA_REQUEST_TIMED_OUT); /* coordinators retry that */
+                return;
+        }
+        op->p = TAKE_PTR(p);
+        op->write = w;
+        op->wait.key = &op->p->produce_key;
+        append_marker(m, op, &batch);
+        purgatory_try_or_wait(m->produce, &op->base, &op->wait, 1, MARKER_TIMEOUT_MS);
+}

@@ -1,0 +1,13 @@
+/* KIP-890: a transaction's first write to a partition is appended only after its coordinator has confirmed
+ * that the partition belongs to the transaction. Otherwise a late write would open a transaction that no
+ * marker ever ends. A guard is taken before the coordinator is asked, and rejects the write if a marker came
+ * in between. */
+#pragma once
+
+#include <stdint.h>
+
+struct txn_guard {
+        int16_t error; /* of the write, unless its transaction is open by then */
+        uint32_t term;
+        int64_t end_offset;
+};

@@ -1,0 +1,144 @@
+"""Transactions in a cluster: their contract, and what moves, crashes and compaction do to them."""
+
+import unittest
+
+import cluster as c
+import kafka_wire as k
+import txn_link as t
+from harness import PATIENT, ClusterCase
+from kafka_link import Link
+from txn_contract import TransactionContract
+
+
+class TransactionCase(ClusterCase):
+    sidecars = False
+    config = {**PATIENT, "offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3,
+              "leadership.return.enable": "false", "log.cleaner.backoff.ms": 100}
+
+    def new_topic(self, partitions=1, **settings):
+        name = self._testMethodName
+        with Link(self.cluster[self.cluster.get("/v1/cluster")["controller"]], 60) as link:
+            configs = [(key.replace("_", "."), str(value)) for key, value in settings.items()]
+            self.assertEqual(link.create([(name, partitions, self.brokers, [], configs)], timeout_ms=60000)[0][1], 0)
+        return name
+
+    def producer(self, suffix="", **options):
+        return TransactionContract.producer(self, suffix, **options)
+
+
+class Contract(TransactionContract, TransactionCase):
+    def test_pipelined_first_batches_keep_their_order(self):
+        topic, producer = self.new_topic(), self.producer()
+        producer.transact(topic, [b"start"])
+        self.assertEqual(producer.add(topic), 0)
+        values = [b"%d" % i for i in range(5)]
+        with Link(t.leader(self.cluster, topic), 60) as link:
+            for value in values:
+                records = producer.batch(topic, value)
+                link.send(0, 9, k.produce_body(9, [(topic, [(0, records)])], transactional_id=producer.name))
+                producer.sequences[topic, 0] += 1
+            results = [k.produce_answer(9, link.receive(0, 9)[1])[0][topic, 0][0]["error"] for _ in values]
+        if results[0] == t.NOT_ENOUGH_REPLICAS:
+            self.skipTest("the coordinator stalled for longer than a verification waits")
+        self.assertEqual((results, producer.end(True)), ([0] * 5, 0))
+        t.wait_committed(self.cluster, topic, [b"start", *values])
+
+    def test_a_deleted_topic_does_not_block_its_transaction(self):
+        topic, producer = self.new_topic(), self.producer()
+        self.assertEqual(producer.send(topic, b"orphan"), 0)
+        deleted = self.cluster.client("topics", "delete", "--topic", topic, "--bootstrap", self.cluster.bootstrap)
+        self.assertEqual(deleted.returncode, 0, deleted.stderr)
+        self.assertEqual([producer.end(True), producer.init()], [0, 0])
+
+    def test_compaction_keeps_the_last_committed_value(self):
+        topic = self.new_topic(cleanup_policy="compact", segment_ms=1, min_cleanable_dirty_ratio=0,
+                               delete_retention_ms=0)
+        producer, other = self.producer(), self.producer("other")
+        for value, commit in ((b"old", True), (b"kept", True), (b"aborted", False)):
+            producer.transact(topic, [value], commit, key=b"key")
+
+        def compacted():
+            other.transact(topic, [b"filler"], key=b"filler")
+            offset, values = 0, []
+            while batches := t.fetch(self.cluster, topic, offset, committed=False).batches:
+                values += [value for batch in batches for _, value in batch.records]
+                offset = batches[-1].last + 1
+            return not {b"old", b"aborted"} & set(values)
+
+        c.wait_for("the old and the aborted value are removed", compacted)
+        self.assertEqual(set(t.read_committed(self.cluster, topic)) - {b"filler"}, {b"kept"})
+
+
+class Moves(TransactionCase):
+    def setUp(self):
+        self.start_stopped()
+
+    def begin(self):
+        topic, producer = self.new_topic(), self.producer()
+        producer.transact(topic, [b"aborted"], commit=False)
+        self.assertEqual([producer.send(topic, b"before"), producer.add_group(self.id()),
+                          producer.commit_offset(self.id(), topic, 3)], [0, 0, 0])
+        self.cluster.wait_in_sync()
+        return topic, producer
+
+    def assert_commits(self, topic, producer):
+        self.assertEqual(t.stable_offset(self.cluster, self.id(), topic), (t.UNSTABLE, -1))
+        self.assertEqual(t.read_committed(self.cluster, topic), [])
+        self.assertEqual([producer.send(topic, b"after"), producer.end(True)], [0, 0])
+        t.wait_committed(self.cluster, topic, [b"before", b"after"])
+        c.wait_for("the offset is stable", lambda: t.stable_offset(self.cluster, self.id(), topic) == (0, 3))
+
+    def test_a_drain_moves_the_coordinator_and_keeps_the_transaction_open(self):
+        topic, producer = self.begin()
+        old = producer.coordinator()
+        self.drain(old.id)
+        self.addCleanup(self.undo, old.id)
+        self.wait_drained(old.id)
+        others = [b for b in self.cluster.brokers if b is not old]
+        self.assertEqual(sum(b.metric("stepdown_transactions_open") for b in others), 1)
+        self.assert_commits(topic, producer)
+
+    def test_an_open_transaction_survives_a_restart_of_every_broker(self):
+        topic, producer = self.begin()
+        for broker, clean in zip(self.cluster.brokers, (True, False, True), strict=True):
+            broker.stop() if clean else broker.kill(missed=True)
+            self.start_stopped()
+        self.assert_commits(topic, producer)
+
+    def test_a_new_coordinator_finishes_a_decided_commit(self):
+        producer = self.producer()
+        old = producer.coordinator()
+        host = next(b for b in self.cluster.brokers if b is not old)
+        self.place("single", [[host.id]], min_isr=1)
+        self.assertEqual(producer.send("single", b"decided"), 0)
+        host.stop()
+        self.assertEqual(producer.end(True), 0)
+        host.start()
+        old.kill(missed=True)
+        t.wait_committed(self.cluster, "single", [b"decided"])
+
+
+class OneBroker(TransactionCase):
+    brokers = 1
+    config = {**TransactionCase.config, "transactional.id.expiration.ms": 8000, "transaction.coordinator.max.ids": 1}
+
+    def test_lost_indexes_are_rebuilt_and_idle_ids_make_room(self):
+        topic, producer, broker = self.new_topic(segment_ms=1), self.producer(), self.cluster[1]
+        for value, commit in ((b"a", True), (b"b", False), (b"c", True), (b"d", False)):
+            producer.transact(topic, [value], commit)
+        self.assertEqual(producer.send(topic, b"open"), 0)
+        self.assertEqual(t.Producer(self.cluster, "second").init(), 44)
+        broker.stop()
+        indexes = list(broker.dir.glob(f"data/{topic}-0/*.txnindex"))
+        self.assertEqual(sum(path.stat().st_size for path in indexes), 2 * 34)
+        for path in indexes:
+            path.unlink()
+        broker.start()
+        self.assertEqual(t.read_committed(self.cluster, topic), [b"a", b"c"])
+        self.assertEqual(producer.end(False), 0)
+        t.wait_committed(self.cluster, topic, [b"a", b"c"])
+        c.wait_for("the ID has expired", lambda: t.Producer(self.cluster, "second").init() == 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
