@@ -16,8 +16,10 @@ from faults import SESSION_S, Faults, describe, plan
 from life import Elections
 from loaded_cluster import LoadedCluster, require
 from network import NamespacedCluster
-from workloads import MIN_ISR, WORKLOADS
+from transactions import Transactions
+from workloads import MIN_ISR, Commits, Idle, Stream
 
+WORKLOADS = (Stream, Idle, Commits, Transactions)
 
 def broker_config(broker):
     return {
@@ -26,6 +28,7 @@ def broker_config(broker):
         "replica.high.watermark.checkpoint.interval.ms": 500,
         "log.flush.offset.checkpoint.interval.ms": 3000,
         "offsets.topic.num.partitions": 2,
+        "transaction.state.log.num.partitions": 2,
         "min.insync.replicas": MIN_ISR,
         "log.segment.bytes": 32768,
         "state.change.log": str(broker.dir / "state-change.log"),  # outside the disk that faults damage

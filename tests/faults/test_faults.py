@@ -9,9 +9,11 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "soak"))
 
 import cluster as c
 import network
+import txn_link
 from faults import FAULTS, plan
 from harness import ClusterCase
 from loaded_cluster import LoadedCluster
+from transactions import Transactions
 from workloads import Commits, Idle, Stream, Workload
 
 SEEDS = (1, 3, 11, 14, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
@@ -59,6 +61,18 @@ class Checks(ClusterCase):
         commits.start()
         with self.assertRaisesRegex(c.ClusterError, "read offset -1 with error 0 after 5"):
             commits.verify()
+
+    def test_aborted_lost_and_partial_transactions_are_detected(self):
+        workload = Transactions(self.cluster)
+        workload.stopping.set()
+        workload.start()
+        producer = txn_link.Producer(self.cluster, "half")
+        producer.init()
+        producer.transact(workload.topic, [b"0"])
+        for attempted, message in ((set(), "aborted transactions were read"), ({0, 1}, "lost 1 of"), ({0}, "in part")):
+            workload.attempted = workload.committed = attempted
+            with self.assertRaisesRegex(c.ClusterError, message):
+                workload.verify()
 
     def known_everywhere(self, topic):
         return all(b"partition 0," in subprocess.check_output(["kcat", "-b", b.address, "-L", "-m", "60", "-t", topic])

@@ -1,4 +1,4 @@
-"""Clients that run through the faults and check their own guarantees. To add one, list it in WORKLOADS."""
+"""Clients that run through the faults and check their own guarantees. To add one, list it in schedule.py."""
 
 import contextlib
 import itertools
@@ -167,6 +167,3 @@ class Commits(Workload):
 
     def close(self):
         self.stopping.set()
-
-
-WORKLOADS = (Stream, Idle, Commits)

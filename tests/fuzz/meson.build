@@ -21,6 +21,7 @@ fuzz_targets = {
     'roll': cli_dep,
     'security': security_dep,
     'settings': broker_dep,
+    'transactions': txn_dep,
     'wire_request': wire_dep,
     'wire_response': wire_dep,
     'znode': zk_dep,

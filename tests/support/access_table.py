@@ -11,10 +11,11 @@ from kafka_link import Link
 from kafka_wire import i8, i16, i64
 from secure_cluster import password
 
-TOPIC, GROUP, CLUSTER = 2, 3, 4
+TOPIC, GROUP, CLUSTER, TXN = 2, 3, 4, 5
 READ, WRITE, CREATE, DELETE, ALTER, DESCRIBE, ACTION, DESCRIBE_CONFIGS, ALTER_CONFIGS = range(3, 12)
-NAMES = {TOPIC: "t", GROUP: "g", CLUSTER: "kafka-cluster"}
-NO_TOPIC, NO_GROUP, NO_CLUSTER = 29, 30, 31
+NAMES = {TOPIC: "t", GROUP: "g", CLUSTER: "kafka-cluster", TXN: "x"}
+NO_TOPIC, NO_GROUP, NO_CLUSTER, NO_TXN = 29, 30, 31, 53
+STRANGER = (i64(99999), i16(0))  # a producer ID and epoch that no transactional ID has
 ACL = (i8(TOPIC), "other", i8(3), "User:x", "*", i8(READ), i8(3))
 
 
@@ -48,6 +49,18 @@ CLIENT_APIS = {
     "DeleteRecords": Row(21, 0, ([("t", [(0, i64(0))])], 9000), "i[s[iii", (TOPIC, DELETE), NO_TOPIC),
     "InitProducerId": Row(22, 0, (None, 9000), "i", (TOPIC, WRITE), NO_CLUSTER),
     "OffsetForLeaderEpoch": Row(23, 2, ([("t", [(0, -1, 0)])],), "i[s[", (TOPIC, DESCRIBE), NO_TOPIC),
+    "FindCoordinator of a transaction": Row(10, 1, ("x", i8(1)), "i", (TXN, DESCRIBE), NO_TXN),
+    "InitProducerId of a transaction": Row(22, 0, ("x", 9000), "i", (TXN, WRITE), NO_TXN),
+    "AddPartitionsToTxn": Row(24, 0, ("x", *STRANGER, [("t", [0])]), "i[s[i", (TXN, WRITE, TOPIC, WRITE), NO_TXN, 49),
+    "AddOffsetsToTxn": Row(25, 0, ("x", *STRANGER, "g"), "i", (TXN, WRITE, GROUP, READ), NO_TXN, 49),
+    "EndTxn": Row(26, 0, ("x", *STRANGER, i8(0)), "i", (TXN, WRITE), NO_TXN, 49),
+    "WriteTxnMarkers": Row(27, 1, ([(*STRANGER, i8(0), [("absent", [0])], 0)],), "[ii[s[i", (CLUSTER, ALTER),
+                           NO_CLUSTER, 3, True),
+    "TxnOffsetCommit": Row(28, 0, ("x", "g", *STRANGER, [("t", [(0, i64(0), "")])]), "i[s[i",
+                           (TXN, WRITE, GROUP, READ, TOPIC, READ), NO_TXN, 49),
+    "DescribeTransactions": Row(65, 0, (["x"],), "i[", (TXN, DESCRIBE), NO_TXN, 0, True),
+    # Not an error code: the lengths of two compact arrays, of which the second lists the IDs.
+    "ListTransactions": Row(66, 0, ([], []), "ih", (TXN, DESCRIBE), 0x0101, 0x0102, True),
     "DescribeAcls": Row(29, 1, ACL, "i", (CLUSTER, DESCRIBE), NO_CLUSTER),
     "CreateAcls": Row(30, 1, ([ACL],), "i[", (CLUSTER, ALTER), NO_CLUSTER),
     "DeleteAcls": Row(31, 1, ([ACL],), "i[", (CLUSTER, ALTER), NO_CLUSTER),
@@ -82,6 +95,7 @@ BROKER_APIS = {  # stale epochs and unknown brokers, so that they change nothing
     "ControlledShutdown": Row(7, 1, (9,), "", (CLUSTER, ACTION), NO_CLUSTER, 8),
     "AlterPartition": Row(56, 0, (9, i64(1), []), "i", (CLUSTER, ACTION), NO_CLUSTER, 77, True),
     "AllocateProducerIds": Row(67, 0, (9, i64(1)), "i", (CLUSTER, ACTION), NO_CLUSTER, 0, True),
+    "AddPartitionsToTxn by a broker": Row(24, 4, ([],), "i", (CLUSTER, ACTION), NO_CLUSTER, 0, True),
     "Fetch by a replica": Row(1, 4, (9, 0, 0, 9, i8(0), [("u", [(0, i64(0), 9)])]), "i[s[i", (CLUSTER, ACTION),
                               NO_TOPIC, 3),
 }

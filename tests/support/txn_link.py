@@ -28,24 +28,20 @@ def settled(what, attempt):
     return c.wait_for(what, once)
 
 
-def any_link(cluster):
-    return Link(cluster.get_any(), 60)
-
-
 def broker_of(cluster, broker_id):
     if broker_id < 0:
         raise ConnectionError("there is no leader or coordinator yet")
     return cluster[broker_id]
 
 
-def leader(cluster, topic, partition=0):
-    with any_link(cluster) as link:
+def leader(cluster, topic, partition=0, source=None, timeout=60):
+    with Link(source or cluster.get_any(), timeout) as link:
         partitions = link.metadata([topic])["topics"][0]["partitions"]
     return broker_of(cluster, next((p["leader"] for p in partitions if p["partition"] == partition), -1))
 
 
-def coordinator(cluster, key, key_type=1):
-    with any_link(cluster) as link:
+def coordinator(cluster, key, key_type=1, source=None, timeout=60):
+    with Link(source or cluster.get_any(), timeout) as link:
         r = link.ask(10, 1, k.string(key) + i8(key_type))
         _, error, _, node = r.i32(), r.i16(), r.string(), r.i32()
     return broker_of(cluster, -1 if error else node)
@@ -64,6 +60,8 @@ def only_error(r):
 class Producer:
     """Each method returns the first error code that a client would not retry."""
 
+    timeout, settle = 60, staticmethod(settled)
+
     def __init__(self, cluster, name):
         self.cluster, self.name = cluster, name
         self.id, self.epoch, self.sequences = -1, -1, {}
@@ -71,12 +69,17 @@ class Producer:
     def coordinator(self):
         return settled("there is a coordinator", lambda: (0, coordinator(self.cluster, self.name)))[1]
 
-    def request(self, key, version, body, parse, find=None):
+    def source(self):
+        """The broker to query for leaders and coordinators."""
+        return self.cluster.get_any()
+
+    def request(self, key, version, body, parse, group=None):
         def attempt():
-            with Link(find() if find else coordinator(self.cluster, self.name), 60) as link:
+            target = coordinator(self.cluster, group or self.name, not group, self.source(), self.timeout)
+            with Link(target, self.timeout) as link:
                 return parse(link.ask(key, version, body))
 
-        return settled(f"request {key} of {self.name} has a final result", attempt)
+        return self.settle(f"request {key} of {self.name} has a final result", attempt)
 
     @property
     def identity(self):
@@ -99,11 +102,11 @@ class Producer:
 
     def produce(self, topic, value, partition=0, key=None, version=11):
         def attempt():
-            with Link(leader(self.cluster, topic, partition), 60) as link:
+            with Link(leader(self.cluster, topic, partition, self.source(), self.timeout), self.timeout) as link:
                 batch = self.batch(topic, value, partition, key)
                 return (link.produce(topic, batch, version, partition=partition, transactional_id=self.name)["error"],)
 
-        (error,) = settled("the record has a final result", attempt)
+        (error,) = self.settle("the record has a final result", attempt)
         self.sequences[topic, partition] = self.sequences.get((topic, partition), 0) + (not error)
         return error
 
@@ -117,8 +120,7 @@ class Producer:
     def commit_offset(self, group, topic, offset):
         offsets = topic_list(topic, [i32(0) + i64(offset) + k.string("")])
         body = k.string(self.name) + k.string(group) + self.identity + offsets
-        return self.request(28, 1, body, lambda r: (r.i32(), only_error(r))[1:],
-                            lambda: coordinator(self.cluster, group, 0))[0]
+        return self.request(28, 1, body, lambda r: (r.i32(), only_error(r))[1:], group)[0]
 
     def end(self, commit):
         body = k.string(self.name) + self.identity + i8(commit)

@@ -105,11 +105,14 @@ static void replay_offset(struct rig *r, int64_t producer, uint8_t partition, ui
 
 static void replay_marker(struct rig *r, int64_t producer, bool commit)
 {
-        const struct record_batch b = {.producer_id = producer,
-                                       .attributes = RECORD_ATTR_TRANSACTIONAL | RECORD_ATTR_CONTROL};
+        cleanup_with(buf_donep) struct buf bytes = {0};
+        struct record_batch b;
 
         assert_int_equal(
-                shard_replay(r->shard, &b, &(struct record){.key = {(uint8_t[]){0, 0, 0, commit}, 4}}), 0);
+                txn_marker_build(&(struct txn_marker){.producer_id = producer, .commit = commit}, 0, &bytes),
+                0);
+        assert_int_equal(record_batch_parse(bytes.data, bytes.len, &b), 0);
+        assert_int_equal(shard_replay(r->shard, &b, &(struct record){.key.len = 4}), 0);
 }
 
 static void transactional_offsets_count_only_when_committed_and_latest(void **state)

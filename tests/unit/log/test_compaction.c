@@ -308,32 +308,34 @@ static void tombstones_go_when_their_time_is_over(void **state)
         partition_log_free(l);
 }
 
-/* Of a transaction that one of Apache Kafka's brokers has led. The tombstone is all that hides it. */
+/* A batch that cannot be unpacked may hold the key. The tombstone is all that hides it. */
 static void a_tombstone_outlives_what_is_not_compacted(void **state)
 {
         cleanup_with(buf_donep) struct buf b = {0};
         struct log_config c = compacted();
         struct log_append_info info;
         struct partition_log *l;
-        int values[KEYS];
-        int64_t at[KEYS];
+        int64_t first, last;
 
         c.delete_retention_ms = 5000;
         l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
         assert_int_equal(put(l, (struct keyed[]){{2, 1}, {2, GONE}}, 2, RECORD_NONE), 0);
         make_keyed(&b, &(struct keyed){1, 1}, 1, 2, RECORD_NONE, 9, 0);
-        b.data[22] |= RECORD_ATTR_TRANSACTIONAL; /* the attributes' lower byte */
+        b.data[22] |= RECORD_GZIP; /* the attributes' lower byte */
         renew_crc(b.data, b.len);
-        assert_int_equal(partition_log_append_leader(l, b.data, b.len, 1, 0, &info), 0);
+        record_batch_set_base_offset(b.data, 2);
+        record_batch_set_leader_epoch(b.data, 1);
+        assert_int_equal(partition_log_append_follower(l, b.data, b.len, &info), 0);
         assert_int_equal(put(l, &(struct keyed){1, GONE}, 1, RECORD_NONE), 0);
         for (int i = 0; i < 30; i++)
                 assert_int_equal(put(l, &(struct keyed){3, i}, 1, RECORD_NONE), 0);
         assert_int_equal(partition_log_flush(l), 0);
         assert_true(compact(l, NOW, MAP) > 0);
         assert_int_equal(compact(l, NOW + 5000, MAP), 1);
-        (void)view(l, values, at);
-        assert_int_equal(at[2], -1);
-        assert_int_equal(at[1], 3);
+        read_range(l, 0, 9, 1, true, &first, &last);
+        assert_int_equal(first, 2);
+        read_range(l, 3, 9, 1, true, &first, &last);
+        assert_int_equal(first, 3);
         partition_log_free(l);
 }
 

@@ -174,6 +174,39 @@ static void follower_at(struct partition *p, int32_t id, int64_t offset, int32_t
         follower_in(p, id, -1, offset, epoch);
 }
 
+static int16_t append_guarded(struct partition *p, const struct txn_guard *guard)
+{
+        const struct record_batch_spec spec = {.producer_id = 7, .attributes = RECORD_ATTR_TRANSACTIONAL};
+        cleanup_with(buf_donep) struct buf data = {0};
+        struct partition_append a;
+        struct partition_effects e;
+
+        assert_int_equal(record_batch_build(&spec, &(struct record_spec){0}, 1, &data), 0);
+        partition_produce(p, data.data, data.len, -1, guard, &a, &e);
+        return a.error;
+}
+
+static void a_verification_is_void_after_a_marker_or_a_change_of_leader(void **state)
+{
+        cleanup_with(buf_donep) struct buf marker = {0};
+        struct fixture *f = *state;
+        struct log_append_info info;
+        struct txn_guard guard;
+
+        apply(f->p, 1, 5);
+        guard = (struct txn_guard){KAFKA_NONE, f->p->term, 0};
+        assert_int_equal(txn_marker_build(&(struct txn_marker){.producer_id = 7}, 0, &marker), 0);
+        assert_int_equal(partition_log_append_coordinator(f->p->log, marker.data, marker.len, 5, 0, &info),
+                         0);
+        assert_int_equal(append_guarded(f->p, &guard), KAFKA_INVALID_TXN_STATE);
+        guard.end_offset = 1;
+        apply(f->p, 2, 6);
+        apply(f->p, 1, 7);
+        assert_int_equal(append_guarded(f->p, &guard), KAFKA_NOT_LEADER_OR_FOLLOWER);
+        guard.term = f->p->term;
+        assert_int_equal(append_guarded(f->p, &guard), KAFKA_NONE);
+}
+
 static void an_append_of_an_earlier_leadership_is_lost_even_if_the_hw_passes_it(void **state)
 {
         /* R73 */
@@ -576,6 +609,7 @@ int main(void)
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
         const struct CMUnitTest tests[] = {
                 TEST(an_append_of_an_earlier_leadership_is_lost_even_if_the_hw_passes_it),
+                TEST(a_verification_is_void_after_a_marker_or_a_change_of_leader),
                 TEST(an_append_survives_a_new_epoch_of_the_same_leadership),
                 TEST(committed_but_below_min_isr_is_said_so),
                 TEST(another_topic_of_the_same_name_is_refused),

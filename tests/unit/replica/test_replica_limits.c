@@ -208,7 +208,7 @@ static void nothing_is_appended_for_a_transaction_that_nobody_would_end(void **s
 {
         struct node *n = *state;
 
-        assert_int_equal(produce_batch(n, 9, RECORD_ATTR_TRANSACTIONAL), KAFKA_INVALID_TXN_STATE);
+        assert_int_equal(produce_batch(n, 9, RECORD_ATTR_TRANSACTIONAL), KAFKA_INVALID_RECORD);
         assert_int_equal(fetch_now(n, &(struct ask){.replica_id = 2, .epoch = 5}, NULL), 0);
 }
 

@@ -1,0 +1,3 @@
+exe = executable('test_txn_shard', 'test_shard.c', include_directories: tree, dependencies: [txn_dep, cmocka_dep],
+    link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc')
+test('txn/shard', exe, suite: 'unit', protocol: 'exitcode')
