@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "replica/metadata_cache.h"
 #include "wire/api_versions.h"
 
 static int fill(struct arena *a, struct api_versions_response *ret)
@@ -25,11 +26,26 @@ static int fill(struct arena *a, struct api_versions_response *ret)
         return 0;
 }
 
+/* KIP-1242: a client names the broker that it expects, in case the address now belongs to another. */
+static int16_t check_destination(const struct api_env *env, const struct api_versions_request *req)
+{
+        bool named = req->cluster_id.len >= 0;
+
+        if (named != (req->node_id != -1))
+                return KAFKA_INVALID_REQUEST;
+        if (named && (req->node_id != env->broker_id ||
+                      metadata_cache_is_other_cluster(env->metadata, req->cluster_id)))
+                return KAFKA_REBOOTSTRAP_REQUIRED;
+        return KAFKA_NONE;
+}
+
 void api_handle_api_versions(struct api_request *r)
 {
         struct api_versions_response *res = api_response_new(r);
 
-        if (!res || fill(&r->arena, res) < 0) {
+        if (res)
+                res->error_code = check_destination(&r->api->env, r->body);
+        if (!res || (res->error_code == KAFKA_NONE && fill(&r->arena, res) < 0)) {
                 api_abort(r);
                 return;
         }

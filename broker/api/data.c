@@ -8,6 +8,7 @@
 #include "api/transactions.h"
 #include "base/clock.h"
 #include "log/segment.h"
+#include "replica/metadata_cache.h"
 #include "replica/replica_manager.h"
 #include "wire/describe_log_dirs.h"
 #include "wire/fetch.h"
@@ -198,6 +199,22 @@ static void produce_guarded(struct api_request *r, const struct txn_guard *guard
         replica_manager_produce(r->api->env.replicas, r->body, &call);
 }
 
+/* Transactions and leader hints go by name. The name of an unknown ID stays empty. */
+static int resolve_topic_ids(struct api_request *r, struct produce_request *req)
+{
+        for (int32_t i = 0; i < req->topic_data.n; i++) {
+                struct produce_request_topic *t = &req->topic_data.items[i];
+                char name[TOPIC_NAME_SIZE];
+
+                if (!metadata_cache_topic_name(r->api->env.metadata, &t->topic_id, name))
+                        continue;
+                t->name = wire_str(arena_strndup(&r->arena, name, strlen(name)));
+                if (!t->name.data)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 /* Both calls may have answered, and @r be gone, when they return; the input is ours. */
 void api_handle_produce(struct api_request *r)
 {
@@ -206,6 +223,10 @@ void api_handle_produce(struct api_request *r)
         const struct produce_request *req = r->body;
         struct api_input in;
 
+        if (r->header.api_version >= PRODUCE_TOPIC_ID_VERSION && resolve_topic_ids(r, r->body) < 0) {
+                api_abort(r);
+                return;
+        }
         r->silent = req->acks == 0;
         if (req->transactional_id.len >= 0) {
                 api_guard_produce(r, produce_guarded);

@@ -44,7 +44,9 @@ static void filter_offsets(struct api_request *r, bool named, struct offset_fetc
         int32_t kept = 0;
 
         for (int32_t i = 0; i < *n; i++) {
-                bool allowed = (named ? api_authorize : api_may)(r, ACL_DESCRIBE, ACL_TOPIC, topics[i].name);
+                /* An unknown ID has no name, and reveals nothing. */
+                bool allowed = (topics[i].name.len == 0 && !uuid_is_zero(&topics[i].topic_id)) ||
+                               (named ? api_authorize : api_may)(r, ACL_DESCRIBE, ACL_TOPIC, topics[i].name);
                 struct offset_fetch_response_partition *p = topics[i].partitions.items;
 
                 for (int32_t k = 0; !allowed && k < topics[i].partitions.n; k++)

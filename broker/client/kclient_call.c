@@ -137,6 +137,8 @@ static int call_ask_api_versions(struct call *x)
         const struct api_versions_request body = {
                 .client_software_name = wire_str(SOFTWARE_NAME),
                 .client_software_version = wire_str(STEPDOWN_VERSION),
+                .cluster_id = WIRE_NULL_STR,
+                .node_id = -1,
         };
 
         return kclient_request_raw(x->client, wire_api_find(API_VERSIONS_KEY), x->api_versions_version, &body,

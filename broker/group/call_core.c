@@ -72,6 +72,7 @@ static void prepare_commit(struct group_call *c)
                 struct offset_commit_response_topic *to = &res->topics.items[res->topics.n++];
 
                 to->name = from->name;
+                to->topic_id = from->topic_id;
                 to->partitions.items = CALL_NEW(c, offset_commit_response_partition, from->partitions.n);
                 for (int32_t k = 0; !c->failed && k < from->partitions.n; k++)
                         to->partitions.items[to->partitions.n++].partition_index =
@@ -88,6 +89,7 @@ fetched_topics(struct group_call *c, const struct offset_fetch_request_topic *fr
 
         for (int32_t i = 0; !c->failed && i < n; i++) {
                 to[i].name = from[i].name;
+                to[i].topic_id = from[i].topic_id;
                 to[i].partitions.n = from[i].partition_indexes.n;
                 to[i].partitions.items = CALL_NEW(c, offset_fetch_response_partition, to[i].partitions.n);
                 for (int32_t k = 0; !c->failed && k < to[i].partitions.n; k++) {

@@ -8,13 +8,28 @@
 #include "wire/offset_fetch.h"
 
 #define OFFSET_RECORD_OVERHEAD_BYTES 48
+#define TOPIC_ID_VERSION             10 /* of both APIs */
+
+/* Offsets are stored by name. Empty if the ID is unknown. */
+static struct wire_str name_of_id(const struct catalog *c, const struct uuid *id)
+{
+        const struct catalog_topic *t = uuid_is_zero(id) ? NULL : catalog_find_id(c, id);
+
+        return t ? t->name : wire_str("");
+}
+
+static struct wire_str committed_topic(const struct catalog *c, const struct offset_commit_request_topic *t)
+{
+        return t->name.len > 0 ? t->name : name_of_id(c, &t->topic_id);
+}
 
 /* KIP-1251: a commit may cross a heartbeat response, so an older epoch is good for partitions that the member
  * has held since then. */
 static bool held_since(const struct group *g, const struct consumer_member *m,
                        const struct offset_commit_request_topic *t, int32_t epoch)
 {
-        const struct catalog_topic *topic = catalog_find(group_env(g)->catalog, t->name);
+        const struct catalog *c = group_env(g)->catalog;
+        const struct catalog_topic *topic = catalog_find(c, committed_topic(c, t));
 
         for (int32_t i = 0; topic && i < t->partitions.n; i++) {
                 const struct partition_id id = {topic->id, t->partitions.items[i].partition_index};
@@ -84,15 +99,16 @@ static int16_t check_txn_committer(struct group *g, const struct offset_commit_r
         return error == KAFKA_STALE_MEMBER_EPOCH ? KAFKA_ILLEGAL_GENERATION : error;
 }
 
-static int64_t commit_bytes(const struct offset_commit_request *req)
+static int64_t commit_bytes(const struct catalog *c, const struct offset_commit_request *req)
 {
         int64_t bytes = 0;
 
         for (int32_t i = 0; i < req->topics.n; i++) {
                 const struct offset_commit_request_topic *t = &req->topics.items[i];
+                struct wire_str name = committed_topic(c, t);
 
                 for (int32_t k = 0; k < t->partitions.n; k++)
-                        bytes += OFFSET_RECORD_OVERHEAD_BYTES + req->group_id.len + t->name.len +
+                        bytes += OFFSET_RECORD_OVERHEAD_BYTES + req->group_id.len + name.len +
                                  t->partitions.items[k].committed_metadata.len;
         }
         return bytes;
@@ -133,16 +149,19 @@ int16_t handle_commit(struct shard *s, struct group *g, struct group_part *p)
 
         if (error != KAFKA_NONE)
                 return error;
-        if (commit_bytes(req) > GROUP_COMMIT_MAX_BYTES || (!g && !shard_has_room(s, NULL)))
+        if (commit_bytes(s->env->catalog, req) > GROUP_COMMIT_MAX_BYTES || (!g && !shard_has_room(s, NULL)))
                 return KAFKA_INVALID_COMMIT_OFFSET_SIZE;
         g = group_get(s, p->group_id);
         s->transaction = p->call->transaction;
         for (int32_t i = 0; g && i < req->topics.n; i++) {
                 const struct offset_commit_request_topic *t = &req->topics.items[i];
+                struct wire_str name = committed_topic(s->env->catalog, t);
+                bool unknown_id = p->call->version >= TOPIC_ID_VERSION && name.len == 0;
 
                 for (int32_t k = 0; k < t->partitions.n; k++)
                         res->topics.items[i].partitions.items[k].error_code =
-                                commit(g, t->name, &t->partitions.items[k], req->retention_time_ms);
+                                unknown_id ? KAFKA_UNKNOWN_TOPIC_ID
+                                           : commit(g, name, &t->partitions.items[k], req->retention_time_ms);
         }
         return KAFKA_NONE;
 }
@@ -157,6 +176,14 @@ static void fetch_one(struct group_call *call, const struct committed *c,
         to->committed_leader_epoch = c->leader_epoch;
         if (c->metadata)
                 to->metadata = group_call_copy(call, *c->metadata);
+}
+
+static void resolve_fetched(struct group_call *call, const struct catalog *c,
+                            struct offset_fetch_response_topic *t)
+{
+        t->name = group_call_copy(call, name_of_id(c, &t->topic_id));
+        for (int32_t k = 0; t->name.len == 0 && k < t->partitions.n; k++)
+                t->partitions.items[k].error_code = KAFKA_UNKNOWN_TOPIC_ID;
 }
 
 static void fetch_named(struct group_call *call, const struct group *g,
@@ -178,8 +205,16 @@ static int32_t fetch_all(struct group_call *call, const struct group *g,
         *ret = CALL_NEW(call, offset_fetch_response_topic, g->n_topics);
         for (int32_t i = 0; !call->failed && i < g->n_topics; i++) {
                 const struct topic_offsets *from = g->topics[i];
-                struct offset_fetch_response_topic *to = &(*ret)[n++];
+                struct offset_fetch_response_topic *to = &(*ret)[n];
 
+                if (call->version >= TOPIC_ID_VERSION) {
+                        const struct catalog_topic *known = catalog_find(group_env(g)->catalog, from->name);
+
+                        if (!known || uuid_is_zero(&known->id))
+                                continue;
+                        to->topic_id = known->id;
+                }
+                n++;
                 to->name = group_call_copy(call, from->name);
                 to->partitions.items = CALL_NEW(call, offset_fetch_response_partition, from->n);
                 for (int32_t k = 0; !call->failed && k < from->n; k++)
@@ -217,6 +252,8 @@ static void fetch_topics(struct shard *s, const struct group *g, struct group_pa
 {
         const struct offset_fetch_request *req = p->call->request;
 
+        for (int32_t i = 0; p->call->version >= TOPIC_ID_VERSION && i < *n; i++)
+                resolve_fetched(p->call, s->env->catalog, &(*topics)[i]);
         if (g && all)
                 *n = fetch_all(p->call, g, topics);
         else

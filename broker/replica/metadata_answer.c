@@ -216,6 +216,16 @@ static int fill_locked(const struct metadata_cache *m, const struct asked *asked
         return r < 0 ? r : fill_topics(m, asked, version, a, ret);
 }
 
+bool metadata_cache_is_other_cluster(struct metadata_cache *m, struct wire_str cluster_id)
+{
+        bool other;
+
+        pthread_rwlock_rdlock(&m->lock);
+        other = m->cluster_id && !wire_str_equal(cluster_id, m->cluster_id);
+        pthread_rwlock_unlock(&m->lock);
+        return other;
+}
+
 int metadata_cache_fill_response(struct metadata_cache *m, const struct metadata_request *req,
                                  int16_t version, struct arena *a, struct metadata_response *ret)
 {

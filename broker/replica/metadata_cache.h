@@ -89,6 +89,8 @@ bool metadata_cache_topic_name(struct metadata_cache *m, const struct uuid *id, 
 int32_t metadata_cache_partition_count(struct metadata_cache *m,
                                        struct wire_str topic); /* -1: unknown topic */
 void metadata_cache_set_cluster_id(struct metadata_cache *m, const char *cluster_id);
+/* false while this broker does not know its own cluster ID. */
+bool metadata_cache_is_other_cluster(struct metadata_cache *m, struct wire_str cluster_id);
 
 /* May there be topics that this broker has not heard of yet? The controller tells a broker that has just
  * registered of all of them, in as many requests as it takes. */

@@ -13,6 +13,7 @@
 #define TIMESTAMP_MAX            (-3)
 #define TIMESTAMP_EARLIEST_LOCAL (-4)
 #define TIMESTAMP_LATEST_TIERED  (-5)
+#define TIMESTAMP_PENDING_UPLOAD (-6)
 
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch)
 {
@@ -289,6 +290,7 @@ static bool list_locked(const struct partition *p, int64_t timestamp, enum offse
                 ret->offset = partition_log_start_offset(p->log);
                 return true;
         case TIMESTAMP_LATEST_TIERED:
+        case TIMESTAMP_PENDING_UPLOAD:
                 return true; /* nothing is tiered: -1 */
         default:
                 return false;

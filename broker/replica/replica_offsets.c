@@ -12,7 +12,7 @@
  * serve. */
 static bool timestamp_known(int64_t timestamp, int16_t version)
 {
-        static const int16_t first_version[] = {[1] = 0, [2] = 0, [3] = 7, [4] = 8, [5] = 9};
+        static const int16_t first_version[] = {[1] = 0, [2] = 0, [3] = 7, [4] = 8, [5] = 9, [6] = 11};
 
         return timestamp >= 0 ||
                (timestamp > -(int64_t)ARRAY_SIZE(first_version) && version >= first_version[-timestamp]);

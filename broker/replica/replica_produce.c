@@ -248,6 +248,7 @@ static int fill_topic(struct produce_op *op, const struct produce_request_topic 
         r = replica_copy_str(&op->response->arena, from->name, &to->name);
         if (r < 0)
                 return r;
+        to->topic_id = from->topic_id;
         to->partition_responses.items = WIRE_NEW(&op->response->arena, produce_response_partition, n);
         if (!to->partition_responses.items)
                 return -ENOMEM;
@@ -359,7 +360,22 @@ static void name_invalid_records(struct produce_op *op, struct produce_status *s
         s->out->record_errors.n = errors ? faults.n : 0;
 }
 
-static void append_one(struct produce_op *op, struct produce_status *s,
+/* By ID if the request has one: the name may already belong to a new topic. */
+static int16_t find_partition(struct produce_op *op, struct produce_status *s, const struct uuid *topic_id)
+{
+        if (op->call.version < PRODUCE_TOPIC_ID_VERSION) {
+                s->p = replica_find(op->m, s->topic, s->out->index);
+        } else if (s->topic.len > 0) {
+                pthread_rwlock_rdlock(&op->m->map_lock);
+                s->p = replica_find_locked(op->m, topic_id, sizeof(*topic_id), s->out->index, true);
+                pthread_rwlock_unlock(&op->m->map_lock);
+        } else {
+                return KAFKA_UNKNOWN_TOPIC_ID;
+        }
+        return s->p ? KAFKA_NONE : replica_missing_error(op->m, s->topic, s->out->index);
+}
+
+static void append_one(struct produce_op *op, struct produce_status *s, const struct uuid *topic_id,
                        const struct produce_request_partition *from)
 {
         struct partition_append a;
@@ -367,13 +383,10 @@ static void append_one(struct produce_op *op, struct produce_status *s,
         s->out->error_code = internal_topic_find(s->topic) < N_INTERNAL_TOPICS
                                      ? KAFKA_INVALID_TOPIC_EXCEPTION
                                      : check_batch(from->records, op->call.version);
+        if (s->out->error_code == KAFKA_NONE)
+                s->out->error_code = find_partition(op, s, topic_id);
         if (s->out->error_code != KAFKA_NONE)
                 return;
-        s->p = replica_find(op->m, s->topic, from->index);
-        if (!s->p) {
-                s->out->error_code = replica_missing_error(op->m, s->topic, from->index);
-                return;
-        }
         /* The frame is ours until the request is answered; offsets are assigned in it. */
         partition_produce(s->p, (uint8_t *)(uintptr_t)from->records.data, (size_t)from->records.len, op->acks,
                           op->call.guards ? &op->call.guards[s - op->statuses] : NULL, &a, &s->effects);
@@ -400,7 +413,7 @@ static void append_all(struct produce_op *op, const struct produce_request *req)
                 const struct produce_request_topic *t = &req->topic_data.items[i];
 
                 for (int32_t j = 0; j < t->partition_data.n; j++)
-                        append_one(op, &op->statuses[n++], &t->partition_data.items[j]);
+                        append_one(op, &op->statuses[n++], &t->topic_id, &t->partition_data.items[j]);
         }
         /* Now, so that a follower that waits is told of all in one answer. */
         for (size_t i = 0; i < n; i++)

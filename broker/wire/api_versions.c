@@ -4,9 +4,11 @@
 static const struct wire_field api_versions_request_fields[] = {
         FIELD(api_versions_request, client_software_name, STRING, 3, LAST, IGNORABLE),
         FIELD(api_versions_request, client_software_version, STRING, 3, LAST, IGNORABLE),
+        FIELD(api_versions_request, cluster_id, STRING, 5, LAST, NULL_FROM(5), DEFAULT_NULL, IGNORABLE),
+        FIELD(api_versions_request, node_id, INT32, 5, LAST, DEFAULT(-1), IGNORABLE),
 };
 const struct wire_message api_versions_request_wire =
-        MESSAGE(api_versions_request, "ApiVersionsRequest", 18, 0, 4, 3);
+        MESSAGE(api_versions_request, "ApiVersionsRequest", 18, 0, 5, 3);
 
 static const struct wire_field api_versions_response_api_key_fields[] = {
         FIELD(api_versions_response_api_key, api_key, INT16, 0, LAST),
@@ -44,4 +46,4 @@ static const struct wire_field api_versions_response_fields[] = {
         FIELD(api_versions_response, zk_migration_ready, BOOL, 3, LAST, TAG(3), IGNORABLE),
 };
 const struct wire_message api_versions_response_wire =
-        MESSAGE(api_versions_response, "ApiVersionsResponse", 18, 0, 4, 3);
+        MESSAGE(api_versions_response, "ApiVersionsResponse", 18, 0, 5, 3);

@@ -7,6 +7,8 @@
 struct api_versions_request {
         struct wire_str client_software_name;    /* v3+ */
         struct wire_str client_software_version; /* v3+ */
+        struct wire_str cluster_id;              /* v5+, may be null */
+        int32_t node_id;                         /* v5+, default -1 */
 };
 
 extern const struct wire_message api_versions_request_wire;

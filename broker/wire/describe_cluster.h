@@ -5,7 +5,8 @@
 
 struct describe_cluster_request {
         bool include_cluster_authorized_operations;
-        int8_t endpoint_type; /* v1+, default 1 */
+        int8_t endpoint_type;        /* v1+, default 1 */
+        bool include_fenced_brokers; /* v2+ */
 };
 
 extern const struct wire_message describe_cluster_request_wire;
@@ -15,6 +16,7 @@ struct describe_cluster_response_broker {
         struct wire_str host;
         int32_t port;
         struct wire_str rack; /* may be null */
+        bool is_fenced;       /* v2+ */
 };
 
 struct describe_cluster_response {

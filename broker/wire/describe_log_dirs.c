@@ -11,7 +11,7 @@ static const struct wire_field describe_log_dirs_request_fields[] = {
         ARRAY_OF(describe_log_dirs_request, topics, describe_log_dirs_request_topic, 0, LAST, NULL_FROM(0)),
 };
 const struct wire_message describe_log_dirs_request_wire =
-        MESSAGE(describe_log_dirs_request, "DescribeLogDirsRequest", 35, 0, 4, 2);
+        MESSAGE(describe_log_dirs_request, "DescribeLogDirsRequest", 35, 0, 5, 2);
 
 static const struct wire_field describe_log_dirs_response_partition_fields[] = {
         FIELD(describe_log_dirs_response_partition, partition_index, INT32, 0, LAST),
@@ -35,6 +35,7 @@ static const struct wire_field describe_log_dirs_response_result_fields[] = {
         ARRAY_OF(describe_log_dirs_response_result, topics, describe_log_dirs_response_topic, 0, LAST),
         FIELD(describe_log_dirs_response_result, total_bytes, INT64, 4, LAST, DEFAULT(-1), IGNORABLE),
         FIELD(describe_log_dirs_response_result, usable_bytes, INT64, 4, LAST, DEFAULT(-1), IGNORABLE),
+        FIELD(describe_log_dirs_response_result, is_cordoned, BOOL, 5, LAST, IGNORABLE),
 };
 const struct wire_struct describe_log_dirs_response_result_wire =
         STRUCT_TABLE(describe_log_dirs_response_result);
@@ -45,4 +46,4 @@ static const struct wire_field describe_log_dirs_response_fields[] = {
         ARRAY_OF(describe_log_dirs_response, results, describe_log_dirs_response_result, 0, LAST),
 };
 const struct wire_message describe_log_dirs_response_wire =
-        MESSAGE(describe_log_dirs_response, "DescribeLogDirsResponse", 35, 0, 4, 2);
+        MESSAGE(describe_log_dirs_response, "DescribeLogDirsResponse", 35, 0, 5, 2);

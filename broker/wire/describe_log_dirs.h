@@ -33,6 +33,7 @@ struct describe_log_dirs_response_result {
         struct wire_str log_dir;
         WIRE_ARRAY(struct describe_log_dirs_response_topic) topics;
         int64_t total_bytes, usable_bytes; /* v4+; -1: not known */
+        bool is_cordoned;                  /* v5+ */
 };
 
 struct describe_log_dirs_response {

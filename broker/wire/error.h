@@ -103,6 +103,7 @@ enum kafka_error {
         KAFKA_MISMATCHED_ENDPOINT_TYPE = 114,
         KAFKA_TRANSACTION_ABORTABLE = 120,
         KAFKA_INVALID_REGULAR_EXPRESSION = 128,
+        KAFKA_REBOOTSTRAP_REQUIRED = 129,
 };
 
 /* "NOT_LEADER_OR_FOLLOWER"; "UNKNOWN" for a number we do not know. Never NULL. */

@@ -15,6 +15,8 @@ static const struct wire_field fetch_request_partition_fields[] = {
         FIELD(fetch_request_partition, log_start_offset, INT64, 5, LAST, DEFAULT(-1), IGNORABLE),
         FIELD(fetch_request_partition, partition_max_bytes, INT32, 0, LAST),
         FIELD(fetch_request_partition, replica_directory_id, UUID, 17, LAST, TAG(0), IGNORABLE),
+        FIELD(fetch_request_partition, high_watermark, INT64, 18, LAST, TAG(1), DEFAULT(INT64_MAX),
+              IGNORABLE),
 };
 const struct wire_struct fetch_request_partition_wire = STRUCT_TABLE(fetch_request_partition);
 
@@ -46,7 +48,7 @@ static const struct wire_field fetch_request_fields[] = {
         ARRAY_OF(fetch_request, forgotten_topics_data, fetch_request_forgotten_topic, 7, LAST),
         FIELD(fetch_request, rack_id, STRING, 11, LAST, IGNORABLE),
 };
-const struct wire_message fetch_request_wire = MESSAGE(fetch_request, "FetchRequest", 1, 4, 17, 12);
+const struct wire_message fetch_request_wire = MESSAGE(fetch_request, "FetchRequest", 1, 4, 18, 12);
 
 static const struct wire_field fetch_response_diverging_epoch_fields[] = {
         FIELD(fetch_response_diverging_epoch, epoch, INT32, 12, LAST, DEFAULT(-1)),
@@ -103,4 +105,4 @@ static const struct wire_field fetch_response_fields[] = {
         ARRAY_OF(fetch_response, responses, fetch_response_topic, 0, LAST),
         ARRAY_OF(fetch_response, node_endpoints, node_endpoint, 16, LAST, TAG(0)),
 };
-const struct wire_message fetch_response_wire = MESSAGE(fetch_response, "FetchResponse", 1, 4, 17, 12);
+const struct wire_message fetch_response_wire = MESSAGE(fetch_response, "FetchResponse", 1, 4, 18, 12);

@@ -17,6 +17,7 @@ struct fetch_request_partition {
         int64_t log_start_offset;   /* v5+, default -1 */
         int32_t partition_max_bytes;
         struct uuid replica_directory_id; /* v17+ */
+        int64_t high_watermark;           /* v18+, default INT64_MAX; only KRaft uses it */
 };
 
 struct fetch_request_topic {

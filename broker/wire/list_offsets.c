@@ -18,9 +18,10 @@ static const struct wire_field list_offsets_request_fields[] = {
         FIELD(list_offsets_request, replica_id, INT32, 0, LAST),
         FIELD(list_offsets_request, isolation_level, INT8, 2, LAST),
         ARRAY_OF(list_offsets_request, topics, list_offsets_request_topic, 0, LAST),
+        FIELD(list_offsets_request, timeout_ms, INT32, 10, LAST, IGNORABLE),
 };
 const struct wire_message list_offsets_request_wire =
-        MESSAGE(list_offsets_request, "ListOffsetsRequest", 2, 1, 9, 6);
+        MESSAGE(list_offsets_request, "ListOffsetsRequest", 2, 1, 11, 6);
 
 static const struct wire_field list_offsets_response_partition_fields[] = {
         FIELD(list_offsets_response_partition, partition_index, INT32, 0, LAST),
@@ -42,4 +43,4 @@ static const struct wire_field list_offsets_response_fields[] = {
         ARRAY_OF(list_offsets_response, topics, list_offsets_response_topic, 0, LAST),
 };
 const struct wire_message list_offsets_response_wire =
-        MESSAGE(list_offsets_response, "ListOffsetsResponse", 2, 1, 9, 6);
+        MESSAGE(list_offsets_response, "ListOffsetsResponse", 2, 1, 11, 6);

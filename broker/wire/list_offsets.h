@@ -18,6 +18,7 @@ struct list_offsets_request {
         int32_t replica_id;
         int8_t isolation_level; /* v2+ */
         WIRE_ARRAY(struct list_offsets_request_topic) topics;
+        int32_t timeout_ms; /* v10+; only for tiered storage */
 };
 
 extern const struct wire_struct list_offsets_request_partition_wire;

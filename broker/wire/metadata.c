@@ -13,7 +13,7 @@ static const struct wire_field metadata_request_fields[] = {
         FIELD(metadata_request, include_cluster_authorized_operations, BOOL, 8, 10),
         FIELD(metadata_request, include_topic_authorized_operations, BOOL, 8, LAST),
 };
-const struct wire_message metadata_request_wire = MESSAGE(metadata_request, "MetadataRequest", 3, 0, 12, 9);
+const struct wire_message metadata_request_wire = MESSAGE(metadata_request, "MetadataRequest", 3, 0, 13, 9);
 
 static const struct wire_field metadata_response_broker_fields[] = {
         FIELD(metadata_response_broker, node_id, INT32, 0, LAST),
@@ -51,6 +51,7 @@ static const struct wire_field metadata_response_fields[] = {
         FIELD(metadata_response, controller_id, INT32, 1, LAST, DEFAULT(-1), IGNORABLE),
         ARRAY_OF(metadata_response, topics, metadata_response_topic, 0, LAST),
         FIELD(metadata_response, cluster_authorized_operations, INT32, 8, 10, DEFAULT(INT32_MIN)),
+        FIELD(metadata_response, error_code, INT16, 13, LAST, IGNORABLE),
 };
 const struct wire_message metadata_response_wire =
-        MESSAGE(metadata_response, "MetadataResponse", 3, 0, 12, 9);
+        MESSAGE(metadata_response, "MetadataResponse", 3, 0, 13, 9);

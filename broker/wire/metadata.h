@@ -52,6 +52,7 @@ struct metadata_response {
         int32_t controller_id;      /* v1+, default -1 */
         WIRE_ARRAY(struct metadata_response_topic) topics;
         int32_t cluster_authorized_operations; /* v8-10, default INT32_MIN */
+        int16_t error_code;                    /* v13+ */
 };
 
 extern const struct wire_struct metadata_response_broker_wire;

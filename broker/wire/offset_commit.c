@@ -11,7 +11,8 @@ static const struct wire_field offset_commit_request_partition_fields[] = {
 const struct wire_struct offset_commit_request_partition_wire = STRUCT_TABLE(offset_commit_request_partition);
 
 static const struct wire_field offset_commit_request_topic_fields[] = {
-        FIELD(offset_commit_request_topic, name, STRING, 0, LAST),
+        FIELD(offset_commit_request_topic, name, STRING, 0, 9, IGNORABLE),
+        FIELD(offset_commit_request_topic, topic_id, UUID, 10, LAST, IGNORABLE),
         ARRAY_OF(offset_commit_request_topic, partitions, offset_commit_request_partition, 0, LAST),
 };
 const struct wire_struct offset_commit_request_topic_wire = STRUCT_TABLE(offset_commit_request_topic);
@@ -25,7 +26,7 @@ static const struct wire_field offset_commit_request_fields[] = {
         ARRAY_OF(offset_commit_request, topics, offset_commit_request_topic, 0, LAST),
 };
 const struct wire_message offset_commit_request_wire =
-        MESSAGE(offset_commit_request, "OffsetCommitRequest", 8, 2, 9, 8);
+        MESSAGE(offset_commit_request, "OffsetCommitRequest", 8, 2, 10, 8);
 
 static const struct wire_field offset_commit_response_partition_fields[] = {
         FIELD(offset_commit_response_partition, partition_index, INT32, 0, LAST),
@@ -35,7 +36,8 @@ const struct wire_struct offset_commit_response_partition_wire =
         STRUCT_TABLE(offset_commit_response_partition);
 
 static const struct wire_field offset_commit_response_topic_fields[] = {
-        FIELD(offset_commit_response_topic, name, STRING, 0, LAST),
+        FIELD(offset_commit_response_topic, name, STRING, 0, 9, IGNORABLE),
+        FIELD(offset_commit_response_topic, topic_id, UUID, 10, LAST, IGNORABLE),
         ARRAY_OF(offset_commit_response_topic, partitions, offset_commit_response_partition, 0, LAST),
 };
 const struct wire_struct offset_commit_response_topic_wire = STRUCT_TABLE(offset_commit_response_topic);
@@ -45,4 +47,4 @@ static const struct wire_field offset_commit_response_fields[] = {
         ARRAY_OF(offset_commit_response, topics, offset_commit_response_topic, 0, LAST),
 };
 const struct wire_message offset_commit_response_wire =
-        MESSAGE(offset_commit_response, "OffsetCommitResponse", 8, 2, 9, 8);
+        MESSAGE(offset_commit_response, "OffsetCommitResponse", 8, 2, 10, 8);

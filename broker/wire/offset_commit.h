@@ -12,6 +12,7 @@ struct offset_commit_request_partition {
 
 struct offset_commit_request_topic {
         struct wire_str name;
+        struct uuid topic_id; /* v10+, instead of the name */
         WIRE_ARRAY(struct offset_commit_request_partition) partitions;
 };
 
@@ -35,6 +36,7 @@ struct offset_commit_response_partition {
 
 struct offset_commit_response_topic {
         struct wire_str name;
+        struct uuid topic_id; /* v10+, instead of the name */
         WIRE_ARRAY(struct offset_commit_response_partition) partitions;
 };
 

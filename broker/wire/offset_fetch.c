@@ -2,7 +2,8 @@
 #include "wire/table.h"
 
 static const struct wire_field offset_fetch_request_topic_fields[] = {
-        FIELD(offset_fetch_request_topic, name, STRING, 0, LAST),
+        FIELD(offset_fetch_request_topic, name, STRING, 0, 9, IGNORABLE),
+        FIELD(offset_fetch_request_topic, topic_id, UUID, 10, LAST, IGNORABLE),
         ARRAY(offset_fetch_request_topic, partition_indexes, INT32, 0, LAST),
 };
 const struct wire_struct offset_fetch_request_topic_wire = STRUCT_TABLE(offset_fetch_request_topic);
@@ -22,7 +23,7 @@ static const struct wire_field offset_fetch_request_fields[] = {
         FIELD(offset_fetch_request, require_stable, BOOL, 7, LAST),
 };
 const struct wire_message offset_fetch_request_wire =
-        MESSAGE(offset_fetch_request, "OffsetFetchRequest", 9, 1, 9, 6);
+        MESSAGE(offset_fetch_request, "OffsetFetchRequest", 9, 1, 10, 6);
 
 static const struct wire_field offset_fetch_response_partition_fields[] = {
         FIELD(offset_fetch_response_partition, partition_index, INT32, 0, LAST),
@@ -35,7 +36,8 @@ static const struct wire_field offset_fetch_response_partition_fields[] = {
 const struct wire_struct offset_fetch_response_partition_wire = STRUCT_TABLE(offset_fetch_response_partition);
 
 static const struct wire_field offset_fetch_response_topic_fields[] = {
-        FIELD(offset_fetch_response_topic, name, STRING, 0, LAST),
+        FIELD(offset_fetch_response_topic, name, STRING, 0, 9, IGNORABLE),
+        FIELD(offset_fetch_response_topic, topic_id, UUID, 10, LAST, IGNORABLE),
         ARRAY_OF(offset_fetch_response_topic, partitions, offset_fetch_response_partition, 0, LAST),
 };
 const struct wire_struct offset_fetch_response_topic_wire = STRUCT_TABLE(offset_fetch_response_topic);
@@ -54,4 +56,4 @@ static const struct wire_field offset_fetch_response_fields[] = {
         ARRAY_OF(offset_fetch_response, groups, offset_fetch_response_group, 8, LAST),
 };
 const struct wire_message offset_fetch_response_wire =
-        MESSAGE(offset_fetch_response, "OffsetFetchResponse", 9, 1, 9, 6);
+        MESSAGE(offset_fetch_response, "OffsetFetchResponse", 9, 1, 10, 6);

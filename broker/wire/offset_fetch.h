@@ -5,6 +5,7 @@
 
 struct offset_fetch_request_topic {
         struct wire_str name;
+        struct uuid topic_id; /* v10+, instead of the name */
         WIRE_ARRAY(int32_t) partition_indexes;
 };
 
@@ -36,6 +37,7 @@ struct offset_fetch_response_partition {
 
 struct offset_fetch_response_topic {
         struct wire_str name;
+        struct uuid topic_id; /* v10+, instead of the name */
         WIRE_ARRAY(struct offset_fetch_response_partition) partitions;
 };
 

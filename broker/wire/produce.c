@@ -8,7 +8,8 @@ static const struct wire_field produce_request_partition_fields[] = {
 const struct wire_struct produce_request_partition_wire = STRUCT_TABLE(produce_request_partition);
 
 static const struct wire_field produce_request_topic_fields[] = {
-        FIELD(produce_request_topic, name, STRING, 0, LAST),
+        FIELD(produce_request_topic, name, STRING, 0, 12, IGNORABLE),
+        FIELD(produce_request_topic, topic_id, UUID, 13, LAST, IGNORABLE),
         ARRAY_OF(produce_request_topic, partition_data, produce_request_partition, 0, LAST),
 };
 const struct wire_struct produce_request_topic_wire = STRUCT_TABLE(produce_request_topic);
@@ -19,7 +20,7 @@ static const struct wire_field produce_request_fields[] = {
         FIELD(produce_request, timeout_ms, INT32, 0, LAST),
         ARRAY_OF(produce_request, topic_data, produce_request_topic, 0, LAST),
 };
-const struct wire_message produce_request_wire = MESSAGE(produce_request, "ProduceRequest", 0, 3, 11, 9);
+const struct wire_message produce_request_wire = MESSAGE(produce_request, "ProduceRequest", 0, 3, 13, 9);
 
 static const struct wire_field produce_response_record_error_fields[] = {
         FIELD(produce_response_record_error, batch_index, INT32, 8, LAST),
@@ -49,7 +50,8 @@ static const struct wire_field produce_response_partition_fields[] = {
 const struct wire_struct produce_response_partition_wire = STRUCT_TABLE(produce_response_partition);
 
 static const struct wire_field produce_response_topic_fields[] = {
-        FIELD(produce_response_topic, name, STRING, 0, LAST),
+        FIELD(produce_response_topic, name, STRING, 0, 12, IGNORABLE),
+        FIELD(produce_response_topic, topic_id, UUID, 13, LAST, IGNORABLE),
         ARRAY_OF(produce_response_topic, partition_responses, produce_response_partition, 0, LAST),
 };
 const struct wire_struct produce_response_topic_wire = STRUCT_TABLE(produce_response_topic);
@@ -59,4 +61,4 @@ static const struct wire_field produce_response_fields[] = {
         FIELD(produce_response, throttle_time_ms, INT32, 1, LAST, IGNORABLE),
         ARRAY_OF(produce_response, node_endpoints, node_endpoint, 10, LAST, TAG(0)),
 };
-const struct wire_message produce_response_wire = MESSAGE(produce_response, "ProduceResponse", 0, 3, 11, 9);
+const struct wire_message produce_response_wire = MESSAGE(produce_response, "ProduceResponse", 0, 3, 13, 9);

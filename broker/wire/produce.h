@@ -5,6 +5,8 @@
 #include "wire/codec.h"
 #include "wire/node_endpoint.h"
 
+#define PRODUCE_TOPIC_ID_VERSION 13
+
 struct produce_request_partition {
         int32_t index;
         struct wire_bytes records; /* may be null */
@@ -12,6 +14,7 @@ struct produce_request_partition {
 
 struct produce_request_topic {
         struct wire_str name;
+        struct uuid topic_id; /* v13+, instead of the name */
         WIRE_ARRAY(struct produce_request_partition) partition_data;
 };
 
@@ -49,6 +52,7 @@ struct produce_response_partition {
 
 struct produce_response_topic {
         struct wire_str name;
+        struct uuid topic_id; /* v13+, instead of the name */
         WIRE_ARRAY(struct produce_response_partition) partition_responses;
 };
 

@@ -7,6 +7,7 @@ import unittest
 import cluster as c
 import kafka_wire as k
 from access_table import BROKER_APIS, CLIENT_APIS, NO_TOPIC, Session, assert_table_holds, encode
+from group_link import commit_by_id, offsets_by_id
 from harness import PATIENT, ClusterCase, is_closed
 from processes import allow_many_files
 from secure_cluster import SecureCluster, reconfigure
@@ -65,6 +66,24 @@ class Acls(SecureCase):
         self.assertEqual((by_id["error"], by_id["name"]), (NO_TOPIC, None))
         listed = json.loads(self.cluster.must("acls", "list", "--topic", "app.secret", "--json"))
         self.assertEqual(len(listed["acls"]), 3)
+        self.cluster.must("acls", "remove", "--principal", "User:alice")
+
+    def test_a_topic_id_needs_the_acls_of_its_name(self):
+        admin, alice = self.session("admin"), self.session("alice")
+        for name in ("by-id.open", "by-id.secret"):
+            self.topic(name)
+        allowed, denied = (admin.metadata([name], 12)["topics"][0]["id"] for name in ("by-id.open", "by-id.secret"))
+        unknown = b"\1" * 16
+        self.cluster.allow("alice", "read,write", "--topic", "by-id.open")
+        self.cluster.allow("alice", "read", "--group", "by-id")
+        expected = {allowed: 0, denied: NO_TOPIC, unknown: 100}
+        self.assertEqual({t: alice.produce(t, k.batch(), 13)["error"] for t in expected}, expected)
+        admin.wait(CLIENT_APIS["FindCoordinator"], 0)
+        c.wait_for("the coordinator has loaded", lambda: commit_by_id(admin, "by-id", [denied], 1) == {denied: 0})
+        self.assertEqual(commit_by_id(alice, "by-id", list(expected), 2), expected)
+        self.assertEqual(offsets_by_id(alice, "by-id", list(expected)),
+                         {allowed: (2, 0), denied: (-1, NO_TOPIC), unknown: (-1, 100)})
+        self.assertEqual(offsets_by_id(alice, "by-id", None), {allowed: (2, 0)})
         self.cluster.must("acls", "remove", "--principal", "User:alice")
 
     def test_a_fetch_session_is_neither_borrowed_nor_kept_after_a_revocation(self):

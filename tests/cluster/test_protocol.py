@@ -11,16 +11,17 @@ import unittest
 
 import cluster as c
 import kafka_wire as k
-from group_link import serving_coordinator
+from group_link import commit_by_id, offsets_by_id, serving_coordinator
 from harness import PATIENT, ClusterCase, is_closed
 from kafka_link import Link
 from processes import cpu_seconds
+from txn_link import ABORTABLE, Producer, stable_offset
 
 NONE, OFFSET_OUT_OF_RANGE, CORRUPT, UNKNOWN_TOPIC, LEADER_NOT_AVAILABLE, NOT_LEADER = 0, 1, 2, 3, 5, 6
 TOO_LARGE, INVALID_TOPIC, INVALID_ACKS, UNSUPPORTED_VERSION, TOPIC_EXISTS = 10, 17, 21, 35, 36
 INVALID_PARTITIONS, INVALID_FACTOR, INVALID_ASSIGNMENT, INVALID_CONFIG, INVALID_REQUEST = 37, 38, 39, 40, 42
 OLD_FORMAT, POLICY, OUT_OF_ORDER, OLD_EPOCH, INVALID_TXN_STATE = 43, 44, 45, 47, 48
-MEMBER_ID_REQUIRED, MISMATCHED_ENDPOINT = 79, 114
+MEMBER_ID_REQUIRED, MISMATCHED_ENDPOINT, REBOOTSTRAP, NO_TRANSACTIONAL_ID = 79, 114, 129, 53
 SESSION_NOT_FOUND, FENCED_EPOCH, UNKNOWN_EPOCH, BAD_CODEC, INVALID_RECORD, UNKNOWN_ID = 70, 74, 75, 76, 87, 100
 
 NEVER_MS = 3600000  # longer than a link waits for an answer
@@ -44,6 +45,18 @@ class OneBroker(ClusterCase):
         self.cluster.create_topic(name, partitions, 1, **config)
         return name
 
+    def topic_id(self, name):
+        return self.link.metadata([name], version=12)["topics"][0]["id"]
+
+    def recreate(self, name):
+        """Returns the new ID."""
+        r = self.link.ask(20, 1, k.array([k.string(name)]) + k.i32(60000))
+        self.assertEqual((r.i32(), r.i32(), r.string(), r.i16())[3], NONE)
+        c.wait_for("it is deleted", lambda: self.link.metadata([name])["topics"][0]["error"] == UNKNOWN_TOPIC)
+        c.wait_for("its name is free", lambda: self.link.create([(name, 1, 1, [], [])])[0][1] == NONE)
+        c.wait_for("it is known", lambda: self.link.metadata([name])["topics"][0]["error"] == NONE)
+        return self.topic_id(name)
+
     @contextlib.contextmanager
     def costs_at_most(self, seconds):
         """Of the broker's processor time: how long it takes is up to the machine, and to what else runs there."""
@@ -56,8 +69,21 @@ class OneBroker(ClusterCase):
 class Produce(OneBroker):
     def test_every_version_is_answered_in_its_own_form(self):
         t = self.topic()
-        for i, version in enumerate(range(3, 12)):
-            self.assertEqual(self.link.produce(t, k.batch(), version=version)["base_offset"], i)
+        for i, version in enumerate(range(3, 14)):
+            topic = self.topic_id(t) if version >= 13 else t
+            self.assertEqual(self.link.produce(topic, k.batch(), version=version)["base_offset"], i)
+
+    def test_a_recreated_topic_rejects_records_for_its_old_id(self):
+        t = self.topic()
+        old, new = self.topic_id(t), self.recreate(t)
+        for topic_id in (old, bytes(16)):
+            self.assertEqual(self.link.produce(topic_id, k.batch(), 13)["error"], UNKNOWN_ID)
+        self.assertEqual(self.link.produce(new, k.batch(), 13, partition=1)["error"], UNKNOWN_TOPIC)
+        self.assertEqual(self.link.produce(new, k.batch(), 13)["base_offset"], 0)
+
+    def test_an_internal_topic_rejects_records_by_id_too(self):
+        serving_coordinator(self.cluster, "g")
+        self.assertEqual(self.link.produce(self.topic_id("__consumer_offsets"), k.batch(), 13)["error"], INVALID_TOPIC)
 
     def test_acks_0_gets_no_answer_and_a_failure_closes(self):
         # kop#1898: a broker that answered acks=0 confused every client
@@ -129,10 +155,12 @@ class Produce(OneBroker):
         self.assertEqual(self.link.produce(t, packed)["error"], INVALID_RECORD)
 
     def test_transactional_records_need_a_transaction(self):
-        # Nobody ends transactions here: what would be accepted would be visible to read_committed at once
+        # No coordinator would end it, so it would hold back the last stable offset indefinitely (KIP-890)
         t = self.topic()
-        r = self.link.produce(t, k.batch(attributes=0x10, producer=(5, 0, 0)), transactional_id="x")
-        self.assertNotEqual(r["error"], NONE)
+        producer = Producer(self.cluster, t)
+        self.assertEqual(producer.init(), NONE)
+        self.assertEqual(producer.produce(t, b"v", version=10), INVALID_TXN_STATE)
+        self.assertEqual(self.link.produce(t, producer.batch(t, b"v"))["error"], NO_TRANSACTIONAL_ID)
         self.assertEqual(self.link.offset(t, -1)[2], 0)
 
     def test_zstd_needs_version_7(self):
@@ -197,7 +225,7 @@ class Fetch(OneBroker):
         t = self.topic()
         self.link.produce(t, k.batch([b"one", b"two"]))
         topic_id = self.link.metadata([t], version=12)["topics"][0]["id"]
-        for version in range(4, 18):
+        for version in range(4, 19):
             with self.subTest(version=version):
                 got = self.link.fetch(topic_id if version >= 13 else t, 0, version=version)
                 self.assertEqual((got["error"], got["hw"], k.batches(got["records"])), (NONE, 2, [(0, 2)]))
@@ -298,6 +326,7 @@ class ListOffsets(OneBroker):
         self.assertEqual(self.link.offset(t, 3001), (NONE, -1, -1))
         self.assertEqual(self.link.offset(t, -4, version=8), (NONE, -1, 0))
         self.assertEqual(self.link.offset(t, -5, version=9)[::2], (NONE, -1))
+        self.assertEqual(self.link.offset(t, -6, version=11), (NONE, -1, -1))
 
     def test_a_time_inside_a_batch_gives_its_record(self):
         # redpanda#6604, kop#1512
@@ -315,13 +344,13 @@ class ListOffsets(OneBroker):
     def test_every_version_is_answered_in_its_own_form(self):
         t = self.topic()
         self.link.produce(t, k.batch())
-        for version in range(1, 10):
+        for version in range(1, 12):
             self.assertEqual(self.link.offset(t, -1, version=version)[2], 1)
 
     def test_what_a_version_does_not_know_is_unsupported(self):
         t = self.topic()
         self.link.produce(t, k.batch())
-        for timestamp, version in ((-3, 6), (-4, 7), (-5, 8), (-6, 9), (-100, 9), (-(1 << 63), 9)):
+        for timestamp, version in ((-3, 6), (-4, 7), (-5, 8), (-6, 10), (-7, 11), (-100, 9), (-(1 << 63), 9)):
             self.assertEqual(self.link.offset(t, timestamp, version=version)[0], UNSUPPORTED_VERSION, (timestamp, version))
 
     def test_a_partition_named_twice_is_refused(self):
@@ -352,7 +381,7 @@ class Metadata(OneBroker):
 
     def test_every_version_is_answered_in_its_own_form(self):
         t = self.topic(2)
-        for version in range(0, 13):
+        for version in range(0, 14):
             with self.subTest(version=version):
                 m = self.link.metadata([t], version=version)
                 self.assertEqual([(x["name"], x["error"], len(x["partitions"])) for x in m["topics"]], [(t, NONE, 2)])
@@ -620,16 +649,45 @@ class Coordinators(OneBroker):
         )[0]
         return error, message, f"{host}:{port}"
 
-    def test_transactions_are_refused_for_good(self):
-        """Who is told to ask again does so for ever, and its user sees nothing but silence."""
-        c.wait_for("all topics are known", lambda: self.find_coordinator(3, 1)[0] == INVALID_REQUEST)
+    def test_a_transaction_coordinator_is_found_in_every_version(self):
+        c.wait_for("there is a coordinator", lambda: self.find_coordinator(3, 1)[0] == NONE)
         for version in range(1, 7):
-            error, message, _ = self.find_coordinator(version, 1)
-            self.assertEqual(error, INVALID_REQUEST)
-            self.assertIn("without a transactional.id", message)
-        r = self.link.ask(22, 4, k.string("txn", True) + k.i32(1000) + k.i64(-1) + k.i16(-1) + k.TAGS)
-        r.i32()
-        self.assertNotEqual(r.i16(), NONE)
+            self.assertEqual(self.find_coordinator(version, 1), (NONE, None, self.broker.address))
+
+    def test_a_transaction_is_verified_with_and_without_topic_ids(self):
+        for version in (11, 12, 13):
+            t = self.topic()
+            topic = self.topic_id(t) if version >= 13 else t
+            producer = Producer(self.cluster, t)
+            self.assertEqual(producer.init(), NONE)
+            batch = producer.batch(t, b"v")
+            self.assertEqual(self.link.produce(topic, batch, version, transactional_id=t)["error"], ABORTABLE)
+            self.assertEqual(producer.add(t), NONE)
+            got = self.link.produce(topic, batch, version, transactional_id=t)
+            self.assertEqual((got["error"], got["base_offset"]), (NONE, 0))
+        self.assertEqual(self.link.produce(b"\1" * 16, batch, 13, transactional_id=t)["error"], UNKNOWN_ID)
+
+    def test_offsets_are_committed_and_fetched_by_topic_id(self):
+        t = self.topic()
+        known, unknown = self.topic_id(t), [b"\1" * 16, bytes(16)]
+        serving_coordinator(self.cluster, t)
+        self.assertEqual(commit_by_id(self.link, t, [known, *unknown], 7),
+                         {known: NONE} | dict.fromkeys(unknown, UNKNOWN_ID))
+        self.assertEqual(offsets_by_id(self.link, t, [known, *unknown]),
+                         {known: (7, NONE)} | dict.fromkeys(unknown, (-1, UNKNOWN_ID)))
+        self.assertEqual(offsets_by_id(self.link, t, None), {known: (7, NONE)})
+        self.assertEqual(stable_offset(self.cluster, t, t), (NONE, 7))
+        new = self.recreate(t)
+        self.assertEqual(commit_by_id(self.link, t, [known], 8), {known: UNKNOWN_ID})
+        self.assertEqual(offsets_by_id(self.link, t, [known, new]), {known: (-1, UNKNOWN_ID), new: (-1, NONE)})
+
+    def test_a_client_that_expects_another_broker_must_bootstrap_again(self):
+        """KIP-1242."""
+        own = self.link.metadata([])["cluster"]
+        for cluster, node, error in ((None, -1, NONE), (own, 1, NONE), (own, 2, REBOOTSTRAP), ("x", 1, REBOOTSTRAP),
+                                     (own, -1, INVALID_REQUEST), (None, 1, INVALID_REQUEST)):
+            r = self.link.ask(18, 5, k.string("x", True) * 2 + k.string(cluster, True) + k.i32(node) + k.TAGS)
+            self.assertEqual((r.i16(), r.length() > 0), (error, error == NONE), (cluster, node))
 
     def test_a_group_commits_and_joins_in_every_version(self):
         self.cluster.create_topic("t", 4, 1)
@@ -692,15 +750,15 @@ class Coordinators(OneBroker):
 
     def test_the_cluster_is_described(self):
         """KIP-700; without an authorizer everybody may do everything, as in Kafka."""
-        for version in (0, 1):
-            r = self.link.ask(60, version, b"\1" + (b"\1" if version >= 1 else b"") + k.TAGS)
+        for version in (0, 1, 2):
+            r = self.link.ask(60, version, b"\1" * (version + 1) + k.TAGS)
             r.i32()
             self.assertEqual((r.i16(), r.string()), (NONE, None))
             if version >= 1:
                 self.assertEqual(r.i8(), 1)
             self.assertTrue(r.string())
             self.assertEqual(r.i32(), self.broker.id)
-            brokers = r.array(lambda: (r.i32(), r.string(), r.i32(), r.string(), r.tags()))
+            brokers = r.array(lambda: (r.i32(), r.string(), r.i32(), r.string(), version >= 2 and r.i8(), r.tags()))
             self.assertEqual([f"{b[1]}:{b[2]}" for b in brokers], [self.broker.address])
             self.assertEqual(r.i32(), 0b1111110100000)
         r = self.link.ask(60, 1, b"\0\2" + k.TAGS)

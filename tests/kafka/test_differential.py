@@ -16,16 +16,20 @@ import kafka_wire as k
 from harness import ClusterCase
 from kafka_schema import call
 from stock_kafka import StockKafka
+from txn_link import Producer, coordinator, settled, wait_committed
 
 SEED = int(os.environ.get("STEPDOWN_SEED") or random.randrange(1 << 30))
 REQUESTS = int(os.environ.get("STEPDOWN_REQUESTS", "300"))
 NOW = int(time.time()) * 1000
 INT_MAX, LONG_MAX = 2**31 - 1, 2**63 - 1
 SETTINGS = {"auto.create.topics.enable": "false", "min.insync.replicas": 1, "default.replication.factor": 1,
-            "log.retention.ms": -1}
+            "log.retention.ms": -1, "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1,
+            "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
+            "transaction.state.log.num.partitions": 1}
 UNCOMPARED = {"ErrorMessage", "BatchIndexErrorMessage", "TopicId", "Host", "Port", "ClusterId", "Documentation",
-              "LastTimestamp", "LogAppendTimeMs", "AbortedTransactions", "ThrottleTimeMs"}
-UNCOMPARED_AFTER_ERROR = {"LogStartOffset", "HighWatermark", "LastStableOffset"}
+              "LastTimestamp", "LogAppendTimeMs", "ThrottleTimeMs", "TransactionStartTimeMs", "LogDir",
+              "TotalBytes", "UsableBytes"}
+UNCOMPARED_AFTER_ERROR = {"LogStartOffset", "HighWatermark", "LastStableOffset", "AbortedTransactions"}
 TOPIC_VALUES = {
     "retention.ms": ["-2", "-1", "0", " 5 ", "+5", "5.0", "", "x", str(LONG_MAX), str(LONG_MAX + 1)],
     "retention.bytes": ["-2", "0", "1k"],
@@ -53,6 +57,18 @@ def comparable(value):
             return [item for _, item in sorted({repr(item): item for item in items}.items())]
         return items
     return value
+
+
+def with_ids(value, ids):
+    """A request names a topic in its TopicId fields, because each broker has its own IDs."""
+    if isinstance(value, dict):
+        return {key: ids.get(item, b"\1" * 16 if item else bytes(16)) if key == "TopicId" else with_ids(item, ids)
+                for key, item in value.items()}
+    return [with_ids(item, ids) for item in value] if isinstance(value, list) else value
+
+
+def named(topic, field="Name"):
+    return {field: topic, "TopicId": topic}
 
 
 def differences(ours, theirs, path=""):
@@ -90,6 +106,7 @@ class Differential(ClusterCase):
         kafka.launch()
         super().setUpClass()
         cls.both = (cls.cluster[1], kafka[1])
+        cls.ids = {broker: {} for broker in cls.both}
 
     def setUp(self):
         self.rng, self.found = random.Random(f"{SEED} {self.id()}"), {}
@@ -107,7 +124,7 @@ class Differential(ClusterCase):
         return self.pick(self.rng.choice(known or [self.topic]), "absent", "", "a/b", "x" * 250)
 
     def compare(self, api, version, body, view=lambda response: response):
-        responses = [call(broker, api, version, body) for broker in self.both]
+        responses = [call(broker, api, version, with_ids(body, self.ids[broker])) for broker in self.both]
         for path, ours, theirs in differences(*(r if r == "closed" else comparable(view(r)) for r in responses)):
             if not known_difference(api, path.rpartition(".")[2], ours, theirs):
                 summary = f"{api}{path}: Stepdown {ours!r:.200}, Kafka {theirs!r:.200}"
@@ -124,10 +141,11 @@ class Differential(ClusterCase):
             c.wait_for("the topic is served", lambda b=broker: not any(
                 p["ErrorCode"] for p in call(b, "ListOffsets", 7, ends)["Topics"][0]["Partitions"]) and
                 not call(b, "Metadata", 9, {"Topics": [{"Name": name}]})["Topics"][0]["ErrorCode"])
+            self.ids[broker][name] = call(broker, "Metadata", 12, {"Topics": [{"Name": name}]})["Topics"][0]["TopicId"]
 
     def produce(self, topic, records, version=9, partition=0, acks=-1):
         return self.compare("Produce", version, {"Acks": acks, "TimeoutMs": 60000, "TopicData": [
-            {"Name": topic, "PartitionData": [{"Index": partition, "Records": records}]}]})
+            named(topic) | {"PartitionData": [{"Index": partition, "Records": records}]}]})
 
     def fill(self):
         """Ten batches of three records, with timestamps that do not ascend."""
@@ -152,7 +170,7 @@ class Differential(ClusterCase):
             if odd:
                 batch = k.batch(records=k.record(b"v", b"k"), timestamp=NOW)
             self.produce(**{"topic": self.rng.choice(["plain", "compacted"]), "records": batch,
-                            "version": self.rng.randint(3, 11)} | odd)
+                            "version": self.rng.randint(3, 13)} | odd)
 
     def test_idempotence(self):
         self.create(self.topic)
@@ -169,17 +187,17 @@ class Differential(ClusterCase):
         for _ in range(REQUESTS):
             partition = {"Partition": self.pick(0, 1, -1), "FetchOffset": self.pick(4, 0, 29, 30, 31, -1, LONG_MAX),
                          "PartitionMaxBytes": self.pick(1 << 20, 0, 1, 170), "CurrentLeaderEpoch": self.pick(-1, 0, 1)}
-            self.compare("Fetch", self.rng.randint(4, 12), {
+            self.compare("Fetch", self.rng.randint(4, 18), {
                 "MaxBytes": self.pick(1 << 20, 0, 1), "IsolationLevel": self.pick(0, 1),
                 "MinBytes": self.pick(0, -1, 1),
-                "Topics": [{"Topic": self.pick_topic(), "Partitions": [partition]}]})
+                "Topics": [named(self.pick_topic(), "Topic") | {"Partitions": [partition]}]})
 
     def test_list_offsets(self):
         self.fill()
         for _ in range(REQUESTS):
             partition = {"PartitionIndex": self.pick(0, 1, -1), "CurrentLeaderEpoch": self.pick(-1, 0, 1),
-                         "Timestamp": self.rng.choice([-6, -5, -4, -3, -2, -1, 0, 1000, 1001, 9000, 10001, LONG_MAX])}
-            self.compare("ListOffsets", self.rng.randint(1, 9), {
+                         "Timestamp": self.rng.choice([*range(-7, 1), 1000, 1001, 9000, 10001, LONG_MAX])}
+            self.compare("ListOffsets", self.rng.randint(1, 11), {
                 "ReplicaId": -1, "IsolationLevel": self.pick(0, 1),
                 "Topics": [{"Name": self.pick_topic(), "Partitions": [partition] * self.pick(1, 2)}]})
 
@@ -199,7 +217,7 @@ class Differential(ClusterCase):
             self.create(name, 3)
         for _ in range(REQUESTS):
             topics = [{"Name": self.pick_topic(*names)} for _ in range(self.rng.randint(1, 4))]
-            self.compare("Metadata", self.rng.randint(0, 12), {
+            self.compare("Metadata", self.rng.randint(0, 13), {
                 "Topics": topics, "AllowAutoTopicCreation": self.pick(0, 1),
                 "IncludeTopicAuthorizedOperations": self.pick(0, 1)})
             self.compare("DescribeTopicPartitions", 0, {
@@ -260,6 +278,75 @@ class Differential(ClusterCase):
                 ["Results"][0]["Partitions"][0]["ErrorCode"]
                 for path, partition in ((own, 0), (own, 1), ("/absent", 0))]
             self.assertEqual(errors, [0, 3, 57], broker)
+        for version in range(1, 6):
+            self.compare("DescribeLogDirs", version, {"Topics": [{"Topic": self.topic, "Partitions": [0, 1]}]})
+
+    def test_cluster(self):
+        for version in range(3):
+            self.compare("DescribeCluster", version, {"IncludeClusterAuthorizedOperations": True,
+                                                      "IncludeFencedBrokers": True})
+        for broker in self.both:
+            own = call(broker, "DescribeCluster", 0, {})["ClusterId"]
+            errors = [call(broker, "ApiVersions", 5, {"ClientSoftwareName": "a", "ClientSoftwareVersion": "1",
+                                                      "ClusterId": cluster, "NodeId": node})["ErrorCode"]
+                      for cluster in (None, own, "other") for node in (-1, 1, 2)]
+            self.assertEqual(errors, [0, 42, 42, 42, 0, 129, 42, 129, 129], broker)
+
+    def test_newest_versions(self):
+        ours, theirs = ({key["ApiKey"]: key["MaxVersion"] for key in call(broker, "ApiVersions", 0, {})["ApiKeys"]}
+                        for broker in self.both)
+        behind = {key for key, version in ours.items() if version < theirs.get(key, 0)}
+        self.assertEqual(behind, {26, 27, 28})  # their newest versions belong to transaction.version 2
+
+    def test_offsets(self):
+        self.create(self.topic, 2)
+        self.create("uncommitted")
+        for broker in self.both:
+            settled("the coordinator has loaded", lambda b=broker: (
+                coordinator(b.cluster, "g", 0) and call(b, "OffsetFetch", 7, {"GroupId": "g"})["ErrorCode"],))
+        for offset in range(REQUESTS):
+            partition = {"PartitionIndex": self.pick(0, 1, 2, -1), "CommittedOffset": self.pick(offset, -1),
+                         "CommittedLeaderEpoch": self.pick(-1, 3), "CommittedMetadata": self.pick("", None, "x" * 5000)}
+            self.compare("OffsetCommit", self.pick(10, *range(2, 10)), {
+                "GroupId": "g", "Topics": [named(self.pick_topic()) | {"Partitions": [partition]}]})
+            topics = [named(self.pick_topic(self.topic, "uncommitted")) | {"PartitionIndexes": [self.pick(0, 1, 2)]}]
+            version = self.pick(10, *range(1, 10))
+            group = {"GroupId": self.pick("g", "absent"), "Topics": self.pick(topics, None) if version > 1 else topics}
+            self.compare("OffsetFetch", version, group | {"Groups": [group]})
+
+    def test_transactions(self):
+        """One aborted, one committed and one open transaction."""
+        def anonymous(value):
+            """Producer IDs differ, and the records contain them."""
+            if isinstance(value, dict):
+                return {key: anonymous(item) for key, item in value.items() if key not in ("ProducerId", "Records")}
+            return [anonymous(item) for item in value] if isinstance(value, list) else value
+
+        self.create(self.topic, 2)
+        for broker in self.both:
+            aborted, committed, ongoing, idle = (Producer(broker.cluster, name)
+                                                 for name in ("aborted", "committed", "ongoing", "idle"))
+            self.assertEqual([p.init() for p in (aborted, committed, ongoing, idle)], [0] * 4)
+            aborted.transact(self.topic, [b"a"], commit=False)
+            wait_committed(broker.cluster, self.topic, [])
+            committed.transact(self.topic, [b"c"])
+            wait_committed(broker.cluster, self.topic, [b"c"])
+            self.assertEqual(ongoing.send(self.topic, b"o"), 0)
+            c.wait_for("the coordinator has completed both", lambda b=broker: not call(b, "ListTransactions", 0, {
+                "StateFilters": ["PrepareAbort", "PrepareCommit"]})["TransactionStates"])
+        self.compare("DescribeProducers", 0, {"Topics": [{"Name": self.topic, "PartitionIndexes": [0, 1]}]}, anonymous)
+        for name in ("aborted", "committed", "ongoing", "idle", "absent", ""):
+            self.compare("DescribeTransactions", 0, {"TransactionalIds": [name]}, anonymous)
+        for _ in range(REQUESTS // 3):
+            self.compare("ListTransactions", self.rng.randint(0, 2), {
+                "StateFilters": self.pick([], ["Ongoing"], ["Empty", "CompleteAbort"], ["ongoing"], ["Dead", "x"]),
+                "ProducerIdFilters": self.pick([], [LONG_MAX]), "DurationFilter": self.pick(-1, 10**9),
+                "TransactionalIdPattern": self.pick(None, "", ".*ted", "on", "(")}, anonymous)
+            self.compare("Fetch", self.rng.randint(4, 18), {"IsolationLevel": self.pick(1, 0), "Topics": [
+                named(self.topic, "Topic") | {"Partitions": [
+                    {"FetchOffset": self.rng.randint(0, 5), "PartitionMaxBytes": 1 << 20}]}]}, anonymous)
+            self.compare("ListOffsets", 11, {"ReplicaId": -1, "IsolationLevel": self.pick(1, 0), "Topics": [
+                {"Name": self.topic, "Partitions": [{"Timestamp": -1}]}]})
 
 
 if __name__ == "__main__":

@@ -68,3 +68,25 @@ def serving_coordinator(cluster, group):
 
     return c.wait_for(f"{group} has a coordinator",
                       lambda: next((b for b in cluster.brokers if b.running() and serves(b)), None))
+
+
+def commit_by_id(link, group, topic_ids, offset):
+    """OffsetCommit 10 for partition 0 of each topic: {topic ID: error code}."""
+    partitions = k.array([k.i32(0) + k.i64(offset) + k.i32(-1) + k.string("", True) + k.TAGS], True)
+    body = k.string(group, True) + k.i32(-1) + k.string("", True) + k.string(None, True)
+    r = link.ask(8, 10, body + k.array([t + partitions + k.TAGS for t in topic_ids], True) + k.TAGS)
+    r.i32()
+    return dict(r.array(lambda: (r.take(16), r.array(lambda: (r.i32(), r.i16(), r.tags()))[0][1], r.tags())[:2]))
+
+
+def offsets_by_id(link, group, topic_ids):
+    """OffsetFetch 10 for partition 0 of each topic, or for all with None: {topic ID: (offset, error code)}."""
+    topics = k.array(topic_ids and [t + k.array([k.i32(0)], True) + k.TAGS for t in topic_ids], True)
+    groups = k.array([k.string(group, True) + k.string(None, True) + k.i32(-1) + topics + k.TAGS], True)
+    r = link.ask(9, 10, groups + k.i8(0) + k.TAGS)
+    r.i32(), r.length(), r.string()
+
+    def partition():
+        return (r.i32(), r.i64(), r.i32(), r.string(), r.i16(), r.tags())[1::3]
+
+    return dict(r.array(lambda: (r.take(16), r.array(partition)[0], r.tags())[:2]))

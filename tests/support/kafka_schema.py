@@ -74,7 +74,7 @@ def call(broker, api, version, body):
     with connect(broker, 90) as s:
         try:
             s.sendall(k.data(head + encode(request, "request", body, version, flexible)))
-            reader = k.Reader(read_frame(s)[4 + flexible:], flexible)
+            reader = k.Reader(read_frame(s)[4 + (flexible and api != "ApiVersions"):], flexible)
         except (EOFError, ConnectionError):
             return "closed"
     return decode(schema(api + "Response"), "response", reader, version)

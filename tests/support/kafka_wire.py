@@ -229,13 +229,14 @@ def answer(key, version, payload):
 
 
 def produce_body(version, topics, acks=-1, timeout_ms=10000, transactional_id=None):
-    """@topics: [(name, [(partition, records)])]"""
+    """@topics: [(name or ID, [(partition, records)])]"""
     f = is_flexible(0, version)
     return (
         (string(transactional_id, f) if version >= 3 else b"")
         + i16(acks)
         + i32(timeout_ms)
-        + array([string(t, f) + array([i32(p) + data(r, f) + tags(f) for p, r in parts], f) + tags(f) for t, parts in topics], f)
+        + array([(t if version >= 13 else string(t, f)) + array([i32(p) + data(r, f) + tags(f) for p, r in parts], f)
+                 + tags(f) for t, parts in topics], f)
         + tags(f)
     )
 
@@ -261,7 +262,7 @@ def produce_answer(version, r):
         )
 
     def topic():
-        name = r.string()
+        name = r.take(16) if version >= 13 else r.string()
         r.array(lambda: partition(name))
         r.tags()
 
@@ -352,6 +353,7 @@ def list_offsets_body(version, topics, replica=-1, isolation=0):
             ],
             f,
         )
+        + (i32(0) if version >= 10 else b"")
         + tags(f)
     )
 

@@ -180,8 +180,8 @@ static int commit(struct cluster *c, const char *group, const struct offset_look
                 return -ENOMEM;
         for (size_t i = 0; i < n; i++) {
                 if (i == 0 || !wire_str_same(offsets[i].topic, offsets[i - 1].topic))
-                        req.topics.items[req.topics.n++] =
-                                (struct offset_commit_request_topic){offsets[i].topic, {&partitions[i], 0}};
+                        req.topics.items[req.topics.n++] = (struct offset_commit_request_topic){
+                                .name = offsets[i].topic, .partitions = {&partitions[i], 0}};
                 req.topics.items[req.topics.n - 1].partitions.n++;
                 partitions[i].partition_index = offsets[i].partition;
                 partitions[i].committed_offset = offsets[i].offset;

@@ -281,7 +281,8 @@ static int produce(struct kafka *k, struct wire_bytes value, struct produce_resp
                 .timestamp_ms = clock_real_ms(), .key = WIRE_NULL_BYTES, .value = value};
         cleanup_with(buf_donep) struct buf batch = {0};
         struct produce_request_partition partition = {0};
-        struct produce_request_topic topic = {wire_str(SLOT_TOPIC), {&partition, 1}};
+        struct produce_request_topic topic = {.name = wire_str(SLOT_TOPIC),
+                                              .partition_data = {&partition, 1}};
         const struct produce_request req = {WIRE_NULL_STR, -1, (int32_t)k->timeout_ms, {&topic, 1}};
         struct produce_response res = {0};
         int r = record_batch_build(&RECORD_BATCH_SPEC_PLAIN, &record, 1, &batch);

@@ -271,7 +271,7 @@ struct group_call *rig_commit(struct rig *r, struct wire_str member_id, int32_t 
                               int64_t offset)
 {
         struct offset_commit_request_partition p = {partition, offset, 7, wire_str("m")};
-        struct offset_commit_request_topic t = {wire_str("a"), {&p, 1}};
+        struct offset_commit_request_topic t = {.name = wire_str("a"), .partitions = {&p, 1}};
 
         return rig_send(r, KEY_OFFSET_COMMIT, 9,
                         &(struct offset_commit_request){
@@ -280,7 +280,7 @@ struct group_call *rig_commit(struct rig *r, struct wire_str member_id, int32_t 
 
 int64_t rig_committed(struct rig *r, int32_t partition)
 {
-        struct offset_fetch_request_topic t = {wire_str("a"), {&partition, 1}};
+        struct offset_fetch_request_topic t = {.name = wire_str("a"), .partition_indexes = {&partition, 1}};
         const struct offset_fetch_response *res =
                 rig_send(r, KEY_OFFSET_FETCH, 7,
                          &(struct offset_fetch_request){.group_id = wire_str("g"), .topics = {&t, 1}})

@@ -166,7 +166,7 @@ static void a_frame_that_fails_leaves_nothing_behind(void **state)
         r.replica_id = 5; /* v15 and later say it in replica_state */
         assert_int_equal(buf_append(&b, "kept", 4), 0);
         assert_int_equal(wire_encode_request(&fetch_request_wire, 17, 1, "c", &r, &b), -EINVAL);
-        assert_int_equal(wire_encode_request(&fetch_request_wire, 18, 1, "c", &r, &b), -EPROTONOSUPPORT);
+        assert_int_equal(wire_encode_request(&fetch_request_wire, 19, 1, "c", &r, &b), -EPROTONOSUPPORT);
         assert_int_equal(b.len, 4);
         assert_int_equal(wire_encode_request(&fetch_request_wire, 14, 1, "c", &r, &b), 0);
 }
