@@ -9,6 +9,8 @@ import kafka_wire
 from kafka_link import Link
 from stock_kafka import SLOT_TOPIC, StockKafkaCase, metadata, result_of
 
+MESSAGE_TOO_LARGE = 10
+
 
 class Stops(StockKafkaCase):
     def drain(self, node, *args):
@@ -42,6 +44,27 @@ class Stops(StockKafkaCase):
         self.assertNotEqual(self.cluster.ask("check", 1).returncode, 0)
         first.stepdown("drain", "--force", "--reason", "the quorum is lost")
         self.assertEqual(result_of(stop)["verdict"], "cleared")
+
+    def test_force_waits_for_a_slot_that_is_briefly_unwritable(self):
+        node = self.cluster[1]
+
+        def limit_records(size):
+            self.succeed(self.cluster.ask("configs", "alter", "--topic", SLOT_TOPIC,
+                                          "--add-config", f"max.message.bytes={size}"))
+
+        def rejects_records():
+            with Link(self.cluster[metadata(node)[SLOT_TOPIC, 0]["leader"]]) as link:
+                return link.produce(SLOT_TOPIC, kafka_wire.batch([b"hello"]))["error"] == MESSAGE_TOO_LARGE
+
+        self.addCleanup(limit_records, 4194304)
+        limit_records(1)
+        c.wait_for("the limit applies", rejects_records)
+        drain = subprocess.Popen(node.cli("drain", "--wait", "--json", "--force", "--reason", "test"),
+                                 stdout=subprocess.PIPE)
+        c.wait_for("the cause is named", lambda: "MESSAGE_TOO_LARGE" in node.status().get("message", ""))
+        limit_records(4194304)
+        self.assertEqual((result_of(drain)["verdict"], self.leaders(node)), ("drained", 0))
+        self.assertEqual([h["broker"] for h in self.cluster.overview()["slot_holders"]], [1])
 
     def test_being_in_sync_does_not_release_the_slot_before_the_restart(self):
         first, second, _ = self.cluster.brokers

@@ -11,12 +11,14 @@
 #include "driver/kafka/kafka.h"
 
 #define ALL_STOP_MS      10000 /* stops of all brokers within this time are a cluster shutdown */
+#define FORCE_WAIT_MS    15000 /* outlasts the election of a leader or a controller */
 #define DECLARE_ATTEMPTS 10
 #define RESPONDED        1
 
 struct step {
         struct kafka *k;
         const struct drain_ask *ask; /* NULL: only report */
+        int64_t began_ms;
         int32_t broker;
         struct kafka_node *node;
         int32_t remaining; /* the most that any source reports */
@@ -139,15 +141,28 @@ static int respond_wait(const struct step *s, const char *code, const char *mess
         return responded(worker_respond(k->reply, DRIVER_WAIT, body));
 }
 
+/* A drain itself moves the leader of the slot's topic, so one failure is no outage. The wait leaves enough
+ * time for another step before the deadline. */
+static bool force_has_waited(const struct step *s)
+{
+        struct kafka *k = s->k;
+
+        if (k->force_waits_until_ms == 0)
+                k->force_waits_until_ms = s->began_ms + MIN(s->ask->deadline_ms / 3, (int64_t)FORCE_WAIT_MS);
+        return clock_mono_ms() >= k->force_waits_until_ms;
+}
+
 /* Without the slot, only an operator's --force lets a broker stop. */
 static int respond_without_slot(const struct step *s)
 {
         struct reason cause;
 
         memset(&s->k->round->slot, 0, sizeof(s->k->round->slot));
-        if (is_forced(s))
+        if (is_forced(s) && force_has_waited(s))
                 return respond(s, "cleared");
-        reason_format(&cause, "the drain slot is unavailable: %.600s", s->k->round->slot_trouble.text);
+        reason_format(&cause, "the drain slot is unavailable: %.600s",
+                      s->k->round->access == SLOT_UNREADABLE ? s->k->round->slot_trouble.text
+                                                             : "the cluster has no active controller");
         return respond_wait(s, "slot_held", "the drain slot is unavailable", cause.text);
 }
 
@@ -496,7 +511,7 @@ static int observe(struct step *s)
 int kafka_drain(struct kafka *k)
 {
         const struct driver_request *q = k->request;
-        struct step s = {.k = k, .broker = q->broker, .ask = q->ask};
+        struct step s = {.k = k, .broker = q->broker, .ask = q->ask, .began_ms = clock_mono_ms()};
 
         if (q->op == DRIVER_DRAIN_POLL && s.ask && !s.ask->drain_id[0])
                 s.ask = NULL;

@@ -50,6 +50,7 @@ struct kafka {
                 own_visible_until_ms; /* queries skip the search for hidden topics until then */
         int64_t declared_stop_until_ms, seen_stop_until_ms, forced_until_ms;
         int32_t forced_broker;
+        int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
         char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
         struct reason warned;
 

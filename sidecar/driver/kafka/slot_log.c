@@ -346,6 +346,8 @@ int slot_write(struct kafka *k, int64_t not_before_ms, const struct replica_orde
         if (r < 0) {
                 k->round->access = SLOT_UNREADABLE;
                 k->round->slot_trouble = k->reply->why;
+                return r;
         }
-        return r;
+        k->force_waits_until_ms = 0;
+        return 0;
 }

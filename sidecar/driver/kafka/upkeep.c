@@ -156,7 +156,7 @@ static bool end_overrides(struct kafka *k)
 {
         bool declared = k->round->slot.cluster_stop_ms != 0;
 
-        k->declared_stop_until_ms = k->seen_stop_until_ms = k->forced_until_ms = 0;
+        k->declared_stop_until_ms = k->seen_stop_until_ms = k->forced_until_ms = k->force_waits_until_ms = 0;
         k->round->slot.cluster_stop_ms = 0;
         for (int32_t i = 0; i < k->round->slot.n_nodes; i++)
                 k->round->slot.nodes[i].stop_ms = 0;
