@@ -122,6 +122,22 @@ static void print_help(void)
         config_print_help(sidecar_config_rows, sidecar_config_n_rows);
 }
 
+/* Runs every check, so that one run reports all problems. */
+static int load(const struct options *o, struct sidecar_config *config, char **error)
+{
+        static int (*const checks[])(const struct sidecar_config *, char **) = {
+                sidecar_config_log_in, probes_check, gate_check, platform_check};
+        int r = sidecar_config_load(o->config, o->overrides, config, error);
+
+        for (size_t i = 0; config->filled && i < ARRAY_SIZE(checks); i++) {
+                cleanup_with(freep) char *problem = NULL;
+
+                if (checks[i](config, &problem) < 0)
+                        r = config_problem(error, "%s", problem ? problem : "out of memory");
+        }
+        return r;
+}
+
 static int run(struct sidecar_config *config, const struct sidecar_source *from)
 {
         cleanup_with(sidecar_freep) struct sidecar *s = NULL;
@@ -163,9 +179,7 @@ int main(int argc, char **argv)
         /* Without a file where nobody named one, defaults and environment do. */
         if (!o.config_given && access(o.config, F_OK) < 0)
                 o.config = NULL;
-        if (sidecar_config_load(o.config, o.overrides, &config, &error) < 0 ||
-            sidecar_config_log_in(&config, &error) < 0 || probes_check(&config, &error) < 0 ||
-            gate_check(&config, &error) < 0 || platform_check(&config, &error) < 0) {
+        if (load(&o, &config, &error) < 0) {
                 config_print_problems("stepdown-sidecar", error);
                 return 78; /* EX_CONFIG */
         }

@@ -411,11 +411,7 @@ static void take_id(struct broker_config *c, char **error)
 
 static void check_listeners(struct broker_config *c, char **error)
 {
-        struct reason why;
-
-        c->listeners_valid = listeners_resolve(c, &c->named, &why) == 0;
-        if (!c->listeners_valid)
-                (void)config_problem(error, "%s", why.text);
+        c->listeners_valid = listeners_resolve(c, &c->named, error) == 0;
         if (is_set(c->authorizer) &&
             !list_has("AclAuthorizer,kafka.security.authorizer.AclAuthorizer,StandardAuthorizer,org.apache."
                       "kafka.metadata.authorizer.StandardAuthorizer",

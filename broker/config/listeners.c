@@ -1,6 +1,7 @@
 #include "config/listeners.h"
 
 #include <ctype.h>
+#include <stdarg.h>
 
 #include "base/parse.h"
 #include "config/config.h"
@@ -77,71 +78,106 @@ static void name_host(const struct broker_config *c, struct listener *l)
                 memcpy(l->host, c->default_host, sizeof(l->host));
 }
 
-static int read_bound(const struct broker_config *c, struct listeners *all, struct reason *why)
+struct problems {
+        char **error;
+        bool found; /* even if there was no memory for the text */
+};
+
+static void report(struct problems *p, const char *fmt, ...) printf_like(2, 3);
+
+/* Listeners share settings, so the same problem can occur for several of them. */
+static void report(struct problems *p, const char *fmt, ...)
+{
+        struct reason line;
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void)vsnprintf(line.text, sizeof(line.text), fmt, ap);
+        va_end(ap);
+        p->found = true;
+        if (!*p->error || !strstr(*p->error, line.text))
+                (void)config_problem(p->error, "%s", line.text);
+}
+
+static void read_protocol(const struct broker_config *c, struct named_listener *l, struct problems *p)
+{
+        int protocol = find_protocol(c->listener_protocol_map, l->name);
+
+        if (protocol >= 0)
+                l->protocol = (enum security_protocol)protocol;
+        else
+                report(p,
+                       "listener.security.protocol.map: add %s:PROTOCOL, with PLAINTEXT, "
+                       "SSL, SASL_PLAINTEXT or SASL_SSL",
+                       l->name);
+}
+
+/* A listener with an invalid address or protocol keeps its name, so that references to it are no errors. */
+static void read_bound(const struct broker_config *c, struct listeners *all, struct problems *p)
 {
         char entry[ENTRY_SIZE];
 
         for (const char *list = c->listeners; next_entry(&list, entry);) {
                 struct named_listener l = {.settings = c->security};
-                int protocol;
+                size_t n = name_length(entry);
 
-                if (listener_parse(entry, &l.bound) < 0)
-                        return reason_set(why, "listeners: '%s' is not of the form PLAINTEXT://host:port",
-                                          entry);
-                if (find(all, entry, ':') || all->n == LISTENERS_MAX)
-                        return reason_set(
-                                why,
-                                "listeners: '%s': specify at most %d listeners, each with a different name",
-                                entry, LISTENERS_MAX);
-                for (size_t i = 0; i < name_length(entry); i++)
+                if (listener_parse(entry, &l.bound) < 0) {
+                        report(p, "listeners: '%s' is not of the form PLAINTEXT://host:port", entry);
+                        l.bound = (struct listener){.host = "invalid"};
+                }
+                if (n == 0 || strncmp(entry + n, "://", 3) != 0)
+                        continue;
+                if (find(all, entry, ':') || all->n == LISTENERS_MAX) {
+                        report(p, "listeners: '%s': specify at most %d listeners, each with a different name",
+                               entry, LISTENERS_MAX);
+                        continue;
+                }
+                for (size_t i = 0; i < n; i++)
                         l.name[i] = (char)toupper((unsigned char)entry[i]);
-                protocol = find_protocol(c->listener_protocol_map, l.name);
-                if (protocol < 0)
-                        return reason_set(why,
-                                          "listener.security.protocol.map: add %s:PROTOCOL, with PLAINTEXT, "
-                                          "SSL, SASL_PLAINTEXT or SASL_SSL",
-                                          l.name);
-                l.protocol = (enum security_protocol)protocol;
+                read_protocol(c, &l, p);
                 l.advertised = l.bound;
                 name_host(c, &l.advertised);
                 all->items[all->n++] = l;
         }
-        return all->n > 0 ? 0 : reason_set(why, "listeners is empty; specify PLAINTEXT://host:port");
+        if (all->n == 0 && !p->found)
+                report(p, "listeners is empty; specify PLAINTEXT://host:port");
 }
 
-static int read_advertised(const struct broker_config *c, struct listeners *all, struct reason *why)
+static void read_advertised(const struct broker_config *c, struct listeners *all, struct problems *p)
 {
+        bool named[LISTENERS_MAX] = {0};
         char entry[ENTRY_SIZE];
 
         for (const char *list = c->advertised_listeners; next_entry(&list, entry);) {
                 struct named_listener *l = find(all, entry, ':');
                 struct listener address;
+                const char *problem = NULL;
 
-                if (listener_parse(entry, &address) < 0)
-                        return reason_set(
-                                why, "advertised.listeners: '%s' is not of the form PLAINTEXT://host:port",
-                                entry);
-                name_host(c, &address);
-                if (!l)
-                        return reason_set(why, "advertised.listeners: '%s' must use a name from listeners",
-                                          entry);
-                if (listener_is_wildcard(&address))
-                        return reason_set(
-                                why, "advertised.listeners: '%s' is not a routable address; specify a host",
-                                entry);
-                l->advertised = address;
+                if (l)
+                        named[l - all->items] = true;
+                if (listener_parse(entry, &address) < 0) {
+                        problem = "is not of the form PLAINTEXT://host:port";
+                } else if (!l) {
+                        problem = "must use a name from listeners";
+                } else {
+                        name_host(c, &address);
+                        l->advertised = address;
+                        if (listener_is_wildcard(&address))
+                                problem = "is not a routable address; specify a host";
+                }
+                if (problem)
+                        report(p, "advertised.listeners: '%s' %s", entry, problem);
         }
         for (const struct named_listener *l = all->items; l < all->items + all->n; l++)
-                if (listener_is_wildcard(&l->advertised))
-                        return reason_set(why,
-                                          "listeners: '%s' listens on every address; set "
-                                          "advertised.listeners to the address that clients and brokers "
-                                          "should use, such as %s://this-host.example:%u",
-                                          c->listeners, l->name, l->bound.port);
-        return 0;
+                if (!named[l - all->items] && listener_is_wildcard(&l->advertised))
+                        report(p,
+                               "listeners: '%s' listens on every address; set "
+                               "advertised.listeners to the address that clients and brokers "
+                               "should use, such as %s://this-host.example:%u",
+                               c->listeners, l->name, l->bound.port);
 }
 
-static int read_inter_broker(const struct broker_config *c, struct listeners *all, struct reason *why)
+static void read_inter_broker(const struct broker_config *c, struct listeners *all, struct problems *p)
 {
         const char *name =
                 is_set(c->inter_broker_listener) ? c->inter_broker_listener : c->inter_broker_protocol;
@@ -151,86 +187,91 @@ static int read_inter_broker(const struct broker_config *c, struct listeners *al
         char entry[ENTRY_SIZE];
 
         if (is_set(c->inter_broker_listener) && is_set(c->inter_broker_protocol))
-                return reason_set(why,
-                                  "set either inter.broker.listener.name or security.inter.broker.protocol");
-        if (!l)
-                return reason_set(why, "set inter.broker.listener.name to a name from listeners, such as %s",
-                                  all->items->name);
-        all->inter_broker = (size_t)(l - all->items);
-        l->accepts_brokers = true;
+                report(p, "set either inter.broker.listener.name or security.inter.broker.protocol");
+        if (l) {
+                all->inter_broker = (size_t)(l - all->items);
+                l->accepts_brokers = true;
+        } else {
+                report(p, "set inter.broker.listener.name to a name from listeners, such as %s",
+                       all->items->name);
+        }
         for (const char *list = c->inter_broker_accepted; next_entry(&list, entry);) {
                 l = find(all, entry, '\0');
-                if (!l)
-                        return reason_set(
-                                why,
-                                "inter.broker.accepted.listener.names: '%s' is not a name from listeners",
-                                entry);
-                l->accepts_brokers = true;
+                if (l)
+                        l->accepts_brokers = true;
+                else
+                        report(p, "inter.broker.accepted.listener.names: '%s' is not a name from listeners",
+                               entry);
         }
-        return 0;
 }
 
-static int read_overrides(const struct buf *pairs, struct listeners *all, struct reason *why)
+static void read_overrides(const struct buf *pairs, struct listeners *all, struct problems *p)
 {
         for (size_t at = 0; at < pairs->len;) {
                 char *key = (char *)pairs->data + at, *value = key + strlen(key) + 1, **member;
                 struct named_listener *l = find(all, key + strlen(OVERRIDE_PREFIX), '.');
 
-                if (!l)
-                        return reason_set(
-                                why, "%s: write " OVERRIDE_PREFIX "NAME.KEY with a name from listeners", key);
+                at += strlen(key) + strlen(value) + 2;
+                if (!l) {
+                        report(p, "%s: write " OVERRIDE_PREFIX "NAME.KEY with a name from listeners", key);
+                        continue;
+                }
                 member = security_setting(&l->settings, key + strlen(OVERRIDE_PREFIX) + strlen(l->name) + 1,
                                           false);
-                if (!member)
-                        return reason_set(why,
-                                          "unknown key '%s'; the man page lists what a listener can override",
-                                          key);
-                *member = value;
-                at += strlen(key) + strlen(value) + 2;
+                if (member)
+                        *member = value;
+                else
+                        report(p, "unknown key '%s'; the man page lists what a listener can override", key);
         }
-        return 0;
 }
 
-static int read_sasl(struct named_listener *l, struct reason *why)
+static void read_sasl(struct named_listener *l, struct problems *p)
 {
         char entry[ENTRY_SIZE];
+        bool listed = false;
 
-        for (const char *list = l->settings.enabled_mechanisms; next_entry(&list, entry);) {
+        for (const char *list = l->settings.enabled_mechanisms; next_entry(&list, entry); listed = true) {
                 int m = find_name(sasl_mechanism_names, wire_str(entry));
 
-                if (m < 0)
-                        return reason_set(why,
-                                          "sasl.enabled.mechanisms: '%s' is not supported; use PLAIN, "
-                                          "SCRAM-SHA-256 or SCRAM-SHA-512",
-                                          entry);
+                if (m < 0) {
+                        report(p,
+                               "sasl.enabled.mechanisms: '%s' is not supported; use PLAIN, "
+                               "SCRAM-SHA-256 or SCRAM-SHA-512",
+                               entry);
+                        continue;
+                }
                 if (m == SASL_PLAIN && !strstr(security_jaas(&l->settings, SASL_PLAIN), "user_"))
-                        return reason_set(why,
-                                          "listener %s enables PLAIN but has no users; add "
-                                          "user_NAME=\"PASSWORD\" to its sasl.jaas.config",
-                                          l->name);
+                        report(p,
+                               "listener %s enables PLAIN but has no users; add "
+                               "user_NAME=\"PASSWORD\" to its sasl.jaas.config",
+                               l->name);
                 l->mechanisms |= 1U << m;
         }
-        if (l->mechanisms == 0)
-                return reason_set(
-                        why,
-                        "listener %s uses SASL; set sasl.enabled.mechanisms, for example to SCRAM-SHA-512",
-                        l->name);
+        if (!listed)
+                report(p, "listener %s uses SASL; set sasl.enabled.mechanisms, for example to SCRAM-SHA-512",
+                       l->name);
         if (parse_duration_ms(l->settings.max_reauth_ms, 1, &l->max_reauth_ms) < 0 ||
             l->max_reauth_ms > INT32_MAX)
-                return reason_set(
-                        why, "connections.max.reauth.ms must be a duration of at most 24 days, such as 1h");
-        return 0;
+                report(p, "connections.max.reauth.ms must be a duration of at most 24 days, such as 1h");
 }
 
-int listeners_resolve(const struct broker_config *c, struct listeners *ret, struct reason *why)
+int listeners_resolve(const struct broker_config *c, struct listeners *ret, char **error)
 {
+        struct problems p = {.error = error};
+        struct reason why;
+
         *ret = (struct listeners){0};
-        if (read_bound(c, ret, why) < 0 || read_advertised(c, ret, why) < 0 ||
-            read_inter_broker(c, ret, why) < 0 || read_overrides(&c->listener_overrides, ret, why) < 0)
-                return -EINVAL;
-        for (struct named_listener *l = ret->items; l < ret->items + ret->n; l++)
-                if (security_settings_check(&l->settings, why) < 0 ||
-                    (PROTOCOL_HAS_SASL(l->protocol) && read_sasl(l, why) < 0))
-                        return -EINVAL;
-        return 0;
+        read_bound(c, ret, &p);
+        if (ret->n > 0) {
+                read_advertised(c, ret, &p);
+                read_inter_broker(c, ret, &p);
+                read_overrides(&c->listener_overrides, ret, &p);
+        }
+        for (struct named_listener *l = ret->items; l < ret->items + ret->n; l++) {
+                if (security_settings_check(&l->settings, &why) < 0)
+                        report(&p, "%s", why.text);
+                if (PROTOCOL_HAS_SASL(l->protocol))
+                        read_sasl(l, &p);
+        }
+        return p.found ? -EINVAL : 0;
 }

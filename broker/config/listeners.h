@@ -30,4 +30,5 @@ struct listeners {
 /* "host:port", "[v6]:port", or ":port" for every address. */
 int listener_parse_address(const char *s, struct listener *ret) must_check;
 int listener_parse(const char *s, struct listener *ret) must_check; /* NAME://address */
-int listeners_resolve(const struct broker_config *c, struct listeners *ret, struct reason *why) must_check;
+/* -EINVAL, with a line per problem added to *@error. */
+int listeners_resolve(const struct broker_config *c, struct listeners *ret, char **error) must_check;

@@ -324,7 +324,8 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
         if (ret_error)
                 *ret_error = NULL;
         r = config_read(sidecar_config_rows, sidecar_config_n_rows, &from, c, &outcome, ret_error);
-        if (!outcome.filled)
+        c->filled = outcome.filled;
+        if (!c->filled)
                 return r;
         r = first_error(r, take_id(c, ret_error));
         r = first_error(r, take_grace_period(c, ret_error));

@@ -39,6 +39,7 @@ struct sidecar_config {
         int64_t no_controller_ms, broker_silent_ms, settle_ms, stall_ms, poll_ms, refresh_ms;
         int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
         char *token; /* read from admin_token_file by sidecar_config_load(), or NULL */
+        bool filled; /* every member has a value, even if sidecar_config_load() reported problems */
 };
 
 extern const struct config_row sidecar_config_rows[];

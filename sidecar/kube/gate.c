@@ -176,31 +176,28 @@ static struct http_files files_of(const struct sidecar_config *c)
                                    .client_ca = c->gate_client_ca_file};
 }
 
-static int fail(char **ret_error, const char *sentence)
-{
-        *ret_error = strdup(sentence);
-        return *ret_error ? -EINVAL : -ENOMEM;
-}
-
 int gate_check(const struct sidecar_config *config, char **ret_error)
 {
         struct http_files files = files_of(config);
         const char *slash = strchr(config->gate_statefulset, '/');
         char host[256];
         uint16_t port;
+        int r;
 
         *ret_error = NULL;
         if (config->gate_listener[0] == '\0')
                 return 0;
-        if (sidecar_config_listener(config->gate_listener, host, &port) < 0)
-                return fail(ret_error, "gate.listener is not of the form host:port");
-        if (!slash || slash == config->gate_statefulset || slash[1] == '\0')
-                return fail(ret_error, "gate.statefulset is not of the form namespace/name");
         if (files.cert[0] == '\0' || files.key[0] == '\0')
-                return fail(
+                r = config_problem(
                         ret_error,
                         "gate.tls.cert.file and gate.tls.key.file are missing: the API server requires TLS");
-        return http_files_check(&files, ret_error);
+        else
+                r = http_files_check(&files, ret_error);
+        if (sidecar_config_listener(config->gate_listener, host, &port) < 0)
+                r = config_problem(ret_error, "gate.listener is not of the form host:port");
+        if (!slash || slash == config->gate_statefulset || slash[1] == '\0')
+                r = config_problem(ret_error, "gate.statefulset is not of the form namespace/name");
+        return r;
 }
 
 int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate **ret, char **ret_error)

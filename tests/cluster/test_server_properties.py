@@ -62,6 +62,27 @@ class CheckConfig(unittest.TestCase):
                        "sidecar/stepdown-sidecar")
         self.assertEqual((r.returncode, len(r.stderr.splitlines())), (78, 4), r.stderr)
 
+    def assert_problems(self, r, status, *expected):
+        self.assertEqual((r.returncode, len(r.stderr.splitlines())), (status, len(expected)), r.stderr)
+        for line, text in zip(r.stderr.splitlines(), expected, strict=True):
+            self.assertIn(text, line)
+
+    def test_each_listener_problem_is_reported_once(self):
+        r = self.check(BASE + "listeners=A://h:x,B://h:2,SASL_SSL://0.0.0.0:3,SASL_PLAINTEXT://h:4\n"
+                       "listener.security.protocol.map=A:PLAINTEXT\n"
+                       "advertised.listeners=A://h:1,C://h:5,SASL_SSL://0.0.0.0:3\n"
+                       "inter.broker.listener.name=B\ninter.broker.accepted.listener.names=A,D\n"
+                       "listener.name.e.ssl.client.auth=none\nsasl.enabled.mechanisms=GSSAPI\n")
+        self.assert_problems(r, 64, "'A://h:x' is not of the form", "add B:PROTOCOL", "'C://h:5' must use a name",
+                             "is not a routable address", "'D' is not a name", "listener.name.e.", "'GSSAPI'")
+
+    def test_the_sidecar_checks_its_files_although_a_key_is_invalid(self):
+        r = self.check("poll.interval: soon\nbroker.kind: kafka\nclient.properties: absent.properties\n"
+                       "http.listener: :1\nhttp.tls.cert.file: absent.pem\nhttp.tls.key.file: absent.pem\n"
+                       "gate.listener: x\n", "sidecar.yaml", "sidecar/stepdown-sidecar")
+        self.assert_problems(r, 78, "poll.interval", "absent.properties", "absent.pem", "gate.tls.cert.file",
+                             "gate.listener", "gate.statefulset")
+
     def test_a_yaml_file_is_never_read_as_properties(self):
         self.assertEqual(self.check(BASE, "broker.yaml").returncode, 64)
         self.assertEqual(self.check("broker.id: 1\nzookeeper.connect=z:1\n", "broker.conf").returncode, 64)
