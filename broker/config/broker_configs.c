@@ -53,7 +53,9 @@ static int take(struct broker_configs *b, const struct zk_result *res)
 
         if (res->r == 0 && res->data)
                 r = znode_config_decode(res->data, res->data_len, &z);
-        for (size_t i = 0; i < z.n; i++)
+        for (size_t i = 0; i < z.n; i++) {
+                const char *why;
+
                 if (broker_dynamic_set(&b->building, b->at == 0 ? SOURCE_ALL_BROKERS : SOURCE_BROKER,
                                        z.entries[i].key, z.entries[i].value, error) < 0)
                         slog_warning(
@@ -61,6 +63,11 @@ static int take(struct broker_configs *b, const struct zk_result *res)
                                 "ignoring a broker setting in ZooKeeper; if it is a retention or cleanup "
                                 "setting, no records are deleted",
                                 SL_STR("entity", b->names[b->at]), SL_STR("why", error));
+                else if (settings_find_ignored(z.entries[i].key, &why))
+                        slog_notice("config-key-ignored", "a dynamic setting has no effect on this broker",
+                                    SL_STR("key", z.entries[i].key), SL_STR("origin", "ZooKeeper"),
+                                    SL_STR("why", why));
+        }
         znode_config_done(&z);
         return r;
 }

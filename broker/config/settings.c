@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -76,6 +77,20 @@ static bool is_false(const char *value)
 static bool is_text(const char *value)
 {
         return *value;
+}
+
+static bool is_number(const char *value)
+{
+        char *end;
+
+        (void)strtod(value, &end);
+        return *value && !*end;
+}
+
+static bool is_anything(const char *value)
+{
+        (void)value;
+        return true;
 }
 
 static const char *const bools[] = {"true", "false", NULL};
@@ -169,6 +184,66 @@ static const struct setting broker_settings[] = {
         {"replica.alter.log.dirs.io.max.bytes.per.second", SETTING_INT64, STORE_NOT, 0, 0, INT64_MAX, FOREVER,
          NULL, NULL, NULL, NULL},
 };
+
+#define WHOLE(key, t, least, most)                                                                           \
+        {                                                                                                    \
+                .name = (key), .type = (t), .min = (least), .max = (most)                                    \
+        }
+#define NUMBER(key)                                                                                          \
+        {                                                                                                    \
+                .name = (key), .type = SETTING_DOUBLE, .valid = is_number, .form = "a number"                \
+        }
+#define TEXT(key, t)                                                                                         \
+        {                                                                                                    \
+                .name = (key), .type = (t), .store = STORE_TEXT, .valid = is_anything                        \
+        }
+
+/* The keys that kafka_keys.c ignores and Kafka 3.9 can change dynamically. Kafka brokers of a mixed cluster
+ * read the same znodes, so the values must have Kafka's types. None is a secret. */
+static const struct setting ignored_settings[] = {
+        WHOLE("background.threads", SETTING_INT32, 1, INT32_MAX),
+        NUMBER("log.cleaner.io.buffer.load.factor"),
+        WHOLE("log.cleaner.io.buffer.size", SETTING_INT32, 0, INT32_MAX),
+        WHOLE("log.cleaner.threads", SETTING_INT32, 0, INT32_MAX),
+        TEXT("metric.reporters", SETTING_LIST),
+        WHOLE("num.io.threads", SETTING_INT32, 1, INT32_MAX),
+        WHOLE("num.network.threads", SETTING_INT32, 1, INT32_MAX), /* only of a listener */
+        WHOLE("num.replica.fetchers", SETTING_INT32, 1, INT32_MAX),
+        WHOLE("remote.fetch.max.wait.ms", SETTING_INT32, 1, INT32_MAX),
+        WHOLE("remote.log.index.file.cache.total.size.bytes", SETTING_INT64, 1, INT64_MAX),
+        WHOLE("remote.log.manager.copy.max.bytes.per.second", SETTING_INT64, 1, INT64_MAX),
+        WHOLE("remote.log.manager.fetch.max.bytes.per.second", SETTING_INT64, 1, INT64_MAX),
+        TEXT("sasl.kerberos.kinit.cmd", SETTING_STRING),
+        WHOLE("sasl.kerberos.min.time.before.relogin", SETTING_INT64, INT64_MIN, INT64_MAX),
+        TEXT("sasl.kerberos.principal.to.local.rules", SETTING_LIST),
+        TEXT("sasl.kerberos.service.name", SETTING_STRING),
+        NUMBER("sasl.kerberos.ticket.renew.jitter"),
+        NUMBER("sasl.kerberos.ticket.renew.window.factor"),
+        WHOLE("sasl.login.refresh.buffer.seconds", SETTING_INT16, INT16_MIN, INT16_MAX),
+        WHOLE("sasl.login.refresh.min.period.seconds", SETTING_INT16, INT16_MIN, INT16_MAX),
+        NUMBER("sasl.login.refresh.window.factor"),
+        NUMBER("sasl.login.refresh.window.jitter"),
+        TEXT("ssl.keymanager.algorithm", SETTING_STRING),
+        TEXT("ssl.protocol", SETTING_STRING),
+        TEXT("ssl.secure.random.implementation", SETTING_STRING),
+        TEXT("ssl.trustmanager.algorithm", SETTING_STRING),
+        {.name = "transaction.partition.verification.enable", .type = SETTING_BOOL, .choices = bools},
+};
+
+const struct setting *settings_find_ignored(const char *name, const char **ret_reason)
+{
+        if (kafka_dialect.classify(name, "", ret_reason) != CONFIG_KEY_IGNORED)
+                return NULL;
+        for (const struct setting *s = ignored_settings; s < ignored_settings + ARRAY_SIZE(ignored_settings);
+             s++) {
+                char of_listener[80];
+
+                (void)snprintf(of_listener, sizeof(of_listener), "listener.name.*.%s", s->name);
+                if (strcmp(s->name, name) == 0 || fnmatch(of_listener, name, 0) == 0)
+                        return s;
+        }
+        return NULL;
+}
 
 size_t settings_count(enum settings_scope scope)
 {
@@ -326,6 +401,8 @@ static int read_setting(enum settings_scope scope, const char *name, const char 
         const char *why = "";
 
         *ret = settings_find(scope, name);
+        if (!*ret && scope == SETTINGS_BROKER)
+                *ret = settings_find_ignored(name, &why);
         if (*ret)
                 return value ? read_value(*ret, name, value, v, error) : 0;
         if (scope == SETTINGS_BROKER && broker_config_row(name))
@@ -384,7 +461,7 @@ int broker_dynamic_set(struct broker_dynamic *c, enum setting_source source, con
         if (s->broker_key) {
                 (void)strncpy(c->values[s - topic_settings], v.text, SETTING_VALUE_SIZE);
                 c->sources[s - topic_settings] = (int8_t)source;
-        } else {
+        } else if (s->store == STORE_INT64) { /* the throttle rates */
                 store(s, value, &v, c);
         }
         return 0;

@@ -12,6 +12,7 @@ enum setting_type { /* the numbers are Kafka's, of DescribeConfigs (KIP-226, KIP
                     SETTING_BOOL = 1,
                     SETTING_STRING = 2,
                     SETTING_INT32 = 3,
+                    SETTING_INT16 = 4,
                     SETTING_INT64 = 5,
                     SETTING_DOUBLE = 6,
                     SETTING_LIST = 7,
@@ -75,6 +76,9 @@ struct setting {
 size_t settings_count(enum settings_scope scope);
 const struct setting *settings_at(enum settings_scope scope, size_t i);
 const struct setting *settings_find(enum settings_scope scope, const char *name);
+/* A dynamic broker key of Kafka that is stored but has no effect, for the reason in *@ret_reason; or NULL.
+ * These rows have no default, and the three functions above omit them. */
+const struct setting *settings_find_ignored(const char *name, const char **ret_reason);
 
 /* A broker sets the default of a topic setting under another name. */
 const char *settings_name(enum settings_scope scope, const struct setting *s);

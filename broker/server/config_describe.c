@@ -185,6 +185,24 @@ static void describe_dynamic(struct item *it, bool only_all)
         }
 }
 
+/* The broker does not keep the file's value of an ignored key, so only keys in ZooKeeper are listed. */
+static void describe_ignored(struct item *it, const struct znode_config *z)
+{
+        for (size_t i = 0; i < z->n; i++) {
+                const char *name = z->entries[i].key, *why;
+                const struct setting *s = settings_find_ignored(name, &why);
+                struct layer layers[2];
+                size_t n = 0;
+
+                if (!s || !is_asked_for(it, name) || (z == &it->all && znode_config_get(&it->own, name)))
+                        continue;
+                add_layer(it, SETTINGS_BROKER, &it->own, name, SOURCE_BROKER, layers, &n);
+                add_layer(it, SETTINGS_BROKER, &it->all, name, SOURCE_ALL_BROKERS, layers, &n);
+                if (n > 0)
+                        put(it, name, (int8_t)s->type, false, NULL, layers, n);
+        }
+}
+
 static const int8_t row_types[] = {
         [CONFIG_STRING] = SETTING_STRING,     [CONFIG_INT32] = SETTING_INT32,
         [CONFIG_INT64] = SETTING_INT64,       [CONFIG_BOOL] = SETTING_BOOL,
@@ -196,9 +214,11 @@ static int describe_broker(struct item *it)
         size_t n_rows;
         const struct config_row *rows = broker_config_rows(&n_rows);
 
-        if (room_for(it, settings_count(SETTINGS_BROKER) + n_rows) < 0)
+        if (room_for(it, settings_count(SETTINGS_BROKER) + n_rows + it->own.n + it->all.n) < 0)
                 return -ENOMEM;
         describe_dynamic(it, it->name[0] == '\0');
+        describe_ignored(it, &it->own);
+        describe_ignored(it, &it->all);
         for (size_t i = 0; it->name[0] && i < n_rows; i++) {
                 char text[TEXT_SIZE];
                 struct layer layers[2];

@@ -1,6 +1,7 @@
 """Cluster and broker defaults in ZooKeeper apply with Kafka's precedence, and `stepdown configs` manages them."""
 
 import json
+import re
 import subprocess
 import unittest
 
@@ -139,12 +140,27 @@ class DynamicDefaults(ClusterCase):
                                   "cleanup.policy": "delete,compact", "local.retention.ms": "-2",
                                   "min.insync.replicas": "1"})
 
+    def test_ignored_keys_are_stored_and_described(self):
+        relogin = "listener.name.a.gssapi.sasl.kerberos.min.time.before.relogin"
+        self.alter("--broker-defaults", num_io_threads=4, background_threads=2)
+        self.alter("--broker", 2, num_io_threads=16, ssl_protocol="TLSv1.2", **{relogin: 58000})
+        expected = {"num.io.threads": ("16", "broker"), "ssl.protocol": ("TLSv1.2", "broker"),
+                    relogin: ("58000", "broker")}
+        c.wait_for("the values are described", lambda: self.described("--broker", 2) == expected)
+        self.assertEqual(self.described("--broker", 2, "--all")["background.threads"], ("2", "broker-defaults"))
+        self.assertEqual(self.described("--broker-defaults")["num.io.threads"], ("4", "broker-defaults"))
+        c.wait_for("the notice is logged", lambda: re.search("config-key-ignored.*ssl.protocol", self.cluster[2].log))
+        self.assertNotIn("broker-config-ignored", self.cluster[2].log)
+
     def test_errors_name_the_cause(self):
         self.place("strict", [[3]], 1)
         for args, status, text in (
             (["alter", "--topic", "strict", "--add-config", "remote.storage.enable=true"], 1, "no tiered storage"),
             (["alter", "--broker-defaults", "--add-config", "log.retention.hours=1"], 1, "configuration file"),
-            (["alter", "--broker-defaults", "--add-config", "num.io.threads=1"], 1, "has no effect"),
+            (["alter", "--broker-defaults", "--add-config", "queued.max.requests=1"], 1, "has no effect"),
+            (["alter", "--broker", 1, "--add-config", "ssl.cipher.suites=X"], 1, "GnuTLS"),
+            (["alter", "--broker", 1, "--add-config", "password.encoder.secret=X"], 1, "has no effect"),
+            (["alter", "--broker", 1, "--add-config", "num.io.threads=0"], 1, "num.io.threads: '0'"),
             (["alter", "--broker", 1, "--add-config", "log.retention.ms=x"], 1, "log.retention.ms: 'x'"),
             (["alter", "--topic", "strict", "--add-config", "retention.ms"], 64, "KEY=VALUE"),
             (["alter", "--topic", "strict"], 64, "requires --add-config"),

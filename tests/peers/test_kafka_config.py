@@ -12,10 +12,12 @@ from harness import PATIENT, ClusterCase
 from kafka import KafkaProducer
 
 
-def documented_keys(main_class):
+def documented_keys(main_class, only_dynamic=False):
     """Keys and defaults from the HTML that Kafka's manual is built from."""
     html = subprocess.run(["java", "-cp", f"{kafka_peer.jars()}/*", main_class], capture_output=True, text=True,
                           timeout=120, check=True).stdout
+    if only_dynamic:
+        html = "".join(item for item in html.split("<li>") if re.search("<td>(per-broker|cluster-wide)</td>", item))
     pairs = re.findall(r'">([\w.]+)</a></h4>.*?<th>Default:</th><td>(.*?)(?: \(.*?\))?</td>', html, re.S)
     return {key: "" if value == '""' else value for key, value in pairs}
 
@@ -51,6 +53,14 @@ class KafkaConfig(ClusterCase):
         self.assertEqual(r.returncode, 0, r.stderr[-3000:])
         r = self.check(dict.fromkeys(keys, ""))
         self.assertEqual(re.findall(r".*(?:unknown key|does not know it|too many).*", r.stderr), [])
+
+    def test_an_ignored_key_is_dynamic_if_it_is_in_kafka(self):
+        keys = documented_keys("kafka.server.KafkaConfig", only_dynamic=True)
+        notices = self.check(dict.fromkeys(keys, "1") | {"broker.id": 1, "zookeeper.connect": "z:1"}).stderr
+        ignored = re.findall(r'"config-key-ignored".*"key":"(.*?)"', notices)
+        self.assertGreater(len(ignored), 25)
+        self.stepdown("configs", "alter", "--broker", 9, "--add-config",
+                      ",".join(f"{key}={keys[key]}" for key in ignored))
 
     def test_every_topic_key_is_valid_at_its_default(self):
         keys = documented_keys("org.apache.kafka.storage.internals.log.LogConfig")
