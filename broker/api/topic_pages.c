@@ -12,17 +12,10 @@
 #define METADATA_VERSION 12
 #define PAGE_PARTITIONS  2000 /* the default of Kafka's max.request.partition.size.limit */
 
-static int compare_names(struct wire_str a, struct wire_str b)
-{
-        int order = a.len > 0 && b.len > 0 ? memcmp(a.data, b.data, (size_t)MIN(a.len, b.len)) : 0;
-
-        return order != 0 ? order : a.len - b.len;
-}
-
 static int compare_topics(const void *a, const void *b)
 {
-        return compare_names(((const struct metadata_response_topic *)a)->name,
-                             ((const struct metadata_response_topic *)b)->name);
+        return wire_str_compare(((const struct metadata_response_topic *)a)->name,
+                                ((const struct metadata_response_topic *)b)->name);
 }
 
 static int read_metadata(struct api_request *r, struct metadata_response *ret)
@@ -52,7 +45,7 @@ static bool is_valid_cursor(const struct describe_topic_partitions_request *req)
         bool named = req->topics.n == 0;
 
         for (int32_t i = 0; i < req->topics.n; i++)
-                named |= compare_names(req->topics.items[i].name, req->cursor->topic_name) == 0;
+                named |= wire_str_compare(req->topics.items[i].name, req->cursor->topic_name) == 0;
         return named && req->cursor->partition_index >= 0;
 }
 
@@ -84,7 +77,7 @@ static int fill_page(struct api_request *r, const struct metadata_response *m,
 
         for (int32_t i = 0; i < m->topics.n && !res->next_cursor; i++) {
                 const struct metadata_response_topic *t = &m->topics.items[i];
-                int order = req->cursor ? compare_names(t->name, req->cursor->topic_name) : 1;
+                int order = req->cursor ? wire_str_compare(t->name, req->cursor->topic_name) : 1;
                 int32_t first = order == 0 ? MIN(req->cursor->partition_index, t->partitions.n) : 0;
                 int32_t n = MIN(t->partitions.n - first, room);
                 struct describe_topic_partitions_response_topic *to = &res->topics.items[res->topics.n];
@@ -115,15 +108,16 @@ static int respond(struct api_request *r, struct describe_topic_partitions_curso
                    struct describe_topic_partitions_response *res)
 {
         const struct describe_topic_partitions_request *req = r->body;
-        struct metadata_response m;
+        bool valid = !req->cursor || is_valid_cursor(req);
+        struct metadata_response m = {0};
 
-        if (read_metadata(r, &m) < 0)
+        if (valid && read_metadata(r, &m) < 0)
                 return -ENOMEM;
         res->topics.items = WIRE_NEW(&r->arena, describe_topic_partitions_response_topic,
                                      (size_t)MAX(m.topics.n, req->topics.n));
         if (!res->topics.items)
                 return -ENOMEM;
-        if (!req->cursor || is_valid_cursor(req))
+        if (valid)
                 return fill_page(r, &m, next, res);
         for (; res->topics.n < req->topics.n; res->topics.n++) {
                 res->topics.items[res->topics.n].name = req->topics.items[res->topics.n].name;

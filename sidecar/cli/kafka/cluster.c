@@ -56,9 +56,8 @@ static int by_partition(const void *a, const void *b)
 static int by_name(const void *a, const void *b)
 {
         const struct metadata_response_topic *x = a, *y = b;
-        int c = memcmp(x->name.data, y->name.data, (size_t)MIN(x->name.len, y->name.len));
 
-        return c ? c : x->name.len - y->name.len;
+        return wire_str_compare(x->name, y->name);
 }
 
 static int by_id(const void *a, const void *b)

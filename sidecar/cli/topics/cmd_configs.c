@@ -91,11 +91,9 @@ static int ask_describe(struct cluster *c, const struct entity *e, void **ret)
 
 static int compare_configs(const void *a, const void *b)
 {
-        const struct wire_str x = ((const struct describe_configs_response_config *)a)->name;
-        const struct wire_str y = ((const struct describe_configs_response_config *)b)->name;
-        int order = x.len > 0 && y.len > 0 ? memcmp(x.data, y.data, (size_t)MIN(x.len, y.len)) : 0;
+        const struct describe_configs_response_config *x = a, *y = b;
 
-        return order != 0 ? order : x.len - y.len;
+        return wire_str_compare(x->name, y->name);
 }
 
 static int describe(struct cluster *c, const struct configs_options *o, const struct entity *e)
