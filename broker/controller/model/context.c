@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/replica_assignment.h"
 
 int ctx_init(struct ctx *c)
@@ -119,13 +120,6 @@ void ctx_broker_set_dead(struct ctx *c, struct ctx_broker *b)
         b->epoch = -1;
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-        int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-        return (x > y) - (x < y);
-}
-
 int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n)
 {
         int32_t *ids = calloc(c->n_alive + 1, sizeof(*ids)), n = 0;
@@ -140,7 +134,7 @@ int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n)
                 if (b->alive && (with_draining || !b->drain))
                         ids[n++] = b->id;
         }
-        qsort(ids, (size_t)n, sizeof(*ids), compare_ids);
+        qsort(ids, (size_t)n, sizeof(*ids), compare_int32);
         *ret_n = n;
         return ids;
 }

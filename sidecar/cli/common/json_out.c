@@ -31,15 +31,6 @@ json_t *json_out_str(struct wire_str s)
         return json_string(valid);
 }
 
-json_t *json_out_ids(const int32_t *ids, int32_t n)
-{
-        json_t *a = json_array();
-
-        for (int32_t i = 0; i < n; i++)
-                (void)json_array_append_new(a, json_integer(ids[i]));
-        return a;
-}
-
 void json_out_print(json_t *j)
 {
         FILE *to = state.verb ? state.out : stdout;

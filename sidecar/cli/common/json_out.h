@@ -13,10 +13,10 @@
 #include <jansson.h>
 
 #include "cli/common/cli.h"
+#include "controller/model/stop_check_json.h" /* json_of_ids() */
 #include "wire/types.h"
 
 json_t *json_out_str(struct wire_str s); /* null for null */
-json_t *json_out_ids(const int32_t *ids, int32_t n);
 /* A document, or the next line of a verb with json_lines; releases @j. */
 void json_out_print(json_t *j);
 /* A document as somebody else wrote it. */

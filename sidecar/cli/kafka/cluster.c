@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "base/slog.h"
 #include "client/command_config.h"
 #include "cli/kafka/zk_cluster.h"
@@ -58,13 +59,6 @@ static int by_name(const void *a, const void *b)
         const struct metadata_response_topic *x = a, *y = b;
 
         return wire_str_compare(x->name, y->name);
-}
-
-static int by_id(const void *a, const void *b)
-{
-        const int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-        return (x > y) - (x < y);
 }
 
 static void sort(struct metadata_response *m)
@@ -153,7 +147,7 @@ int cluster_broker_ids(struct cluster *c, const struct metadata_response *m, int
         for (int32_t i = 0; i < m->brokers.n; i++)
                 ids[i] = m->brokers.items[i].node_id;
         if (m->brokers.n > 1)
-                qsort(ids, (size_t)m->brokers.n, sizeof(*ids), by_id);
+                qsort(ids, (size_t)m->brokers.n, sizeof(*ids), compare_int32);
         *ret = ids;
         *ret_n = MAX(m->brokers.n, 0);
         return 0;

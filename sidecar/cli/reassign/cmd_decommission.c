@@ -48,7 +48,7 @@ static const struct cli_exit_row exits[] = {
 
 static json_t *result_json(const struct decommission *d, const char *result)
 {
-        return json_pack("{s:o, s:s, s:I, s:I}", "brokers", json_out_ids(d->in.leaving, d->in.n_leaving),
+        return json_pack("{s:o, s:s, s:I, s:I}", "brokers", json_of_ids(d->in.leaving, d->in.n_leaving),
                          "result", result, "started", (json_int_t)d->started, "remaining",
                          (json_int_t)d->plan.remaining);
 }
@@ -81,8 +81,8 @@ static json_t *plan_json(const struct decommission *d, const struct reassign_siz
 
                 (void)json_array_append_new(list, json_pack("{s:s, s:i, s:o, s:o}", "topic", p->topic,
                                                             "partition", p->partition, "before",
-                                                            json_out_ids(d->plan.before.items[i].replicas, n),
-                                                            "replicas", json_out_ids(p->replicas, n)));
+                                                            json_of_ids(d->plan.before.items[i].replicas, n),
+                                                            "replicas", json_of_ids(p->replicas, n)));
         }
         (void)json_object_set_new(j, "partitions", list);
         (void)json_object_set_new(j, "copies", reassign_size_json(size, d->rate));

@@ -50,7 +50,7 @@ static json_t *result_json(const struct znode_partition *p, const char *result, 
         json_t *j = json_pack("{s:s, s:i}", "topic", p->topic, "partition", (int)p->partition);
 
         if (p->replicas)
-                (void)json_object_set_new(j, "replicas", json_out_ids(p->replicas, (int32_t)p->n_replicas));
+                (void)json_object_set_new(j, "replicas", json_of_ids(p->replicas, (int32_t)p->n_replicas));
         if (result)
                 (void)json_object_set_new(j, "result", json_string(result));
         if (error)

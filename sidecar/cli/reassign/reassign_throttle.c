@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/compare.h"
 #include "cli/kafka/config_change.h"
 #include "cli/kafka/partition_choice.h"
 
@@ -44,13 +45,6 @@ static int add(struct arena *a, struct ids *s, int32_t id)
         }
         s->items[s->n++] = id;
         return 0;
-}
-
-static int by_id(const void *a, const void *b)
-{
-        const int32_t x = *(const int32_t *)a, y = *(const int32_t *)b;
-
-        return (x > y) - (x < y);
 }
 
 /* --- the edits --- */
@@ -201,7 +195,7 @@ static int put_brokers(struct plan *p, const char *rate)
         int r = 0;
 
         if (p->brokers.n > 0)
-                qsort(p->brokers.items, p->brokers.n, sizeof(*p->brokers.items), by_id);
+                qsort(p->brokers.items, p->brokers.n, sizeof(*p->brokers.items), compare_int32);
         for (size_t i = 0; r == 0 && i < p->brokers.n; i++) {
                 char name[16];
 

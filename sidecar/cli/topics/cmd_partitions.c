@@ -54,7 +54,7 @@ static json_t *partition_json(const struct znode_assignment *p)
         json_t *j = json_pack("{s:i}", "partition", (int)p->partition);
 
         if (p->n_replicas > 0)
-                (void)json_object_set_new(j, "replicas", json_out_ids(p->replicas, (int32_t)p->n_replicas));
+                (void)json_object_set_new(j, "replicas", json_of_ids(p->replicas, (int32_t)p->n_replicas));
         return j;
 }
 

@@ -41,8 +41,8 @@ static json_t *partition_json(const struct metadata_response_partition *p)
         json_t *o = json_pack("{s:i, s:i, s:i}", "partition", (int)p->partition_index, "leader",
                               (int)p->leader_id, "leader_epoch", (int)p->leader_epoch);
 
-        (void)json_object_set_new(o, "replicas", json_out_ids(p->replica_nodes.items, p->replica_nodes.n));
-        (void)json_object_set_new(o, "isr", json_out_ids(p->isr_nodes.items, p->isr_nodes.n));
+        (void)json_object_set_new(o, "replicas", json_of_ids(p->replica_nodes.items, p->replica_nodes.n));
+        (void)json_object_set_new(o, "isr", json_of_ids(p->isr_nodes.items, p->isr_nodes.n));
         return o;
 }
 

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/compare.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "controller/model/stop_check_json.h"
@@ -286,11 +287,6 @@ static json_t *node_json(struct kafka *k, const struct kafka_node *n)
                          "leaders", n->leaders, "replicas", n->replicas, "rack", rack);
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-        return (*(const int32_t *)a > *(const int32_t *)b) - (*(const int32_t *)a < *(const int32_t *)b);
-}
-
 int kafka_report_cluster(struct kafka *k)
 {
         cleanup_with(json_decrefp) json_t *up = json_array(), *down = json_array(), *list = json_array();
@@ -305,7 +301,7 @@ int kafka_report_cluster(struct kafka *k)
                 return r;
         for (int32_t i = 0; i < v->n_nodes; i++)
                 ids[i] = v->nodes[i].id;
-        qsort(ids, (size_t)v->n_nodes, sizeof(*ids), compare_ids);
+        qsort(ids, (size_t)v->n_nodes, sizeof(*ids), compare_int32);
         for (int32_t i = 0; i < v->n_nodes; i++) {
                 const struct kafka_node *n = view_node(v, ids[i]);
 
@@ -402,7 +398,7 @@ int kafka_report_check(struct kafka *k)
                 r = kafka_confirm_peers(k, n);
         if (r < 0)
                 return r;
-        qsort(v->group, (size_t)v->n_group, sizeof(*v->group), compare_ids);
+        qsort(v->group, (size_t)v->n_group, sizeof(*v->group), compare_int32);
         kafka_judge(k, n->id);
         conditions = conditions_json(k, n);
         h = kafka_holder(k);
