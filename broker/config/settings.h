@@ -5,6 +5,7 @@
 
 #include "config/config.h"
 #include "log/partition_log.h"
+#include "wire/describe_configs.h"
 
 enum settings_scope { SETTINGS_TOPIC, SETTINGS_BROKER, N_SETTINGS_SCOPES };
 
@@ -16,14 +17,6 @@ enum setting_type { /* the numbers are Kafka's, of DescribeConfigs (KIP-226, KIP
                     SETTING_INT64 = 5,
                     SETTING_DOUBLE = 6,
                     SETTING_LIST = 7,
-};
-
-enum setting_source { /* Kafka's again; the lower wins */
-                      SOURCE_TOPIC = 1,
-                      SOURCE_BROKER = 2,
-                      SOURCE_ALL_BROKERS = 3,
-                      SOURCE_FILE = 4,
-                      SOURCE_DEFAULT = 5,
 };
 
 struct topic_config {

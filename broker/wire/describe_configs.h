@@ -3,6 +3,12 @@
 
 #include "wire/codec.h"
 
+/* resource_type, also of the requests that alter a configuration. */
+enum config_entity { CONFIG_ENTITY_TOPIC = 2, CONFIG_ENTITY_BROKER = 4 };
+
+/* config_source. The lower number takes precedence. */
+enum setting_source { SOURCE_TOPIC = 1, SOURCE_BROKER, SOURCE_ALL_BROKERS, SOURCE_FILE, SOURCE_DEFAULT };
+
 struct describe_configs_request_resource {
         int8_t resource_type;
         struct wire_str resource_name;

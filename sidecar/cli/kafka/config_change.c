@@ -12,7 +12,6 @@
 #define INCREMENTAL_MAX 1
 #define OP_SET          0
 #define OP_DELETE       1
-#define SOURCE_TOPIC    1
 #define AT_ONCE         1000 /* resources a request */
 #define MAX_TRIES       10   /* against somebody else who writes the same znode */
 

@@ -4,8 +4,7 @@
 #pragma once
 
 #include "cli/kafka/cluster.h"
-
-enum config_entity { CONFIG_ENTITY_TOPIC = 2, CONFIG_ENTITY_BROKER = 4 }; /* Kafka's resource types */
+#include "wire/describe_configs.h"
 
 struct config_edit_setting {
         const char *key, *value; /* value NULL: take it away */

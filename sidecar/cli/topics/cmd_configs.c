@@ -45,15 +45,9 @@ static const struct cli_exit_row exits[] = {
         {0, NULL},
 };
 
-/* DescribeConfigs' numbers. */
-enum { SOURCE_TOPIC = 1, SOURCE_BROKER, SOURCE_BROKER_DEFAULTS, SOURCE_STATIC, SOURCE_DEFAULT, N_SOURCES };
-
-static const char *const source_names[N_SOURCES] = {
-        [SOURCE_TOPIC] = "topic",
-        [SOURCE_BROKER] = "broker",
-        [SOURCE_BROKER_DEFAULTS] = "broker-defaults",
-        [SOURCE_STATIC] = "static",
-        [SOURCE_DEFAULT] = "default",
+static const char *const source_names[] = {
+        [SOURCE_TOPIC] = "topic", [SOURCE_BROKER] = "broker",   [SOURCE_ALL_BROKERS] = "broker-defaults",
+        [SOURCE_FILE] = "static", [SOURCE_DEFAULT] = "default",
 };
 
 struct entity {
@@ -118,7 +112,7 @@ static int describe(struct cluster *c, const struct configs_options *o, const st
                       compare_configs);
         for (int32_t i = 0; i < result->configs.n; i++) {
                 const struct describe_configs_response_config *k = &result->configs.items[i];
-                bool known = k->config_source >= SOURCE_TOPIC && k->config_source < N_SOURCES;
+                bool known = k->config_source >= SOURCE_TOPIC && k->config_source <= SOURCE_DEFAULT;
 
                 if ((o->all || k->config_source == e->source) &&
                     json_array_append_new(rows,
@@ -198,7 +192,7 @@ static int choose_entity(const struct cli_verb *self, const struct configs_optio
                 return cli_usage(self, "specify one of --topic, --broker and --broker-defaults");
         *ret = topic    ? (struct entity){SOURCE_TOPIC, topic, -1}
                : broker ? (struct entity){SOURCE_BROKER, broker, -1}
-                        : (struct entity){SOURCE_BROKER_DEFAULTS, "", -1};
+                        : (struct entity){SOURCE_ALL_BROKERS, "", -1};
         if (broker && parse_int32(broker, 0, INT32_MAX, &ret->broker) < 0)
                 return cli_usage(self, "'%s' is not a broker ID", broker);
         return CLI_OK;

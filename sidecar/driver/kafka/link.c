@@ -9,8 +9,6 @@
 #include "wire/describe_configs.h"
 #include "wire/error.h"
 
-#define RESOURCE_BROKER 4
-
 /* A minimum is the first version with a guarantee that the driver relies on. */
 static const struct {
         int16_t key, min, max;
@@ -151,7 +149,7 @@ static int probe_local_id(struct kafka *k)
         for (int32_t i = 0; i < v->n_nodes; i++) {
                 (void)snprintf(names[i], sizeof(names[i]), "%" PRId32, v->nodes[i].id);
                 resources[i] = (struct describe_configs_request_resource){
-                        RESOURCE_BROKER, wire_str(names[i]), {&key, 1}};
+                        CONFIG_ENTITY_BROKER, wire_str(names[i]), {&key, 1}};
         }
         r = run(k, &call);
         for (int32_t i = 0; r == 0 && i < res.results.n; i++) {

@@ -14,13 +14,12 @@
 #include "wire/produce.h"
 #include "wire/record_batch.h"
 
-#define RESOURCE_TOPIC 2
-#define LATEST         (-1)
-#define EARLIEST       (-2)
-#define FETCH_BYTES    (1024 * 1024)
-#define TRIM_EVERY     256  /* records */
-#define ELECTION_MS    2000 /* how long a read waits for a new leader */
-#define RETRY_MS       100
+#define LATEST      (-1)
+#define EARLIEST    (-2)
+#define FETCH_BYTES (1024 * 1024)
+#define TRIM_EVERY  256  /* records */
+#define ELECTION_MS 2000 /* how long a read waits for a new leader */
+#define RETRY_MS    100
 
 static const struct {
         const char *name, *value;
@@ -261,7 +260,7 @@ static int verify_setting(struct kafka *k, const struct describe_configs_respons
 static int verify_topic(struct kafka *k)
 {
         struct describe_configs_request_resource resource = {
-                RESOURCE_TOPIC, wire_str(SLOT_TOPIC), {NULL, -1}};
+                CONFIG_ENTITY_TOPIC, wire_str(SLOT_TOPIC), {NULL, -1}};
         struct describe_configs_response res;
         int r = kafka_ask(k, k->round->slot_leader, KEY_DESCRIBE_CONFIGS,
                           &(struct describe_configs_request){.resources = {&resource, 1}}, &res);

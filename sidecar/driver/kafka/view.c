@@ -9,7 +9,6 @@
 #include "wire/describe_log_dirs.h"
 #include "wire/error.h"
 
-#define RESOURCE_TOPIC 2
 #define QUORUM_POLL_MS 100
 
 static int ping_brokers(struct kafka *k)
@@ -245,7 +244,7 @@ static int load_min_isr(struct kafka *k, int32_t broker)
                         continue;
                 t->hosted = true;
                 req.resources.items[req.resources.n++] = (struct describe_configs_request_resource){
-                        RESOURCE_TOPIC, wire_str(t->name), {&key, 1}};
+                        CONFIG_ENTITY_TOPIC, wire_str(t->name), {&key, 1}};
         }
         r = kafka_ask(k, k->round->via, KEY_DESCRIBE_CONFIGS, &req, &res);
         if (r == 0 && res.results.n != req.resources.n)
