@@ -7,11 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fs.h"
-#include "base/parse.h"
-#include "base/properties.h"
-
-#define META_MAX_BYTES 65536
+#include "log/meta_properties.h"
 
 static bool given(const struct broker_config *c, const char *key)
 {
@@ -56,8 +52,8 @@ static int take_synonyms(struct broker_config *c)
                 c->log_flush_interval_ms = c->log_flush_scheduler_interval_ms;
         if (c->broker_id < 0)
                 c->broker_id = c->node_id;
+        /* A negative synonym means no limit, for which retention.ms accepts only -1. */
         c->log_retention_ms = MAX(c->log_retention_ms, INT64_C(-1));
-        c->log_retention_bytes = MAX(c->log_retention_bytes, INT64_C(-1));
         return decides(c, "log.dir", "log.dirs") ? replace(&c->log_dirs, c->log_dir) : 0;
 }
 
@@ -67,15 +63,10 @@ static void take_stored_id(struct broker_config *c)
         const char *list = c->log_dirs;
 
         for (struct wire_str dir; c->broker_id < 0 && list_next_item(&list, ',', &dir);) {
-                cleanup_with(buf_donep) struct buf content = {0};
-                char path[PATH_MAX], *text, *key, *value;
+                char path[PATH_MAX];
 
-                (void)snprintf(path, sizeof(path), "%.*s/meta.properties", dir.len, dir.data);
-                text = fs_read_file(path, META_MAX_BYTES, &content) == 0 ? (char *)buf_cstr(&content) : NULL;
-                while (text && properties_next(&text, &key, &value) > 0)
-                        if (strcmp(key, "broker.id") == 0 &&
-                            parse_int32(value, 0, INT32_MAX, &c->broker_id) == 0)
-                                return;
+                (void)snprintf(path, sizeof(path), "%.*s", dir.len, dir.data);
+                c->broker_id = meta_properties_broker_id(path);
         }
 }
 

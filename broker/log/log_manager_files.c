@@ -14,6 +14,7 @@
 #include "base/parse.h"
 #include "base/slog.h"
 #include "log/log_dir.h"
+#include "log/meta_properties.h"
 
 #define SMALL_FILE_MAX 65536
 
@@ -111,6 +112,15 @@ static int read_meta(const char *path, struct meta *ret)
         }
         *ret = m;
         return 0;
+}
+
+int32_t meta_properties_broker_id(const char *dir)
+{
+        char path[PATH_MAX];
+        struct meta meta;
+
+        (void)snprintf(path, sizeof(path), "%s/" META_FILE, dir);
+        return read_meta(path, &meta) == 0 ? meta.broker_id : -1;
 }
 
 int manager_write_meta(const struct log_manager *m, const struct managed_dir *d)
