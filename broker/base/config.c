@@ -609,13 +609,6 @@ int config_read(const struct config_row *rows, size_t n_rows, const struct confi
         return r;
 }
 
-int config_load(const struct config_row *rows, size_t n_rows, const char *path, const char *env_prefix,
-                const char *const *overrides, void *target, char **ret_error)
-{
-        return config_read(rows, n_rows, &(struct config_sources){path, env_prefix, overrides, NULL}, target,
-                           &(struct config_outcome){0}, ret_error);
-}
-
 void config_done(const struct config_row *rows, size_t n_rows, void *target)
 {
         for (size_t i = 0; i < n_rows; i++)

@@ -32,14 +32,6 @@ struct config_row {
         const char *help;
 };
 
-/* Fill @target from defaults, @path (NULL: none), the environment and @overrides ("key=value",
- * NULL-terminated list or NULL). On failure returns -EINVAL or -errno of the file and *ret_error (if not
- * NULL) gets an allocated line per problem, naming the thing and the fix ("/etc/x.yaml:12: unknown key
- * 'broker.idd'; did you mean 'broker.id'?"); @target must be zeroed before and be given to config_done()
- * afterwards either way. */
-int config_load(const struct config_row *rows, size_t n_rows, const char *path, const char *env_prefix,
-                const char *const *overrides, void *target, char **ret_error) must_check;
-
 enum config_key_class {
         CONFIG_KEY_UNKNOWN,
         CONFIG_KEY_IGNORED,
@@ -57,10 +49,11 @@ struct config_dialect {
         const char *(*respell)(const char *key, const char *value, char out[CONFIG_RESPELLED_SIZE]);
 };
 
+/* Each member may be NULL. */
 struct config_sources {
         const char *path, *env_prefix;
-        const char *const *overrides;
-        const struct config_dialect *dialect; /* may be NULL */
+        const char *const *overrides; /* "key=value", NULL-terminated */
+        const struct config_dialect *dialect;
 };
 
 struct config_outcome {
@@ -69,7 +62,9 @@ struct config_outcome {
         bool filled; /* every member has a value, so further checks may run; an invalid one has its default */
 };
 
-/* config_load() with more options and results. */
+/* Fills @target from the defaults, the file, the environment and the overrides. On failure returns -EINVAL or
+ * -errno of the file, and *ret_error (if not NULL) gets an allocated line per problem. @target must be zeroed
+ * before and be given to config_done() afterwards either way. */
 int config_read(const struct config_row *rows, size_t n_rows, const struct config_sources *from, void *target,
                 struct config_outcome *outcome, char **ret_error) must_check;
 /* Adds a line to *@error, which is NULL at first; @error may be NULL. Returns -EINVAL. */
@@ -79,7 +74,7 @@ void config_print_problems(const char *program, const char *error);
 void config_done(const struct config_row *rows, size_t n_rows, void *target);
 /* Reference manual of the table on stdout: key, type, default, reloadable, help. */
 void config_print_help(const struct config_row *rows, size_t n_rows);
-/* A row's value as text that config_load() would read again, durations in milliseconds; the text's length
+/* A row's value as text that config_read() would read again, durations in milliseconds; the text's length
  * (cut off at @size). */
 size_t config_row_text(const struct config_row *row, const void *target, char *out, size_t size);
 /* Is @candidate likelier than what was found so far to be what the author of @key meant? Then *found becomes

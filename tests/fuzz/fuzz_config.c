@@ -69,7 +69,9 @@ static void check_every_type(const char *path)
         struct target t = {0};
         char *error = NULL;
 
-        if (config_load(rows, ARRAY_SIZE(rows), path, "NO_SUCH_PREFIX_", NULL, &t, &error) < 0) {
+        if (config_read(rows, ARRAY_SIZE(rows),
+                        &(struct config_sources){.path = path, .env_prefix = "NO_SUCH_PREFIX_"}, &t,
+                        &(struct config_outcome){0}, &error) < 0) {
                 FUZZ_CHECK(error && error[0]);
         } else {
                 FUZZ_CHECK(t.text && t.list);

@@ -45,6 +45,12 @@ static void loaded_done(struct loaded *l)
 }
 
 /* Loads @yaml (NULL: no file) from a file named c.yaml. */
+static int read_file(const char *path, struct target *t, char **error)
+{
+        return config_read(rows, ARRAY_SIZE(rows), &(struct config_sources){.path = path}, t,
+                           &(struct config_outcome){0}, error);
+}
+
 static void load(void **state, const char *yaml, const char *const *overrides, struct loaded *ret)
 {
         const char *path = yaml ? tmpdir_path(state, "c.yaml") : NULL;
@@ -52,8 +58,9 @@ static void load(void **state, const char *yaml, const char *const *overrides, s
         if (yaml)
                 assert_int_equal(fs_write_atomic(path, yaml, strlen(yaml)), 0);
         *ret = (struct loaded){0};
-        ret->result = config_load(rows, ARRAY_SIZE(rows), path, "TEST_STEPDOWN_", overrides, &ret->target,
-                                  &ret->error);
+        ret->result = config_read(rows, ARRAY_SIZE(rows),
+                                  &(struct config_sources){path, "TEST_STEPDOWN_", overrides, NULL},
+                                  &ret->target, &(struct config_outcome){0}, &ret->error);
 }
 
 static void assert_refused(void **state, const char *yaml, const char *const *overrides, const char *sentence)
@@ -203,16 +210,13 @@ static void a_file_that_cannot_be_read_gives_its_errno(void **state)
         struct target t = {0};
         char *error = NULL;
 
-        assert_int_equal(
-                config_load(rows, ARRAY_SIZE(rows), tmpdir_path(state, "none"), NULL, NULL, &t, &error),
-                -ENOENT);
+        assert_int_equal(read_file(tmpdir_path(state, "none"), &t, &error), -ENOENT);
         assert_non_null(strstr(error, "/none: cannot be read: No such file or directory"));
         free(error);
-        assert_int_equal(config_load(rows, ARRAY_SIZE(rows), tmpdir_path(state, ""), NULL, NULL, &t, &error),
-                         -EISDIR);
+        assert_int_equal(read_file(tmpdir_path(state, ""), &t, &error), -EISDIR);
         assert_non_null(strstr(error, ": cannot be read: Is a directory"));
         free(error);
-        assert_int_equal(config_load(rows, ARRAY_SIZE(rows), NULL, NULL, NULL, &t, NULL), -EINVAL);
+        assert_int_equal(read_file(NULL, &t, NULL), -EINVAL);
         config_done(rows, ARRAY_SIZE(rows), &t);
         config_done(rows, ARRAY_SIZE(rows), &t);
 }

@@ -209,8 +209,10 @@ static int use_config(void *userdata)
         char *error = NULL;
         int r;
 
-        r = config_load(rows, ARRAY_SIZE(rows), userdata, "TEST_STEPDOWN_",
-                        (const char *[]){"broker.id=2", NULL}, &t, &error);
+        r = config_read(rows, ARRAY_SIZE(rows),
+                        &(struct config_sources){userdata, "TEST_STEPDOWN_",
+                                                 (const char *[]){"broker.id=2", NULL}, NULL},
+                        &t, &(struct config_outcome){0}, &error);
         if (r == 0 && (error || t.id != 2))
                 r = -EIO;
         free(error);
