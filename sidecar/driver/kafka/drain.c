@@ -58,33 +58,39 @@ static bool is_forced(const struct step *s)
 
 /* --- responses --- */
 
-static json_t *listed_json(const char *topic, int32_t partition, const char *reason)
+static void list_partition(json_t *list, const struct kafka_partition *p, const char *reason)
 {
-        return json_pack("{s:s, s:i, s:s}", "topic", topic, "partition", partition, "reason", reason);
+        if (json_array_size(list) < KAFKA_LISTED)
+                (void)json_array_append_new(list,
+                                            json_pack("{s:s, s:i, s:s}", "topic", p->topic->name, "partition",
+                                                      p->m->partition_index, "reason", reason));
 }
 
-static json_t *blocked_json(const struct step *s, bool single)
+static json_t *blocked_json(const struct step *s)
 {
         const struct kafka_view *v = &s->k->round->view;
         int32_t order[ZNODE_MAX_REPLICAS];
         json_t *list = json_array();
 
-        for (int32_t i = 0; i < v->n_partitions && json_array_size(list) < KAFKA_LISTED; i++) {
-                const struct kafka_partition *p = &v->partitions[i];
-                enum demotion step = view_plan_demotion(v, p, s->broker, order);
-                const char *reason = NULL;
+        for (int32_t i = 0; i < v->n_partitions; i++) {
+                enum demotion step = view_plan_demotion(v, &v->partitions[i], s->broker, order);
 
-                if (single)
-                        reason = p->m->leader_id == s->broker && p->m->replica_nodes.n == 1 ? "single_replica"
-                                                                                            : NULL;
-                else if (step == DEMOTION_NO_REPLICA)
-                        reason = "no_other_in_sync_replica";
+                if (step == DEMOTION_NO_REPLICA)
+                        list_partition(list, &v->partitions[i], "no_other_in_sync_replica");
                 else if (step == DEMOTION_REASSIGNING)
-                        reason = "reassignment_in_progress";
-                if (reason)
-                        (void)json_array_append_new(
-                                list, listed_json(p->topic->name, p->m->partition_index, reason));
+                        list_partition(list, &v->partitions[i], "reassignment_in_progress");
         }
+        return list;
+}
+
+static json_t *single_replica_json(const struct step *s)
+{
+        const struct kafka_view *v = &s->k->round->view;
+        json_t *list = json_array();
+
+        for (int32_t i = 0; i < v->n_partitions; i++)
+                if (v->partitions[i].m->leader_id == s->broker && v->partitions[i].m->replica_nodes.n == 1)
+                        list_partition(list, &v->partitions[i], "single_replica");
         return list;
 }
 
@@ -106,11 +112,11 @@ static int respond(const struct step *s, const char *state)
                 (json_int_t)epoch_for(s), "drain_id", h ? h->id : "", "state", state, "leaders_remaining",
                 s->remaining, "moved", h && h->demote ? MAX(h->leaders - s->remaining, 0) : 0, "rf1_led",
                 view_tally(&k->round->view, s->broker).single, "blocked_total", moving ? s->remaining : 0,
-                "blocked", moving ? blocked_json(s, false) : json_array(), "rf1", blocked_json(s, true),
-                "slot", kafka_holder_json(k), "controller", k->round->view.controller);
+                "blocked", moving ? blocked_json(s) : json_array(), "rf1", single_replica_json(s), "slot",
+                kafka_holder_json(k), "controller", k->round->view.controller);
 
         if (body && s->assessed)
-                (void)json_object_set_new(body, "affected_topics", kafka_affected_json(k, s->broker));
+                (void)json_object_set_new(body, "affected_topics", kafka_affected_json(k));
         return responded(worker_respond(k->reply, DRIVER_OK, body));
 }
 
@@ -135,9 +141,9 @@ static int respond_wait(const struct step *s, const char *code, const char *mess
         body = json_pack("{s:s, s:s, s:s, s:i, s:o}", "error", code, "message", message, "cause", text,
                          "leaders_remaining", s->remaining, "holder", kafka_holder_json(k));
         if (body && s->assessed)
-                (void)json_object_update_new(
-                        body, json_pack("{s:o, s:o}", "risks", stop_check_summary_json(&k->round->check.sum),
-                                        "affected_topics", kafka_affected_json(k, s->broker)));
+                (void)json_object_update_new(body, json_pack("{s:o, s:o}", "risks",
+                                                             stop_check_summary_json(&k->round->check.sum),
+                                                             "affected_topics", kafka_affected_json(k)));
         return responded(worker_respond(k->reply, DRIVER_WAIT, body));
 }
 
@@ -283,10 +289,8 @@ static int prepare(struct step *s)
 static int wait_if_unsafe(struct step *s)
 {
         struct reason cause;
-        bool blocked;
+        bool blocked = kafka_find_obstacle(s->k, s->node, &cause);
 
-        kafka_judge(s->k, s->broker);
-        blocked = kafka_find_obstacle(s->k, s->node, &cause);
         if (is_forced(s) || (!blocked && s->k->round->check.sum.gate == 0))
                 return 0;
         return respond_wait(s, "unsafe", "stopping the broker is not safe yet", blocked ? cause.text : NULL);
@@ -296,6 +300,8 @@ static int assess(struct step *s)
 {
         int r = s->node ? kafka_assess(s->k, s->node) : 0;
 
+        if (r == 0)
+                kafka_judge(s->k, s->broker);
         s->assessed = s->node && r == 0;
         s->remaining = MAX(s->remaining, s->k->round->own.leaders);
         return r;
@@ -373,7 +379,10 @@ static int give_verdict(struct step *s, const char *verdict)
         struct slot_drain *h = own_drain(s);
         int r = kafka_confirm_peers(s->k, s->node);
 
-        if (r == 0 && !(is_hurried(s) && strcmp(verdict, "drained") == 0))
+        if (r < 0)
+                return r;
+        kafka_judge(s->k, s->broker);
+        if (!(is_hurried(s) && strcmp(verdict, "drained") == 0))
                 r = wait_if_unsafe(s);
         if (r != 0)
                 return r;

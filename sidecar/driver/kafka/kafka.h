@@ -144,7 +144,8 @@ void kafka_judge(struct kafka *k, int32_t broker);
 /* Describes what blocks the stop apart from partitions. False if nothing does. */
 bool kafka_find_obstacle(struct kafka *k, const struct kafka_node *n, struct reason *ret);
 json_t *kafka_holder_json(struct kafka *k);
-json_t *kafka_affected_json(struct kafka *k, int32_t broker);
+/* The topics at risk by the last kafka_judge(). */
+json_t *kafka_affected_json(struct kafka *k);
 const char *kafka_drain_state(struct kafka *k, int32_t broker);
 int kafka_reject_unknown(struct kafka *k);
 int kafka_report_own(struct kafka *k);

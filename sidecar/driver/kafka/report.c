@@ -61,24 +61,21 @@ void kafka_judge(struct kafka *k, int32_t broker)
         view_check(&k->round->view, broker, leaving_broker(k), &k->round->check);
 }
 
-json_t *kafka_affected_json(struct kafka *k, int32_t broker)
+json_t *kafka_affected_json(struct kafka *k)
 {
         const struct kafka_view *v = &k->round->view;
         json_t *unavailable = json_array(), *unwritable = json_array();
-        int32_t leaving = leaving_broker(k), omitted = 0;
+        int32_t omitted = 0;
         size_t bytes = 0;
 
         for (int32_t i = 0; i < v->n_topics; i++) {
                 const struct kafka_topic *t = &v->topics[i];
-                enum stop_risk worst = STOP_SAFE;
 
-                for (int32_t p = 0; t->hosted && p < t->n_partitions; p++)
-                        worst = MAX(worst, view_judge(v, &t->partitions[p], broker, leaving).risk);
-                if (worst < STOP_BELOW_MIN_ISR)
+                if (t->worst < STOP_BELOW_MIN_ISR)
                         continue;
                 bytes += strlen(t->name) + 2;
                 if (bytes > NAMES_BYTES ||
-                    json_array_append_new(worst == STOP_BELOW_MIN_ISR ? unwritable : unavailable,
+                    json_array_append_new(t->worst == STOP_BELOW_MIN_ISR ? unwritable : unavailable,
                                           json_string(t->name)) < 0)
                         omitted++;
         }

@@ -266,8 +266,9 @@ bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, i
         return false;
 }
 
-struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
-                               int32_t leaving)
+/* What stopping @id does to @p, while broker @leaving (or -1) is about to stop too. */
+static struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                                      int32_t leaving)
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
         struct stop_verdict verdict;
@@ -323,27 +324,33 @@ static void check_quorum(const struct kafka_view *v, int32_t id, int32_t leaving
                 c->quorum = STOP_WAIT_OFFLINE;
 }
 
-void view_check(const struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret)
+void view_check(struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret)
 {
         memset(ret, 0, sizeof(*ret));
         ret->sum.max = KAFKA_LISTED;
         for (int risk = 0; risk < N_STOP_RISKS; risk++)
                 ret->sum.listed[risk] = ret->items[risk];
+        for (int32_t i = 0; i < v->n_topics; i++)
+                v->topics[i].worst = STOP_SAFE;
         for (int32_t i = 0; i < v->n_partitions; i++) {
                 const struct kafka_partition *p = &v->partitions[i];
+                struct stop_verdict verdict;
 
-                if (view_affects(v, p, id))
-                        stop_check_add(&ret->sum, &(struct stop_check_item){
-                                                          .topic = p->topic->name,
-                                                          .partition = p->m->partition_index,
-                                                          .leader = p->m->leader_id,
-                                                          .min_isr = effective_min_isr(p),
-                                                          .isr = p->m->isr_nodes.items,
-                                                          .n_isr = p->m->isr_nodes.n,
-                                                          .replicas = p->m->replica_nodes.items,
-                                                          .n_replicas = p->m->replica_nodes.n,
-                                                          .verdict = view_judge(v, p, id, leaving),
-                                                  });
+                if (!view_affects(v, p, id))
+                        continue;
+                verdict = view_judge(v, p, id, leaving);
+                p->topic->worst = MAX(p->topic->worst, verdict.risk);
+                stop_check_add(&ret->sum, &(struct stop_check_item){
+                                                  .topic = p->topic->name,
+                                                  .partition = p->m->partition_index,
+                                                  .leader = p->m->leader_id,
+                                                  .min_isr = effective_min_isr(p),
+                                                  .isr = p->m->isr_nodes.items,
+                                                  .n_isr = p->m->isr_nodes.n,
+                                                  .replicas = p->m->replica_nodes.items,
+                                                  .n_replicas = p->m->replica_nodes.n,
+                                                  .verdict = verdict,
+                                          });
         }
         check_quorum(v, id, leaving, ret);
 }

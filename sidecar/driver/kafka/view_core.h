@@ -28,7 +28,8 @@ struct kafka_topic {
         const char *name;
         struct uuid id;
         int32_t min_isr;
-        bool hosted; /* the broker under assessment has one of its replicas */
+        bool hosted;          /* the broker under assessment has one of its replicas */
+        enum stop_risk worst; /* of its partitions, by the last view_check() */
         struct kafka_partition *partitions;
         int32_t n_partitions;
 };
@@ -97,17 +98,13 @@ struct kafka_tally {
 };
 struct kafka_tally view_tally(const struct kafka_view *v, int32_t id);
 
-/* What stopping @id does to @p, while broker @leaving (or -1) is about to stop too. */
-struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
-                               int32_t leaving);
-
 struct kafka_check {
         struct stop_check sum;
         struct stop_check_item items[N_STOP_RISKS][KAFKA_LISTED];
         enum stop_wait quorum; /* STOP_WAIT_NOTHING: the quorum survives the stop */
         int32_t voters, voters_left, voters_needed;
 };
-void view_check(const struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret);
+void view_check(struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret);
 
 enum demotion {
         DEMOTION_NONE,
