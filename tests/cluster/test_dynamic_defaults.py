@@ -2,7 +2,6 @@
 
 import json
 import re
-import subprocess
 import unittest
 
 from kafka.errors import MessageSizeTooLargeError
@@ -47,10 +46,6 @@ class DynamicDefaults(ClusterCase):
         finally:
             producer.close()
 
-    def count(self, topic):
-        command = ["kcat", "-b", self.cluster.bootstrap, "-t", topic, "-Ceq", "-f", "."]
-        return len(subprocess.run(command, capture_output=True, timeout=120, check=True).stdout)
-
     def restart(self, broker):
         broker.stop()
         broker.start()
@@ -60,7 +55,7 @@ class DynamicDefaults(ClusterCase):
         """Two passes on broker 1, so that a whole one has covered every topic."""
         for _ in range(2):
             self.produce(witness, timestamp_ms=1)
-            c.wait_for("old records are deleted", lambda: self.count(witness) == 0)
+            c.wait_for("old records are deleted", lambda: self.count_records(witness) == 0)
 
     def test_unlimited_retention_as_a_cluster_default_keeps_old_records(self):
         self.alter("--broker-defaults", log_retention_ms=-1)
@@ -72,10 +67,10 @@ class DynamicDefaults(ClusterCase):
         self.await_retention("witness")
         self.restart(self.cluster[1])
         self.await_retention("witness")
-        self.assertEqual(self.count("kept"), RECORDS)
+        self.assertEqual(self.count_records("kept"), RECORDS)
 
         self.configs("alter", "--broker-defaults", "--delete-config", "log.retention.ms")
-        c.wait_for("the file's retention applies again", lambda: self.count("kept") == 0)
+        c.wait_for("the file's retention applies again", lambda: self.count_records("kept") == 0)
 
     def test_an_unreadable_default_deletes_nothing(self):
         self.place("guarded", [[1]], 1)
@@ -86,10 +81,10 @@ class DynamicDefaults(ClusterCase):
             self.restart(self.cluster[1])
             self.produce("guarded", timestamp_ms=1)
             self.restart(self.cluster[1])
-        self.assertEqual(self.count("guarded"), 2 * RECORDS)
+        self.assertEqual(self.count_records("guarded"), 2 * RECORDS)
         self.assertIn("log.retention.ms: 'forever'", self.cluster[1].log)
         self.configs("alter", "--broker-defaults", "--delete-config", "log.retention.ms")
-        c.wait_for("retention resumes", lambda: self.count("guarded") == 0)
+        c.wait_for("retention resumes", lambda: self.count_records("guarded") == 0)
 
     def test_a_topic_precedes_its_broker_and_that_the_cluster_default(self):
         self.place("sized", [[2]], 1)

@@ -105,17 +105,13 @@ class KafkaConfig(ClusterCase):
         self.produce_old("kept")
         for _ in range(2):
             self.produce_old("witness")
-            c.wait_for("retention has run", lambda: self.count("witness") == 0)
-        self.assertEqual(self.count("kept"), 1)
+            c.wait_for("retention has run", lambda: self.count_records("witness") == 0)
+        self.assertEqual(self.count_records("kept"), 1)
 
     def produce_old(self, topic):
         producer = KafkaProducer(bootstrap_servers=self.cluster.bootstrap, api_version_auto_timeout_ms=60000)
         producer.send(topic, b"x", timestamp_ms=int(time.time() - 30 * 86400) * 1000).get(60)
         producer.close()
-
-    def count(self, topic):
-        command = ["kcat", "-b", self.cluster.bootstrap, "-t", topic, "-Ceq", "-f", "."]
-        return len(subprocess.run(command, capture_output=True, timeout=120, check=True).stdout)
 
 
 if __name__ == "__main__":

@@ -104,6 +104,10 @@ class ClusterCase(unittest.TestCase):
             lambda: (p := self.cluster.partitions(topic)) and not any(x["offline"] for x in p),
         )
 
+    def count_records(self, topic):
+        command = ["kcat", "-b", self.cluster.bootstrap, "-t", topic, "-Ceq", "-f", "."]
+        return len(subprocess.run(command, capture_output=True, timeout=120, check=True).stdout)
+
     def elect_preferred(self):
         """Each partition is led by its first replica, and stays so: what a drain took comes back some seconds after it (D11)."""
         c.wait_for(
