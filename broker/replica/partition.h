@@ -79,8 +79,9 @@ struct partition {
         struct list isr_node;   /* replica manager's isr_lock */
         struct list want_node;  /* the fetchers' lock, with the next two: from whom it should fetch */
         int32_t want_leader, want_epoch;
-        struct fetch_entry *fetch; /* replication thread */
-        int64_t compact_at_ms;     /* cleaner thread: not before */
+        struct fetch_entry *fetch;                /* replication thread */
+        int64_t stalled_offset, stalled_since_ms; /* housekeeping thread: see replica_stalled_ms() */
+        int64_t compact_at_ms;                    /* cleaner thread: not before */
 };
 
 /* What the caller has to do after the lock is released. */

@@ -120,6 +120,11 @@ void replica_remove(struct replica_manager *m, struct partition *p);
 void replica_set_endpoint(struct replica_manager *m, int32_t id, struct wire_str host, int32_t port);
 bool replica_endpoint_of(struct replica_manager *m, int32_t id, struct replica_endpoint *ret);
 
+/* --- replica_txn.c --- */
+/* The longest time for which these calls have seen a led partition's last stable offset stay in one place
+ * below its high watermark. [housekeeping thread] */
+int64_t replica_stalled_ms(struct replica_manager *m, int64_t now_ms);
+
 /* --- replica_cleaner.c --- */
 int replica_on_cleaner(struct loop *l, void *userdata); /* [cleaner thread] */
 

@@ -5,7 +5,11 @@
 #include <stdlib.h>
 #include <sys/statvfs.h>
 
+#include "base/clock.h"
 #include "replica/replica_internal.h"
+
+METRIC_GAUGE(stalled, "stepdown_stable_offset_stalled_seconds",
+             "Longest time that an open transaction has held the last stable offset of a led partition");
 
 static const struct {
         const char *name, *help;
@@ -106,6 +110,7 @@ void replica_metrics_take(struct replica_manager *m)
         replica_manager_get_counts(m, &n);
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
                 metric_set(&x->counts[i], *(const int32_t *)((const char *)&n + rows[i].member));
+        metric_set(&stalled, replica_stalled_ms(m, clock_mono_ms()) / 1000);
         for (size_t i = 0; i < x->n_dirs; i++)
                 take_dir(&x->dirs[i], log_manager_dir_failed(m->logs, i));
 }
@@ -141,6 +146,7 @@ int replica_metrics_new(const struct log_manager *logs, struct replica_metrics *
                         (struct metric){.type = METRIC_T_GAUGE, .name = rows[i].name, .help = rows[i].help};
                 metrics_register(&x->counts[i]);
         }
+        metrics_register(&stalled);
         *ret = TAKE_PTR(x);
         return 0;
 }

@@ -1,4 +1,5 @@
-/* A leader's part in transactions: guards of first writes (replica/txn_guard.h), and markers. */
+/* A leader's part in transactions: guards of first writes (replica/txn_guard.h), markers, and the time
+ * for which consumers are held back. */
 #include "replica/replica_internal.h"
 
 #include "base/clock.h"
@@ -132,4 +133,29 @@ void replica_manager_write_marker(struct replica_manager *m, struct marker_write
         op->wait.key = &op->p->produce_key;
         append_marker(m, op, &batch);
         purgatory_try_or_wait(m->produce, &op->base, &op->wait, 1, MARKER_TIMEOUT_MS);
+}
+
+static int64_t stalled_ms(struct partition *p, int64_t now_ms)
+{
+        int64_t offset = -1;
+
+        pthread_mutex_lock(&p->lock);
+        if (p->role == REPLICA_LEADER && partition_log_stable_offset(p->log, p->hw) < p->hw)
+                offset = partition_log_stable_offset(p->log, p->hw);
+        pthread_mutex_unlock(&p->lock);
+        if (offset < 0 || offset != p->stalled_offset || p->stalled_since_ms == 0)
+                p->stalled_since_ms = now_ms;
+        p->stalled_offset = offset;
+        return now_ms - p->stalled_since_ms;
+}
+
+int64_t replica_stalled_ms(struct replica_manager *m, int64_t now_ms)
+{
+        int64_t longest_ms = 0;
+
+        pthread_rwlock_rdlock(&m->map_lock);
+        map_for_each (struct partition, p, m->partitions)
+                longest_ms = MAX(longest_ms, stalled_ms(p, now_ms));
+        pthread_rwlock_unlock(&m->map_lock);
+        return longest_ms;
 }

@@ -114,7 +114,7 @@ static void defer(struct coordinator_topic *t)
                             "consumer groups become available when all brokers are upgraded",
                             SL_INT("outdated_brokers", t->n_outdated));
         else
-                slog_notice("transactions-deferred",
+                slog_notice("coordinator-refused",
                             "transactions become available when all brokers are upgraded",
                             SL_INT("outdated_brokers", t->n_outdated));
         *partition_count(t) = PARTITIONS_DEFERRED;

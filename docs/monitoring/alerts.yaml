@@ -228,3 +228,12 @@ groups:
           summary: "Group {{ $labels.group }} is falling behind on {{ $labels.topic }}"
           description: Its consumers are slow or down. `stepdown groups describe` shows which.
           runbook: docs/operating/troubleshooting.md#a-consumer-group-falls-behind
+
+      - alert: StepdownTransactionHangs
+        expr: stepdown_stable_offset_stalled_seconds > 1200
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "An open transaction on {{ $labels.instance }} has blocked consumers for 20 minutes"
+          description: That exceeds the default transaction.max.timeout.ms. It also blocks compaction.
+          runbook: docs/operating/transactions.md#a-transaction-does-not-end

@@ -1,5 +1,6 @@
 """Transactions in a cluster: their contract, and what moves, crashes and compaction do to them."""
 
+import json
 import unittest
 
 import cluster as c
@@ -98,6 +99,13 @@ class Moves(TransactionCase):
         self.assertEqual(sum(b.metric("stepdown_transactions_open") for b in others), 1)
         self.assert_commits(topic, producer)
 
+    def test_a_metric_shows_how_long_consumers_are_held_back(self):
+        topic, producer = self.begin()
+        leader, metric = t.leader(self.cluster, topic), "stepdown_stable_offset_stalled_seconds"
+        c.wait_for("the stall is reported", lambda: leader.metric(metric))
+        self.assert_commits(topic, producer)
+        c.wait_for("the stall is over", lambda: leader.metric(metric) == 0)
+
     def test_an_open_transaction_survives_a_restart_of_every_broker(self):
         topic, producer = self.begin()
         for broker, clean in zip(self.cluster.brokers, (True, False, True), strict=True):
@@ -116,6 +124,26 @@ class Moves(TransactionCase):
         host.start()
         old.kill(missed=True)
         t.wait_committed(self.cluster, "single", [b"decided"])
+
+
+class Growth(TransactionCase):
+    def layout(self):
+        described = self.cluster.client("configs", "describe", "--topic", t.STATE_TOPIC, "--json",
+                                        "--bootstrap", self.cluster[1].address)
+        configs = {row["key"]: row["value"] for row in json.loads(described.stdout).get("configs", ())}
+        return {(len(p["isr"]), int(configs.get("min.insync.replicas", 0)))
+                for p in self.cluster.partitions(t.STATE_TOPIC) or []}
+
+    def test_the_state_topic_gains_replicas_and_its_minimum_isr_as_brokers_join(self):
+        late = self.cluster.brokers[1:]
+        for broker in late:
+            broker.stop()
+        self.cluster.wait_brokers(1)
+        producer = self.producer()
+        for broker, expected in zip(late, ((2, 1), (3, 2)), strict=True):
+            broker.start()
+            c.wait_for(f"the replicas and the minimum are {expected}", lambda e=expected: self.layout() == {e})
+        self.assertEqual((producer.init(), producer.epoch), (0, 1))
 
 
 class OneBroker(TransactionCase):

@@ -66,11 +66,14 @@ class Transactions(Workload):
                 while ready and not self.stopping.wait(0.1):
                     ready = self.transact(producer)
 
+    def offsets(self, partition):
+        return t.fetch(self.cluster, self.topic, 0, partition, limit=1)
+
     def wait_stable(self):
         for partition in range(PARTITIONS):
-            end = t.fetch(self.cluster, self.topic, 0, partition, limit=1).high_watermark
+            end = self.offsets(partition).high_watermark
             c.wait_for(f"the last stable offset of {self.topic}-{partition} reaches {end}",
-                       lambda p=partition, end=end: t.fetch(self.cluster, self.topic, 0, p, limit=1).stable_offset >= end)
+                       lambda p=partition, end=end: self.offsets(p).stable_offset >= end)
 
     def read(self):
         """With librdkafka as the read_committed consumer: {number: its partitions}."""
@@ -97,9 +100,9 @@ class Transactions(Workload):
         self.record_loss(len(self.committed - set(found)))
         if partial := [n for n, partitions in found.items() if sorted(partitions) != sorted(partitions_of(n))]:
             raise c.ClusterError(f"transactions were read in part or twice: {partial[:5]}")
-        offset = t.stable_offset(self.cluster, NAME, Stream.topic)
-        if offset != (0, max(found, default=-1)):
-            raise c.ClusterError(f"the group's error and offset are {offset} after transaction {max(found, default=-1)}")
+        offset, last = t.stable_offset(self.cluster, NAME, Stream.topic), max(found, default=-1)
+        if offset != (0, last):
+            raise c.ClusterError(f"the group's error and offset are {offset} after transaction {last}")
 
     def close(self):
         self.stopping.set()

@@ -11,6 +11,7 @@ sys.path.extend(str(Path(__file__).resolve().parents[1] / folder) for folder in 
 
 import cluster as c
 import release
+import txn_link
 from controller_history import History
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import ClusterCase
@@ -92,6 +93,39 @@ class AutoCreatedOffsetsTopic(GroupUpgradeCase):
         for broker in self.cluster.brokers:
             self.upgrade(broker)
         self.assert_commits()
+
+
+class TransactionsDuringUpgrade(GroupUpgradeCase):
+    def test_they_start_after_the_last_broker_and_markers_that_the_release_stored_are_indexed(self):
+        first, second = self.cluster.brokers
+        self.place("t", [[2, 1]], min_isr=1)
+        self.upgrade(first)
+
+        def refused():
+            with self.assertRaises(ConnectionError):
+                txn_link.coordinator(self.cluster, "id", source=first)
+            return "coordinator-refused" in first.log
+
+        c.wait_for("the coordinator is refused", refused)
+        self.upgrade(second)
+        producer = txn_link.Producer(self.cluster, "id")
+        self.assertEqual(producer.init(), 0)
+        producer.transact("t", [b"aborted"], commit=False)
+        txn_link.wait_committed(self.cluster, "t", [])
+        self.cluster.wait_in_sync()
+
+        second.stop()
+        second.build = self.old
+        self.start_stopped()
+        producer.transact("t", [b"committed"])
+        producer.transact("t", [b"aborted"], commit=False)
+        self.assertEqual(producer.send("t", b"open"), 0)
+        self.upgrade(second)
+        self.elect_preferred()
+        c.wait_for("broker 2 leads", lambda: txn_link.leader(self.cluster, "t") is second)
+        self.assertEqual(txn_link.read_committed(self.cluster, "t"), [b"committed"])
+        self.assertEqual(producer.end(False), 0)
+        txn_link.wait_committed(self.cluster, "t", [b"committed"])
 
 
 class RollingUpgrade(UpgradeCase):

@@ -324,7 +324,6 @@ static void a_tombstone_outlives_what_is_not_compacted(void **state)
         b.data[22] |= RECORD_GZIP; /* the attributes' lower byte */
         renew_crc(b.data, b.len);
         record_batch_set_base_offset(b.data, 2);
-        record_batch_set_leader_epoch(b.data, 1);
         assert_int_equal(partition_log_append_follower(l, b.data, b.len, &info), 0);
         assert_int_equal(put(l, &(struct keyed){1, GONE}, 1, RECORD_NONE), 0);
         for (int i = 0; i < 30; i++)
@@ -332,10 +331,8 @@ static void a_tombstone_outlives_what_is_not_compacted(void **state)
         assert_int_equal(partition_log_flush(l), 0);
         assert_true(compact(l, NOW, MAP) > 0);
         assert_int_equal(compact(l, NOW + 5000, MAP), 1);
-        read_range(l, 0, 9, 1, true, &first, &last);
-        assert_int_equal(first, 2);
-        read_range(l, 3, 9, 1, true, &first, &last);
-        assert_int_equal(first, 3);
+        read_range(l, 0, 4, 1000, true, &first, &last);
+        assert_true(first == 2 && last == 3);
         partition_log_free(l);
 }
 
