@@ -64,7 +64,7 @@ EXPECTED_S = {
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2,
-         "kafka/test_restart": 2}
+         "kafka/test_restart": 2, "kafka/test_streams": 3, "kafka/test_connect": 2, "kafka/test_mirror_maker": 2}
 
 
 def build(directory, *options, cc="gcc"):
@@ -112,6 +112,8 @@ def build_stages():
         stage("build-release", "the last release, from git", [Job("build", [*prepare, "release"], support)]),
         stage("fetch-kafka", "Apache Kafka's jars", [Job("fetch", [SETUP, "kafka"])]),
         stage("fetch-kafka-4", "the same for Kafka 4.4", [Job("fetch", [SETUP, "kafka", "--4.4"])]),
+        stage("fetch-kafka-apps", "the same for Kafka Streams, Connect and MirrorMaker 2",
+              [Job(name, [SETUP, "kafka", f"--{name}"]) for name in ("apps", "mirror")]),
         stage("fetch-clients", "clients from their registries", [Job("fetch", ["tests/clients/install"])]),
         stage("fetch-schemas", "the Kubernetes API schemas", [Job("fetch", [*prepare, "schemas"], support)]),
         stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])], ALL_ONLY),
@@ -187,8 +189,8 @@ def long_stages():
         stage("cluster-tsan", "a cluster under TSan",
               python("cluster", ["test_drain", "test_securing"], directory="build-tsan", env=sanitized), "build-tsan"),
         stage("peers", "every test with Apache Kafka 3.9", python("peers", in_memory=False), "fetch-kafka"),
-        stage("kafka-all", "every other test of the sidecar beside Apache Kafka", kafka, "fetch-kafka", "fetch-kafka-4",
-              may_skip=False),
+        stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2", kafka,
+              "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", may_skip=False),
         stage("clients", "eight clients, Kafka's tools and the clients' own suites",
               python("clients", without=["test_debian"]), "fetch-clients", may_skip=False),
         # One test of the manifests needs kubectl.
