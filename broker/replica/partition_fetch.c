@@ -8,6 +8,8 @@
 #include "replica/stale.h"
 #include "wire/error.h"
 
+#define DEBUGGING_CONSUMER_ID (-2)
+
 #define TIMESTAMP_LATEST         (-1)
 #define TIMESTAMP_EARLIEST       (-2)
 #define TIMESTAMP_MAX            (-3)
@@ -63,6 +65,9 @@ static int16_t check_reader(const struct partition *p, const struct partition_fe
                                         : partition_epoch_error(p, f->current_leader_epoch);
         if (error != KAFKA_NONE)
                 return error;
+        /* kafka-replica-verification compares every replica up to its own high watermark. */
+        if (f->replica_id == DEBUGGING_CONSUMER_ID && p->role == REPLICA_FOLLOWER)
+                return KAFKA_NONE;
         /* Followers may go on without the lease: they are bound by the epoch (F2). */
         error = partition_leader_error(p, lease || f->replica_id >= 0);
         if (error == KAFKA_NONE && f->replica_id >= 0 && !leader_find_replica(&p->leader, f->replica_id))

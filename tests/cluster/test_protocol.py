@@ -823,6 +823,19 @@ class ThreeBrokers(ClusterCase):
             self.assertEqual(link.fetch("led", 0)["error"], NOT_LEADER)
             self.assertEqual(link.offset("led", -1)[0], NOT_LEADER)
 
+    def test_only_the_debugging_consumer_reads_from_a_follower(self):
+        self.cluster.create_topic("verified", 1, 3)
+        leader = self.broker(self.leader_of("verified"))
+        follower, other = (b for b in self.cluster.brokers if b is not leader)
+        with Link(leader) as link, Link(follower) as copy:
+            self.assertEqual(link.produce("verified", k.batch())["error"], NONE)
+            with self.frozen([other]):
+                self.assertEqual(link.produce("verified", k.batch(), acks=1)["base_offset"], 1)
+                got = c.wait_for("the follower has the first", lambda: (
+                    r := copy.fetch("verified", 0, replica=-2))["records"] and r)
+                self.assertEqual((got["error"], got["hw"], k.batches(got["records"])), (NONE, 1, [(0, 1)]))
+                self.assertEqual(copy.fetch("verified", 0)["error"], NOT_LEADER)
+
     def test_answers_leave_in_the_order_of_requests(self):
         # A produce that waits for followers holds back what was asked after it, and only on its connection
         self.cluster.create_topic("ordered", 1, 3, min_insync_replicas=2)
