@@ -1,6 +1,5 @@
-"""Consumer groups with clients from the package registries, and with Apache Kafka 4.4's tools."""
+"""Consumer groups with clients from the package registries."""
 
-import subprocess
 import unittest
 
 import cluster as c
@@ -68,44 +67,6 @@ class Restarts(ClusterCase):
 
     def test_the_consumer_protocol_does_not_rebalance_in_a_rolling_restart(self):
         assert_roll_is_unnoticed(self, Group(self.cluster, "rolled", java("GroupConsumer"), KIP_848, partitions=24))
-
-
-class Tools(ClusterCase):
-    brokers = 1
-    sidecars = False
-
-    def tool(self, name, arguments):
-        command = [*java(f"org.apache.kafka.tools.{name}"), "--bootstrap-server", self.cluster.bootstrap]
-        r = subprocess.run(command + arguments.split(), capture_output=True, text=True, timeout=120, check=False)
-        self.assertEqual(r.returncode, 0, r.stdout + r.stderr[-2000:])
-        return r.stdout
-
-    def test_kafkas_admin_tools_work(self):
-        Group(self.cluster, "admin", [], partitions=3).produce()
-        for name, arguments, expected in (
-            ("TopicCommand", "--describe --topic admin --partition-size-limit-per-response 2",
-             "(?s)Partition: 0.*Partition: 2"),
-            ("TransactionsCommand", "describe-producers --topic admin --partition 0", "ProducerId"),
-            ("ConfigCommand", "--alter --broker-defaults --add-config log.retention.ms=-1", "Completed"),
-            ("ConfigCommand", "--describe --broker-defaults", "log.retention.ms=-1"),
-        ):
-            self.assertRegex(self.tool(name, arguments), expected)
-
-    def test_kafkas_consumer_tools_work(self):
-        Group(self.cluster, "t", [], partitions=1).produce()
-        groups = "consumer.group.ConsumerGroupCommand"
-        for name, arguments, expected in (
-            ("consumer.ConsoleConsumer", "--topic t --group a --from-beginning --max-messages 4", "^0\n1\n2\n3\n$"),
-            ("VerifiableConsumer", "--topic t --group-id b --group-protocol consumer --max-messages 10",
-             '"offset":10.*"success":true'),
-            ("ConsumerPerformance", "--topic t --group c --num-records 10 --timeout 60000", ", 10, "),
-            (groups, "--list --type consumer", r"\nb +Consumer\s*$"),
-            (groups, "--describe --all-groups", r"(?s)a +t +0 +4 +10 +6 .*b +t +0 +10 +10 +0 "),
-            (groups, "--reset-offsets --group a --topic t --shift-by 2 --execute", "a +t +0 +6"),
-            (groups, "--delete-offsets --group a --topic t", "Successful"),
-            (groups, "--delete --group b", "was successful"),
-        ):
-            self.assertRegex(self.tool(name, arguments), expected)
 
 
 if __name__ == "__main__":

@@ -60,7 +60,7 @@ EXPECTED_S = {
     "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
     "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "cluster/test_protocol": 40,
     "clients/test_debian": 50, "cluster/test_securing": 40, "cluster/test_authorization": 40,
-    "kafka/test_restart": 130,
+    "kafka/test_restart": 130, "clients/test_tools": 160,
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2,
