@@ -65,16 +65,14 @@ static int rebuild_segment(struct partition_log *l, struct segment *s)
 
 static int rebuild(struct partition_log *l, size_t n)
 {
-        int64_t from;
         int r = 0;
 
         slog_notice("txn-index-rebuilt", "rebuilding the index of aborted transactions from the log",
                     SL_STR("dir", l->dir));
         for (size_t i = 0; r == 0 && i < l->segments.n; i++)
                 r = txn_index_remove(l->segments.items[i]);
-        if (r == 0)
-                r = log_producers_load(l, l->segments.items[0]->base_offset,
-                                       &from); /* drops later snapshots */
+        /* Even the first snapshot may name a transaction whose marker compaction has removed since. */
+        log_producers_reset(l);
         if (r == 0)
                 r = fs_sync_dir(l->dir);
         for (size_t i = 0; r == 0 && i < n; i++) {

@@ -8,6 +8,7 @@
 #include "wire/txn_marker.h"
 
 #define MARKER_TIMEOUT_MS 8000
+#define MAX_WAITS         (1024 * 1024) /* in the purgatory that markers share with Produce */
 
 static bool is_open(const struct partition *p, const struct record_batch *b)
 {
@@ -89,7 +90,7 @@ static void op_free(struct delayed_op *base)
 }
 
 static const struct delayed_op_ops marker_ops = {
-        .is_satisfied = op_is_satisfied, .complete = op_complete, .free = op_free};
+        .is_satisfied = op_is_satisfied, .complete = op_complete, .free = op_free, .max_waits = MAX_WAITS};
 
 static void append_marker(struct replica_manager *m, struct marker_op *op, struct buf *batch)
 {

@@ -51,7 +51,7 @@ static _Atomic int32_t *partition_count(const struct coordinator_topic *t)
 /* While the topic has fewer replicas than configured, one of them must still be able to stop. */
 static struct wire_str min_isr_for(struct coordinator_topic *t, int32_t factor)
 {
-        int32_t min_isr = t->config->min_isr;
+        int32_t min_isr = MIN(t->config->min_isr, factor);
 
         if (factor < t->config->replication_factor)
                 min_isr = MIN(min_isr, MAX(factor - 1, 1));

@@ -151,7 +151,8 @@ def end_to_end_stages(seed):
         stage("cluster", "clusters of real processes", cluster),
         stage("cluster-quick", "one cluster with real clients", python("cluster", ["test_basics"]), modes=QUICK_ONLY),
         stage("cluster-asan", "a cluster under ASan",
-              python("cluster", ["test_basics", "test_securing"], directory="build-asan", env=SANITIZED_CLUSTER),
+              python("cluster", ["test_basics", "test_securing", "test_transactions"], directory="build-asan",
+                     env=SANITIZED_CLUSTER),
               "build-asan"),
         stage("systemd", "hosts with real systemd", python("systemd", env=seed)),
         stage("kubernetes", "the manifests, and pods under a simulated kubelet",
@@ -187,7 +188,8 @@ def long_stages():
         job.timeout_s = 3600  # the 50 fault runs
     return [
         stage("cluster-tsan", "a cluster under TSan",
-              python("cluster", ["test_drain", "test_securing"], directory="build-tsan", env=sanitized), "build-tsan"),
+              python("cluster", ["test_drain", "test_securing", "test_transactions"], directory="build-tsan",
+                     env=sanitized), "build-tsan"),
         stage("peers", "every test with Apache Kafka 3.9", python("peers", in_memory=False), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2", kafka,
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", may_skip=False),

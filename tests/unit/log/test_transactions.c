@@ -132,7 +132,7 @@ static void check(struct history *h)
         bool seen[ARRAY_SIZE(h->at)] = {0};
 
         assert_int_equal(partition_log_stable_offset(h->log, h->end), stable);
-        for (int64_t offset = 0; offset < stable;)
+        for (int64_t offset = partition_log_start_offset(h->log); offset < stable;)
                 offset = consume(h, offset, stable, seen);
         for (int64_t offset = 0; offset < stable; offset++)
                 if (fate_of(h, offset) != COMMITTED)
@@ -285,6 +285,31 @@ static void compaction_ends_with_neither_aborted_records_nor_their_markers(void 
         partition_log_free(h.log);
 }
 
+static void a_rebuild_does_not_reopen_a_transaction_whose_marker_is_gone(void **state)
+{
+        struct history h;
+
+        start(&h, state, 1);
+        while (h.log->segments.n < 2)
+                append(&h, 0, MARKER_NONE);
+        append(&h, 0, MARKER_ABORT);
+        assert_int_equal(partition_log_advance_start(h.log, log_active(h.log)->base_offset, h.end), 0);
+        for (int i = 0; i < 100; i++)
+                append(&h, i % 4 ? PLAIN : 1, MARKER_NONE);
+        append(&h, 1, MARKER_COMMIT);
+        /* Its newest batch would keep the marker. */
+        append(&h, 0, MARKER_NONE);
+        append(&h, 0, MARKER_COMMIT);
+        for (int i = 0; i < 6; i++)
+                compact(&h);
+        h.log = partition_log_free(h.log);
+        for_files(&h, SEGMENT_SUFFIX_TXNINDEX, outdate);
+        h.log = open_log(h.dir, &h.config, h.end, true);
+        assert_int_equal(partition_log_stable_offset(h.log, h.end), h.end);
+        check(&h);
+        partition_log_free(h.log);
+}
+
 /* A rebuild at every start would read the whole log. It would also lose this entry, which no marker backs. */
 static void an_index_is_trusted_after_a_clean_shutdown_and_after_a_crash(void **state)
 {
@@ -313,6 +338,7 @@ int main(void)
                 TEST(consumers_see_exactly_what_was_committed),
                 TEST(a_transaction_is_stable_when_its_marker_is_replicated),
                 TEST(compaction_ends_with_neither_aborted_records_nor_their_markers),
+                TEST(a_rebuild_does_not_reopen_a_transaction_whose_marker_is_gone),
                 TEST(an_index_is_trusted_after_a_clean_shutdown_and_after_a_crash),
         };
 
