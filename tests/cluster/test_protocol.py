@@ -809,6 +809,7 @@ class ThreeBrokers(ClusterCase):
         leader = self.leader_of("led")
         follower = next(b for b in self.cluster.brokers if b.id != leader)
         with Link(follower) as link:
+            c.wait_for("the follower knows the topic", lambda: link.metadata(["led"])["topics"][0]["error"] == NONE)
             r = c.wait_for(
                 "the follower knows its leader",
                 lambda: (x := k.produce_answer(10, link.ask(0, 10, k.produce_body(10, [("led", [(0, k.batch())])]))))[0][("led", 0)][0]["leader"] and x,
@@ -820,6 +821,8 @@ class ThreeBrokers(ClusterCase):
             self.assertEqual([e[:3] for e in endpoints], [(leader, host, int(port))])
             answers, endpoints = k.produce_answer(9, link.ask(0, 9, k.produce_body(9, [("led", [(0, k.batch())])])))
             self.assertEqual((answers[("led", 0)][0]["leader"], endpoints), (None, []))
+            by_id = link.produce(link.metadata(["led"], 12)["topics"][0]["id"], k.batch(), 13)
+            self.assertEqual((by_id["error"], by_id["leader"]), (NOT_LEADER, got["leader"]))
             self.assertEqual(link.fetch("led", 0)["error"], NOT_LEADER)
             self.assertEqual(link.offset("led", -1)[0], NOT_LEADER)
 
