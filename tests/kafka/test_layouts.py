@@ -62,6 +62,14 @@ class SeparateControllers(Restarts, StockKafkaCase):
         self.cluster[13].start_unit()
         self.assertEqual(result_of(stop)["verdict"], "cleared")
 
+    def test_a_controller_that_has_just_exited_does_not_count(self):
+        active = self.cluster.overview()["controller"]
+        exited, subject = (self.cluster[i] for i in (11, 12, 13) if i != active)
+        exited.kill()
+        r = self.cluster.ask("check", subject.id)
+        exited.start_unit()
+        self.assertNotEqual(r.returncode, 0, r.stdout)
+
     def test_a_controller_listener_is_named_as_the_wrong_address(self):
         r = self.cluster.client("cluster", "--bootstrap-server", f"127.0.0.1:{self.cluster[11].settings['controller']}")
         self.assertEqual(r.returncode, 69)

@@ -93,7 +93,7 @@ int kafka_load_own(struct kafka *k, const struct kafka_node *n, bool with_acls, 
 int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n) must_check;
 /* Fills round->own and the topics' min.insync.replicas. Clears n->responds if the broker is silent. */
 int kafka_assess(struct kafka *k, struct kafka_node *n) must_check;
-/* Requires a fresh sign of life from every voter and broker. It takes up to QUORUM_LAG_MS. */
+/* Requires a fresh sign of life from every voter and broker. It takes up to twice QUORUM_LAG_MS. */
 int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n) must_check;
 
 /* --- slot_log.c: the slot's topic --- */

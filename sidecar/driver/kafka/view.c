@@ -265,8 +265,8 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
         return load_min_isr(k, n->id);
 }
 
-/* A voter that has just exited still looks caught up, so each must fetch again. */
-static int confirm_voters(struct kafka *k, int32_t subject)
+/* A voter counts as caught up only if its fetch timestamp advances. */
+static int await_fetches(struct kafka *k, int32_t subject)
 {
         struct kafka_view *v = &k->round->view;
         int64_t before[KAFKA_NODES_MAX] = {0}, until_ms = clock_mono_ms() + QUORUM_LAG_MS;
@@ -287,6 +287,15 @@ static int confirm_voters(struct kafka *k, int32_t subject)
         for (int32_t i = 0; i < v->n_nodes; i++)
                 v->nodes[i].caught_up &= v->nodes[i].id == subject || v->nodes[i].fetched_ms > before[i];
         return r;
+}
+
+/* A voter that has just exited still looks caught up. Its timestamp can even advance once more, when the
+ * active controller completes the fetch that it was holding. */
+static int confirm_voters(struct kafka *k, int32_t subject)
+{
+        int r = await_fetches(k, subject);
+
+        return r < 0 ? r : await_fetches(k, subject);
 }
 
 int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n)
