@@ -128,6 +128,20 @@ static int take_replicas(const json_t *element, struct znode_partition *p)
         return 0;
 }
 
+/* Kafka's tool writes "any" for a replica that may go to any directory. */
+static bool names_log_dir(const json_t *element)
+{
+        const json_t *dirs = json_object_get(element, "log_dirs");
+
+        for (size_t i = 0; i < json_array_size(dirs); i++) {
+                const char *dir = json_string_value(json_array_get(dirs, i));
+
+                if (!dir || strcmp(dir, "any") != 0)
+                        return true;
+        }
+        return false;
+}
+
 static int take_partition(const char *path, const json_t *element, size_t i, bool replicas,
                           struct znode_partition *p, char error[JSON_FILE_TEXT_SIZE])
 {
@@ -143,6 +157,10 @@ static int take_partition(const char *path, const json_t *element, size_t i, boo
                               i);
         if (!replicas)
                 return 0;
+        if (names_log_dir(element))
+                return refuse(
+                        error, path,
+                        "partitions[%zu]: cannot place replicas in log directories; remove \"log_dirs\"", i);
         r = take_replicas(element, p);
         if (r == -EEXIST)
                 return refuse(error, path, "partitions[%zu]: [%s,%d] lists a broker twice in its replicas", i,

@@ -282,6 +282,12 @@ class JsonFiles(ClusterCase):
             r = self.run_tool("reassign", "--manual-assignment-json-file", path, "--bootstrap", UNREACHABLE)
             self.expect(r, USAGE, "", [f"{path}: partitions[0]: {sentence}"])
 
+    def test_a_plan_must_not_name_log_directories(self):
+        one = {"topic": "a", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "any"]}
+        path = self.file("p.json", {"partitions": [one, {**one, "partition": 1, "log_dirs": ["any", "/data"]}]})
+        r = self.run_tool("reassign", "--manual-assignment-json-file", path, "--bootstrap", UNREACHABLE)
+        self.expect(r, USAGE, "", [f"{path}: partitions[1]: cannot place replicas in log directories"])
+
     def test_a_file_that_is_not_there(self):
         r = self.run_tool("preferred-election", "--path-to-json-file", self.dir / "none.json")
         self.expect(r, USAGE, "", ["none.json: No such file or directory"])
