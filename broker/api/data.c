@@ -228,7 +228,7 @@ void api_handle_produce(struct api_request *r)
                 return;
         }
         r->silent = req->acks == 0;
-        if (req->transactional_id.len >= 0) {
+        if (req->transactional_id.len > 0) {
                 api_guard_produce(r, produce_guarded);
                 return;
         }

@@ -198,7 +198,7 @@ bool guard_produce(struct api_request *r)
 {
         const struct produce_request *req = r->body;
 
-        if (req->transactional_id.len >= 0 &&
+        if (req->transactional_id.len > 0 &&
             !api_authorize(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, req->transactional_id))
                 return split(r, judge_all_alike, &(int16_t){KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED});
         return guard_topics(r);

@@ -2,6 +2,7 @@
 #include "api/transactions.h"
 
 #include "replica/replica_manager.h"
+#include "wire/cursor.h"
 #include "wire/produce.h"
 
 #define ABORTABLE_VERSION 11 /* the first version of Produce that defines TRANSACTION_ABORTABLE */
@@ -16,8 +17,10 @@ struct guarded_produce {
 
 bool api_produce_is_transactional(const struct wire_request_header *h, const uint8_t *body, size_t len)
 {
-        /* The ID comes first, and this is how a null string begins. */
-        return len > 0 && body[0] != (wire_is_flexible(&produce_request_wire, h->api_version) ? 0 : 0xff);
+        /* The ID comes first. A compact string's length is stored plus one. */
+        if (wire_is_flexible(&produce_request_wire, h->api_version))
+                return len > 0 && body[0] > 1;
+        return len > 1 && (int16_t)load_be16(body) > 0;
 }
 
 /* Producers retry NOT_ENOUGH_REPLICAS without a change of leader. */

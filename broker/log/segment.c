@@ -166,12 +166,12 @@ static void note_time_locked(struct segment *s, const struct index_paths *p)
 }
 
 /* One large batch has no entry in the offset index. Its file is there all the same: without it the next start
- * would take the index for lost. */
+ * would take the index for lost, and kafka-dump-log could not read the time index. */
 static int make_empty_index(const struct segment *s, const char *path)
 {
         int fd;
 
-        if (s->offsets.n > 0 || s->size <= s->index_interval_bytes)
+        if (s->offsets.n > 0 || s->size == 0)
                 return 0;
         fd = file_cache_open(path, O_WRONLY | O_CREAT);
         if (fd < 0)

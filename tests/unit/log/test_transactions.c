@@ -290,16 +290,12 @@ static void a_rebuild_does_not_reopen_a_transaction_whose_marker_is_gone(void **
         struct history h;
 
         start(&h, state, 1);
-        while (h.log->segments.n < 2)
-                append(&h, 0, MARKER_NONE);
-        append(&h, 0, MARKER_ABORT);
-        assert_int_equal(partition_log_advance_start(h.log, log_active(h.log)->base_offset, h.end), 0);
-        for (int i = 0; i < 100; i++)
-                append(&h, i % 4 ? PLAIN : 1, MARKER_NONE);
-        append(&h, 1, MARKER_COMMIT);
-        /* Its newest batch would keep the marker. */
         append(&h, 0, MARKER_NONE);
-        append(&h, 0, MARKER_COMMIT);
+        assert_int_equal(log_roll(h.log), 0);
+        append(&h, 0, MARKER_ABORT);
+        assert_int_equal(partition_log_advance_start(h.log, 1, h.end), 0);
+        for (int i = 0; i < 20; i++)
+                append(&h, 1, i % 2 ? MARKER_COMMIT : MARKER_NONE);
         for (int i = 0; i < 6; i++)
                 compact(&h);
         h.log = partition_log_free(h.log);
