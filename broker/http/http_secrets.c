@@ -75,20 +75,34 @@ static void wipe(struct buf *b)
         buf_done(b);
 }
 
+/* Editors leave blanks around a token, and HTTP does not preserve them. */
+static const char *trim_token(const char *text, size_t *ret_len)
+{
+        size_t len;
+
+        text += strspn(text, " \t");
+        len = strcspn(text, "\r\n");
+        while (len > 0 && (text[len - 1] == ' ' || text[len - 1] == '\t'))
+                len--;
+        *ret_len = len;
+        return text;
+}
+
 static int read_token(struct http_secrets *s, const struct source *from, char **ret_error)
 {
         cleanup_with(wipe) struct buf b = {0};
+        const char *token;
         size_t len;
         int r;
 
         r = read_file(from, &b, ret_error);
         if (r < 0)
                 return r;
-        len = strcspn((const char *)b.data, "\r\n");
+        token = trim_token((const char *)b.data, &len);
         if (len == 0 || len > TOKEN_BYTES)
                 return reject(from, ret_error, "its first line must be the token, of at most 4000 bytes",
                               NULL);
-        s->token = strndup((const char *)b.data, len);
+        s->token = strndup(token, len);
         return s->token ? 0 : -ENOMEM;
 }
 
@@ -255,13 +269,16 @@ int http_secrets_present(const struct http_secrets *s, gnutls_session_t session,
 
 static bool token_ok(const char *want, const char *got)
 {
-        size_t n = strlen(want);
+        size_t n = strlen(want), len;
         unsigned char differ = 0;
 
-        if (!got || strncmp(got, "Bearer ", 7) != 0 || strlen(got + 7) != n)
+        if (!got || strncmp(got, "Bearer ", 7) != 0)
+                return false;
+        got = trim_token(got + 7, &len);
+        if (len != n)
                 return false;
         for (size_t i = 0; i < n; i++) /* in constant time */
-                differ |= (unsigned char)(got[7 + i] ^ want[i]);
+                differ |= (unsigned char)(got[i] ^ want[i]);
         return differ == 0;
 }
 

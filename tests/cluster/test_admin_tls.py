@@ -103,12 +103,13 @@ class AdminTls(ClusterCase):
         before = ssl.get_server_certificate(("127.0.0.1", b.admin_port))
         for old, new in zip(self.cluster.server, self.cluster.ca.issue("renewed")):
             old.write_bytes(new.read_bytes())
-        (self.cluster.dir / "token").write_text("another\n")
+        (self.cluster.dir / "token").write_text(" another\t \r\n")
         b.signal(signal.SIGHUP)
         c.wait_for("the reload", lambda: '"event":"reloaded"' in b.log)
         self.assertNotEqual(ssl.get_server_certificate(("127.0.0.1", b.admin_port)), before)
         self.assertEqual(self.ask(b, "PUT", path, {"Authorization": "Bearer a-secret"})[0], 401)
         self.assertEqual(self.ask(b, "PUT", path, {"Authorization": "Bearer another"})[0], 404)
+        self.assertEqual(self.ask(b, "PUT", path, {"Authorization": "Bearer  another\t "})[0], 404)
 
 
 if __name__ == "__main__":
