@@ -124,12 +124,13 @@ class Distributed(ApplicationCase):
         self.workers[stopped].stop()
         self.assert_progress("after the source's worker has stopped")
 
-        # Both tasks are on the other worker now. Its successor must fence the source's producer.
-        (survivor,) = set(self.workers) - {stopped}
-        self.workers[survivor].kill()
         self.workers[stopped].start()
         self.wait_started(stopped)
-        self.assert_progress("after the other worker has crashed")
+        self.assert_progress("after that worker has rejoined")
+
+        # The survivor must fence the crashed worker's producer and resume from its last committed transaction.
+        self.workers[self.wait_for("the source runs", lambda: self.owner("source"))].kill()
+        self.assert_progress("after the source's worker has crashed")
 
         self.source.finish()
         self.assert_copied(self.source.lines, "in total")
