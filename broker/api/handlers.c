@@ -39,6 +39,7 @@ const struct api_handler api_handlers[] = {
         API(DESCRIBE_TRANSACTIONS, guard_in_handler, ACL_DESCRIBE, AT_ONCE, describe_transactions),
         API(LIST_TRANSACTIONS, guard_in_handler, ACL_DESCRIBE, AT_ONCE, list_transactions),
         API(DESCRIBE_CONFIGS, guard_configs, ACL_DESCRIBE_CONFIGS, AT_ONCE, describe_configs),
+        API(LIST_CONFIG_RESOURCES, guard_cluster, ACL_DESCRIBE_CONFIGS, IN_TURN, list_config_resources),
         API(ALTER_CONFIGS, guard_configs, ACL_ALTER_CONFIGS, AT_ONCE, alter_configs),
         API(DESCRIBE_LOG_DIRS, guard_cluster, ACL_DESCRIBE, IN_TURN, describe_log_dirs),
         API(ALTER_REPLICA_LOG_DIRS, guard_in_handler, ACL_ALTER, IN_TURN, alter_replica_log_dirs),

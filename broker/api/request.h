@@ -162,6 +162,7 @@ void api_handle_alter_replica_log_dirs(struct api_request *r);
 void api_handle_describe_producers(struct api_request *r);
 void api_handle_describe_topic_partitions(struct api_request *r);
 void api_handle_describe_configs(struct api_request *r);
+void api_handle_list_config_resources(struct api_request *r);
 void api_handle_alter_configs(struct api_request *r);
 void api_handle_incremental_alter_configs(struct api_request *r);
 

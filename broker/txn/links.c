@@ -2,7 +2,8 @@
 
 #include <errno.h>
 
-#define MAX_INFLIGHT 64
+#define MAX_INFLIGHT     64
+#define RECONNECT_MAX_MS 200 /* a restarted broker may lead again within a second */
 
 struct link {
         struct kclient *client;
@@ -18,8 +19,10 @@ static void link_free(struct link *link)
 
 static int link_new(struct txn_links *l, const struct metadata_broker *b, struct link **ret)
 {
-        const struct kclient_options o = {
-                .client_id = l->client_id, .max_inflight = MAX_INFLIGHT, .fail_fast = true};
+        const struct kclient_options o = {.client_id = l->client_id,
+                                          .max_inflight = MAX_INFLIGHT,
+                                          .reconnect_backoff_max_ms = RECONNECT_MAX_MS,
+                                          .fail_fast = true};
         struct link *link = calloc(1, sizeof(*link));
         int r = link ? kclient_new(l->loop, b->host, (uint16_t)b->port, &o, &link->client) : -ENOMEM;
 

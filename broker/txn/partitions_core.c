@@ -142,6 +142,10 @@ int txn_set_add(struct txn_partition_set *s, struct txn_partition_list more)
         if (r < 0)
                 return r;
         txn_list_sort(s->list);
+        /* The request may have repeated one partition a million times. */
+        before.items = reallocarray(s->list.items, (size_t)s->list.n, sizeof(*before.items));
+        if (before.items)
+                s->list.items = before.items;
         return s->list.n - before.n;
 }
 

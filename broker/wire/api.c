@@ -45,6 +45,7 @@
 #include "wire/join_group.h"
 #include "wire/leader_and_isr.h"
 #include "wire/leave_group.h"
+#include "wire/list_config_resources.h"
 #include "wire/list_groups.h"
 #include "wire/list_offsets.h"
 #include "wire/list_partition_reassignments.h"
@@ -131,6 +132,7 @@ static const struct wire_api apis[] = {
         API(KEY_ALLOCATE_PRODUCER_IDS, "AllocateProducerIds", 0, 0, 0, 0, allocate_producer_ids),
         API(KEY_CONSUMER_GROUP_HEARTBEAT, "ConsumerGroupHeartbeat", 0, 1, 0, 1, consumer_group_heartbeat),
         API(KEY_CONSUMER_GROUP_DESCRIBE, "ConsumerGroupDescribe", 0, 1, 0, 1, consumer_group_describe),
+        API(KEY_LIST_CONFIG_RESOURCES, "ListConfigResources", 1, 1, 1, 1, list_config_resources),
         API(KEY_DESCRIBE_TOPIC_PARTITIONS, "DescribeTopicPartitions", 0, 0, 0, 0, describe_topic_partitions),
 };
 

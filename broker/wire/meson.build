@@ -49,6 +49,7 @@ wire_lib = static_library('wire', files(
         'join_group.c',
         'leader_and_isr.c',
         'leave_group.c',
+        'list_config_resources.c',
         'list_groups.c',
         'list_offsets.c',
         'list_partition_reassignments.c',

@@ -96,12 +96,21 @@ class Librdkafka(Suite):
         self.run_suite("consumer")
 
 
+class ClusterFromZero(c.Cluster):
+    """kafka-python's tests assume the broker ID 0."""
+
+    def broker_class(self, cluster, number):
+        return c.Broker(cluster, number - 1)
+
+
 class KafkaPython(Suite):
+    cluster_class = ClusterFromZero
+
     def test_suite(self):
         files = [f"test/integration/test_{name}_integration.py" for name in ("admin", "consumer", "producer")]
         _, output = self.execute(
             "kafka-python", ["/usr/bin/python3", "-m", "pytest", "-v", "-o", "addopts=", "--timeout=120", *files],
-            "kafka-python", PYTHONPATH=str(installed() / "python"), KAFKA_ROOT=str(self.dir), KAFKA_VERSION="3.9.0",
+            "kafka-python", PYTHONPATH=str(installed() / "python"), KAFKA_ROOT=str(self.dir), KAFKA_VERSION="4.3.0",
             KAFKA_URI=f"kafka://{self.cluster.bootstrap}")
         self.assertIn("[100%]", output)
         results = re.findall(r"(?m)^test/\S+::(\S+) (PASSED|FAILED|ERROR|SKIPPED)", output)

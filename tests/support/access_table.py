@@ -85,6 +85,7 @@ CLIENT_APIS = {
                                   42, True),
     "ConsumerGroupDescribe": Row(69, 0, (["g"], i8(0)), "i[", (GROUP, DESCRIBE), NO_GROUP, 69, True),
     "DescribeTopicPartitions": Row(75, 0, ([("t",)], 9, i8(-1)), "i[", (TOPIC, DESCRIBE), NO_TOPIC, 0, True),
+    "ListConfigResources": Row(74, 1, ([],), "i", (CLUSTER, DESCRIBE_CONFIGS), NO_CLUSTER, 0, True),
     "DeleteGroups": Row(42, 0, (["g"],), "i[s", (GROUP, DELETE), NO_GROUP),
     "DeleteTopics": Row(20, 1, (["t"], 60000), "i[s", (TOPIC, DELETE), NO_TOPIC),
 }
