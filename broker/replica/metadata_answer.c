@@ -221,7 +221,8 @@ bool metadata_cache_is_other_cluster(struct metadata_cache *m, struct wire_str c
         bool other;
 
         pthread_rwlock_rdlock(&m->lock);
-        other = m->cluster_id && !wire_str_equal(cluster_id, m->cluster_id);
+        /* The ID is empty until the broker has registered. */
+        other = m->cluster_id && m->cluster_id[0] != '\0' && !wire_str_equal(cluster_id, m->cluster_id);
         pthread_rwlock_unlock(&m->lock);
         return other;
 }
