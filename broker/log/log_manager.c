@@ -116,12 +116,27 @@ static int prepare_dir(struct log_manager *m, struct managed_dir *d, char **ret_
         return r < 0 ? r : manager_check_meta(m, d, ret_error);
 }
 
+/* ProtectSystem=strict makes a healthy disk read-only for the unit. systemd sets INVOCATION_ID. */
+static void explain_read_only(const struct managed_dir *d, char **error_text)
+{
+        if (!getenv("INVOCATION_ID"))
+                return;
+        free(*error_text);
+        (void)manager_error(error_text, -EROFS,
+                            "%s: %s; if the disk is writable, allow the directory in the systemd unit: run "
+                            "'install -d -o stepdown -g stepdown %s', then 'systemctl edit stepdown-broker' "
+                            "and add the lines '[Service]' and 'ReadWritePaths=%s'",
+                            d->path, strerror(EROFS), d->path, d->path);
+}
+
 static int prepare_dirs(struct log_manager *m, char **ret_error)
 {
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < m->n_dirs; i++) {
                 r = prepare_dir(m, &m->dirs[i], ret_error);
+                if (r == -EROFS)
+                        explain_read_only(&m->dirs[i], ret_error);
                 if (r < 0)
                         r = manager_fail_at_start(m, &m->dirs[i], r, ret_error);
         }
