@@ -1,8 +1,10 @@
 man_pages = files('man/stepdown-broker.8', 'man/stepdown-broker.yaml.5', 'man/stepdown-sidecar.8',
     'man/stepdown-sidecar.yaml.5', 'man/stepdown.1')
 install_man(man_pages)
-install_data('monitoring/alerts.yaml', 'monitoring/dashboard.json',
-    install_dir: get_option('prefix') / get_option('datadir') / 'doc' / 'stepdown' / 'monitoring')
+
+# Alerts, drop-ins and man pages cite these pages, which link to each other.
+install_subdir('.', install_dir: get_option('datadir') / 'doc' / 'stepdown', strip_directory: true,
+    exclude_directories: ['man'], exclude_files: ['meson.build'])
 
 # bash looks for a command's completion in a file of its name.
 completion = custom_target('bash-completion', command: [cli_exe, 'completion', 'bash'], capture: true, output: 'stepdown',

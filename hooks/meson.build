@@ -5,8 +5,9 @@ foreach hook : ['execstop', 'poststart', 'prestop']
         install_mode: 'rwxr-xr-x')
 endforeach
 
-# Without a prefix: needrestart reads nothing but this folder.
-install_data('needrestart.conf', rename: 'stepdown.conf', install_dir: '/etc/needrestart/conf.d')
+# needrestart reads only /etc. An installation into a private prefix must write nothing outside that prefix.
+etc_dir = get_option('prefix') in ['/usr', '/usr/local'] ? '/etc' : get_option('sysconfdir')
+install_data('needrestart.conf', rename: 'stepdown.conf', install_dir: etc_dir / 'needrestart' / 'conf.d')
 
 shellcheck = find_program('shellcheck', required: false)
 if shellcheck.found()
