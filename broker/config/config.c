@@ -348,6 +348,9 @@ static const struct config_row rows[] = {
         {"num.network.threads", CONFIG_INT32, AT(num_network_threads), "0", 0, NUM_NETWORK_THREADS_MAX,
          .help = "Network threads; 0: half the CPUs or the cgroup v2 CPU quota, from 1 to 8. More rarely "
                  "help: one serves a few hundred thousand requests per second."},
+        {"memory.limit.bytes", CONFIG_INT64, AT(memory_limit_bytes), "0", 0, INT64_MAX,
+         .help = "Memory that the broker's container or unit grants, at least 64 MiB; 0: unknown. Lowers the "
+                 "defaults of the memory budgets to fit."},
         {"socket.request.max.bytes", CONFIG_INT32, AT(socket_request_max_bytes), "104857600", 1024, INT32_MAX,
          .help = "Maximum request size; a larger request closes its connection."},
         {"queued.max.request.bytes", CONFIG_INT64, AT(queued_max_request_bytes), "536870912", 1048576,
@@ -464,6 +467,8 @@ static void check_values(const struct broker_config *c, char **error)
         if (settings_check(SETTINGS_BROKER, "log.cleaner.min.cleanable.ratio",
                            c->log_cleaner_min_cleanable_ratio, why) < 0)
                 (void)config_problem(error, "%s", why);
+        if (c->memory_limit_bytes > 0 && c->memory_limit_bytes < MEMORY_LIMIT_MIN_BYTES)
+                (void)config_problem(error, "memory.limit.bytes must be 0, or at least 67108864 (64 MiB)");
         if (strlen(c->rack) > RACK_MAX_BYTES || !znode_text_valid(c->rack, strlen(c->rack)))
                 (void)config_problem(error, "broker.rack must be UTF-8 text of at most %d bytes",
                                      RACK_MAX_BYTES);

@@ -14,6 +14,8 @@
 enum session_expired_policy { SESSION_POLICY_SHUTDOWN, SESSION_POLICY_RECONNECT, N_SESSION_POLICIES };
 enum outage_policy { OUTAGE_SERVE, OUTAGE_FENCE };
 
+#define MEMORY_LIMIT_MIN_BYTES (64 << 20)
+
 struct coordinator_topic_config {
         int32_t num_partitions, replication_factor;
         int32_t min_isr; /* of __transaction_state */
@@ -56,7 +58,7 @@ struct broker_config {
         struct group_options groups;
         struct txn_options transactions;
         struct coordinator_topic_config offsets_topic, transactions_topic;
-        int64_t group_lag_interval_ms;
+        int64_t group_lag_interval_ms, memory_limit_bytes;
 
         bool controlled_shutdown_enable;
         int32_t controlled_shutdown_max_retries;

@@ -99,9 +99,33 @@ static int take_kafka_defaults(struct broker_config *c)
         return 0;
 }
 
+static int64_t budget(const struct broker_config *c, const char *key, int64_t value, int64_t divisor)
+{
+        return given(c, key) ? value : MIN(value, c->memory_limit_bytes / divisor);
+}
+
+/* Together they take thirteen sixteenths. The rest is for partitions, connections and the program. */
+static void fit_budgets(struct broker_config *c)
+{
+        const int64_t id_bytes = 512;
+
+        c->queued_max_request_bytes = budget(c, "queued.max.request.bytes", c->queued_max_request_bytes, 4);
+        c->socket_request_max_bytes =
+                (int32_t)budget(c, "socket.request.max.bytes", c->socket_request_max_bytes, 8);
+        c->queued_max_response_bytes =
+                budget(c, "queued.max.response.bytes", c->queued_max_response_bytes, 4);
+        c->groups.max_bytes = budget(c, "group.coordinator.max.bytes", c->groups.max_bytes, 8);
+        c->log_cleaner_dedupe_buffer_size =
+                budget(c, "log.cleaner.dedupe.buffer.size", c->log_cleaner_dedupe_buffer_size, 8);
+        c->transactions.max_ids =
+                (int32_t)budget(c, "transaction.coordinator.max.ids", c->transactions.max_ids, 16 * id_bytes);
+}
+
 int broker_config_resolve(struct broker_config *c, bool properties)
 {
         int r = take_synonyms(c);
 
+        if (c->memory_limit_bytes >= MEMORY_LIMIT_MIN_BYTES)
+                fit_budgets(c);
         return r == 0 && properties ? take_kafka_defaults(c) : r;
 }

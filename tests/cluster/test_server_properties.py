@@ -96,6 +96,24 @@ class KafkaDefaults(ClusterCase):
     brokers = 1
     sidecars = False
 
+    def settings_after_start(self, broker, path):
+        broker.start(config=path)
+        r = c.wait_for("the broker describes itself", lambda: (r := self.cluster.client(
+            "configs", "describe", "--broker", 1, "--all", "--json",
+            "--bootstrap", broker.address)).returncode == 0 and r)
+        return {row["key"]: row["value"] for row in json.loads(r.stdout)["configs"]}
+
+    def test_a_memory_limit_lowers_only_the_budgets_that_are_not_set(self):
+        broker = self.cluster[1]
+        broker.stop()
+        path = broker.dir / "limited.yaml"
+        path.write_text((broker.dir / "broker.yaml").read_text() + f"memory.limit.bytes: {256 << 20}\n"
+                        f"queued.max.response.bytes: {300 << 20}\n")
+        values = self.settings_after_start(broker, path)
+        expected = {"queued.max.request.bytes": 64 << 20, "socket.request.max.bytes": 32 << 20,
+                    "queued.max.response.bytes": 300 << 20, "transaction.coordinator.max.ids": 32768}
+        self.assertEqual({key: int(values[key]) for key in expected}, expected)
+
     def test_synonyms_and_defaults_are_kafka_s(self):
         broker = self.cluster[1]
         broker.stop()
@@ -105,11 +123,7 @@ class KafkaDefaults(ClusterCase):
                         "advertised.listeners=OUTSIDE://:1\nlistener.security.protocol.map=OUTSIDE:PLAINTEXT\n"
                         f"admin.listener=127.0.0.1:{broker.admin_port}\n"
                         "log.retention.minutes=2\nlog.retention.hours=1\nlog.roll.hours=3\n")
-        broker.start(config=path)
-        r = c.wait_for("the broker describes itself", lambda: (r := self.cluster.client(
-            "configs", "describe", "--broker", 1, "--all", "--json",
-            "--bootstrap", broker.address)).returncode == 0 and r)
-        values = {row["key"]: row["value"] for row in json.loads(r.stdout)["configs"]}
+        values = self.settings_after_start(broker, path)
         expected = {"broker.id": "1", "log.dirs": f"{broker.dir}/data", "log.retention.ms": "120000",
                     "log.roll.ms": "10800000", "auto.leader.rebalance.enable": "true"}
         self.assertEqual({key: values[key] for key in expected}, expected)
