@@ -52,6 +52,7 @@ int admin_new(const struct admin_env *env, const struct admin_listener *at, stru
                 .routes = admin_routes,
                 .n_routes = admin_n_routes,
                 .files = at->files,
+                .allows_origin = admin_allows_origin,
         };
         int r;
 

@@ -31,6 +31,7 @@ struct admin_env {
          * string outlives the admin. */
         const char *(*cluster_id)(void *userdata);
         void (*broker_status)(struct admin_broker_status *ret, void *userdata);
+        bool (*is_broker_host)(const char *host, void *userdata); /* of a live broker; may be NULL */
         void *userdata;
 };
 

@@ -28,6 +28,9 @@ void admin_format_address(const char *host, uint16_t port, bool tls, char out[30
 struct slot_view;
 void admin_set_slot(json_t *o, const struct slot_view *slot);
 
+/* See http_server_options. */
+bool admin_allows_origin(void *admin, const char *origin);
+
 /* handlers */
 void admin_put_drain(struct http_request *r);
 void admin_get_drain(struct http_request *r);
@@ -38,5 +41,8 @@ void admin_get_drains(struct http_request *r);
 void admin_get_cluster(struct http_request *r);
 void admin_get_partitions(struct http_request *r);
 void admin_get_broker(struct http_request *r);
+void admin_get_page(struct http_request *r);
+void admin_get_style(struct http_request *r);
+void admin_get_script(struct http_request *r);
 void admin_get_livez(struct http_request *r);
 void admin_get_readyz(struct http_request *r);

@@ -22,6 +22,9 @@ const struct http_route admin_routes[] = {
         {"GET", "/livez", false, admin_get_livez},
         {"GET", "/readyz", false, admin_get_readyz},
         {"GET", "/metrics", false, http_reply_metrics},
+        {"GET", "/", false, admin_get_page},
+        {"GET", "/status.css", false, admin_get_style},
+        {"GET", "/status.js", false, admin_get_script},
 };
 const size_t admin_n_routes = ARRAY_SIZE(admin_routes);
 

@@ -228,6 +228,16 @@ static void route(struct exchange *x)
                 reply_unknown(x);
 }
 
+static void allow_origin(struct exchange *x, struct MHD_Response *resp)
+{
+        const struct http_server_options *o = &x->server->options;
+        const char *origin = http_header(&x->pub, MHD_HTTP_HEADER_ORIGIN);
+
+        if (origin && o->allows_origin && strcmp(x->pub.method, "GET") == 0 &&
+            o->allows_origin(o->owner, origin))
+                (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_ACCESS_CONTROL_ALLOW_ORIGIN, origin);
+}
+
 static void add_headers(struct exchange *x, struct MHD_Response *resp)
 {
         struct http_request *r = &x->pub;
@@ -235,6 +245,7 @@ static void add_headers(struct exchange *x, struct MHD_Response *resp)
 
         (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_CONTENT_TYPE, x->content_type);
         (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+        allow_origin(x, resp);
         if (r->location)
                 (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_LOCATION, r->location);
         if (x->challenge)

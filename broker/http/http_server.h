@@ -60,6 +60,8 @@ struct http_server_options {
         const struct http_route *routes; /* must outlive the server */
         size_t n_routes;
         struct http_files files; /* copied */
+        /* May a web page of @origin read the response to a GET? On the server's thread. NULL: none may. */
+        bool (*allows_origin)(void *owner, const char *origin);
 };
 
 struct http_request {

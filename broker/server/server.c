@@ -458,6 +458,19 @@ static const char *cluster_id(void *userdata)
         return atomic_load(&s->known_cluster_id);
 }
 
+static bool is_broker_host(const char *host, void *userdata)
+{
+        const struct server *s = userdata;
+        int32_t max = metadata_cache_brokers(s->metadata, NULL, 0);
+        cleanup_with(freep) struct metadata_broker *all = calloc((size_t)max + 1, sizeof(*all));
+        int32_t n = all ? MIN(metadata_cache_brokers(s->metadata, all, max), max) : 0;
+
+        while (n-- > 0)
+                if (strcasecmp(all[n].host, host) == 0)
+                        return true;
+        return false;
+}
+
 void server_fill_admin_env(struct server *s, struct admin_env *ret)
 {
         *ret = (struct admin_env){
@@ -465,6 +478,7 @@ void server_fill_admin_env(struct server *s, struct admin_env *ret)
                 .cluster_id = cluster_id,
                 .controller = s->controller,
                 .broker_status = on_broker_status,
+                .is_broker_host = is_broker_host,
                 .userdata = s,
         };
 }

@@ -1,3 +1,4 @@
+/* eslint-env node */
 // The conformance consumer for kafkajs; see conformance.py.
 const { Kafka, logLevel } = require("kafkajs");
 

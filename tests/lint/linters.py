@@ -1,9 +1,10 @@
 """Run a linter on every source file that legacy_files.txt does not exempt.
 
-    linters.py ruff|mypy|shellcheck
+    linters.py ruff|mypy|shellcheck|eslint
     linters.py clang-tidy BUILD_DIR
 """
 
+import os
 import re
 import subprocess
 import sys
@@ -16,7 +17,7 @@ LEGACY = ROOT / "tests/lint/legacy_files.txt"
 
 def language(path):
     if path.suffix:
-        return {".c": "c", ".h": "c", ".py": "python", ".sh": "shell"}.get(path.suffix)
+        return {".c": "c", ".h": "c", ".py": "python", ".sh": "shell", ".js": "javascript"}.get(path.suffix)
     shebangs = {"python": rb"#!.*python", "shell": rb"#!.*\b(ba|da)?sh\b"}
     return next((name for name, pattern in shebangs.items() if re.match(pattern, path.read_bytes())), None)
 
@@ -47,6 +48,12 @@ def shellcheck():
     return subprocess.call(["shellcheck", "--severity=style", "--external-sources", *files], cwd=ROOT) if files else 0
 
 
+def eslint():
+    command = ["eslint", "--no-eslintrc", "--config", "tests/lint/eslint.yaml", *sources("javascript")]
+    # Only Debian's own Node.js searches this directory by default.
+    return subprocess.call(command, cwd=ROOT, env=os.environ | {"NODE_PATH": "/usr/share/nodejs"})
+
+
 def clang_tidy(build):
     """Headers are checked through the files that include them."""
     files = sources("c")
@@ -70,6 +77,8 @@ if __name__ == "__main__":
             sys.exit(mypy())
         case ["shellcheck"]:
             sys.exit(shellcheck())
+        case ["eslint"]:
+            sys.exit(eslint())
         case ["clang-tidy", build_dir]:
             sys.exit(clang_tidy(build_dir))
         case _:

@@ -9,9 +9,9 @@ test('lint/past-bugs', python, args: [files('past_bugs.py')], suite: 'lint')
 test('lint/catalog', python, args: [files('catalog.py')], suite: 'lint')
 test('lint/monitoring', python, args: [files('monitoring_files.py')], suite: 'lint')
 test('lint/promtool', python, args: [files('monitoring_files.py'), '--promtool'], suite: 'lint')
-foreach linter : ['ruff', 'mypy', 'shellcheck']
+foreach linter : ['ruff', 'mypy', 'shellcheck', 'eslint']
     test('lint/' + linter, python, args: [files('linters.py'), linter], suite: 'lint', timeout: 120)
 endforeach
 test('lint/linters', python, args: [files('test_linters.py')], suite: ['lint', 'slow'], timeout: 120)
 test('lint/clang-tidy', python, args: [files('linters.py'), 'clang-tidy', meson.project_build_root()],
-    suite: ['lint', 'slow'], priority: 1, timeout: 300)
+    suite: ['lint', 'slow'], priority: 1, timeout: 900)

@@ -38,7 +38,9 @@ def module_of(path):
 def upward_references(build):
     order, owners, uses = list(MAY_INCLUDE), {}, []
     for entry in json.loads((build / "compile_commands.json").read_text()):
-        source = str((build / entry["file"]).resolve().relative_to(ROOT))
+        path = (build / entry["file"]).resolve()
+        generated = path.is_relative_to(build.resolve())
+        source = str(path.relative_to(build.resolve() if generated else ROOT))
         if module_of(source) not in order:
             continue
         rank = order.index(module_of(source))

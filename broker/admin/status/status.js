@@ -1,0 +1,253 @@
+// Polls the admin API and renders it. Everything from the API enters the page as text nodes, never as markup.
+const POLL_MS = 1000;
+const CHECK_MS = 3000; // a check visits every partition on the controller
+const LAG_MS = 5000;
+const TIMEOUT_MS = 8000;
+const DRAINS_SHOWN = 10;
+const GROUPS_SHOWN = 50;
+const PARTITIONS_NAMED = 3;
+const RISKS = {
+  unavailable: "would have no leader",
+  single_replica: "would be offline, with no other replica",
+  below_min_isr: "would fall below min.insync.replicas",
+};
+const REMEDIES = {
+  catch_up: "Wait for replicas to catch up.",
+  drained_return: "Wait for the drained broker to return.",
+  offline_return: "Start the broker that is down.",
+  never: "Add replicas.",
+};
+
+let cluster = null; // the last one that was read
+const checks = new Map(); // by broker ID; absent if unknown
+
+async function get(url, options = {}) {
+  const response = await fetch(url, { signal: AbortSignal.timeout(TIMEOUT_MS), ...options });
+  if (!response.ok && response.type !== "opaque") {
+    throw new Error((await response.json()).message);
+  }
+  return response;
+}
+
+const getJson = async (url) => (await get(url)).json();
+const adminUrl = (broker) => (broker.admin.includes("://") ? broker.admin : `http://${broker.admin}`);
+const number = (n) => (n === null ? "unknown" : n.toLocaleString("en"));
+const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
+const time = (ms) => `${new Date(ms).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+const duration = (ms) => (ms < 1000 ? `${ms} ms` : `${(ms / 1000).toFixed(1)} s`);
+
+function element(tag, className, ...children) {
+  const node = document.createElement(tag);
+  node.className = className;
+  node.append(...children);
+  return node;
+}
+
+const span = (className, ...children) => element("span", className, ...children);
+const note = (text) => element("p", "note", text);
+const bar = (value, max) => Object.assign(element("progress", ""), { max: Math.max(max, 1), value });
+
+// Unchanged content stays in place, so that a selection survives the next poll.
+function show(id, children) {
+  const old = document.getElementById(id);
+  const next = old.cloneNode();
+  next.append(...children);
+  if (!next.isEqualNode(old)) {
+    old.replaceWith(next);
+  }
+}
+
+function showRows(id, rows, whenEmpty) {
+  const row = (cells) => element("tr", "", ...cells.map((cell) => element("td", "", ...[cell].flat())));
+  const empty = Object.assign(element("td", "note", whenEmpty), { colSpan: 7 });
+  show(id, rows.length > 0 ? rows.map(row) : [element("tr", "", empty)]);
+}
+
+function describeRisk(name, risk) {
+  const named = risk.list.slice(0, PARTITIONS_NAMED);
+  const names = named.map((p) => `${p.topic}-${p.partition}`).join(", ");
+  const more = risk.partitions > named.length ? ", …" : "";
+  const remedies = [...new Set(risk.list.map((p) => REMEDIES[p.goes_away]))].join(" ");
+  return note(`${count(risk.partitions, "partition")} ${RISKS[name]} (${names}${more}). ${remedies}`);
+}
+
+function canStop(check) {
+  if (!check || !check.zookeeper_available) {
+    return [span("bad", "Unknown"), note(check ? "ZooKeeper is unavailable." : "The check has no result.")];
+  }
+  const reasons = Object.keys(RISKS)
+    .filter((name) => name in check.risks)
+    .map((name) => describeRisk(name, check.risks[name]));
+  if (check.waits_for_slot) {
+    reasons.push(note(`Broker ${check.slot_holders.map((h) => h.broker).join(", ")} holds the drain slot.`));
+  }
+  if (!check.safe) {
+    return [span("bad", "No"), ...reasons];
+  }
+  if (check.drain_state === "draining" || check.drain_state === "incomplete") {
+    reasons.push(note("Its drain has not finished."));
+  }
+  return reasons.length > 0 ? [span("busy", "Not yet"), ...reasons] : span("good", "Yes");
+}
+
+function showBrokers() {
+  const most = Math.max(...cluster.brokers.map((b) => b.leaders));
+  showRows("brokers", cluster.brokers.map((b) => [
+    [String(b.id), span("note", b.id === cluster.controller ? " controller" : "")],
+    `${b.host}:${b.port}`,
+    b.rack || "",
+    span("together", bar(b.leaders, most), number(b.leaders)),
+    number(b.replicas),
+    canStop(checks.get(b.id)),
+  ]), "No broker is registered.");
+}
+
+function showSummary() {
+  const alarming = (n, text) => span(n > 0 ? "bad" : "", `${number(n)} ${text}`);
+  show("summary", [
+    `${count(cluster.brokers.length, "broker")} · ${count(cluster.topics, "topic")} · `,
+    `${count(cluster.partitions, "partition")} · `,
+    alarming(cluster.under_replicated, "under-replicated"), " · ", alarming(cluster.offline, "offline"),
+    span("bad", cluster.zookeeper_available ? "" : " · ZooKeeper is unavailable, so this is the last known state"),
+    ` · cluster ${cluster.cluster_id}`,
+  ]);
+}
+
+async function describeHolder(holder) {
+  const why = [holder.reason, holder.requested_by && `requested by ${holder.requested_by}`].filter(Boolean);
+  const lines = [element("p", "", span("busy", `Broker ${holder.broker}`),
+    ` holds it since ${time(holder.since_ms)}${why.length > 0 ? ": " : ""}${why.join(", ")}`)];
+  if (holder.state !== "draining") {
+    return [...lines, note(holder.state === "down" ? "It is down." : "It is back and catching up.")];
+  }
+  // Without a drain ID this renews no lease.
+  const drain = await getJson(`v1/brokers/${holder.broker}/drain`).catch(() => null);
+  if (!drain) {
+    return [...lines, note("Its progress is unknown.")];
+  }
+  const blocked = drain.blocked.filter((p) => p.reason !== "queued").slice(0, PARTITIONS_NAMED);
+  return [
+    ...lines,
+    element("p", "", bar(drain.moved, drain.moved + drain.leaders_remaining),
+      `${drain.state}: ${count(drain.moved, "leader")} moved, ${number(drain.leaders_remaining)} remaining`),
+    ...blocked.map((p) => note(`${p.topic}-${p.partition}: ${p.explanation}`)),
+  ];
+}
+
+async function showSlot() {
+  const lines = (await Promise.all(cluster.slot_holders.map(describeHolder))).flat();
+  if (cluster.cluster_shutdown) {
+    lines.push(element("p", "busy", "The whole cluster is shutting down."));
+  }
+  show("slot", lines.length > 0 ? lines : [note("Free.")]);
+}
+
+function showDrains(drains) {
+  const styles = { drained: "good", undone: "note" };
+  showRows("drains", drains.slice(0, DRAINS_SHOWN).map((d) => [
+    span("together", time(d.started_ms)),
+    String(d.broker),
+    d.verdict === null ? span("busy", "active") : span(styles[d.verdict] || "bad", d.verdict),
+    `${number(d.moved)} of ${number(d.leaders)}`,
+    d.drained_ms === null ? "" : duration(d.drained_ms - d.started_ms),
+    d.reason,
+    d.requested_by,
+  ]), "None yet.");
+}
+
+// The page outlives a restart of its own broker by moving to another one.
+async function moveIfBrokerIsDown() {
+  const responds = (url) => get(`${url}/livez`, { mode: "no-cors" }).then(() => true, () => false);
+  if (!cluster || await responds(".")) {
+    return;
+  }
+  for (const broker of cluster.brokers.filter((b) => b.admin)) {
+    if (await responds(adminUrl(broker))) {
+      location.replace(adminUrl(broker));
+      return;
+    }
+  }
+}
+
+function showProblem(error) {
+  const problem = document.getElementById("problem");
+  problem.hidden = !error;
+  problem.firstElementChild.textContent = error ? `The state is unknown: ${error.message}.` : "";
+  document.body.classList.toggle("stale", Boolean(error));
+}
+
+async function pollCluster() {
+  try {
+    cluster = await getJson("v1/cluster");
+    showSummary();
+    showBrokers();
+    await showSlot();
+    showDrains((await getJson("v1/drains")).drains);
+    showProblem(null);
+  } catch (error) {
+    checks.clear();
+    showProblem(error);
+    await moveIfBrokerIsDown();
+  }
+}
+
+async function pollChecks() {
+  for (const { id } of cluster.brokers) {
+    checks.set(id, await getJson(`v1/brokers/${id}/check`).catch(() => null));
+  }
+  showBrokers();
+}
+
+// Each broker reports the groups that it coordinates, in Prometheus' text format.
+function readGroups(text, lags, members) {
+  const label = (value) => value.replace(/\\(.)/g, (_, c) => (c === "n" ? "\n" : c));
+  const row = /^stepdown_group_(?:lag|members)\{group="((?:[^"\\]|\\.)*)"(?:,topic="([^"]*)")?\} (\d+)$/gm;
+  for (const [, group, topic, value] of text.matchAll(row)) {
+    if (topic === undefined) {
+      members.set(label(group), Number(value));
+    } else {
+      lags.set(`${topic} ${group}`, { group: label(group), topic, lag: Number(value) });
+    }
+  }
+}
+
+async function pollGroups() {
+  const lags = new Map();
+  const members = new Map();
+  const silent = [];
+  // The address in the browser may differ from the advertised one, for example through a tunnel.
+  const own = await getJson("v1/broker").catch(() => ({}));
+  await Promise.all(cluster.brokers.map(async (broker) => {
+    try {
+      const response = await get(broker.id === own.broker ? "metrics" : `${adminUrl(broker)}/metrics`);
+      readGroups(await response.text(), lags, members);
+    } catch (error) {
+      silent.push(broker.id);
+    }
+  }));
+  const rows = [...lags.values()].sort((a, b) => b.lag - a.lag || a.group.localeCompare(b.group));
+  const measured = new Set(rows.map((r) => r.group));
+  rows.push(...[...members.keys()].filter((g) => !measured.has(g)).map((group) => ({ group, topic: "", lag: null })));
+  showRows("groups", rows.slice(0, GROUPS_SHOWN).map((r) => [
+    r.group, r.topic, number(members.has(r.group) ? members.get(r.group) : null), number(r.lag),
+  ]), silent.length > 0 ? "Unknown." : "No group has been reported.");
+  show("groups-note", [
+    rows.length > GROUPS_SHOWN ? `The ${GROUPS_SHOWN} largest of ${number(rows.length)}. ` : "",
+    silent.length > 0 ? `The groups of broker ${silent.sort().join(", ")} cannot be read from here.` : "",
+  ]);
+}
+
+async function repeat(poll, intervalMs) {
+  const ready = !document.hidden && (cluster || poll === pollCluster);
+  try {
+    if (ready) {
+      await poll();
+    }
+  } finally {
+    setTimeout(repeat, ready ? intervalMs : POLL_MS / 10, poll, intervalMs);
+  }
+}
+
+repeat(pollCluster, POLL_MS);
+repeat(pollChecks, CHECK_MS);
+repeat(pollGroups, LAG_MS);
