@@ -20,6 +20,7 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_decommission,
         &cli_verb_state_changes,
         &cli_verb_cluster,
+        &cli_verb_dev,
         &cli_verb_completion,
 };
 const size_t cli_n_verbs = ARRAY_SIZE(cli_verbs);

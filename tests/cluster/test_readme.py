@@ -28,7 +28,7 @@ class Readme(unittest.TestCase):
         commands = commands.replace("/tmp/stepdown-try", f"{folder}/try")
         if not demo:
             commands = re.sub(r"^\./demo$", "test -x ./demo", commands, flags=re.M)
-        self.addCleanup(subprocess.run, ["tests/support/cluster", "down", "--dir", f"{folder}/try"], cwd=c.ROOT, capture_output=True)
+        self.addCleanup(subprocess.run, [c.find_build() / "broker/cli/stepdown", "dev", "down", "--dir", f"{folder}/try"], cwd=c.ROOT, capture_output=True)
         r = subprocess.run(["bash", "-euo", "pipefail", "-c", commands], cwd=c.ROOT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=900)
         self.assertEqual(r.returncode, 0, r.stdout[-3000:] + r.stderr[-3000:])
         return r.stdout

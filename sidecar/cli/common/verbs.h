@@ -24,4 +24,5 @@ extern const struct cli_verb cli_verb_broker;
 extern const struct cli_verb cli_verb_drains;
 extern const struct cli_verb cli_verb_roll;
 extern const struct cli_verb cli_verb_cluster;
+extern const struct cli_verb cli_verb_dev;
 extern const struct cli_verb cli_verb_completion;

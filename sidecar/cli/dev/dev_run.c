@@ -1,0 +1,162 @@
+#include "cli/dev/dev_run.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "cli/dev/dev_net.h"
+
+#define START_SECONDS 120
+#define POLL_NS       20000000
+
+struct startup {
+        struct dev_cluster *cluster;
+        sigset_t interrupts;
+        int64_t deadline_ms;
+};
+
+static int start(struct dev_process *p, const char *const *argv)
+{
+        int r = dev_process_is_running(p) ? 0 : dev_process_start(p, argv);
+
+        return r < 0 ? dev_fail(r, "cannot start %s (%s): %s", p->label, argv[0], strerror(-r)) : 0;
+}
+
+static int fail_with_log(const struct dev_cluster *c, const struct dev_process *p, int error,
+                         const char *what)
+{
+        (void)dev_fail(error, "%s %s; %s/%s/%s.log ends with:", p->label, what, c->dir, p->dir, p->name);
+        dev_process_print_log(p, stderr);
+        return error;
+}
+
+static const struct dev_process *find_exited(const struct dev_cluster *c)
+{
+        if (!dev_process_is_running(&c->zookeeper))
+                return &c->zookeeper;
+        for (const struct dev_broker *b = c->brokers; b < c->brokers + c->n_brokers; b++) {
+                if (b->process.started && !dev_process_is_running(&b->process))
+                        return &b->process;
+                if (b->sidecar.started && !dev_process_is_running(&b->sidecar))
+                        return &b->sidecar;
+        }
+        return NULL;
+}
+
+/* The pause between two probes of @awaited. Fails if waiting longer is pointless. */
+static int keep_waiting(const struct startup *s, const struct dev_process *awaited)
+{
+        const struct dev_process *exited;
+
+        if (sigtimedwait(&s->interrupts, NULL, &(struct timespec){.tv_nsec = POLL_NS}) > 0)
+                return dev_fail(-EINTR, "interrupted; stopping the processes that were started");
+        exited = find_exited(s->cluster);
+        if (exited)
+                return fail_with_log(s->cluster, exited, -ESRCH, "exited during startup");
+        if (clock_mono_ms() > s->deadline_ms)
+                return fail_with_log(s->cluster, awaited, -ETIMEDOUT, "did not become ready in time");
+        return 0;
+}
+
+static int start_zookeeper(const struct startup *s, const char *java)
+{
+        /* The JVM options favour a fast start and a small footprint. */
+        const char *const argv[] = {java,
+                                    "-Xmx256m",
+                                    "-XX:TieredStopAtLevel=1",
+                                    "-XX:+UseSerialGC",
+                                    "-XX:-UsePerfData",
+                                    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+                                    "-Dzookeeper.jmx.log4j.disable=true",
+                                    "-Dzookeeper.preAllocSize=4096",
+                                    "-cp",
+                                    (DEV_ZOOKEEPER_JAR ":/usr/share/java/slf4j-simple.jar"),
+                                    "org.apache.zookeeper.server.quorum.QuorumPeerMain",
+                                    "./zoo.cfg",
+                                    NULL};
+        struct dev_cluster *c = s->cluster;
+        int r = start(&c->zookeeper, argv);
+
+        while (r == 0 && !dev_zookeeper_is_ready(c->zookeeper_port))
+                r = keep_waiting(s, &c->zookeeper);
+        return r;
+}
+
+static int start_brokers(const struct startup *s, const struct dev_programs *programs)
+{
+        struct dev_cluster *c = s->cluster;
+        struct dev_broker *end = c->brokers + c->n_brokers;
+        int r = 0;
+
+        for (struct dev_broker *b = c->brokers; r == 0 && b < end; b++)
+                r = start(&b->process,
+                          (const char *const[]){programs->broker, "--config", "broker.yaml", NULL});
+        for (struct dev_broker *b = c->brokers; b < end; b++)
+                while (r == 0 && !dev_broker_is_ready(b->admin_port, c->n_brokers))
+                        r = keep_waiting(s, &b->process);
+        for (struct dev_broker *b = c->brokers; r == 0 && b < end; b++)
+                r = start(&b->sidecar,
+                          (const char *const[]){programs->sidecar, "--config", "sidecar.yaml", NULL});
+        for (struct dev_broker *b = c->brokers; b < end; b++)
+                while (r == 0 && !dev_sidecar_is_ready(b->sidecar.dir))
+                        r = keep_waiting(s, &b->sidecar);
+        return r;
+}
+
+static int stop(const struct dev_process *p, bool hurry)
+{
+        int r = dev_process_stop(p, hurry);
+
+        return r < 0 ? dev_fail(r, "cannot stop %s: %s", p->label, strerror(-r)) : 0;
+}
+
+/* ZooKeeper stops last, so that the brokers can close their sessions and the next start need not wait for
+ * them to expire. */
+static int stop_processes(const struct dev_cluster *c, bool all)
+{
+        int r = 0;
+
+        for (const struct dev_broker *b = c->brokers; b < c->brokers + c->n_brokers; b++) {
+                if (all || b->sidecar.started)
+                        r = stop(&b->sidecar, false) ?: r;
+                if (all || b->process.started)
+                        r = stop(&b->process, true) ?: r;
+        }
+        if (all || c->zookeeper.started)
+                r = stop(&c->zookeeper, false) ?: r;
+        return r;
+}
+
+int dev_run_up(struct dev_cluster *c, const struct dev_programs *programs)
+{
+        struct startup s = {.cluster = c, .deadline_ms = clock_mono_ms() + START_SECONDS * INT64_C(1000)};
+        int r;
+
+        (void)sigemptyset(&s.interrupts);
+        (void)sigaddset(&s.interrupts, SIGINT);
+        (void)sigaddset(&s.interrupts, SIGTERM);
+        (void)sigaddset(&s.interrupts, SIGHUP);
+        (void)sigprocmask(SIG_BLOCK, &s.interrupts, NULL);
+        /* Ctrl-C also ends the reader of a pipeline, and the cleanup must outlive it. */
+        (void)signal(SIGPIPE, SIG_IGN);
+
+        r = dev_cluster_configure(c);
+        if (r == 0)
+                r = start_zookeeper(&s, programs->java);
+        if (r == 0)
+                r = start_brokers(&s, programs);
+        if (r < 0)
+                (void)stop_processes(c, false); /* reports its own failures */
+        return r;
+}
+
+int dev_run_down(const struct dev_cluster *c)
+{
+        return stop_processes(c, true);
+}
+
+int dev_run_stop_broker(const struct dev_broker *b)
+{
+        return stop(&b->process, false);
+}
