@@ -18,6 +18,7 @@ from host_cluster import run
 SERVER = "https://10.96.0.1:443"  # the Service "kubernetes", which nobody has to forward then
 NODE_ADDRESS = "10.79.0.1"
 PROGRAMS = ("kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kubectl")
+IMAGES = Path(os.environ.get("STEPDOWN_IMAGES") or c.ROOT / "build" / "images").absolute()
 PACKAGES = {"etcd": "etcd-server", "containerd": "containerd", "runc": "runc", "/usr/lib/cni/bridge": "containernetworking-plugins"}
 
 CONTAINERD = """
@@ -65,6 +66,8 @@ def why_not():
     missing = [package for program, package in PACKAGES.items() if not shutil.which(program)]
     if missing:
         return f"these packages are not installed: {', '.join(missing)}"
+    if not (IMAGES / "stepdown.tar").exists():
+        return f"there are no images: run manifests/build-image {IMAGES}, or set STEPDOWN_IMAGES"
     return "needs root" if os.getuid() else ""
 
 
@@ -196,6 +199,11 @@ class ControlPlane:
             subprocess.run("find /sys/fs/cgroup/*/k8s.io -depth -type d -exec rmdir {} + 2>/dev/null", shell=True, check=False)
 
     # --- images ---
+    def import_built_image(self, name):
+        """Load an image of manifests/build-image as localhost/NAME:test. With the tag `latest`, the kubelet would pull it."""
+        self.ctr("images", "import", IMAGES / f"{name}.tar")
+        self.ctr("images", "tag", f"localhost/{name}:latest", f"localhost/{name}:test")
+
     def import_image(self, name, programs, command=None, root=None):
         """Programs of this machine, with the libraries they need, as an image; @root: files laid over that."""
         work = self.dir / "image" / re.sub(r"\W", "-", name)

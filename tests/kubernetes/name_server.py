@@ -8,6 +8,7 @@ ADDRESS itself. Any other name does not exist.
 """
 
 import json
+import re
 import socket
 import ssl
 import struct
@@ -15,24 +16,24 @@ import sys
 import urllib.request
 
 
-def pods(api, token, context):
-    request = urllib.request.Request(f"{api}/api/v1/pods", headers={"Authorization": f"Bearer {token}"})
+def pods(api, token, context, namespace):
+    request = urllib.request.Request(f"{api}/api/v1/namespaces/{namespace}/pods", headers={"Authorization": f"Bearer {token}"})
     with urllib.request.urlopen(request, timeout=3, context=context) as r:
         return json.load(r)["items"]
 
 
 def addresses(name, own, items):
-    labels = name.lower().split(".")
-    if labels[0] == "zookeeper":
+    if name.lower().split(".")[0] == "zookeeper":
         return [own]
-    service = next((label for label in labels[:2] if label in ("stepdown-brokers", "kafka-brokers")), None)
-    if not service:
+    match = re.fullmatch(r"(?:([^.]+)\.)?([^.]+)\.([^.]+)\.svc(?:\.cluster\.local)?", name.lower())
+    if not match:
         return None
+    pod, service, namespace = match.groups()
     return [
         p["status"]["podIP"]
-        for p in items()
-        if p["status"].get("podIP") and p["spec"].get("subdomain") == service and labels[0] in (service, p["metadata"]["name"])
-    ]
+        for p in items(namespace)
+        if p["status"].get("podIP") and p["spec"].get("subdomain") == service and pod in (None, p["metadata"]["name"])
+    ] or None
 
 
 def answer(query, own, items):
@@ -56,7 +57,7 @@ def main():
     while True:
         query, peer = s.recvfrom(4096)
         try:
-            s.sendto(answer(query, own, lambda: pods(api, token, context)), peer)
+            s.sendto(answer(query, own, lambda namespace: pods(api, token, context, namespace)), peer)
         except (OSError, IndexError, struct.error, ValueError) as e:
             print(f"name_server: {e}", flush=True)  # who asked asks again
 

@@ -13,7 +13,6 @@ from pathlib import Path
 import cluster as c
 from control_plane import NODE_ADDRESS, ControlPlane, Pods, why_not
 from harness import Load
-from host_cluster import run
 
 MANIFESTS = c.ROOT / "manifests"
 LABELS = "app.kubernetes.io/component=broker"
@@ -29,7 +28,7 @@ class Real(unittest.TestCase):
             cls.plane.up()
             cls.pods = Pods(cls.plane, cls.dir, [f"stepdown-{i}.stepdown-brokers.default.svc.cluster.local" for i in range(3)])
             cls.plane.run(c.SUPPORT / "zookeeper", "start", "--dir", cls.dir / "zk", "--host", NODE_ADDRESS, "--port", 2181, "--no-sync")
-            cls.make_image()
+            cls.plane.import_built_image("stepdown")
             cls.apply()
             cls.wait_ready()
             for topic in ("orders", "evictions"):
@@ -52,12 +51,6 @@ class Real(unittest.TestCase):
         for args in (("get", "pods", "-o", "wide"), ("get", "events", "--sort-by=.lastTimestamp"), ("logs", "stepdown-0", "--all-containers", "--tail=20")):
             r = cls.plane.kubectl(*args, check=False)
             print(r.stdout[-4000:], r.stderr[-1000:])
-
-    @classmethod
-    def make_image(cls):
-        root = cls.dir / "image"
-        run("meson", "install", "-C", cls.plane.build, "--no-rebuild", "--quiet", env={**os.environ, "DESTDIR": str(root)})
-        cls.plane.import_image("localhost/stepdown:test", ["/bin/sh"], root=root)
 
     @classmethod
     def apply(cls):

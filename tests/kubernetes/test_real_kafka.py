@@ -69,9 +69,8 @@ class KafkaPods(unittest.TestCase):
 
     @classmethod
     def make_images(cls):
-        ours, theirs = cls.dir / "stepdown", cls.dir / "kafka"
-        run("meson", "install", "-C", cls.plane.build, "--no-rebuild", "--quiet", "--destdir", ours)
-        cls.plane.import_image("localhost/stepdown:test", [], root=ours)
+        theirs = cls.dir / "kafka"
+        cls.plane.import_built_image("stepdown")
         home = Path("/usr/bin/java").resolve().parents[1]
         (theirs / "opt/java").mkdir(parents=True)
         run("cp", "-rL", "bin", "conf", "lib", theirs / "opt/java", cwd=home, check=False)  # some links dangle

@@ -1,0 +1,39 @@
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: stepdown
+automountServiceAccountToken: false
+{{- if .Values.events }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: stepdown
+rules:
+  - {apiGroups: [""], resources: [events], verbs: [create]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: stepdown
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: stepdown}
+subjects:
+  - {kind: ServiceAccount, name: stepdown, namespace: {{ quote .Release.Namespace }}}
+{{- end }}
+{{- if .Values.racks.nodeLabel }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: stepdown-racks-{{ .Release.Namespace }}
+rules:
+  - {apiGroups: [""], resources: [nodes], verbs: [get]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: stepdown-racks-{{ .Release.Namespace }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: stepdown-racks-{{ .Release.Namespace }}}
+subjects:
+  - {kind: ServiceAccount, name: stepdown, namespace: {{ quote .Release.Namespace }}}
+{{- end }}

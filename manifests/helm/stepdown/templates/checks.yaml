@@ -1,0 +1,41 @@
+{{- /* Mistakes that the schema cannot explain. This file renders no object. */}}
+{{- if not .Values.image }}
+{{- fail "image is not set: build manifests/Containerfile, push it, and pass --set image=REGISTRY/stepdown:TAG" }}
+{{- end }}
+{{- if not (or .Values.zookeeper.connect .Values.zookeeper.image) }}
+{{- fail "no ZooKeeper: set zookeeper.image to run an ensemble in this release, or zookeeper.connect to use an existing one" }}
+{{- end }}
+
+{{- $managed := dict
+  "broker.id" "the pod's ordinal is the ID" "node.id" "the pod's ordinal is the ID"
+  "listeners" "use tls, sasl and external" "advertised.listeners" "use external.domain"
+  "admin.listener" "the probes need port 9644" "log.dirs" "use storage"
+  "zookeeper.connect" "use the top-level value zookeeper.connect" "memory.limit.bytes" "use resources.limits.memory" }}
+{{- range $key, $fix := $managed }}
+{{- if hasKey $.Values.config $key }}
+{{- fail (printf "the chart sets %s, so remove it from config: %s" $key $fix) }}
+{{- end }}
+{{- end }}
+
+{{- $replicas := int .Values.replicas }}
+{{- range list "default.replication.factor" "min.insync.replicas" }}
+{{- if and $replicas (gt (int (get $.Values.config .)) $replicas) }}
+{{- fail (printf "%s in config exceeds replicas (%d): lower it or add brokers" . $replicas) }}
+{{- end }}
+{{- end }}
+
+{{- with .Values.evictionGate }}
+{{- if and .enabled .secretName (not (or .caBundle .annotations)) }}
+{{- fail "the API server cannot verify evictionGate.secretName: set evictionGate.caBundle, or a CA injector's annotation" }}
+{{- end }}
+{{- end }}
+
+{{- /* During a roll, old and new brokers must share a protocol. */}}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown" }}
+{{- if dig "status" "replicas" 0 $live }}
+{{- $protocol := include "stepdown.protocol" . }}
+{{- $before := dig "metadata" "annotations" "stepdown/protocol" $protocol $live }}
+{{- if ne $before $protocol }}
+{{- fail (printf "running brokers use %s and could not replicate with brokers that use %s: upgrade with replicas=0 first" $before $protocol) }}
+{{- end }}
+{{- end }}

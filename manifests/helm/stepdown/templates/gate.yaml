@@ -1,0 +1,55 @@
+{{- if .Values.evictionGate.enabled }}
+{{- $gate := .Values.evictionGate }}
+{{- $ca := b64enc $gate.caBundle }}
+{{- if not $gate.secretName }}
+{{- /* A new certificate in an upgrade would disable the gate until the sidecars reload it. */}}
+{{- $data := (lookup "v1" "Secret" .Release.Namespace "stepdown-gate").data }}
+{{- if not $data }}
+{{- $authority := genCA "stepdown eviction gate CA" 3650 }}
+{{- $issued := genSignedCert "stepdown-gate" nil (list (printf "stepdown-gate.%s.svc" .Release.Namespace)) 3650 $authority }}
+{{- $data = dict "ca.crt" (b64enc $authority.Cert) "tls.crt" (b64enc $issued.Cert) "tls.key" (b64enc $issued.Key) }}
+{{- end }}
+{{- $ca = get $data "ca.crt" }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: stepdown-gate
+type: kubernetes.io/tls
+data: {{ toJson $data }}
+---
+{{- end }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: stepdown-gate
+spec:
+  publishNotReadyAddresses: true
+  selector: {{- include "stepdown.brokerLabels" . | nindent 4 }}
+  ports:
+    - {name: gate, port: 443, targetPort: 9443}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata:
+  name: stepdown-eviction-gate-{{ .Release.Namespace }}
+  {{- with $gate.annotations }}
+  annotations: {{ toJson . }}
+  {{- end }}
+webhooks:
+  - name: eviction-gate.stepdown.internal
+    admissionReviewVersions: [v1]
+    sideEffects: NoneOnDryRun
+    failurePolicy: Ignore
+    timeoutSeconds: 10
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: {{ quote .Release.Namespace }}
+    rules:
+      - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction], scope: Namespaced}
+    clientConfig:
+      service: {name: stepdown-gate, namespace: {{ quote .Release.Namespace }}, path: /v1/evictions, port: 443}
+      {{- with $ca }}
+      caBundle: {{ . }}
+      {{- end }}
+{{- end }}

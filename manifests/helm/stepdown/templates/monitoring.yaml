@@ -1,0 +1,25 @@
+{{- if .Values.monitoring.enabled }}
+{{- /* The operator names the job NAMESPACE/stepdown: one per cluster, as the alert rules require. */}}
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: stepdown
+  labels: {{ toJson .Values.monitoring.labels }}
+spec:
+  selector:
+    matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}
+  podMetricsEndpoints:
+    - port: admin
+    - port: status
+{{- end }}
+{{- with .Values.monitoring.rules }}
+{{- $groups := required "monitoring.rules has no groups: use --set-file monitoring.rules=docs/monitoring/alerts.yaml" (fromYaml .).groups }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: stepdown
+  labels: {{ toJson $.Values.monitoring.labels }}
+spec:
+  groups: {{- toYaml $groups | nindent 4 }}
+{{- end }}

@@ -1,0 +1,38 @@
+{{- if .Values.networkPolicy.enabled }}
+{{- $zookeeperPorts := list }}
+{{- range include "stepdown.zookeeperConnect" . | splitList "/" | first | splitList "," }}
+{{- $zookeeperPorts = append $zookeeperPorts (regexFind ":[0-9]+$" (trim .) | trimPrefix ":" | default "2181") }}
+{{- end }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: stepdown
+spec:
+  podSelector:
+    matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}
+  policyTypes: [Ingress, Egress]
+  ingress:
+    - ports: [{port: 9092}, {port: 9645}]
+    - from:
+        - podSelector: {matchLabels: {app.kubernetes.io/name: stepdown}}
+        - namespaceSelector: {matchLabels: {stepdown/admin: allowed}}
+      ports: [{port: 9644}]
+    {{- if .Values.evictionGate.enabled }}
+    - ports: [{port: 9443}]
+    {{- end }}
+    {{- if .Values.external.domain }}
+    - ports: [{port: 9094}]
+    {{- end }}
+  egress:
+    - ports:
+        - {port: 53, protocol: UDP}
+        - port: 53
+        {{- range uniq $zookeeperPorts }}
+        - port: {{ . }}
+        {{- end }}
+        - port: 9092
+        - port: 9644
+    {{- if or .Values.events .Values.racks.nodeLabel }}
+    - ports: [{port: 443}, {port: 6443}]
+    {{- end }}
+{{- end }}

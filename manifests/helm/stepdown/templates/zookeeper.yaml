@@ -1,0 +1,106 @@
+{{- if not .Values.zookeeper.connect }}
+{{- $labels := "app.kubernetes.io/name: stepdown-zookeeper" }}
+{{- $zookeeper := .Values.zookeeper }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: stepdown-zookeeper
+data:
+  zoo.cfg: |
+    dataDir=/var/lib/zookeeper
+    clientPort=2181
+    tickTime=2000
+    initLimit=10
+    syncLimit=5
+    maxClientCnxns=0
+    admin.enableServer=false
+    autopurge.purgeInterval=1
+    # A new pod's own name can still resolve to its previous address.
+    quorumListenOnAllIPs=true
+    {{- range until 3 }}
+    server.{{ add1 . }}=stepdown-zookeeper-{{ . }}.stepdown-zookeeper.{{ $.Release.Namespace }}.svc:2888:3888
+    {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: stepdown-zookeeper
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true  # servers need each other's addresses to become ready
+  selector: {{- $labels | nindent 4 }}
+  ports:
+    - {name: client, port: 2181}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: stepdown-zookeeper
+spec:
+  serviceName: stepdown-zookeeper
+  replicas: 3
+  podManagementPolicy: Parallel  # no server is ready without a quorum
+  minReadySeconds: 10
+  selector:
+    matchLabels: {{- $labels | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- $labels | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
+      topologySpreadConstraints: {{- include "stepdown.spread" $labels | nindent 8 }}
+      {{- range $key, $value := merge (pick $zookeeper "nodeSelector" "tolerations") (pick .Values "imagePullSecrets") }}
+      {{- if $value }}
+      {{ $key }}: {{ toJson $value }}
+      {{- end }}
+      {{- end }}
+      containers:
+        - name: zookeeper
+          image: {{ quote $zookeeper.image }}
+          command: [/bin/bash, -euc, {{ .Files.Get "scripts/run-zookeeper" | quote }}]
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+          ports:
+            - {name: client, containerPort: 2181}
+          readinessProbe:  # a member of the quorum: the disruption budget counts ready pods
+            exec:
+              command: [/bin/bash, -c, "exec 3<>/dev/tcp/127.0.0.1/2181 && echo srvr >&3 && grep -Eq '^Mode: (leader|follower)' <&3"]
+            periodSeconds: 5
+            timeoutSeconds: 5
+          securityContext: {{ include "stepdown.containerSecurity" . }}
+          resources: {{ toJson $zookeeper.resources }}
+          volumeMounts:
+            - {name: config, mountPath: /etc/stepdown-zookeeper, readOnly: true}
+            - {name: data, mountPath: /var/lib/zookeeper}
+      volumes:
+        - {name: config, configMap: {name: stepdown-zookeeper}}
+  volumeClaimTemplates: {{- include "stepdown.claim" $zookeeper.storage | nindent 4 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: stepdown-zookeeper
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- $labels | nindent 6 }}
+{{- if .Values.networkPolicy.enabled }}
+---
+# ZooKeeper has no authentication here, and holds the users and ACLs.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: stepdown-zookeeper
+spec:
+  podSelector:
+    matchLabels: {{- $labels | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from: [{podSelector: {matchLabels: {app.kubernetes.io/name: stepdown}}}]
+      ports: [{port: 2181}]
+    - from: [{podSelector: {matchLabels: {{ fromYaml $labels | toJson }}}}]
+      ports: [{port: 2888}, {port: 3888}]
+{{- end }}
+{{- end }}

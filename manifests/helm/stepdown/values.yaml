@@ -1,0 +1,93 @@
+# Object names are those of the kustomize overlays, so a namespace holds one release. See docs/operating/kubernetes.md.
+
+# Required: the image built from manifests/Containerfile, such as registry.example/stepdown:1.
+image: ""
+imagePullSecrets: []  # [{name: registry}]
+
+replicas: 3
+
+# Limits a pod's drain and exit together.
+terminationGracePeriodSeconds: 960
+
+# The broker derives its request, response, group and compaction budgets from the memory limit. The page cache also
+# counts toward the limit, so a higher one serves more reads from memory.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 2Gi}
+
+# Kubernetes rejects changes to these after installation.
+storage:
+  size: 100Gi
+  className: ""  # empty: the cluster's default
+
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+
+# Keys of stepdown-broker.yaml(5). They are stored in a ConfigMap, so do not put passwords here.
+config:
+  default.replication.factor: 3
+  min.insync.replicas: 2
+  auto.create.topics.enable: false
+  controlled.shutdown.max.retries: 1  # the preStop hook has already used the grace period
+
+# Keys of stepdown-sidecar.yaml(5).
+sidecarConfig:
+  drain.deadline: 0  # the grace period minus drain.reserve
+  drain.reserve: 60s
+
+zookeeper:
+  # An existing ensemble, such as zk1:2181,zk2:2181/kafka. If empty, the chart runs three servers with the values below.
+  connect: ""
+  # Required without `connect`: the image built with `--target zookeeper`.
+  image: ""
+  resources:  # half of the memory limit is heap
+    requests: {cpu: 100m, memory: 512Mi}
+    limits: {memory: 1Gi}
+  storage:
+    size: 10Gi
+    className: ""
+  nodeSelector: {}
+  tolerations: []
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt; enables TLS on the Kafka listeners. The certificate must cover
+  # *.stepdown-brokers.NAMESPACE.svc, the bootstrap name that clients use, and *.DOMAIN of the external listener.
+  secretName: ""
+
+sasl:
+  # A Secret whose keys are user names and whose values are passwords; enables SCRAM on the Kafka listeners. The brokers
+  # authenticate as the user `broker`.
+  secretName: ""
+
+external:
+  # Enables a listener on port 9094 with one Service per broker. Broker N advertises stepdown-N.DOMAIN:9094.
+  domain: ""
+  serviceType: LoadBalancer
+  annotations: {}
+  loadBalancerSourceRanges: []
+
+racks:
+  # The node label whose value becomes broker.rack, such as topology.kubernetes.io/zone. The pods get permission to read nodes.
+  nodeLabel: ""
+
+# Report drains as events of the pod.
+events: true
+
+evictionGate:
+  enabled: true
+  # A Secret with tls.crt and tls.key for stepdown-gate.NAMESPACE.svc. If empty, the chart creates a certificate that is
+  # valid for ten years, and keeps it in upgrades.
+  secretName: ""
+  caBundle: ""  # the PEM CA certificate for that Secret
+  annotations: {}  # of the webhook configuration, such as cert-manager.io/inject-ca-from in place of caBundle
+
+networkPolicy:
+  enabled: true
+
+monitoring:
+  # Create a PodMonitor for the Prometheus Operator.
+  enabled: false
+  labels: {}  # the labels by which your Prometheus selects PodMonitors and PrometheusRules
+  # Alert rules for a PrometheusRule: --set-file monitoring.rules=docs/monitoring/alerts.yaml. They cover all releases.
+  rules: ""

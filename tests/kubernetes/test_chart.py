@@ -1,0 +1,120 @@
+"""The Helm chart's output: equal to the kustomize overlays, valid for the API, and clear about bad values."""
+
+import json
+import shutil
+import subprocess
+import unittest
+
+import yaml
+
+import cluster as c
+from kubelet_runner import find, load_manifests
+
+CHART = c.ROOT / "manifests" / "helm" / "stepdown"
+LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "resources": {"limits": None}}
+ALERTS = (c.ROOT / "docs" / "monitoring" / "alerts.yaml").read_text(encoding="utf-8")
+EVERYTHING = {
+    "image": "stepdown", "zookeeper": {"image": "stepdown-zookeeper"}, "tls": {"secretName": "tls"},
+    "sasl": {"secretName": "users"}, "external": {"domain": "kafka.example"}, "racks": {"nodeLabel": "rack"},
+    "monitoring": {"enabled": True, "rules": ALERTS},
+}
+
+
+def template(values, namespace="default"):
+    command = ["helm", "template", "x", CHART, "--namespace", namespace, "--values", "-"]
+    return subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
+
+
+def comparable(documents):
+    """Objects by kind and name, without what Helm and kustomize must do differently."""
+    objects = {}
+    for d in documents:
+        kind, metadata = d["kind"], d["metadata"]
+        metadata.pop("namespace", None)
+        if kind == "ConfigMap":
+            metadata["name"] = "stepdown"  # kustomize appends a hash, where the chart has an annotation
+            d["data"] = {name: yaml.safe_load(text) for name, text in d["data"].items()}
+        elif kind == "StatefulSet":
+            metadata.pop("annotations", None)
+            pod = d["spec"]["template"]
+            pod["metadata"]["annotations"].pop("stepdown/config-checksum", None)
+            next(v for v in pod["spec"]["volumes"] if v["name"] == "config")["configMap"]["name"] = "stepdown"
+        elif kind == "RoleBinding":
+            d["subjects"][0].pop("namespace", None)
+        elif kind == "ValidatingWebhookConfiguration":
+            d["webhooks"][0]["clientConfig"].pop("caBundle", None)
+            d["webhooks"][0]["namespaceSelector"]["matchLabels"].pop("stepdown/eviction-gate", None)
+        if kind != "Secret":  # manifests/gate-certificate creates it for the overlay
+            objects[kind, metadata["name"]] = by_name(d)
+    return objects
+
+
+def by_name(value):
+    """Kustomize patches reorder lists of named items."""
+    if isinstance(value, dict):
+        return {key: by_name(item) for key, item in value.items()}
+    if isinstance(value, list):
+        named = all(isinstance(item, dict) and "name" in item for item in value)
+        return [by_name(item) for item in (sorted(value, key=lambda item: item["name"]) if named else value)]
+    return value
+
+
+@unittest.skipUnless(shutil.which("helm"), "helm is not on PATH: run tests/support/setup kubernetes")
+class Chart(unittest.TestCase):
+    maxDiff = None
+
+    def render(self, values, namespace="default"):
+        r = template(values, namespace)
+        self.assertEqual(r.returncode, 0, r.stderr)
+        return [d for d in yaml.safe_load_all(r.stdout) if d]
+
+    def test_it_matches_the_overlays(self):
+        for overlay, values in (("eviction-gate", {}), ("native", {"events": False, "evictionGate": {"enabled": False}})):
+            with self.subTest(overlay):
+                expected = comparable(load_manifests(c.ROOT / "manifests" / "rendered" / f"{overlay}.yaml"))
+                actual = comparable(self.render({**LIKE_OVERLAYS, **values}))
+                self.assertEqual(set(actual), set(expected))
+                for key in expected:
+                    self.assertEqual(actual[key], expected[key], key)
+
+    def test_two_namespaces_share_no_cluster_wide_name(self):
+        kinds = {"ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration"}
+        a, b = ({(d["kind"], d["metadata"]["name"]) for d in self.render(EVERYTHING, n) if d["kind"] in kinds} for n in "ab")
+        self.assertEqual(({kind for kind, _ in a}, a & b), (kinds, set()))
+
+    def test_the_monitor_names_ports_that_exist_and_the_rules_are_unchanged(self):
+        documents = self.render(EVERYTHING)
+        pod = find(documents, "StatefulSet", "stepdown")["spec"]["template"]["spec"]
+        ports = {p["name"] for x in pod["containers"] + pod["initContainers"] for p in x.get("ports", ())}
+        self.assertLess({e["port"] for e in find(documents, "PodMonitor", "stepdown")["spec"]["podMetricsEndpoints"]}, ports)
+        self.assertEqual(find(documents, "PrometheusRule", "stepdown")["spec"], yaml.safe_load(ALERTS))
+
+    def test_large_numbers_stay_integers(self):
+        documents = self.render({**LIKE_OVERLAYS, "config": {"log.retention.bytes": 107374182400}})
+        self.assertIn("log.retention.bytes: 107374182400\n", find(documents, "ConfigMap", "stepdown")["data"]["broker.yaml"])
+
+    def test_the_network_policy_allows_the_ports_of_an_existing_ensemble(self):
+        documents = self.render({**LIKE_OVERLAYS, "zookeeper": {"connect": "a:2281,[::1]:2282/kafka"}})
+        ports = {p["port"] for p in find(documents, "NetworkPolicy", "stepdown")["spec"]["egress"][0]["ports"]}
+        self.assertEqual(ports, {53, 2281, 2282, 9092, 9644})
+
+    def test_bad_values_are_explained(self):
+        for values, message in (
+            ({"image": ""}, "--set image="),
+            ({"zookeeper": {}}, "set zookeeper.image"),
+            ({"replica": 3}, "replica"),
+            ({"replicas": "three"}, "replicas"),
+            ({"replicas": 2}, "default.replication.factor in config exceeds replicas (2)"),
+            ({"config": {"listeners": "SSL://:1"}}, "use tls, sasl and external"),
+            ({"external": {"serviceType": "NodePort"}}, "LoadBalancer"),
+            ({"evictionGate": {"secretName": "mine"}}, "set evictionGate.caBundle"),
+            ({"monitoring": {"rules": "alerts.yaml"}}, "--set-file"),
+        ):
+            with self.subTest(values):
+                r = template({**LIKE_OVERLAYS, **values})
+                self.assertNotEqual(r.returncode, 0)
+                self.assertIn(message, r.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
