@@ -14,8 +14,12 @@ CHART = c.ROOT / "manifests" / "helm" / "stepdown"
 LIKE_OVERLAYS = {"image": "stepdown", "zookeeper": {"connect": "zookeeper:2181"}, "resources": {"limits": None}}
 ALERTS = (c.ROOT / "docs" / "monitoring" / "alerts.yaml").read_text(encoding="utf-8")
 EVERYTHING = {
-    "image": "stepdown", "zookeeper": {"image": "stepdown-zookeeper"}, "tls": {"secretName": "tls"},
-    "sasl": {"secretName": "users"}, "external": {"domain": "kafka.example"}, "racks": {"nodeLabel": "rack"},
+    "image": "stepdown",
+    "zookeeper": {"image": "stepdown-zookeeper"},
+    "tls": {"secretName": "tls"},
+    "sasl": {"secretName": "users"},
+    "external": {"domain": "kafka.example"},
+    "racks": {"nodeLabel": "rack"},
     "monitoring": {"enabled": True, "rules": ALERTS},
 }
 
@@ -69,7 +73,10 @@ class Chart(unittest.TestCase):
         return [d for d in yaml.safe_load_all(r.stdout) if d]
 
     def test_it_matches_the_overlays(self):
-        for overlay, values in (("eviction-gate", {}), ("native", {"events": False, "evictionGate": {"enabled": False}})):
+        for overlay, values in (
+            ("eviction-gate", {}),
+            ("native", {"events": False, "evictionGate": {"enabled": False}}),
+        ):
             with self.subTest(overlay):
                 expected = comparable(load_manifests(c.ROOT / "manifests" / "rendered" / f"{overlay}.yaml"))
                 actual = comparable(self.render({**LIKE_OVERLAYS, **values}))
@@ -79,19 +86,25 @@ class Chart(unittest.TestCase):
 
     def test_two_namespaces_share_no_cluster_wide_name(self):
         kinds = {"ClusterRole", "ClusterRoleBinding", "ValidatingWebhookConfiguration"}
-        a, b = ({(d["kind"], d["metadata"]["name"]) for d in self.render(EVERYTHING, n) if d["kind"] in kinds} for n in "ab")
+        a, b = (
+            {(d["kind"], d["metadata"]["name"]) for d in self.render(EVERYTHING, n) if d["kind"] in kinds} for n in "ab"
+        )
         self.assertEqual(({kind for kind, _ in a}, a & b), (kinds, set()))
 
     def test_the_monitor_names_ports_that_exist_and_the_rules_are_unchanged(self):
         documents = self.render(EVERYTHING)
         pod = find(documents, "StatefulSet", "stepdown")["spec"]["template"]["spec"]
         ports = {p["name"] for x in pod["containers"] + pod["initContainers"] for p in x.get("ports", ())}
-        self.assertLess({e["port"] for e in find(documents, "PodMonitor", "stepdown")["spec"]["podMetricsEndpoints"]}, ports)
+        self.assertLess(
+            {e["port"] for e in find(documents, "PodMonitor", "stepdown")["spec"]["podMetricsEndpoints"]}, ports
+        )
         self.assertEqual(find(documents, "PrometheusRule", "stepdown")["spec"], yaml.safe_load(ALERTS))
 
     def test_large_numbers_stay_integers(self):
         documents = self.render({**LIKE_OVERLAYS, "config": {"log.retention.bytes": 107374182400}})
-        self.assertIn("log.retention.bytes: 107374182400\n", find(documents, "ConfigMap", "stepdown")["data"]["broker.yaml"])
+        self.assertIn(
+            "log.retention.bytes: 107374182400\n", find(documents, "ConfigMap", "stepdown")["data"]["broker.yaml"]
+        )
 
     def test_the_network_policy_allows_the_ports_of_an_existing_ensemble(self):
         documents = self.render({**LIKE_OVERLAYS, "zookeeper": {"connect": "a:2281,[::1]:2282/kafka"}})

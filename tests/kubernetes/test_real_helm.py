@@ -35,11 +35,25 @@ class Releases(unittest.TestCase):
         cls.plane = ControlPlane(cls.dir / "k", c.find_build())
         cls.addClassCleanup(cls.plane.down)
         cls.plane.up()
-        cls.env = {**os.environ, "PATH": f"{cls.plane.bin}:{os.environ['PATH']}", "KUBECONFIG": str(cls.plane.dir / "admin.conf")}
+        cls.env = {
+            **os.environ,
+            "PATH": f"{cls.plane.bin}:{os.environ['PATH']}",
+            "KUBECONFIG": str(cls.plane.dir / "admin.conf"),
+        }
         for image in ("stepdown", "stepdown-zookeeper"):
             cls.plane.import_built_image(image)
         # An existing ensemble for the releases without their own, which also saves three JVMs each.
-        cls.plane.run(c.SUPPORT / "zookeeper", "start", "--dir", cls.dir / "zk", "--host", NODE_ADDRESS, "--port", 2181, "--no-sync")
+        cls.plane.run(
+            c.SUPPORT / "zookeeper",
+            "start",
+            "--dir",
+            cls.dir / "zk",
+            "--host",
+            NODE_ADDRESS,
+            "--port",
+            2181,
+            "--no-sync",
+        )
         cls.plane.kubectl("label", "node", "node-1", f"{ZONE}=zone-a")
 
     def create_namespace(self, namespace):
@@ -50,17 +64,37 @@ class Releases(unittest.TestCase):
             path = self.dir / "volumes" / namespace / pod
             path.mkdir(parents=True)
             os.chown(path, 10001, 10001)
-            volumes.append({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"{namespace}-{pod}"}, "spec": {
-                "capacity": {"storage": "100Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": str(path)},
-                "claimRef": {"namespace": namespace, "name": f"data-{pod}"}}})
+            volumes.append(
+                {
+                    "apiVersion": "v1",
+                    "kind": "PersistentVolume",
+                    "metadata": {"name": f"{namespace}-{pod}"},
+                    "spec": {
+                        "capacity": {"storage": "100Gi"},
+                        "accessModes": ["ReadWriteOnce"],
+                        "hostPath": {"path": str(path)},
+                        "claimRef": {"namespace": namespace, "name": f"data-{pod}"},
+                    },
+                }
+            )
         (self.dir / "volumes.json").write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": volumes}))
         self.plane.kubectl("apply", "-f", self.dir / "volumes.json")
 
     def helm(self, subcommand, namespace, values, check=True):
         path = self.dir / f"values-{namespace}.json"
         path.write_text(json.dumps({**COMMON, **values}))
-        return self.plane.run("helm", subcommand, "stepdown", MANIFESTS / "helm" / "stepdown", "--namespace", namespace,
-                              "--values", path, env=self.env, check=check)
+        return self.plane.run(
+            "helm",
+            subcommand,
+            "stepdown",
+            MANIFESTS / "helm" / "stepdown",
+            "--namespace",
+            namespace,
+            "--values",
+            path,
+            env=self.env,
+            check=check,
+        )
 
     def pods(self, namespace):
         return {p["metadata"]["name"]: p for p in (self.plane.get("pods", "-n", namespace) or {"items": []})["items"]}
@@ -68,26 +102,47 @@ class Releases(unittest.TestCase):
     def wait_ready(self, namespace, count):
         def ready(pod):
             return "deletionTimestamp" not in pod["metadata"] and any(
-                x["type"] == "Ready" and x["status"] == "True" for x in pod["status"].get("conditions", []))
+                x["type"] == "Ready" and x["status"] == "True" for x in pod["status"].get("conditions", [])
+            )
 
         try:
-            c.wait_for(f"{count} pods are ready in {namespace}", lambda: sum(map(ready, self.pods(namespace).values())) == count, 300, 1)
+            c.wait_for(
+                f"{count} pods are ready in {namespace}",
+                lambda: sum(map(ready, self.pods(namespace).values())) == count,
+                300,
+                1,
+            )
         except c.ClusterError:
-            for args in (("get", "pods"), ("get", "events"), ("logs", "stepdown-0", "--all-containers", "--ignore-errors")):
+            for args in (
+                ("get", "pods"),
+                ("get", "events"),
+                ("logs", "stepdown-0", "--all-containers", "--ignore-errors"),
+            ):
                 print(self.plane.kubectl("-n", namespace, *args, check=False).stdout[-4000:])
             raise
 
     def roll(self, namespace):
-        r = subprocess.run(self.plane.enter(MANIFESTS / "roll", namespace), env=self.env, stdin=subprocess.DEVNULL,
-                           capture_output=True, text=True, timeout=900, check=False)
+        r = subprocess.run(
+            self.plane.enter(MANIFESTS / "roll", namespace),
+            env=self.env,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=900,
+            check=False,
+        )
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
 
     def in_broker(self, namespace, *command):
         return self.plane.kubectl("-n", namespace, "exec", "stepdown-0", "-c", "broker", "--", *command).stdout
 
     def load(self, namespace):
-        self.in_broker(namespace, "stepdown", "topics", "create", "--topic", "orders", "--partitions", 6, "--replication-factor", 3)
-        return Load(Pods(self.plane, self.dir / namespace, [host(namespace, i) for i in range(3)]), "orders", 6, rate=200)
+        self.in_broker(
+            namespace, "stepdown", "topics", "create", "--topic", "orders", "--partitions", 6, "--replication-factor", 3
+        )
+        return Load(
+            Pods(self.plane, self.dir / namespace, [host(namespace, i) for i in range(3)]), "orders", 6, rate=200
+        )
 
     def test_two_releases_lose_nothing_in_an_upgrade_and_a_node_drain(self):
         releases = {
@@ -129,44 +184,99 @@ class Releases(unittest.TestCase):
             self.assertEqual(stop["verdict"], "drained", stop)
 
     def drain_node(self):
-        """There is one node, so select what one of three would run: a broker of each release, and a ZooKeeper server."""
-        command = self.plane.enter("kubectl", "drain", "node-1", "--delete-emptydir-data", "--timeout=300s",
-                                   "--pod-selector", "apps.kubernetes.io/pod-index=2")
+        """There is one node, so select what one of three would run: a broker per release and a ZooKeeper server."""
+        command = self.plane.enter(
+            "kubectl",
+            "drain",
+            "node-1",
+            "--delete-emptydir-data",
+            "--timeout=300s",
+            "--pod-selector",
+            "apps.kubernetes.io/pod-index=2",
+        )
         r = subprocess.run(command, env=self.env, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
         self.plane.kubectl("uncordon", "node-1")
         self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
-        self.assertEqual((r.stdout.count("pod/stepdown-2 evicted"), r.stdout.count("pod/stepdown-zookeeper-2 evicted")), (2, 1), r.stdout)
+        self.assertEqual(
+            (r.stdout.count("pod/stepdown-2 evicted"), r.stdout.count("pod/stepdown-zookeeper-2 evicted")),
+            (2, 1),
+            r.stdout,
+        )
         for namespace in ("blue", "green"):
-            self.assertRegex(r.stderr, f'"stepdown-2" -n "{namespace}".*eviction-gate.stepdown.internal" denied the request')
+            self.assertRegex(
+                r.stderr, f'"stepdown-2" -n "{namespace}".*eviction-gate.stepdown.internal" denied the request'
+            )
 
     def test_tls_sasl_and_the_external_listener(self):
         self.create_namespace("secure")
         certificate, key = self.dir / "tls.crt", self.dir / "tls.key"
-        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=stepdown",
-            "-addext", "subjectAltName=DNS:*.stepdown-brokers.secure.svc", "-keyout", key, "-out", certificate)
+        run(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:prime256v1",
+            "-nodes",
+            "-subj",
+            "/CN=stepdown",
+            "-addext",
+            "subjectAltName=DNS:*.stepdown-brokers.secure.svc",
+            "-keyout",
+            key,
+            "-out",
+            certificate,
+        )
         create = ("-n", "secure", "create", "secret", "generic")
-        self.plane.kubectl(*create, "tls", f"--from-file={certificate}", f"--from-file={key}", f"--from-file=ca.crt={certificate}")
+        self.plane.kubectl(
+            *create, "tls", f"--from-file={certificate}", f"--from-file={key}", f"--from-file=ca.crt={certificate}"
+        )
         self.plane.kubectl(*create, "users", "--from-literal=broker=one $(two)", "--from-literal=billing=three")
         # No load balancer runs here, so the external names are the pods' own.
-        values = {"zookeeper": {"connect": "zookeeper:2181"}, "tls": {"secretName": "tls"}, "sasl": {"secretName": "users"},
-                  "external": {"domain": "stepdown-brokers.secure.svc"}}
+        values = {
+            "zookeeper": {"connect": "zookeeper:2181"},
+            "tls": {"secretName": "tls"},
+            "sasl": {"secretName": "users"},
+            "external": {"domain": "stepdown-brokers.secure.svc"},
+        }
         self.helm("install", "secure", values)
         self.wait_ready("secure", 3)
 
         def create_topic(port, password):
             properties = self.dir / "client.properties"
-            properties.write_text(f"security.protocol=SASL_SSL\nssl.ca.location={certificate}\nsasl.mechanism=SCRAM-SHA-512\n"
-                                  f"sasl.username=billing\nsasl.password={password}\n")
-            return self.plane.run(self.plane.build / "broker" / "cli" / "stepdown", "topics", "create", "--topic", f"via-{port}",
-                                  "--partitions", 3, "--replication-factor", 3, "--bootstrap", f"{host('secure', 0)}:{port}",
-                                  "--command-config", properties, check=False)
+            properties.write_text(
+                f"security.protocol=SASL_SSL\nssl.ca.location={certificate}\nsasl.mechanism=SCRAM-SHA-512\n"
+                f"sasl.username=billing\nsasl.password={password}\n"
+            )
+            return self.plane.run(
+                self.plane.build / "broker" / "cli" / "stepdown",
+                "topics",
+                "create",
+                "--topic",
+                f"via-{port}",
+                "--partitions",
+                3,
+                "--replication-factor",
+                3,
+                "--bootstrap",
+                f"{host('secure', 0)}:{port}",
+                "--command-config",
+                properties,
+                check=False,
+            )
 
         for port in (9092, 9094):
             self.assertRegex(create_topic(port, "wrong").stderr, "(?i)authentication")
             r = create_topic(port, "three")
             self.assertEqual(r.returncode, 0, r.stderr)
-        slices = self.plane.get("endpointslices", "-n", "secure", "-l", "kubernetes.io/service-name=stepdown-1-external")["items"]
-        self.assertEqual([(e["targetRef"]["name"], s["ports"][0]["port"]) for s in slices for e in s["endpoints"]], [("stepdown-1", 9094)])
+        slices = self.plane.get(
+            "endpointslices", "-n", "secure", "-l", "kubernetes.io/service-name=stepdown-1-external"
+        )["items"]
+        self.assertEqual(
+            [(e["targetRef"]["name"], s["ports"][0]["port"]) for s in slices for e in s["endpoints"]],
+            [("stepdown-1", 9094)],
+        )
 
         r = self.helm("upgrade", "secure", {**values, "sasl": {}}, check=False)
         self.assertIn("running brokers use SASL_SSL", r.stderr)
