@@ -106,7 +106,7 @@ def main():
         selected = stages.select(table, names)
     except ValueError as error:
         p.error(str(error))
-    need_all = ("fetch-kubernetes", "fetch-clients", "build-packages")
+    need_all = ("fetch-kubernetes", "build-images", "fetch-clients", "build-packages")
     packages = "all" if any(stage.name in need_all for stage in selected) else "check"
     if subprocess.call([stages.SETUP, "packages", packages], cwd=jobs.ROOT) != 0:
         print("failed: cannot install the Debian packages", Result(failed=["packages"]), sep="\n")

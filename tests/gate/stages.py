@@ -50,7 +50,7 @@ BUILD_TYPES = {
     "plain": "--buildtype=plain", "debug": "--buildtype=debug", "release": "--buildtype=release",
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
 }
-REAL_KUBERNETES = ("test_real", "test_real_kafka", "test_roll")
+REAL_KUBERNETES = ("test_chart", "test_real", "test_real_helm", "test_real_kafka", "test_roll")
 
 # Approximate seconds of the slow files, from the last line of their logs. They affect only the starting order.
 EXPECTED_S = {
@@ -118,6 +118,8 @@ def build_stages():
         stage("fetch-clients", "clients from their registries", [Job("fetch", ["tests/clients/install"])]),
         stage("fetch-schemas", "the Kubernetes API schemas", [Job("fetch", [*prepare, "schemas"], support)]),
         stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])], ALL_ONLY),
+        stage("build-images", "the container images",
+              [Job("build", ["manifests/build-image", "build/images"], slots=2, timeout_s=3600)]),
         stage("fetch-kubernetes", "the Kubernetes programs", [Job("fetch", [SETUP, "kubernetes"], timeout_s=7200)]),
     ]
 
@@ -199,7 +201,7 @@ def long_stages():
         # One test of the manifests needs kubectl.
         stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
               python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False),
-              "fetch-kubernetes", "fetch-schemas", "fetch-kafka-4", may_skip=False),
+              "build-images", "fetch-kubernetes", "fetch-schemas", "fetch-kafka-4", may_skip=False),
         stage("packages", "the Debian packages in a minimal root and on hosts with real systemd",
               python("packages", in_memory=False), "build-packages", may_skip=False),
         stage("faults-long", "100 random fault schedules", [Job("run", faults, in_memory=True)]),
