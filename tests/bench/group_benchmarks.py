@@ -64,7 +64,7 @@ class CommitStall(Benchmark):
         self.coordinator.signal(signal.SIGTERM)
         stall = self.longest_commit_ms(consumer, 1, busy=lambda: self.coordinator.process.poll() is None)
         consumer.close()
-        return {"stall_p50_ms": stall, "stall_max_ms": stall, "baseline_max_ms": baseline}
+        return {"stall_longest_ms": stall, "baseline_ms": baseline}
 
 
 class CoordinatorLoad(Benchmark):

@@ -1,0 +1,107 @@
+"""The produce and fetch benchmarks of versus_kafka."""
+
+import itertools
+import re
+import signal
+import time
+from statistics import median
+
+from confluent_kafka import ElectionType
+
+import cluster as c
+from benchmark import Benchmark
+from kraft_cluster import java, output_of
+from paced_producers import PRODUCERS
+from processes import cpu_seconds, status
+from secure_cluster import write_properties
+
+RECORD_BYTES = 1000
+LEVEL_ROUNDS, LEVEL_GAIN = 3, 1.05
+# A light load: on two cores, a restarted Kafka broker falls behind at a few thousand requests per second.
+PARTITIONS_PER_TOPIC, WRITTEN_PARTITIONS = 100, 10
+
+
+class Cost(Benchmark):
+    def is_warm(self, rounds):
+        def level(key):
+            values = [r[key] for r in rounds[-2 * LEVEL_ROUNDS:]]
+            return median(values[LEVEL_ROUNDS:]) < LEVEL_GAIN * median(values[:LEVEL_ROUNDS])
+
+        return len(rounds) >= 2 * LEVEL_ROUNDS and level("produce_mb_per_cpu_s") and level("fetch_mb_per_cpu_s")
+
+    def run_client(self, *client):
+        """Returns its output, its duration and the brokers' CPU time."""
+        pids = [b.pid() for b in self.cluster.brokers]
+        began, before = time.monotonic(), sum(map(cpu_seconds, pids))
+        output = output_of(*client)
+        return output, time.monotonic() - began, sum(map(cpu_seconds, pids)) - before
+
+    def produce(self, topic, mb):
+        security = {"security.protocol": "SSL"} | self.cluster.trust() if self.args.tls else {}
+        transactions = ["--transactional-id", topic, "--transaction-duration-ms", 100] if self.args.coordinated else []
+        output, _, cpu_s = self.run_client(
+            *java(), "org.apache.kafka.tools.ProducerPerformance", "--bootstrap-server", self.cluster.bootstrap,
+            "--topic", topic, "--num-records", self.args.records, "--record-size", RECORD_BYTES, "--throughput", -1,
+            "--command-config", write_properties(self.cluster.dir / "client.properties", security), *transactions)
+        records_per_s = float(re.findall(r"([\d.]+) records/sec", output)[-1])
+        return {"produce_mb_per_cpu_s": mb / cpu_s, "produce_mb_per_s": records_per_s * RECORD_BYTES / 1e6}
+
+    def fetch(self, topic, mb):
+        source = ["-Xauto.offset.reset=earliest", "-G", topic] if self.args.coordinated else ["-C", "-t"]
+        dots, seconds, cpu_s = self.run_client("kcat", "-b", self.cluster.bootstrap, "-e", "-q", "-f", ".",
+                                               *(f"-X{key}={value}" for key, value in self.security.items()),
+                                               *source, topic)
+        if len(dots) != self.args.records:
+            raise c.ClusterError(f"read {len(dots)} of {self.args.records} records")
+        return {"fetch_mb_per_cpu_s": mb / cpu_s, "fetch_mb_per_s": mb / seconds}
+
+    def round(self, number):
+        topic, mb = f"cost{number}", self.args.records * RECORD_BYTES / 1e6
+        self.create(topic, [[1, 2, 3], [2, 3, 1], [3, 1, 2]] * 4)
+        figures = self.produce(topic, mb) | self.fetch(topic, mb)
+        peak_kib = max(int(status(b.pid())["VmHWM"].split()[0]) for b in self.cluster.brokers)
+        # Otherwise the cluster with more rounds would pay for reclaiming the page cache.
+        self.admin.delete_topics([topic])[topic].result()
+        c.wait_for("its files are deleted", lambda: not any(
+            any((b.dir / "data").glob(f"{topic}-*")) for b in self.cluster.brokers), 120)
+        return figures | {"peak_rss_mb": peak_kib * 1024 / 1e6}
+
+
+class Stall(Benchmark):
+    def __init__(self, cluster, args):
+        super().__init__(cluster, args)
+        self.leader = next(b for b in cluster.brokers if b is not cluster.controller())
+        others = [b.id for b in cluster.brokers if b is not self.leader]
+        partitions = [(f"stall{i // PARTITIONS_PER_TOPIC}", i % PARTITIONS_PER_TOPIC) for i in range(args.partitions)]
+        for topic, rows in itertools.groupby(partitions, key=lambda p: p[0]):
+            self.create(topic, [[self.leader.id, others[i % 2], others[1 - i % 2]] for _, i in rows])
+        written = {partitions[i * (len(partitions) - 1) // (WRITTEN_PARTITIONS - 1)] for i in range(WRITTEN_PARTITIONS)}
+        self.producer = PRODUCERS[args.client](written, {"bootstrap.servers": cluster.bootstrap} | dict(args.set))
+
+    def close(self):
+        self.producer.close()
+
+    def wait_partitions(self, what, condition):
+        def holds():
+            topics = self.admin.list_topics(timeout=60).topics.values()
+            return sum(condition(p) for t in topics for p in t.partitions.values()) == self.args.partitions
+
+        c.wait_for(what, holds, 180, 0.5)
+
+    def restore_leader(self):
+        if not self.leader.running():
+            self.leader.start()
+        self.wait_partitions("every ISR is full", lambda p: len(p.isrs) == len(p.replicas))
+        self.admin.elect_leaders(ElectionType.PREFERRED).result()
+        self.wait_partitions("the preferred replicas lead", lambda p: p.leader == self.leader.id)
+
+    def round(self, _number):
+        self.restore_leader()
+        self.producer.wait_acknowledged_after(time.monotonic())
+        time.sleep(self.args.settle)
+        baseline = self.producer.longest_gaps_ms(time.monotonic(), time.monotonic() + 2)
+        began = time.monotonic()
+        self.leader.signal(signal.SIGTERM)
+        self.leader.process.wait(180)
+        gaps = self.producer.longest_gaps_ms(began, time.monotonic() + 2)
+        return {"stall_median_ms": median(gaps), "stall_longest_ms": max(gaps), "baseline_ms": max(baseline)}
