@@ -13,7 +13,7 @@ stepdown dev up --dir ~/cluster
 eval "$(stepdown dev env --dir ~/cluster)"
 stepdown topics create orders --partitions 3 --replication-factor 3
 seq 100 | kcat -b "$STEPDOWN_BOOTSTRAP" -P -t orders
-kcat -b "$STEPDOWN_BOOTSTRAP" -G readers -o beginning -c 100 -q orders >~/before
+kcat -b "$STEPDOWN_BOOTSTRAP" -G readers -X auto.offset.reset=earliest -c 100 -q orders >~/before
 stepdown drain --broker 2 --wait
 stepdown topics list orders >~/drained
 seq 101 200 | kcat -b "$STEPDOWN_BOOTSTRAP" -P -t orders
@@ -59,7 +59,8 @@ class MinimalRoot(unittest.TestCase):
         home = self.root / "home/developer"
         self.assertCountEqual(map(int, (home / "before").read_text().split()), range(1, 101))
         self.assertCountEqual(map(int, (home / "after").read_text().split()), range(101, 201))
-        self.assertEqual(set(re.findall(r"leader: (\d+)", (home / "drained").read_text())) - {"1", "3"}, set())
+        leaders = re.findall(r"leader: (\S+)", (home / "drained").read_text())
+        self.assertEqual([leader in ("1", "3") for leader in leaders], [True] * 3, leaders)
 
         data = self.root / "var/lib/stepdown-broker/data/meta.properties"
         data.parent.mkdir(parents=True)
