@@ -43,6 +43,9 @@ cli_lib = static_library('cli', files(
         'reassign/reassign_throttle.c',
         'roll/cmd_roll.c',
         'roll/kube_api.c',
+        'roll/kube_exec.c',
+        'roll/kube_login.c',
+        'roll/kubeconfig.c',
         'roll/roll_check.c',
         'roll/roll_command.c',
         'roll/roll_core.c',
@@ -55,6 +58,7 @@ cli_lib = static_library('cli', files(
         'roll/roll_run.c',
         'roll/roll_show.c',
         'roll/roll_watch.c',
+        'roll/yaml_json.c',
         'security/cmd_acls.c',
         'security/cmd_users.c',
         'security/security_ask.c',
@@ -71,7 +75,7 @@ cli_lib = static_library('cli', files(
         'topics/topics_list.c',
         'verbs.c',
     ), include_directories: inc,
-    dependencies: [sidecar_dep, client_dep, security_dep, zk_dep, wire_dep, base_dep, json_dep, curl_dep])
+    dependencies: [sidecar_dep, client_dep, security_dep, zk_dep, wire_dep, base_dep, json_dep, curl_dep, yaml_dep, gnutls_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: inc,
     dependencies: [sidecar_dep, zk_dep, wire_dep, base_dep, json_dep])
 

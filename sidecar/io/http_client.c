@@ -27,6 +27,7 @@ struct http_client {
         CURLM *multi;
         char *who[N_WHO];
         bool basic; /* who[WHO_TOKEN] is user:password */
+        bool insecure;
         struct list calls;
 };
 
@@ -203,6 +204,10 @@ static int call_setup(struct http_call *call)
         if (c->who[WHO_CA]) {
                 SET(CURLOPT_CAINFO, c->who[WHO_CA]);
                 SET(CURLOPT_CAPATH, NULL); /* these, and not the system's as well */
+        }
+        if (c->insecure) {
+                SET(CURLOPT_SSL_VERIFYPEER, 0L);
+                SET(CURLOPT_SSL_VERIFYHOST, 0L);
         }
         if (c->who[WHO_CERT])
                 SET(CURLOPT_SSLCERT, c->who[WHO_CERT]);
@@ -391,6 +396,7 @@ int http_client_identify(struct http_client *c, const struct http_identity *who)
         forget(c->who);
         memcpy(c->who, fresh, sizeof(fresh));
         c->basic = who->basic;
+        c->insecure = who->insecure;
         return 0;
 }
 

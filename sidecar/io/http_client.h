@@ -26,6 +26,7 @@ struct http_identity {
         bool basic;             /* it is user:password instead */
         const char *ca;         /* PEM: who may have signed a server's certificate; none: the system's CAs */
         const char *cert, *key; /* PEM: shown to servers that ask for a certificate */
+        bool insecure;          /* do not verify the server's certificate */
 };
 
 struct http_reply {

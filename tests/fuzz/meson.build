@@ -11,6 +11,7 @@ fuzz_targets = {
     'drain_body': admin_dep,
     'group': group_rig_dep,
     'kafka_driver': sidecar_dep,
+    'kubeconfig': cli_dep,
     'log_checkpoint': log_dep,
     'log_decompress': log_dep,
     'log_index': log_dep,

@@ -20,8 +20,12 @@ import cluster as c
 class FakeKube(http.server.ThreadingHTTPServer):
     daemon_threads = True
 
-    def __init__(self, cluster, token="secret", strategy="OnDelete"):
+    def __init__(self, cluster, token="secret", strategy="OnDelete", tls=None):
         super().__init__(("127.0.0.1", 0), Handler)
+        self.scheme = "https" if tls else "http"
+        if tls:  # an ssl.SSLContext; a client certificate that it verifies replaces the token
+            self.socket = tls.wrap_socket(self.socket, server_side=True)
+        self.revoke_before_eviction = None  # the token that is valid from the next eviction request on
         self.cluster, self.token, self.strategy = cluster, token, strategy
         self.revision = "broker-1"
         self.stale_reads = 0  # this many reads of the StatefulSet still return its first status
@@ -41,7 +45,7 @@ class FakeKube(http.server.ThreadingHTTPServer):
 
     @property
     def url(self):
-        return f"http://127.0.0.1:{self.server_port}"
+        return f"{self.scheme}://127.0.0.1:{self.server_port}"
 
     def close(self):
         for t in self.threads:
@@ -144,6 +148,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.answer(status, body)
 
     def admitted(self):
+        if self.server.scheme == "https" and self.connection.getpeercert():
+            return True
         if self.headers.get("Authorization") == f"Bearer {self.server.token}":
             return True
         self.refuse(401, "Unauthorized")
@@ -166,6 +172,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def remove(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)))
+        self.server.token = self.server.revoke_before_eviction or self.server.token
         if not self.admitted():
             return
         name = self.path.removeprefix("/api/v1/namespaces/ns/pods/")

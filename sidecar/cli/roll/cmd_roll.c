@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "base/slog.h"
 #include "cli/common/admin_ask.h"
+#include "cli/roll/kube_api.h"
 #include "cli/roll/roll_plan.h"
 #include "cli/roll/roll_reach.h"
 #include "cli/roll/roll_run.h"
@@ -51,13 +52,16 @@ static const struct cli_option options[] = {
          "evict the outdated pods of this StatefulSet (update strategy OnDelete) instead of running commands",
          0, 0},
         {"namespace", CLI_STRING, AT(namespace), "NAME",
-         "Kubernetes namespace (default: this pod's, or 'default')", 0, 0},
+         "Kubernetes namespace (default: the context's or this pod's, or 'default')", 0, 0},
+        {"kubeconfig", CLI_STRING, AT(kubeconfig), "FILE",
+         "kubeconfig (default outside a pod: $KUBECONFIG or ~/.kube/config)", 0, 0},
+        {"context", CLI_STRING, AT(context), "NAME", "kubeconfig context (default: the current one)", 0, 0},
         {"kube-server", CLI_STRING, AT(kube_server), "URL",
-         "Kubernetes API server (default: the in-cluster address)", 0, 0},
-        {"kube-token-file", CLI_STRING, AT(kube_token_file), "FILE", "bearer token (default: this pod's)", 0,
-         0},
+         "Kubernetes API server, instead of the kubeconfig or the in-cluster address", 0, 0},
+        {"kube-token-file", CLI_STRING, AT(kube_token_file), "FILE",
+         "bearer token (default: the context's or this pod's)", 0, 0},
         {"kube-ca-file", CLI_STRING, AT(kube_ca_file), "FILE",
-         "CA certificate of the API server (default: this pod's)", 0, 0},
+         "CA certificate of the API server (default: the context's or this pod's)", 0, 0},
         {"delete", CLI_FLAG, AT(delete), NULL,
          "delete pods instead of evicting them, bypassing the disruption budget", 0, 0},
         {"all-pods", CLI_FLAG, AT(all_pods), NULL, "also restart pods that are up to date", 0, 0},
@@ -163,6 +167,10 @@ static int check_usage(const struct cli_verb *self, const struct roll_options *o
 
         if (o->dry_run + o->resume + o->abort + o->status > 1)
                 return cli_usage(self, "specify only one of --dry-run, --resume, --abort, --status");
+        if (o->kube_server && (o->kubeconfig || o->context))
+                return cli_usage(self, "--kube-server cannot be combined with --kubeconfig or --context");
+        if ((o->kubeconfig || o->context) && !o->statefulset && !o->resume && !o->abort && !o->status)
+                return cli_usage(self, "--kubeconfig and --context require --statefulset");
         if (command_split(o->host_command, &place, &words) < 0)
                 return cli_usage(self, "--host-command '%s': expected a program and its arguments",
                                  o->host_command);
@@ -175,7 +183,7 @@ static int check_same(const struct cli_verb *self, const json_t *kept, const str
 {
         const struct {
                 const char *name, *now;
-        } settled[] = {{"brokers", o->brokers}, {"statefulset", o->statefulset}};
+        } settled[] = {{"brokers", o->brokers}, {"statefulset", o->statefulset}, {"context", o->context}};
 
         for (size_t i = 0; i < ARRAY_SIZE(settled); i++) {
                 const char *then = json_string_value(json_object_get(kept, settled[i].name));
@@ -282,9 +290,26 @@ static bool is_open(const struct roll_record *r)
         return r->roll.state != ROLL_COMPLETE && r->roll.state != ROLL_ABORTED;
 }
 
-static int do_new(const struct cli_verb *self, const struct roll_options *o, const char *path,
+/* The record names the files, the context and the namespace, so that `kubectl config use-context` or another
+ * $KUBECONFIG cannot redirect the roll, or its --resume, to another cluster. @o then points into *ret. */
+static int pin_context(struct roll_options *o, struct kubeconfig *ret)
+{
+        struct reason why;
+
+        if (kubeconfig_load(o->kubeconfig, o->context, ret, &why) < 0) {
+                (void)fprintf(stderr, "stepdown roll: %s\n", why.text);
+                return -EINVAL;
+        }
+        o->kubeconfig = kubeconfig_text(ret->origin, "files");
+        o->context = kubeconfig_text(ret->origin, "context");
+        o->namespace = o->namespace ?: kubeconfig_text(ret->origin, "namespace");
+        return 0;
+}
+
+static int do_new(const struct cli_verb *self, struct roll_options *o, const char *path,
                   struct roll_record *record)
 {
+        cleanup_with(kubeconfig_done) struct kubeconfig pinned = {0};
         int r = o->dry_run ? -ENOENT : read_state(path, record);
         bool open = r == 0 && is_open(record);
 
@@ -297,6 +322,8 @@ static int do_new(const struct cli_verb *self, const struct roll_options *o, con
                 return CLI_FAILED;
         }
         memset(record, 0, sizeof(*record));
+        if (o->statefulset && kube_uses_kubeconfig(o) && pin_context(o, &pinned) < 0)
+                return CLI_USAGE;
         record->options = roll_options_keep(self, o, not_kept);
         return record->options ? run_record(o, path, record) : CLI_FAILED;
 }
@@ -319,6 +346,9 @@ static int do_again(const struct cli_verb *self, int argc, char **argv, struct r
         kept = TAKE_PTR(record->options);
         if (parse_over(self, argc, argv, kept, o) != 0 || check_same(self, kept, o) != CLI_OK)
                 return CLI_USAGE;
+        if (o->kube_server && (o->kubeconfig || o->context))
+                return cli_usage(self,
+                                 "a rolling restart cannot switch between --kube-server and a kubeconfig");
         record->options = roll_options_keep(self, o, not_kept);
         if (!record->options)
                 return CLI_FAILED;

@@ -48,13 +48,9 @@ static int find_server(struct kube_target *t, const char *server, char error[400
 {
         const char *host = getenv("KUBERNETES_SERVICE_HOST"), *port = getenv("KUBERNETES_SERVICE_PORT");
 
-        if (!server && (!host || !port)) {
-                (void)snprintf(error, 400, "not running in a pod: set --kube-server https://host:port");
-                return -EINVAL;
-        }
         if (server)
                 (void)snprintf(t->server, sizeof(t->server), "%s", server);
-        else
+        else if (host && port)
                 (void)snprintf(t->server, sizeof(t->server),
                                strchr(host, ':') ? "https://[%s]:%s" : "https://%s:%s", host, port);
         while (t->server[0] && t->server[strlen(t->server) - 1] == '/')
@@ -65,13 +61,18 @@ static int find_server(struct kube_target *t, const char *server, char error[400
         return -EINVAL;
 }
 
-int kube_target_init(struct kube_target *t, const char *server, const char *namespace, const char *set,
-                     const char *token_file, const char *ca_file, char error[400])
+bool kube_uses_kubeconfig(const struct roll_options *o)
 {
-        int r;
+        bool in_pod = getenv("KUBERNETES_SERVICE_HOST") && getenv("KUBERNETES_SERVICE_PORT");
 
-        *t = (struct kube_target){0};
-        r = find_server(t, server, error);
+        return o->kubeconfig || o->context || (!o->kube_server && !in_pod);
+}
+
+static int init_names(struct kube_target *t, const char *server, const char *namespace, const char *set,
+                      char error[400])
+{
+        int r = find_server(t, server, error);
+
         if (r < 0)
                 return r;
         if (!namespace && read_line(IN_POD "namespace", t->namespace, sizeof(t->namespace)) < 0)
@@ -84,9 +85,42 @@ int kube_target_init(struct kube_target *t, const char *server, const char *name
                                t->namespace, t->set);
                 return -EINVAL;
         }
-        t->token_file = token_file ? token_file : server ? "" : IN_POD "token";
-        t->ca_file = ca_file ? ca_file : server ? "" : IN_POD "ca.crt";
         return 0;
+}
+
+static int init_from_kubeconfig(struct kube_target *t, const struct roll_options *o, char error[400])
+{
+        cleanup_with(kubeconfig_done) struct kubeconfig k = {0};
+        struct reason why;
+
+        if (kubeconfig_load(o->kubeconfig, o->context, &k, &why) < 0 ||
+            kube_login_new(&k, o->kube_token_file, o->kube_ca_file, &t->login, &why) < 0) {
+                text_copy(error, 400, why.text);
+                return -EINVAL;
+        }
+        return init_names(t, kubeconfig_text(k.cluster, "server"),
+                          o->namespace ?: kubeconfig_text(k.origin, "namespace"), o->statefulset, error);
+}
+
+int kube_target_init(struct kube_target *t, const struct roll_options *o, char error[400])
+{
+        int r;
+
+        *t = (struct kube_target){0};
+        if (kube_uses_kubeconfig(o)) {
+                r = init_from_kubeconfig(t, o, error);
+                if (r < 0)
+                        kube_target_done(t);
+                return r;
+        }
+        t->token_file = o->kube_token_file ?: o->kube_server ? "" : IN_POD "token";
+        t->ca_file = o->kube_ca_file ?: o->kube_server ? "" : IN_POD "ca.crt";
+        return init_names(t, o->kube_server, o->namespace, o->statefulset, error);
+}
+
+void kube_target_done(struct kube_target *t)
+{
+        t->login = kube_login_free(t->login);
 }
 
 /* --- objects --- */
@@ -242,6 +276,7 @@ bool kube_pod_is_at(const struct kube_pod *p, const char *host)
 struct kube_call {
         struct http_client *client;
         struct http_call *call;
+        struct kube_login *login;
         kube_reply_fn fn;
         void *userdata;
 };
@@ -256,6 +291,7 @@ static void on_reply(const struct http_reply *r, void *userdata)
         const char *message = json_string_value(json_object_get(reply.body, "message"));
 
         c->call = NULL;
+        reply.retry = c->login && kube_login_on_status(c->login, r->status);
         if (r->error < 0)
                 (void)snprintf(reply.message, sizeof(reply.message),
                                "the API server is not responding: %.200s", r->detail);
@@ -267,7 +303,7 @@ static void on_reply(const struct http_reply *r, void *userdata)
 }
 
 static int begin_call(struct kube_call *c, struct loop *loop, const struct kube_target *t, const char *method,
-                      const char *path, const json_t *body)
+                      const char *path, const json_t *body, struct reason *why)
 {
         static const struct http_limits limits = {
                 .connect_ms = 5000, .total_ms = 30000, .body_bytes = BODY_BYTES, .redirects = 3};
@@ -276,7 +312,9 @@ static int begin_call(struct kube_call *c, struct loop *loop, const struct kube_
         struct http_identity who = {.token = token, .ca = t->ca_file};
         int r = 0;
 
-        if (t->token_file[0])
+        if (t->login)
+                r = kube_login_identify(t->login, &who, why);
+        else if (t->token_file[0])
                 r = read_line(t->token_file, token, sizeof(token));
         if (r == 0)
                 r = http_client_new(loop, &limits, &who, &c->client);
@@ -291,15 +329,18 @@ static int begin_call(struct kube_call *c, struct loop *loop, const struct kube_
 }
 
 int kube_call_new(struct loop *loop, const struct kube_target *t, const char *method, const char *path,
-                  json_t *body, kube_reply_fn fn, void *userdata, struct kube_call **ret)
+                  json_t *body, kube_reply_fn fn, void *userdata, struct kube_call **ret, struct reason *why)
 {
         struct kube_call *c = calloc(1, sizeof(*c));
         int r = -ENOMEM;
 
+        why->text[0] = '\0';
         if (c) {
-                *c = (struct kube_call){.fn = fn, .userdata = userdata};
-                r = begin_call(c, loop, t, method, path, body);
+                *c = (struct kube_call){.login = t->login, .fn = fn, .userdata = userdata};
+                r = begin_call(c, loop, t, method, path, body, why);
         }
+        if (r < 0 && !why->text[0])
+                reason_format(why, "%s", strerrordesc_np(-r));
         json_decref(body);
         if (r == 0)
                 *ret = c;
@@ -339,11 +380,12 @@ static json_t *get(const struct kube_target *t, const char *path, char error[400
 {
         struct kube_call *call = NULL;
         struct waiting w = {0};
+        struct reason why = {0};
         int r;
 
         r = loop_new("kube", &w.loop);
         if (r == 0)
-                r = kube_call_new(w.loop, t, "GET", path, NULL, on_waited, &w, &call);
+                r = kube_call_new(w.loop, t, "GET", path, NULL, on_waited, &w, &call, &why);
         if (r == 0)
                 r = loop_run(w.loop);
         (void)kube_call_free(call);
@@ -352,7 +394,9 @@ static json_t *get(const struct kube_target *t, const char *path, char error[400
                 return w.body;
         json_decref(w.body);
         (void)snprintf(error, 400, "%.100s: %.280s", t->server,
-                       r < 0 ? strerrordesc_np(-r) : w.reply.message);
+                       why.text[0] ? why.text
+                       : r < 0     ? strerrordesc_np(-r)
+                                   : w.reply.message);
         return NULL;
 }
 

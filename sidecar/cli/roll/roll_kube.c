@@ -178,7 +178,10 @@ static void on_reply(const struct kube_reply *r, void *userdata)
                 [ASK_SET] = on_set, [ASK_POD] = on_pod, [EVICT] = on_evicted};
         struct pod_job *j = userdata;
 
-        by_step[j->step](j, r);
+        if (r->retry)
+                again(j, j->step, 0);
+        else
+                by_step[j->step](j, r);
 }
 
 /* --- requests --- */
@@ -194,7 +197,7 @@ static json_t *eviction(const struct pod_job *j)
                          pod_of(j), "namespace", j->pods->target.namespace, "deleteOptions", only_this);
 }
 
-static int request(struct pod_job *j)
+static int request(struct pod_job *j, struct reason *why)
 {
         const struct kube_target *t = &j->pods->target;
         const char *method = "GET";
@@ -211,15 +214,16 @@ static int request(struct pod_job *j)
                 method = j->pods->options->delete ? "DELETE" : "POST";
                 body = eviction(j);
                 if (!body)
-                        return -ENOMEM;
+                        return reason_set(why, "out of memory");
         }
-        return kube_call_new(j->pods->loop, t, method, path, body, on_reply, j, &j->call);
+        return kube_call_new(j->pods->loop, t, method, path, body, on_reply, j, &j->call, why);
 }
 
 static int on_timer(struct loop *l, void *userdata)
 {
         cleanup_with(job_freep) struct pod_job *j = userdata;
         const struct roll_backend_events *ev = j->pods->base.events;
+        struct reason why;
         int r;
 
         (void)l;
@@ -231,9 +235,9 @@ static int on_timer(struct loop *l, void *userdata)
                 ev->done(j->id, j->job, j->result, j->text, ev->userdata);
                 return 0;
         }
-        r = request(j);
+        r = request(j, &why);
         if (r < 0) { /* e.g. the token cannot be read */
-                say(j, strerrordesc_np(-r));
+                say(j, why.text);
                 again(j, j->step, POLL_MS);
         }
         j = NULL; /* it goes on */
@@ -265,6 +269,7 @@ static struct roll_backend *pods_free(struct roll_backend *backend)
 
         list_for_each_safe (it, tmp, &p->jobs)
                 (void)job_free(list_entry(it, struct pod_job, node));
+        kube_target_done(&p->target);
         free(p);
         return NULL;
 }
@@ -282,8 +287,7 @@ int roll_pods_new(struct loop *loop, const struct roll_options *options, struct 
         *p = (struct pods){
                 .base = {.ops = &ops, .events = events}, .loop = loop, .options = options, .record = record};
         list_init(&p->jobs);
-        if (kube_target_init(&p->target, options->kube_server, options->namespace, options->statefulset,
-                             options->kube_token_file, options->kube_ca_file, error) < 0) {
+        if (kube_target_init(&p->target, options, error) < 0) {
                 events->say(ROLL_UNKNOWN, error, events->userdata);
                 free(p);
                 return -EINVAL;

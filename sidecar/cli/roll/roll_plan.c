@@ -254,12 +254,11 @@ static int find_pods(const struct roll_options *o, struct kube_set *ret_set, str
 {
         struct kube_pod *pods = calloc(KUBE_PODS_MAX, sizeof(*pods));
         char error[400] = "out of memory";
-        struct kube_target target;
+        cleanup_with(kube_target_done) struct kube_target target = {0};
         int r = pods ? 0 : -ENOMEM;
 
         if (r == 0)
-                r = kube_target_init(&target, o->kube_server, o->namespace, o->statefulset,
-                                     o->kube_token_file, o->kube_ca_file, error);
+                r = kube_target_init(&target, o, error);
         if (r == 0)
                 r = kube_find_pods(&target, ret_set, pods, ret_n, error);
         if (r < 0) {

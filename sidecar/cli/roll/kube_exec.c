@@ -1,0 +1,229 @@
+#include "cli/roll/kube_exec.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/pidfd.h>
+#include <sys/wait.h>
+#include <time.h>
+
+#include "base/fs.h"
+
+#define GROUP          "client.authentication.k8s.io"
+#define OUTPUT_BYTES   (1 << 20)
+#define UNATTENDED_MS  60000
+#define INTERACTIVE_MS 300000
+
+/* RFC 3339. */
+static int parse_timestamp(const char *text, int64_t *ret_ms)
+{
+        struct tm tm = {0};
+        const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+        int64_t offset_s;
+
+        if (rest && *rest == '.')
+                rest += 1 + strspn(rest + 1, "0123456789");
+        rest = rest ? strptime(rest, "%z", &tm) : NULL;
+        if (!rest || *rest)
+                return -EINVAL;
+        offset_s = tm.tm_gmtoff; /* timegm() resets it */
+        *ret_ms = (timegm(&tm) - offset_s) * 1000;
+        return 0;
+}
+
+int kube_exec_parse(const void *text, size_t len, const char *api_version, struct kube_credential *ret,
+                    struct reason *why)
+{
+        json_auto_t *o = json_loadb(text, len, 0, NULL);
+        json_t *status = json_object_get(o, "status");
+        const char *expiry = kubeconfig_text(status, "expirationTimestamp");
+        bool has_cert = kubeconfig_text(status, "clientCertificateData");
+        bool has_key = kubeconfig_text(status, "clientKeyData");
+        int64_t expires_ms = INT64_MAX;
+
+        if (strcmp(kubeconfig_text(o, "kind") ?: "", "ExecCredential") != 0 ||
+            strcmp(kubeconfig_text(o, "apiVersion") ?: "", api_version) != 0)
+                return reason_set(why, "its output is not a JSON ExecCredential of %s", api_version);
+        if (has_cert != has_key || (!has_cert && !kubeconfig_text(status, "token")))
+                return reason_set(why, "it returned neither a token nor a certificate with its key");
+        if (expiry && parse_timestamp(expiry, &expires_ms) < 0)
+                return reason_set(why, "its expirationTimestamp is not an RFC 3339 time");
+        *ret = (struct kube_credential){.status = json_incref(status), .expires_ms = expires_ms};
+        return 0;
+}
+
+static int check_settings(const struct kubeconfig *k, const json_t *exec, bool *ret_interactive,
+                          struct reason *why)
+{
+        const char *version = kubeconfig_text(exec, "apiVersion") ?: "";
+        const char *mode = kubeconfig_text(exec, "interactiveMode") ?: "IfAvailable";
+        const json_t *extensions = json_object_get(k->cluster, "extensions");
+
+        if (strcmp(version, GROUP "/v1") != 0 && strcmp(version, GROUP "/v1beta1") != 0)
+                return reason_set(why, "apiVersion '%.80s' is not supported; use " GROUP "/v1 or v1beta1",
+                                  version);
+        for (size_t i = 0; kubeconfig_flag(exec, "provideClusterInfo") && i < json_array_size(extensions);
+             i++)
+                if (strcmp(kubeconfig_text(json_array_get(extensions, i), "name") ?: "", GROUP "/exec") == 0)
+                        return reason_set(why, "the cluster extension " GROUP "/exec is not supported");
+        *ret_interactive = strcmp(mode, "Never") != 0 && isatty(STDIN_FILENO);
+        if (strcmp(mode, "Always") == 0 && !*ret_interactive)
+                return reason_set(why, "interactiveMode is Always, but standard input is not a terminal");
+        return 0;
+}
+
+static json_t *exec_info(const struct kubeconfig *k, const json_t *exec, const char *ca_base64,
+                         bool interactive)
+{
+        json_t *cluster = NULL;
+
+        if (kubeconfig_flag(exec, "provideClusterInfo"))
+                cluster = json_pack("{s:s, s:s*, s:b}", "server", kubeconfig_text(k->cluster, "server"),
+                                    "certificate-authority-data", ca_base64, "insecure-skip-tls-verify",
+                                    kubeconfig_flag(k->cluster, "insecure-skip-tls-verify"));
+        return json_pack("{s:s, s:s, s:{s:b, s:o*}}", "kind", "ExecCredential", "apiVersion",
+                         kubeconfig_text(exec, "apiVersion"), "spec", "interactive", interactive, "cluster",
+                         cluster);
+}
+
+/* Replaces any earlier definition in @variables, an object of "NAME=VALUE" by name. */
+static int set_variable(json_t *variables, const char *name, size_t name_len, const char *value)
+{
+        cleanup_with(buf_donep) struct buf b = {0};
+
+        if (buf_printf(&b, "%.*s=%s", (int)name_len, name, value) < 0)
+                return -ENOMEM;
+        return json_object_setn_new_nocheck(variables, name, name_len,
+                                            json_stringn_nocheck((char *)b.data, b.len));
+}
+
+/* An array of "NAME=VALUE", or NULL. */
+static json_t *environment(const json_t *exec, const json_t *info)
+{
+        static const char info_name[] = "KUBERNETES_EXEC_INFO";
+        cleanup_with(freep) char *info_text = json_dumps(info, JSON_COMPACT);
+        json_auto_t *variables = json_object(), *list = json_array();
+        const json_t *added = json_object_get(exec, "env");
+        int r = info_text ? 0 : -ENOMEM;
+
+        for (char **e = environ; r == 0 && *e; e++)
+                if (strchr(*e, '='))
+                        r = set_variable(variables, *e, strcspn(*e, "="), strchr(*e, '=') + 1);
+        for (size_t i = 0; r == 0 && i < json_array_size(added); i++) {
+                const char *name = kubeconfig_text(json_array_get(added, i), "name");
+
+                if (name)
+                        r = set_variable(variables, name, strlen(name),
+                                         kubeconfig_text(json_array_get(added, i), "value") ?: "");
+        }
+        if (r == 0)
+                r = set_variable(variables, info_name, strlen(info_name), info_text);
+        for (void *it = json_object_iter(variables); r == 0 && it; it = json_object_iter_next(variables, it))
+                r = json_array_append(list, json_object_iter_value(it));
+        return r == 0 ? TAKE_PTR(list) : NULL;
+}
+
+/* A NULL-terminated vector that points to @first, if any, and into @list. */
+static const char **to_vector(const char *first, const json_t *list)
+{
+        const char **v = calloc(json_array_size(list) + 2, sizeof(*v));
+        size_t n = 0;
+
+        if (v && first)
+                v[n++] = first;
+        for (size_t i = 0; v && i < json_array_size(list); i++)
+                v[n++] = json_string_value(json_array_get(list, i)) ?: "";
+        return v;
+}
+
+static int spawn(const json_t *exec, const json_t *env, bool interactive, int output_fd, pid_t *ret)
+{
+        const char *command = kubeconfig_text(exec, "command");
+        cleanup_with(freep) const char **argv = to_vector(command, json_object_get(exec, "args"));
+        cleanup_with(freep) const char **envp = to_vector(NULL, env);
+        posix_spawn_file_actions_t files;
+        posix_spawnattr_t attributes;
+        sigset_t none;
+        int r;
+
+        if (!command || !argv || !envp || !env)
+                return -ENOMEM;
+        /* The roll blocks the signals that it handles, but Ctrl-C must end the plugin. */
+        (void)sigemptyset(&none);
+        (void)posix_spawnattr_init(&attributes);
+        (void)posix_spawnattr_setsigmask(&attributes, &none);
+        (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+        (void)posix_spawn_file_actions_init(&files);
+        r = posix_spawn_file_actions_adddup2(&files, output_fd, STDOUT_FILENO);
+        if (r == 0 && !interactive)
+                r = posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+        if (r == 0)
+                r = posix_spawnp(ret, command, &files, &attributes, (char *const *)argv, (char *const *)envp);
+        (void)posix_spawn_file_actions_destroy(&files);
+        (void)posix_spawnattr_destroy(&attributes);
+        return -r;
+}
+
+static int await_exit(pid_t pid, int timeout_ms, struct reason *why)
+{
+        cleanup_with(closep) int pidfd = pidfd_open(pid, 0);
+        struct pollfd exited = {.fd = pidfd, .events = POLLIN};
+        bool late = pidfd >= 0 && TEMP_FAILURE_RETRY(poll(&exited, 1, timeout_ms)) == 0;
+        int status = 0;
+
+        if (late)
+                (void)kill(pid, SIGKILL);
+        (void)TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)); /* without a status, the output decides */
+        if (late)
+                return reason_set(why, "it did not finish within %d s", timeout_ms / 1000);
+        if (status != 0)
+                return reason_set(why, "it failed with exit status %d; check that kubectl can log in",
+                                  WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+        return 0;
+}
+
+static int run_plugin(const struct kubeconfig *k, const json_t *exec, const char *ca_base64,
+                      struct kube_credential *ret, struct reason *why)
+{
+        cleanup_with(closep) int output_fd = memfd_create("exec-credential", MFD_CLOEXEC);
+        cleanup_with(freep) char *output = malloc(OUTPUT_BYTES);
+        json_auto_t *info = NULL, *env = NULL;
+        bool interactive = false;
+        pid_t pid = 0;
+        ssize_t len;
+        int r;
+
+        if (output_fd < 0 || !output)
+                return reason_set(why, "%s", strerror(errno));
+        if (check_settings(k, exec, &interactive, why) < 0)
+                return -EINVAL;
+        info = exec_info(k, exec, ca_base64, interactive);
+        env = environment(exec, info);
+        r = spawn(exec, env, interactive, output_fd, &pid);
+        if (r < 0)
+                return reason_set(why, "cannot run it: %s. %.300s", strerror(-r),
+                                  kubeconfig_text(exec, "installHint")
+                                          ?: "Install it or correct the kubeconfig");
+        if (await_exit(pid, interactive ? INTERACTIVE_MS : UNATTENDED_MS, why) < 0)
+                return -EINVAL;
+        len = pread(output_fd, output, OUTPUT_BYTES, 0);
+        return kube_exec_parse(output, len < 0 ? 0 : (size_t)len, kubeconfig_text(exec, "apiVersion") ?: "",
+                               ret, why);
+}
+
+int kube_exec_run(const struct kubeconfig *k, const char *ca_base64, struct kube_credential *ret,
+                  struct reason *why)
+{
+        const json_t *exec = json_object_get(k->user, "exec");
+        const char *command = kubeconfig_text(exec, "command");
+        struct reason problem;
+
+        if (!command)
+                return reason_set(why, "the kubeconfig user's exec has no command");
+        if (run_plugin(k, exec, ca_base64, ret, &problem) < 0)
+                return reason_set(why, "credential plugin %.200s: %.500s", command, problem.text);
+        return 0;
+}

@@ -1,0 +1,111 @@
+#include "cli/roll/yaml_json.h"
+
+#include <string.h>
+#include <yaml.h>
+
+#define DEPTH_MAX      32
+#define EXPANDED_BYTES ((size_t)64 << 20)
+#define NODE_BYTES     64
+
+struct conversion {
+        yaml_document_t document;
+        size_t bytes;
+        struct reason *why;
+};
+
+static json_t *convert(struct conversion *c, int index, int depth);
+
+static json_t *reject(struct conversion *c, const yaml_node_t *node, const char *problem)
+{
+        reason_format(c->why, "line %zu: %s", node->start_mark.line + 1, problem);
+        return NULL;
+}
+
+static json_t *convert_scalar(struct conversion *c, const yaml_node_t *node)
+{
+        const char *text = (const char *)node->data.scalar.value;
+
+        c->bytes += node->data.scalar.length;
+        if (strlen(text) != node->data.scalar.length)
+                return reject(c, node, "a value contains a NUL character");
+        if (node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
+            (!text[0] || strcmp(text, "~") == 0 || strcasecmp(text, "null") == 0))
+                return json_null();
+        return json_string_nocheck(text);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): limited by DEPTH_MAX
+static json_t *convert_sequence(struct conversion *c, const yaml_node_t *node, int depth)
+{
+        json_auto_t *array = json_array();
+
+        for (const int *i = node->data.sequence.items.start; i < node->data.sequence.items.top; i++)
+                if (json_array_append_new(array, convert(c, *i, depth + 1)) < 0)
+                        return NULL;
+        return TAKE_PTR(array);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): limited by DEPTH_MAX
+static json_t *convert_mapping(struct conversion *c, const yaml_node_t *node, int depth)
+{
+        json_auto_t *object = json_object();
+
+        for (const yaml_node_pair_t *p = node->data.mapping.pairs.start; p < node->data.mapping.pairs.top;
+             p++) {
+                json_auto_t *key = convert(c, p->key, depth + 1);
+                const char *name = json_string_value(key);
+
+                if (!key)
+                        return NULL;
+                if (!name)
+                        return reject(c, node, "a key is not a string");
+                if (strcmp(name, "<<") == 0)
+                        return reject(c, node, "YAML merge keys (<<) are not supported; write the keys out");
+                if (json_object_set_new_nocheck(object, name, convert(c, p->value, depth + 1)) < 0)
+                        return NULL;
+        }
+        return TAKE_PTR(object);
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): limited by DEPTH_MAX
+static json_t *convert(struct conversion *c, int index, int depth)
+{
+        const yaml_node_t *node = yaml_document_get_node(&c->document, index);
+
+        if (!node)
+                return json_null();
+        c->bytes += NODE_BYTES;
+        if (depth > DEPTH_MAX || c->bytes > EXPANDED_BYTES)
+                return reject(c, node, "too deeply nested or too large");
+        if (node->type == YAML_SCALAR_NODE)
+                return convert_scalar(c, node);
+        return node->type == YAML_SEQUENCE_NODE ? convert_sequence(c, node, depth)
+                                                : convert_mapping(c, node, depth);
+}
+
+int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
+{
+        struct conversion c = {.why = why};
+        json_t *tree = NULL;
+        yaml_parser_t parser;
+
+        reason_format(why, "out of memory");
+        if (!yaml_parser_initialize(&parser))
+                return -EINVAL;
+        yaml_parser_set_input_string(&parser, len > 0 ? text : "", len);
+        if (yaml_parser_load(&parser, &c.document)) {
+                tree = convert(&c, 1, 0);
+                yaml_document_delete(&c.document);
+        } else if (parser.error == YAML_READER_ERROR) {
+                reason_format(why, "byte %zu: %s; save the file as UTF-8", parser.problem_offset,
+                              parser.problem);
+        } else if (parser.problem) {
+                reason_format(why, "line %zu: invalid YAML: %s", parser.problem_mark.line + 1,
+                              parser.problem);
+        }
+        yaml_parser_delete(&parser);
+        if (!tree)
+                return -EINVAL;
+        *ret = tree;
+        return 0;
+}
