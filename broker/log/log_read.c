@@ -49,11 +49,14 @@ static int copy(struct segment *s, int64_t position, size_t want, struct reading
 
         if (r == 0)
                 r = trim(rd->out, start, rd->bound, &rd->end_offset);
-        if (r < 0)
+        if (r < 0) {
                 rd->out->len = start;
-        else
-                rd->n = rd->out->len - start;
-        return r;
+                return r;
+        }
+        rd->n = rd->out->len - start;
+        if (rd->n > 0)
+                segment_note_next(s, rd->end_offset, position + (int64_t)rd->n);
+        return 0;
 }
 
 /* @next: where the segment behind begins. */

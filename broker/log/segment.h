@@ -105,6 +105,8 @@ int segment_end_before(struct segment *s, int64_t position, int64_t offset, int6
 /* The batch that begins with @offset, if it is the newest or one where a reader stopped: known without
  * looking. -1: not known. */
 int64_t segment_known_position(struct segment *s, int64_t offset);
+/* A reader stopped at @position, and will ask for @offset next. */
+void segment_note_next(struct segment *s, int64_t offset, int64_t position);
 void segment_forget_hints(struct segment *s); /* under the lock */
 /* Where the last batch ends that ends at @limit or before; @from: a batch before it, where the search begins
  * at the latest. Whoever reads up to there goes on without a search. -EBADMSG: the log is damaged. */

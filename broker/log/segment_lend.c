@@ -33,19 +33,18 @@ void segment_forget_hints(struct segment *s)
         memset(s->hints, 0, sizeof(s->hints));
 }
 
-/* @b: the batch behind what was read. */
-static void note_next(struct segment *s, const struct batch_meta *b)
+void segment_note_next(struct segment *s, int64_t offset, int64_t position)
 {
-        int32_t offset = (int32_t)(b->base_offset - s->base_offset), position = (int32_t)b->position;
-
+        if (offset - s->base_offset > INT32_MAX || position > INT32_MAX)
+                return;
         pthread_mutex_lock(&s->lock);
         for (size_t i = 0; i < ARRAY_SIZE(s->hints); i++)
                 if (s->hints[i].position == position) {
                         pthread_mutex_unlock(&s->lock);
                         return;
                 }
-        s->hints[s->next_hint].offset = offset;
-        s->hints[s->next_hint].position = position;
+        s->hints[s->next_hint].offset = (int32_t)(offset - s->base_offset);
+        s->hints[s->next_hint].position = (int32_t)position;
         s->next_hint = (s->next_hint + 1) % SEGMENT_HINTS;
         pthread_mutex_unlock(&s->lock);
 }
@@ -67,7 +66,7 @@ static int walk_to(struct segment *s, int64_t from, int64_t limit, int64_t *ret)
                 end = b.position + b.size;
         segment_walk_done(&w);
         if (r > 0)
-                note_next(s, &b);
+                segment_note_next(s, b.base_offset, b.position);
         if (r < 0 && r != -ENODATA)
                 return r;
         *ret = end;

@@ -235,7 +235,10 @@ static int count_upto(struct sparse_index *x, const char *path, enum column by, 
                 return r;
         high = x->n;
         while (low < high) {
-                uint32_t middle = low + (high - low) / 2;
+                /* The first probe is the oldest entry in memory, so a search among those never opens the
+                 * file. */
+                uint32_t middle =
+                        low < x->tail_first && x->tail_first < high ? x->tail_first : low + (high - low) / 2;
                 struct entry e = {0};
 
                 r = entry_at(x, path, &fd, middle, &e);

@@ -32,6 +32,24 @@ static void entries_are_found_in_memory_and_in_the_file(void **state)
         sparse_index_done(&x);
 }
 
+static void recent_entries_are_found_without_the_file(void **state)
+{
+        const char *path = tmpdir_path(state, "0.index");
+        struct sparse_index x;
+        int32_t position;
+
+        sparse_index_init(&x, OFFSET_INDEX_ENTRY);
+        for (int32_t i = 1; i <= 1000; i++)
+                offset_index_append(&x, path, i, i * 100);
+        assert_int_equal(unlink(path), 0);
+        for (int32_t offset = 940; offset <= 1000; offset++) {
+                assert_int_equal(offset_index_floor(&x, path, offset, &position), 0);
+                assert_int_equal(position, offset * 100);
+        }
+        assert_int_equal(offset_index_floor(&x, path, 500, &position), -ENOENT);
+        sparse_index_done(&x);
+}
+
 static void the_bytes_are_kafkas(void **state)
 {
         const char *offsets = tmpdir_path(state, "0.index"), *times = tmpdir_path(state, "0.timeindex");
@@ -129,6 +147,8 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(entries_are_found_in_memory_and_in_the_file, tmpdir_setup,
+                                                tmpdir_teardown),
+                cmocka_unit_test_setup_teardown(recent_entries_are_found_without_the_file, tmpdir_setup,
                                                 tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(the_bytes_are_kafkas, tmpdir_setup, tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(only_entries_that_grow_are_kept, tmpdir_setup,
