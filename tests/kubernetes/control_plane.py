@@ -4,6 +4,7 @@ The programs come from $KUBE_BIN_DIR (tests/kubernetes/fetch_kubernetes makes th
 runc, containernetworking-plugins and etcd-server. Everything runs below one process, and ends with it.
 """
 
+import fcntl
 import json
 import os
 import re
@@ -89,7 +90,7 @@ class ControlPlane:
     def __init__(self, directory, build):
         self.dir, self.build = Path(directory), Path(build)
         self.bin = Path(os.environ["KUBE_BIN_DIR"]).resolve()
-        self.inside = None
+        self.inside = self.lock = None
         self.sysctls, self.made = {}, []
         self.logs = self.dir / "logs"
 
@@ -118,6 +119,9 @@ class ControlPlane:
 
     # --- set-up ---
     def up(self):
+        # One at a time: down() restores sysctls and removes mount points that belong to the whole machine.
+        self.lock = os.open("/run/stepdown-test-kubernetes.lock", os.O_CREAT | os.O_RDWR, 0o600)
+        fcntl.flock(self.lock, fcntl.LOCK_EX)
         self.logs.mkdir(parents=True)
         for folder in ("run", "cni", "certs", "kubelet"):
             (self.dir / folder).mkdir()
@@ -197,6 +201,9 @@ class ControlPlane:
             for folder in self.made:
                 folder.rmdir()
             subprocess.run("find /sys/fs/cgroup/*/k8s.io -depth -type d -exec rmdir {} + 2>/dev/null", shell=True, check=False)
+        if self.lock is not None:
+            os.close(self.lock)
+            self.lock = None
 
     # --- images ---
     def import_built_image(self, name):
