@@ -193,6 +193,8 @@ static int call_setup(struct http_call *call)
         SET(CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
         SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
         SET(CURLOPT_PROXY, "");
+        /* A replaced pod has a new address, and libcurl would use the old one for a minute. */
+        SET(CURLOPT_DNS_CACHE_TIMEOUT, 2L);
         SET(CURLOPT_USERAGENT, "stepdown/" STEPDOWN_VERSION);
         SET(CURLOPT_FOLLOWLOCATION, 0L);
         SET(CURLOPT_HTTPHEADER, call->headers);
