@@ -40,7 +40,6 @@ class KraftNode(KafkaBroker):
             "controller.listener.names": "CONTROLLER",
             "controller.quorum.voters": f"{controller.id}@{controller.address}",
             "log.dirs": self.dir / "data",
-            "log.segment.delete.delay.ms": 1000,  # only so that a deleted topic's files go before the next round
         } | self.cluster.settings(self)
         self.config.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         output_of(*java(), "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format",

@@ -60,10 +60,6 @@ class Cost(Benchmark):
         self.create(topic, [[1, 2, 3], [2, 3, 1], [3, 1, 2]] * 4)
         figures = self.produce(topic, mb) | self.fetch(topic, mb)
         peak_kib = max(int(status(b.pid())["VmHWM"].split()[0]) for b in self.cluster.brokers)
-        # Otherwise the cluster with more rounds would pay for reclaiming the page cache.
-        self.admin.delete_topics([topic])[topic].result()
-        c.wait_for("its files are deleted", lambda: not any(
-            any((b.dir / "data").glob(f"{topic}-*")) for b in self.cluster.brokers), 120)
         return figures | {"peak_rss_mb": peak_kib * 1024 / 1e6}
 
 
