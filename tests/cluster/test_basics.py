@@ -215,10 +215,10 @@ class HostileBytes(ClusterCase):
             answer = read_frame(s)
         (n,) = struct.unpack(">i", answer[6:10])
         ranges = {k: (low, high) for k, low, high in struct.iter_unpack(">hhh", answer[10 : 10 + 6 * n])}
-        self.assertEqual(ranges[0], (0, 11))
-        self.assertEqual(ranges[1], (4, 17))
-        self.assertEqual(ranges[2], (1, 9))
-        self.assertEqual(ranges[3], (0, 12))
+        self.assertEqual(ranges[0], (0, 13))
+        self.assertEqual(ranges[1], (4, 18))
+        self.assertEqual(ranges[2], (1, 11))
+        self.assertEqual(ranges[3], (0, 13))
         self.assertEqual(ranges[10][0], 0)
         self.assertEqual(ranges[22][0], 0)
         for inter_broker in (4, 5, 6, 7):

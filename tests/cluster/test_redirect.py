@@ -92,7 +92,7 @@ class Redirect(ClusterCase):
             self.assertEqual(self.cluster.partitions("moved")[p]["leader"], refused[p][0])
             expected = (NOT_LEADER, refused[p], [(refused[p][0], *addresses[refused[p][0]])])
             for version in range(10, versions[PRODUCE] + 1):
-                self.assertEqual(self.produce(version, "moved", p), expected, version)
+                self.assertEqual(self.produce(version, topic_id if version >= 13 else "moved", p), expected, version)
             for version in range(16, versions[FETCH] + 1):
                 self.assertEqual(self.fetch(version, topic_id, p), expected, version)
             # Fetch has the leader since 12, the endpoint since 16; older ones say nothing that would be in the way
