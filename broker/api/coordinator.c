@@ -2,6 +2,7 @@
 #include "api/request.h"
 
 #include "api/guards.h"
+#include "base/clock.h"
 #include "group/coordinator.h"
 #include "replica/internal_host.h"
 #include "replica/metadata_cache.h"
@@ -24,6 +25,17 @@ int32_t api_internal_partitions(struct api_request *r, enum internal_topic topic
         return n;
 }
 
+static struct wire_str report_deferred_transactions(struct api_request *r)
+{
+        static const char message[] = "transactions become available when all brokers are upgraded";
+        int64_t suppressed;
+
+        if (slog_gate_pass(&r->api->deferrals, clock_mono_ms(), &suppressed))
+                slog_notice("coordinator-refused", message, SL_STR("peer", r->net->peer),
+                            SL_STR("client", r->client), SL_INT("suppressed", suppressed));
+        return wire_str(message);
+}
+
 /* While groups are deferred, each broker serves the consumers that need no coordinator. */
 static int16_t locate(struct api_request *r, enum internal_topic topic, struct wire_str key,
                       struct metadata_broker *ret, struct wire_str *ret_message)
@@ -35,7 +47,7 @@ static int16_t locate(struct api_request *r, enum internal_topic topic, struct w
         if (n == PARTITIONS_DEFERRED && topic == INTERNAL_OFFSETS)
                 leader.leader_id = env->broker_id;
         else if (n == PARTITIONS_DEFERRED)
-                *ret_message = wire_str("transactions become available when all brokers are upgraded");
+                *ret_message = report_deferred_transactions(r);
         else if (n > 0 && !metadata_cache_leader(env->metadata, wire_str(internal_topic_names[topic]),
                                                  internal_topic_partition_for(key, n), &leader))
                 return KAFKA_COORDINATOR_NOT_AVAILABLE;

@@ -107,15 +107,9 @@ static void create(struct coordinator_topic *t)
  * without markers would leave transactions open for ever. */
 static void defer(struct coordinator_topic *t)
 {
-        if (*partition_count(t) == PARTITIONS_DEFERRED)
-                return;
-        if (t->which == INTERNAL_OFFSETS)
+        if (*partition_count(t) != PARTITIONS_DEFERRED && t->which == INTERNAL_OFFSETS)
                 slog_notice("groups-deferred",
                             "consumer groups become available when all brokers are upgraded",
-                            SL_INT("outdated_brokers", t->n_outdated));
-        else
-                slog_notice("coordinator-refused",
-                            "transactions become available when all brokers are upgraded",
                             SL_INT("outdated_brokers", t->n_outdated));
         *partition_count(t) = PARTITIONS_DEFERRED;
 }

@@ -107,6 +107,7 @@ class TransactionsDuringUpgrade(GroupUpgradeCase):
             return "coordinator-refused" in first.log
 
         c.wait_for("the coordinator is refused", refused)
+        self.assertRegex(first.log, r'"event":"coordinator-refused".*"peer":"127\.0\.0\.1:\d+","client":"')
         self.upgrade(second)
         producer = txn_link.Producer(self.cluster, "id")
         self.assertEqual(producer.init(), 0)
