@@ -98,6 +98,12 @@ class Kubeconfig(ClusterCase):
         self.write({"token": "secret"}, {"insecure-skip-tls-verify": False})
         self.fails(69, "certificate")
 
+    def test_json_with_a_surrogate_pair(self):
+        self.write({"token": "secret", "note": "\N{ROCKET}"}, {"insecure-skip-tls-verify": True})
+        self.plan()
+        self.file.write_text(self.file.read_text(), encoding="utf-8-sig")
+        self.plan()
+
     def test_the_first_file_wins_and_options_override(self):
         self.write({"token": "wrong"})
         first = self.home / "first"

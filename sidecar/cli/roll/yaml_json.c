@@ -83,6 +83,13 @@ static json_t *convert(struct conversion *c, int index, int depth)
                                                 : convert_mapping(c, node, depth);
 }
 
+static json_t *parse_json(const char *text, size_t len)
+{
+        size_t bom = len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+
+        return json_loadb(text + bom, len - bom, 0, NULL);
+}
+
 int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
 {
         struct conversion c = {.why = why};
@@ -103,6 +110,9 @@ int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)
                 reason_format(why, "line %zu: invalid YAML: %s", parser.problem_mark.line + 1,
                               parser.problem);
         }
+        /* JSON has surrogate pairs and long keys, which YAML 1.1 lacks. */
+        if (parser.error != YAML_NO_ERROR)
+                tree = parse_json(text, len);
         yaml_parser_delete(&parser);
         if (!tree)
                 return -EINVAL;
