@@ -2,7 +2,7 @@
 
 import enum
 import os
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 import results
@@ -10,13 +10,14 @@ from jobs import PYTHON, ROOT, Job
 
 
 class Phase(enum.Enum):
-    """Phases never overlap, so compilers and fuzzers cannot starve a timing-sensitive test."""
+    """Phases never overlap, so that builds cannot starve a timing-sensitive test."""
 
     BUILD = "downloads and builds"
     COMPUTE = "CPU-bound checks"
     UNIT = "unit tests"
     END_TO_END = "end-to-end tests"
     ALONE = "tests that need the whole machine"
+    LONG = "long end-to-end tests"
 
 
 MODES = ("quick", "default", "all")
@@ -60,11 +61,12 @@ EXPECTED_S = {
     "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
     "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "cluster/test_protocol": 40,
     "clients/test_debian": 50, "cluster/test_securing": 40, "cluster/test_authorization": 40,
-    "kafka/test_restart": 130, "clients/test_tools": 160,
+    "kafka/test_restart": 130, "clients/test_tools": 160, "kafka/test_faults": 1500, "kafka/test_layouts": 240,
+    "kafka/test_hosts": 190, "kafka/test_stops": 170,
 }
 # Files that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2,
-         "kafka/test_restart": 2, "kafka/test_streams": 3, "kafka/test_connect": 2, "kafka/test_mirror_maker": 2}
+         "kafka/test_restart": 2, "kafka/test_streams": 3, "clients/test_suites": 4}
 
 
 def build(directory, *options, cc="gcc"):
@@ -97,8 +99,6 @@ def build_stages():
         return Stage(name, title, Phase.BUILD, modes, jobs, needs=())
 
     sanitized = ["-Doptimization=1", "-Dc_args=-g1"]  # reports need only line numbers
-    types = [Job(name, ["sh", "-c", f'{SETUP} build "$TMPDIR/build" -Dwerror=true {option}'], {"CC": "gcc"}, slots=2)
-             for name, option in BUILD_TYPES.items()]
     prepare, support = [PYTHON, "tests/gate/prepare.py"], {"PYTHONPATH": "tests/support:tests/upgrade:tests/kubernetes"}
     return [
         stage("build-gcc", "gcc with -Werror", build("build", "-Doptimization=2", "-Dwerror=true")),
@@ -108,7 +108,6 @@ def build_stages():
         stage("build-tsan", "clang with TSan",
               build("build-tsan", "-Db_sanitize=thread", "-Dwerror=true", *sanitized, cc="clang")),
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),
-        stage("build-types", "every meson build type", types, ALL_ONLY),
         stage("build-release", "the last release, from git", [Job("build", [*prepare, "release"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),
         stage("fetch-kafka", "Apache Kafka's jars", [Job("fetch", [SETUP, "kafka"])]),
@@ -126,7 +125,10 @@ def build_stages():
 
 def program_stages():
     compute, unit, asan, tsan = Phase.COMPUTE, Phase.UNIT, ("build-asan",), ("build-tsan",)
-    fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers)
+    fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers, timeout_s=3600)
+    # Like the fuzzers, these builds use only the CPU time that the long tests leave.
+    types = [Job(name, ["sh", "-c", f'nice -n 19 {SETUP} build "$TMPDIR/build" -Dwerror=true {option}'], {"CC": "gcc"},
+                 timeout_s=3600) for name, option in BUILD_TYPES.items()]
     return [
         Stage("lint", "formatting, layering and linters", compute, DEFAULT, meson("build", "lint")),
         Stage("lint-quick", "lint without clang-tidy", compute, QUICK_ONLY, meson("build", "lint", "slow")),
@@ -138,7 +140,8 @@ def program_stages():
         Stage("unit-quick", "unit tests except the slow ones", unit, QUICK_ONLY, meson("build", "unit", "slow")),
         Stage("unit-asan", "unit tests and fuzz corpora under ASan", unit, DEFAULT, meson("build-asan", "unit"), asan),
         Stage("unit-tsan", "unit tests under TSan", Phase.ALONE, ALL_ONLY, meson("build-tsan", "unit"), tsan),
-        Stage("fuzz", "exploratory fuzzing", Phase.ALONE, ALL_ONLY, [fuzz], ("build-fuzz",)),
+        Stage("fuzz", "exploratory fuzzing", Phase.LONG, ALL_ONLY, [fuzz], ("build-fuzz",)),
+        Stage("build-types", "every meson build type", Phase.LONG, ALL_ONLY, types, ()),
     ]
 
 
@@ -175,36 +178,39 @@ def end_to_end_stages(seed):
 
 
 def long_stages():
-    def stage(name, title, jobs, *needs, may_skip=True):
-        return Stage(name, title, Phase.ALONE, ALL_ONLY, jobs, ("build-gcc", *needs), may_skip)
+    def stage(name, title, jobs, *needs, may_skip=True, phase=Phase.LONG):
+        return Stage(name, title, phase, ALL_ONLY, jobs, ("build-gcc", *needs), may_skip)
+
+    def heavy(jobs):
+        return [replace(job, slots=max(job.slots, 2), timeout_s=3600) for job in jobs]
 
     def soak(directory, env):
         env = {"STEPDOWN_SOAK_MINUTES": "10", **env}
-        return python("soak", ["test_soak"], directory=directory, env=env, in_memory=False)
+        jobs = python("soak", ["test_soak"], directory=directory, env=env, in_memory=False)
+        return [replace(job, slots=1, expected_s=660) for job in jobs]  # so that one runs beside the heavy jobs
 
     sanitized = {**SANITIZED_CLUSTER, **PLAIN_LOADGEN}
     programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
     kube = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
     faults = ["tests/faults/run", "--build=build", "--schedules=100", "--jobs=4"]
-    kafka = python("kafka", without=["test_restart"])
-    for job in kafka:
-        job.timeout_s = 3600  # the 50 fault runs
     return [
         stage("cluster-tsan", "a cluster under TSan",
               python("cluster", ["test_drain", "test_securing", "test_transactions"], directory="build-tsan",
                      env=sanitized), "build-tsan"),
-        stage("peers", "every test with Apache Kafka 3.9", python("peers", in_memory=False), "fetch-kafka"),
-        stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2", kafka,
+        stage("peers", "every test with Apache Kafka 3.9", heavy(python("peers", in_memory=False)), "fetch-kafka"),
+        stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
+              heavy(python("kafka", without=["test_restart"])),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", may_skip=False),
         stage("clients", "eight clients, Kafka's tools and the clients' own suites",
-              python("clients", without=["test_debian"]), "fetch-clients", may_skip=False),
+              heavy(python("clients", without=["test_debian"])), "fetch-clients", may_skip=False),
         # One test of the manifests needs kubectl.
         stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
               python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False),
-              "build-images", "fetch-kubernetes", "fetch-schemas", "fetch-kafka-4", may_skip=False),
+              "build-images", "fetch-kubernetes", "fetch-schemas", "fetch-kafka-4", may_skip=False, phase=Phase.ALONE),
         stage("packages", "the Debian packages in a minimal root and on hosts with real systemd",
-              python("packages", in_memory=False), "build-packages", may_skip=False),
-        stage("faults-long", "100 random fault schedules", [Job("run", faults, in_memory=True)]),
+              python("packages", in_memory=False), "build-packages", may_skip=False, phase=Phase.ALONE),
+        stage("faults-long", "100 random fault schedules", [Job("run", faults, in_memory=True)],
+              phase=Phase.ALONE),
         stage("soak", "a ten-minute soak", soak("build", {})),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
         stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),
