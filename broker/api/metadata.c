@@ -133,7 +133,7 @@ void api_handle_metadata(struct api_request *r)
         if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
                 metadata_admit_filling(res);
         tell_rights(r, req, res);
-        if (r->header.api_version < STRAYS_METADATA_END && strays_any(&r->api->strays, clock_mono_ms())) {
+        if (strays_any(&r->api->strays, clock_mono_ms())) {
                 for (int32_t i = 0; i < res->topics.n; i++)
                         tell_strays(r, &res->topics.items[i], clock_mono_ms());
         }

@@ -1,6 +1,6 @@
 /* Clients that keep a partition at a broker which does not lead it.
  *
- * Old librdkafka (2.0.2 in Debian 12) compares what Metadata says with the leader that it knows of, not with
+ * librdkafka (2.0.2 to at least 2.16) compares what Metadata says with the leader that it knows of, not with
  * the broker where it keeps the partition. When the two have come apart (docs/internals/decisions/0013), it
  * is refused here for ever, asks who leads, and hears no news. To learn that nobody leads, for once, makes it
  * let go.
@@ -13,9 +13,6 @@
 #include <stdint.h>
 
 #include "wire/types.h"
-
-/* From this version on Metadata has leader epochs, and clients that ask for them do not fall into it. */
-#define STRAYS_METADATA_END 7
 
 #define STRAYS_SLOTS 4096
 

@@ -6,17 +6,18 @@ import unittest
 
 import cluster as c
 from harness import ClusterCase
+from kafka_load import current_librdkafka
 
 
 class Trapped:
     """A librdkafka client at partition 0 of a topic: tests/support/trapped_client.c."""
 
-    def __init__(self, cluster, kind, topic):
+    def __init__(self, cluster, kind, topic, env=None):
         # Its library's threads are none that ThreadSanitizer knows: it comes from another build then.
         beside = os.environ.get("STEPDOWN_LOADGEN") or cluster.build / "tests" / "support" / "loadgen"
         self.process = subprocess.Popen(
             [os.path.join(os.path.dirname(beside), "trapped_client"), kind, cluster.bootstrap, topic],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)  # fmt: skip
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, env=env)  # fmt: skip
 
     def tell(self, *words):
         print(*words, file=self.process.stdin, flush=True)
@@ -36,11 +37,11 @@ class Librdkafka(ClusterCase):
     def lead(self, topic, broker):
         c.wait_for(f"broker {broker} leads", lambda: (p := self.cluster.partitions(topic)) and p[0]["leader"] == broker)
 
-    def check_freed(self, kind):
+    def check_freed(self, kind, env=None):
         """A partition that the client keeps at a broker which does not lead it comes to the leader."""
-        topic = "trap-" + kind
+        topic = "trap-" + kind + ("-current" if env else "")
         self.place(topic, [[1, 2]], min_isr=1)
-        with Trapped(self.cluster, "producer", topic) as other, Trapped(self.cluster, kind, topic) as client:
+        with Trapped(self.cluster, "producer", topic) as other, Trapped(self.cluster, kind, topic, env) as client:
             self.assertEqual(other.tell("pass"), "ok")
             self.assertEqual(client.tell("pass"), "ok")
             self.assertEqual(client.tell("hold", 1), "ok")
@@ -59,6 +60,12 @@ class Librdkafka(ClusterCase):
 
     def test_a_consumer_that_reads_from_the_wrong_broker_for_ever_is_freed(self):
         self.check_freed("consumer")
+
+    def test_a_producer_that_knows_leader_epochs_is_freed(self):
+        self.check_freed("producer", current_librdkafka())
+
+    def test_a_consumer_that_knows_leader_epochs_is_freed(self):
+        self.check_freed("consumer", current_librdkafka())
 
 
 if __name__ == "__main__":

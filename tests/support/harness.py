@@ -214,7 +214,7 @@ class DrainCase(ClusterCase):
 class Load:
     """The load generator as a context: writes and reads until it is stopped, then says what it saw."""
 
-    def __init__(self, cluster, topic, partitions=0, rate=2000, **options):
+    def __init__(self, cluster, topic, partitions=0, rate=2000, env=None, **options):
         self.stats_file = cluster.dir / f"load-{topic}.json"
         self.log_file = cluster.dir / f"load-{topic}.log"
         self.log = open(self.log_file, "wb")
@@ -231,6 +231,7 @@ class Load:
             stdin=subprocess.DEVNULL,
             stdout=self.log,
             stderr=subprocess.STDOUT,
+            env=env,
         )
 
     def __enter__(self):

@@ -1,0 +1,23 @@
+"""The load generator for clusters that contain Apache Kafka brokers."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import cluster as c
+from harness import Load
+
+
+def current_librdkafka():
+    """An environment in which a program uses the librdkafka of confluent-kafka's wheel instead of Debian's 2.0.2."""
+    package = subprocess.check_output([c.SUPPORT / "setup", "python", "confluent-kafka"], text=True).strip()
+    (library,) = Path(package).glob("confluent_kafka.libs/librdkafka-*")
+    return {**os.environ, "LD_PRELOAD": str(library)}
+
+
+class KafkaLoad(Load):
+    """Stale metadata can leave librdkafka 2.0.2 at a former leader indefinitely, and only a Stepdown broker resets
+    such a client (docs/internals/decisions/0013). Later versions recognize stale metadata by its leader epoch."""
+
+    def __init__(self, *args, **options):
+        super().__init__(*args, env=current_librdkafka(), **options)
