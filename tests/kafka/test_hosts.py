@@ -9,9 +9,9 @@ import unittest
 from pathlib import Path
 
 import cluster as c
-from harness import Load
 from host_cluster import HOSTS
 from kafka_hosts import KafkaHosts
+from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch, in_parallel
 
 
@@ -48,7 +48,7 @@ class Hosts(unittest.TestCase):
         def phases():
             return [b["phase"] for b in json.loads(state.read_text())["brokers"]] if state.exists() else []
 
-        with Load(cl, "orders", rate=300) as load, IsrWatch(cl.nodes) as watch:
+        with KafkaLoad(cl, "orders", rate=300) as load, IsrWatch(cl.nodes) as watch:
             with subprocess.Popen([*roll, "--bootstrap-server", cl.bootstrap, "--hosts", cl.dir / "names",
                                    "--host-command", f"{HOSTS} exec --dir {cl.dir}/hosts {{host}} sh -c"]) as first:
                 try:

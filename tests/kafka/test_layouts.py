@@ -3,7 +3,7 @@
 import json
 
 import cluster as c
-from harness import Load
+from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch, StockKafka, StockKafkaCase, in_parallel, result_of
 
 
@@ -19,7 +19,7 @@ class Restarts:
     def test_all_nodes_restarted_at_once_stop_one_at_a_time(self):
         nodes, orders = self.cluster.brokers, self.cluster.orders()
         self.cluster.use_sidecars(lambda node: {"stop.mode": "drain"} if node.id == 2 else {})
-        with Load(self.cluster, "orders", rate=300) as load, IsrWatch([n for n in nodes if n.is_broker]) as watch:
+        with KafkaLoad(self.cluster, "orders", rate=300) as load, IsrWatch([n for n in nodes if n.is_broker]) as watch:
             records = in_parallel(lambda node: node.restart_unit(), nodes)
             self.cluster.wait_idle()
             totals = load.finish()

@@ -3,7 +3,7 @@
 import json
 
 import cluster as c
-from harness import Load
+from kafka_load import KafkaLoad
 from stock_kafka import SLOT_TOPIC, IsrWatch, StockKafkaCase, in_parallel, metadata
 
 
@@ -27,7 +27,7 @@ class Restart(StockKafkaCase):
         self.first_queries()
         self.cluster.use_sidecars(lambda node: {"stop.mode": "drain"} if node.id == 2 else {})
         orders = self.cluster.orders()
-        with Load(self.cluster, "orders", rate=300) as load, IsrWatch(nodes) as watch:
+        with KafkaLoad(self.cluster, "orders", rate=300) as load, IsrWatch(nodes) as watch:
             records = in_parallel(lambda node: node.restart_unit(), nodes)
             self.cluster.wait_idle()
             totals = load.finish()

@@ -11,8 +11,8 @@ from pathlib import Path
 import cluster as c
 from control_plane import SERVER, ControlPlane, Pods, why_not
 from existing_unit import commands
-from harness import Load
 from host_cluster import run
+from kafka_load import KafkaLoad
 from stock_kafka import CLUSTER_ID, JVM, SETTINGS, jars
 
 HOSTS = [f"kafka-{i}.kafka-brokers.default.svc.cluster.local" for i in range(3)]
@@ -129,7 +129,7 @@ class KafkaPods(unittest.TestCase):
 
     def test_deleting_all_pods_restarts_them_one_at_a_time(self):
         before = self.uids()
-        with Load(self.pods, "orders", 12, rate=300) as load:
+        with KafkaLoad(self.pods, "orders", 12, rate=300) as load:
             self.plane.kubectl("delete", "pods", "--all", "--wait=false")
             c.wait_for("all pods are new", lambda: not self.uids() & before, 600, 1)
             self.wait_idle()
@@ -145,7 +145,7 @@ class KafkaPods(unittest.TestCase):
         def phases():
             return {b["phase"] for b in json.loads(state.read_text())["brokers"]} if state.exists() else set()
 
-        with Load(self.pods, "orders", 12, rate=300) as load:
+        with KafkaLoad(self.pods, "orders", 12, rate=300) as load:
             first = self.plane.spawn("roll", *roll, "--bootstrap-server", self.pods.bootstrap, "--statefulset", "kafka",
                                      "--kube-server", SERVER, "--kube-token-file", token,
                                      "--kube-ca-file", self.plane.dir / "certs/apiserver.crt")

@@ -16,7 +16,8 @@ import cluster as c
 import kafka_peer
 import kafka_wire as k
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
-from harness import Load, connect, read_frame
+from harness import connect, read_frame
+from kafka_load import KafkaLoad
 from zk_client import ZooKeeperClient
 
 TOPIC, PARTITIONS = "shared", 6
@@ -164,7 +165,7 @@ class PeerCase(unittest.TestCase):
         return list((broker.dir / "data").glob(f"{topic}-[0-9]"))
 
     def load(self):
-        return Load(self.cluster, TOPIC, PARTITIONS, rate=600)
+        return KafkaLoad(self.cluster, TOPIC, PARTITIONS, rate=600)
 
     def assert_nothing_lost(self, load):
         load.wait_acked(200)
@@ -300,7 +301,7 @@ class UnderStepdown(PeerCase):
     def test_a_dry_run_asks_brokers_of_both_kinds_how_much_is_copied(self):
         """DescribeLogDirs (KIP-113, KIP-827): what Apache Kafka says of its logs counts like what ours say."""
         self.create("sized", 3, 1)
-        with Load(self.cluster, "sized", 3, rate=600) as load:
+        with KafkaLoad(self.cluster, "sized", 3, rate=600) as load:
             load.wait_acked(200)
             load.finish()
         sizes = [sum(f.stat().st_size for b in self.cluster.brokers for f in (b.dir / "data" / f"sized-{p}").glob("*.log"))
