@@ -76,7 +76,9 @@ class RareCheckpoints(ClusterCase):
     write, read = Logs.write, Logs.read
 
     def test_compaction_does_not_wait_for_a_checkpoint(self):
-        self.cluster.create_topic("states", 1, 1, cleanup_policy="compact", segment_bytes=1024)
+        # After an early pass, the dirty ratio can be exactly the default of 0.5, which starts no second one.
+        self.cluster.create_topic("states", 1, 1, cleanup_policy="compact", segment_bytes=1024,
+                                  min_cleanable_dirty_ratio=0.01)
         for i in range(4):
             self.write("states", [("key", str(i) * 800)], "none")
         c.wait_for("only the active and the last closed segment have a record", lambda: len(self.read("states")) == 2)
