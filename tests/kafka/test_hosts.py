@@ -77,3 +77,5 @@ class Hosts(unittest.TestCase):
         verdicts = [c.wait_for(f"the stop of {i} has a verdict", lambda i=i: verdict(i), interval=0.3) for i in cl.ids]
         self.assertGreaterEqual(verdicts.count("cluster-stop"), 2, verdicts)
         self.assertLessEqual(set(verdicts), {"cluster-stop", "cleared"})
+        waits = [record["seconds"] for record in map(cl.result, cl.ids) if record["verdict"] == "cluster-stop"]
+        self.assertGreaterEqual(max(waits), 5, "the other sidecars had no time to learn of the shutdown")

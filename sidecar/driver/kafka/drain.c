@@ -10,6 +10,7 @@
 #include "controller/model/stop_check_json.h"
 #include "driver/kafka/kafka.h"
 
+#define ANNOUNCE_MS      5000
 #define ALL_STOP_MS      10000 /* stops of all brokers within this time are a cluster shutdown */
 #define FORCE_WAIT_MS    15000 /* outlasts the election of a leader or a controller */
 #define DECLARE_ATTEMPTS 10
@@ -190,6 +191,21 @@ static void declare_cluster_stop(struct kafka *k)
                 kafka_warn(k, "cannot tell the other brokers' sidecars about the cluster shutdown");
 }
 
+/* Brokers that stop at once would take the slot's topic away from a waiting sidecar before its next poll. */
+static int join_cluster_stop(const struct step *s)
+{
+        struct kafka *k = s->k;
+
+        if (!k->noted_stop[0] || strcmp(k->noted_stop, s->ask->drain_id) != 0 || s->ask->hurried ||
+            is_forced(s))
+                return respond_cluster_stop(s);
+        if (k->announce_until_ms == 0)
+                k->announce_until_ms = clock_mono_ms() + ANNOUNCE_MS;
+        if (clock_mono_ms() >= k->announce_until_ms)
+                return respond_cluster_stop(s);
+        return respond_wait(s, "slot_held", "the other brokers are learning of the cluster shutdown", NULL);
+}
+
 static bool all_brokers_stop(struct kafka *k)
 {
         const struct kafka_view *v = &k->round->view;
@@ -220,10 +236,11 @@ static int note_stop(struct step *s)
         if (r < 0)
                 return r;
         text_copy(k->noted_stop, sizeof(k->noted_stop), s->ask->drain_id);
+        k->announce_until_ms = 0;
         if (!all_brokers_stop(k))
                 return 0;
         declare_cluster_stop(k);
-        return respond_cluster_stop(s);
+        return join_cluster_stop(s);
 }
 
 /* A late or resumed request must not start its drain again. */
@@ -268,7 +285,7 @@ static int prepare(struct step *s)
                 r = kafka_load(k, s->broker);
         s->remaining = view_tally(v, s->broker).leaders;
         if (kafka_cluster_stops(k))
-                return respond_cluster_stop(s);
+                return join_cluster_stop(s);
         if (r < 0)
                 return r;
         s->node = view_node(v, s->broker);

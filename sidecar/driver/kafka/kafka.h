@@ -52,6 +52,7 @@ struct kafka {
         int32_t forced_broker;
         int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
         char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
+        int64_t announce_until_ms;       /* when that stop may join a cluster shutdown; 0: it has seen none */
         struct reason warned;
 
         const struct driver_request *request;
