@@ -144,7 +144,7 @@ static void on_partitions_added(struct txn_request *q)
 /* All partitions are added or none. */
 static void check_partitions(struct api_request *r, struct txn_op *op, bool of_client)
 {
-        for (struct txn_partition *p = op->partitions.items; p < op->partitions.items + op->partitions.n;
+        for (struct txn_partition *p = op->partitions.items; p && p < op->partitions.items + op->partitions.n;
              p++) {
                 struct metadata_leader leader;
 

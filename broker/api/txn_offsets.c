@@ -73,11 +73,13 @@ static int convert(const struct txn_offset_commit_request *req, struct arena *a,
                 topics[i].name = t->name;
                 topics[i].partitions.items = to;
                 topics[i].partitions.n = t->partitions.n;
-                for (const struct txn_offset_commit_request_partition *p = t->partitions.items;
-                     p < t->partitions.items + t->partitions.n; p++)
-                        *to++ = (struct offset_commit_request_partition){
+                for (int32_t j = 0; j < t->partitions.n; j++) {
+                        const struct txn_offset_commit_request_partition *p = &t->partitions.items[j];
+
+                        to[j] = (struct offset_commit_request_partition){
                                 p->partition_index, p->committed_offset, p->committed_leader_epoch,
                                 p->committed_metadata};
+                }
         }
         *ret = (struct offset_commit_request){.group_id = req->group_id,
                                               .generation_id_or_member_epoch = req->generation_id,

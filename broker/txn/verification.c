@@ -58,7 +58,8 @@ static void take_verdicts(struct txn_verification *v,
                                 t->topics.items[i].name, p->partition_index, p->error_code};
                 }
         txn_list_sort(results);
-        for (struct txn_partition *p = v->partitions.items; p < v->partitions.items + v->partitions.n; p++) {
+        for (struct txn_partition *p = v->partitions.items; p && p < v->partitions.items + v->partitions.n;
+             p++) {
                 const struct txn_partition *result = txn_list_find(results, p->topic, p->index);
 
                 p->error = result ? verdict_of(result->error) : NO_VERDICT;

@@ -4,6 +4,7 @@
 #include "fuzz.h"
 
 #include "tests/unit/group/rig.h"
+#include "wire/txn_marker.h"
 
 enum { OP_RECORD = 0x80, OP_WAIT = 0x7e, OP_MOVE = 0x7f }; /* other operations are API keys */
 
@@ -26,9 +27,16 @@ static void replay(struct rig *r, uint8_t op, uint8_t key_len, const uint8_t *da
                                       .value = key_len < len
                                                        ? (struct wire_bytes){data + key_len, len - key_len}
                                                        : WIRE_NULL_BYTES};
+        struct record_batch batch = {.attributes = op, .producer_id = op % 4};
+        cleanup_with(buf_donep) struct buf marker = {0};
 
-        (void)!shard_replay(r->shard, &(struct record_batch){.attributes = op, .producer_id = op % 4},
-                            &record);
+        if (record_batch_is_control(&batch)) {
+                const struct txn_marker m = {.producer_id = batch.producer_id, .commit = key_len % 2};
+
+                FUZZ_CHECK(txn_marker_build(&m, 0, &marker) == 0);
+                FUZZ_CHECK(record_batch_parse(marker.data, marker.len, &batch) >= 0);
+        }
+        (void)!shard_replay(r->shard, &batch, &record);
         FUZZ_CHECK(!r->shard->failed);
 }
 
