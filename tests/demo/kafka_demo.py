@@ -41,7 +41,9 @@ def restart_all(cluster, topic, rate):
         load.reset_gaps()
         in_parallel(restart, cluster.ids)
         cluster.wait_in_sync()
-        load.wait_acked(rate, 120)
+        # An outage can end an idempotent producer with a fatal error, which its totals report.
+        goal = load.acked() + rate
+        c.wait_for("writes resume", lambda: load.acked() >= goal or load.process.poll() is not None, 120)
         return load.finish() | {"min_isr": watch.smallest}
 
 
@@ -61,6 +63,8 @@ def demonstrate(cluster, rate):
     print("\n                     longest write stall  acknowledged  lost")
     for name, totals in (("without the sidecar", before), ("with the sidecar", after)):
         print(f"{name:<21}{totals['max_gap_ms'] / 1000:>17.1f} s{totals['acked']:>14}{totals['lost']:>6}")
+    if before["failed"]:
+        print(f"Without the sidecar, the producer also failed to deliver {before['failed']} messages.")
     print(f"\ndemo: acked={after['acked']} lost={after['lost']} cleared={cleared} min_isr={after['min_isr']} "
           f"max_gap_ms={after['max_gap_ms']:.0f} unprotected_max_gap_ms={before['max_gap_ms']:.0f}")
     intact = not after["lost"] and not after["failed"] and not after["out_of_order"]
