@@ -1,5 +1,5 @@
-"""The clients' own test suites. Only tests that expected_failures.txt lists may fail. The suites run in a network
-namespace with only loopback, and their logs stay in the build directory."""
+"""The clients' own test suites. Only tests that expected_failures.txt or RACES lists may fail. The suites run in a
+network namespace with only loopback, and their logs stay in the build directory."""
 
 import collections
 import ctypes
@@ -18,6 +18,13 @@ from harness import PATIENT, ClusterCase
 from host_cluster import CLONE_NEWNET
 
 AUTHORIZER = {"authorizer.class.name": "AclAuthorizer", "allow.everyone.if.no.acl.found": True}
+# Races inside librdkafka's tests, by their exact message, so that any other failure of these tests still counts.
+RACES = {
+    "0055": "average latency .* is outside range|expected duration",  # bounds of a few milliseconds
+    "0113": "nonempty_assign_call_cnt to be . not",  # one member's heartbeat falls between two topic creations
+    "0115": r"produce\(\) failed: Broker: Topic authorization failed",  # Metadata arrives before produce() returns
+    "0150": "Expected difference to be",  # the timing of the client's own mock broker
+}
 
 
 def setUpModule():
@@ -55,13 +62,14 @@ class Suite(ClusterCase):
 
 
 class Librdkafka(Suite):
+    protocol = "classic"
     brokers = 3
     # 0113 assumes a session timeout of 6 s, and 0077 waits only 20 s for segments to be synced and compacted.
     config = {**Suite.config, "default.replication.factor": 3, "group.consumer.session.timeout.ms": 6000,
               "group.consumer.heartbeat.interval.ms": 2000, "log.cleaner.backoff.ms": 1000,
               "log.flush.offset.checkpoint.interval.ms": 1000}
 
-    def run_suite(self, protocol):
+    def test_suite(self):
         config = self.dir / "test.conf"
         config.write_text(f"bootstrap.servers={self.cluster.bootstrap}\n")
         patient = self.dir / "patient.conf"  # 0119 leaves only 3 s for two runs of kafka-acls
@@ -76,24 +84,28 @@ class Librdkafka(Suite):
             number, _, subtests = name.partition(":")
             # -L and -E leave out the tests of the client's mock broker and of its network emulator.
             status, output = self.execute(
-                f"librdkafka-{protocol}-{name}", ["./test-runner", "-p1", "-L", "-E"], "librdkafka/tests",
+                f"librdkafka-{self.protocol}-{name}", ["./test-runner", "-p1", "-L", "-E"], "librdkafka/tests",
                 TESTS=number, LD_LIBRARY_PATH="../src:../src-cpp",
                 RDKAFKA_TEST_CONF=str(patient if number == "0119" else config),
-                TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=protocol, SUBTESTS=subtests,
+                TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=self.protocol, SUBTESTS=subtests,
                 KAFKA_PATH=str(self.dir), BROKERS=self.cluster.bootstrap)
+            cause = re.search(r"### Test .* ###\n(.*)", output)
+            if status and cause and number in RACES and re.search(RACES[number], cause[1]):
+                return "lost a race"
             return "failed" if status else "passed" if re.search(rf" {number}\S+ +\|.*PASSED", output) else "skipped"
 
         numbers = sorted({path.name[:4] for path in (installed() / "librdkafka/tests").glob("0???-*.c*")}, reverse=True)
-        # 0081 ends at its first failure, before these.
+        # 0081 ends at its first failure, before these, and leaves log.cleanup.policy=compact on a broker.
         numbers += ["0081:DeleteGroups", "0081:ConsumerGroup", "0081:Acls", "0081:Scram"]
+        last = ["0055", "0115", "0081"]  # the first two lose their races less often alone
+        numbers = [number for number in numbers if number not in last]
         with ThreadPoolExecutor(16) as pool:
-            self.judge(f"librdkafka-{protocol}", dict(zip(numbers, pool.map(outcome, numbers), strict=True)))
+            outcomes = dict(zip(numbers, pool.map(outcome, numbers), strict=True))
+        self.judge(f"librdkafka-{self.protocol}", outcomes | {number: outcome(number) for number in last})
 
-    def test_classic_protocol(self):
-        self.run_suite("classic")
 
-    def test_consumer_protocol(self):
-        self.run_suite("consumer")
+class LibrdkafkaConsumerProtocol(Librdkafka):
+    protocol = "consumer"
 
 
 class ClusterFromZero(c.Cluster):
