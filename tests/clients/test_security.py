@@ -81,6 +81,8 @@ class SecureKafka(KraftCluster):
             "listeners": f"SASL_PLAINTEXT://{node.address},PLAINTEXT://127.0.0.1:{c.free_port()}",
             "listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
             "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1,
+            "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
+            "transaction.state.log.num.partitions": 1,
             "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256",
             "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": jaas("admin", "SCRAM-SHA-256"),
             "listener.name.sasl_plaintext.plain.sasl.jaas.config": jaas("admin", users=("admin", "alice", "nobody"))}

@@ -102,7 +102,7 @@ class OneBroker(ToolCase):
         self.assert_outputs(
             ("MetadataQuorumCommand", "describe --status", "does not support DESCRIBE_QUORUM"),
             ("FeatureCommand", "upgrade --feature transaction.version=2", "does not support UPDATE_FEATURES"),
-            ("ClientMetricsCommand", "--list", "does not support LIST_CONFIG_RESOURCES"),
+            ("ClientMetricsCommand", "--alter --name a --interval 1000", "Unsupported resource type"),
             ("DelegationTokenCommand", "--describe --command-config /dev/null", "does not support DESCRIBE_DELEG"),
             ("ConfigCommand", "--alter --client a --add-config producer_byte_rate=1", "does not support ALTER_CLIENT"),
             ("ConfigCommand", "--describe --entity-type broker-loggers --entity-name 1", "Unsupported resource type"),
