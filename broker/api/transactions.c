@@ -144,8 +144,8 @@ static void on_partitions_added(struct txn_request *q)
 /* All partitions are added or none. */
 static void check_partitions(struct api_request *r, struct txn_op *op, bool of_client)
 {
-        for (struct txn_partition *p = op->partitions.items; p && p < op->partitions.items + op->partitions.n;
-             p++) {
+        for (int32_t i = 0; i < op->partitions.n; i++) {
+                struct txn_partition *p = &op->partitions.items[i];
                 struct metadata_leader leader;
 
                 if (of_client && (internal_topic_find(p->topic) < N_INTERNAL_TOPICS ||

@@ -74,7 +74,9 @@ static int64_t lag_of(const struct group_lag *l, const struct topic_offsets *off
         const struct topic_ends *t = find_named(l->topics, offsets->name);
         int64_t lag = 0;
 
-        for (const struct committed *c = offsets->items; c && c < offsets->items + offsets->n; c++) {
+        for (int32_t i = 0; i < offsets->n; i++) {
+                const struct committed *c = &offsets->items[i];
+
                 if (!t || c->partition < 0 || c->partition >= t->n || t->partitions[c->partition].offset < 0)
                         return -1;
                 if (c->offset >= 0)

@@ -115,11 +115,13 @@ static int16_t handle_add(struct txn *t, const struct txn_op *op)
 
 static int16_t handle_verify(const struct txn *t, struct txn_op *op)
 {
-        for (struct txn_partition *p = op->partitions.items; p && p < op->partitions.items + op->partitions.n;
-             p++)
+        for (int32_t i = 0; i < op->partitions.n; i++) {
+                struct txn_partition *p = &op->partitions.items[i];
+
                 p->error = txn_list_find(t->partitions.list, p->topic, p->index)
                                    ? KAFKA_NONE
                                    : KAFKA_TRANSACTION_ABORTABLE;
+        }
         return KAFKA_NONE;
 }
 

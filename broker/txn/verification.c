@@ -58,8 +58,8 @@ static void take_verdicts(struct txn_verification *v,
                                 t->topics.items[i].name, p->partition_index, p->error_code};
                 }
         txn_list_sort(results);
-        for (struct txn_partition *p = v->partitions.items; p && p < v->partitions.items + v->partitions.n;
-             p++) {
+        for (int32_t i = 0; i < v->partitions.n; i++) {
+                struct txn_partition *p = &v->partitions.items[i];
                 const struct txn_partition *result = txn_list_find(results, p->topic, p->index);
 
                 p->error = result ? verdict_of(result->error) : NO_VERDICT;

@@ -167,12 +167,14 @@ int group_look_up_offsets(struct cluster *c, int64_t timestamp, struct offset_lo
 
                 if (r < 0)
                         return r;
-                for (const struct metadata_response_broker *b = m->brokers.items;
-                     b && b < m->brokers.items + m->brokers.n; b++)
+                for (int32_t i = 0; i < m->brokers.n; i++) {
+                        const struct metadata_response_broker *b = &m->brokers.items[i];
+
                         if (fill_request(m, b->node_id, items, n, &req, partitions, timestamp) > 0 &&
                             kafka_admin_ask_broker(&c->kafka, b, wire_api_find(KEY_LIST_OFFSETS), 7, &req,
                                                    &res) == 0)
                                 answered += take_answers(res, items, n);
+                }
         } while (answered < n && group_may_retry(deadline_ms));
         return 0;
 }
