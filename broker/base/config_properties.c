@@ -6,6 +6,7 @@
 
 #include "base/config_loader.h"
 #include "base/properties.h"
+#include "base/text.h"
 
 #define MAX_SETTINGS  2000
 #define KEY_MAX_BYTES 255
@@ -23,7 +24,7 @@ bool config_is_properties(const char *path, const char *text)
 
         if (fnmatch("*.yaml", path, 0) == 0 || fnmatch("*.yml", path, 0) == 0)
                 return false;
-        text += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+        text += text_bom_length(text, SIZE_MAX);
         for (; *text; text += strcspn(text, "\r\n")) {
                 text += strspn(text, " \t\r\n");
                 if (*text == '#' || *text == '!')

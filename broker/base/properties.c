@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "base/text.h"
 
-#define BLANKS          " \t\f"
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define BLANKS " \t\f"
 
 /* JSON has the same escapes. A surrogate pair takes two. */
 static int unescape_unicode(char **from, char **to)
@@ -60,7 +60,7 @@ int properties_next(char **text, char **ret_key, char **ret_value)
 {
         int stop;
 
-        *text += strncmp(*text, BYTE_ORDER_MARK, 3) == 0 ? 3 : 0;
+        *text += text_bom_length(*text, SIZE_MAX);
         for (*text += strspn(*text, BLANKS "\r\n"); **text == '#' || **text == '!';
              *text += strspn(*text, BLANKS "\r\n"))
                 *text += strcspn(*text, "\r\n");

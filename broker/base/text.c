@@ -27,3 +27,8 @@ void text_copy(char *out, size_t size, const char *text)
         }
         out[len] = '\0';
 }
+
+size_t text_bom_length(const char *text, size_t len)
+{
+        return len >= 3 && strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+}

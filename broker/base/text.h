@@ -6,3 +6,7 @@
 /* Copy as much of @text as fits @size bytes without cutting a character. What is not UTF-8 becomes '?',
  * control characters become spaces. */
 void text_copy(char *out, size_t size, const char *text);
+
+/* The length of the UTF-8 byte order mark that starts @text, or 0. Reads at most @len bytes, and none past a
+ * NUL. */
+size_t text_bom_length(const char *text, size_t len);

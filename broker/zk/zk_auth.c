@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "base/text.h"
 #include "zk/zk_internal.h"
 #include "zk/znode.h"
 
@@ -27,7 +28,7 @@ int zk_auth_configure(const char *digest_file, bool set_acl, struct reason *why)
         if (r < 0 || !text)
                 return reason_set(why, "cannot read the ZooKeeper credentials in %s: %s", digest_file,
                                   strerror(r < 0 ? -r : ENOMEM));
-        text += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+        text += text_bom_length(text, SIZE_MAX);
         (void)snprintf(identity.digest, sizeof(identity.digest), "%.*s", (int)strcspn(text, "\r\n"), text);
         if (!strchr(identity.digest, ':'))
                 return reason_set(why, "%s must hold one line of the form USER:PASSWORD", digest_file);

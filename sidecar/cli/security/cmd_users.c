@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "base/text.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
 #include "cli/common/verbs.h"
@@ -91,7 +92,7 @@ static const char *read_password(struct cluster *c, const char *path, struct buf
         if (r == 0 && content->len > 0 && !memchr(content->data, '\0', content->len))
                 text = (char *)buf_cstr(content);
         if (text) {
-                text += strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+                text += text_bom_length(text, SIZE_MAX);
                 text[strcspn(text, "\r\n")] = '\0';
         }
         if (is_set(text))
