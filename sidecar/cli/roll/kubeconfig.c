@@ -51,8 +51,6 @@ bool kubeconfig_flag(const json_t *o, const char *key)
 {
         const char *text = kubeconfig_text(o, key);
 
-        if (json_is_true(json_object_get(o, key)))
-                return true;
         return text &&
                (strcasecmp(text, "true") == 0 || strcasecmp(text, "yes") == 0 || strcasecmp(text, "on") == 0);
 }

@@ -3,6 +3,8 @@
 #include <string.h>
 #include <yaml.h>
 
+#include "base/text.h"
+
 #define DEPTH_MAX      32
 #define EXPANDED_BYTES ((size_t)64 << 20)
 #define NODE_BYTES     64
@@ -83,11 +85,35 @@ static json_t *convert(struct conversion *c, int index, int depth)
                                                 : convert_mapping(c, node, depth);
 }
 
+/* A copy of @value with strings in place of numbers and booleans, as convert() gives. */
+// NOLINTNEXTLINE(misc-no-recursion): limited by DEPTH_MAX
+static json_t *untyped(json_t *value, int depth)
+{
+        if (!value || depth > DEPTH_MAX)
+                return NULL;
+        if (json_is_number(value) || json_is_boolean(value)) {
+                cleanup_with(freep) char *text = json_dumps(value, JSON_ENCODE_ANY);
+
+                return json_string(text);
+        }
+
+        json_auto_t *copy = json_copy(value);
+
+        for (size_t i = 0; i < json_array_size(value); i++)
+                if (json_array_set_new(copy, i, untyped(json_array_get(value, i), depth + 1)) < 0)
+                        return NULL;
+        for (void *i = json_object_iter(copy); i; i = json_object_iter_next(copy, i))
+                if (json_object_iter_set_new(copy, i, untyped(json_object_iter_value(i), depth + 1)) < 0)
+                        return NULL;
+        return TAKE_PTR(copy);
+}
+
 static json_t *parse_json(const char *text, size_t len)
 {
-        size_t bom = len >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+        size_t bom = text_bom_length(text, len);
+        json_auto_t *tree = json_loadb(text + bom, len - bom, 0, NULL);
 
-        return json_loadb(text + bom, len - bom, 0, NULL);
+        return untyped(tree, 0);
 }
 
 int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why)

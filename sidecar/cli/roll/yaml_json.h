@@ -5,7 +5,6 @@
 
 #include "base/reason.h"
 
-/* Reads the first document. Scalars become strings, except for null; JSON that is not also YAML keeps its
- * types. An empty document is null. Depth and alias expansion are limited. -EINVAL and @why, which names the
- * line but never quotes it. */
+/* Reads the first document. Scalars become strings, except for null. An empty document is null. Depth and
+ * alias expansion are limited. -EINVAL and @why, which names the line but never quotes it. */
 int yaml_to_json(const void *text, size_t len, json_t **ret, struct reason *why) must_check;
