@@ -27,6 +27,13 @@ RACES = {
 }
 
 
+def only_lost_races(number, output):
+    """A test can continue after a failure, so every failure must be a race or a consequence of one."""
+    consequence = r"[Ss]ee previous errors|thread\(s\) still active in librdkafka"
+    causes = [cause for cause in re.findall(r"### Test .* ###\n(.*)", output) if not re.search(consequence, cause)]
+    return bool(causes) and number in RACES and all(re.search(RACES[number], cause) for cause in causes)
+
+
 def setUpModule():
     java("")  # downloads what is missing
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
@@ -89,8 +96,7 @@ class Librdkafka(Suite):
                 RDKAFKA_TEST_CONF=str(patient if number == "0119" else config),
                 TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=self.protocol, SUBTESTS=subtests,
                 KAFKA_PATH=str(self.dir), BROKERS=self.cluster.bootstrap)
-            cause = re.search(r"### Test .* ###\n(.*)", output)
-            if status and cause and number in RACES and re.search(RACES[number], cause[1]):
+            if status and only_lost_races(number, output):
                 return "lost a race"
             return "failed" if status else "passed" if re.search(rf" {number}\S+ +\|.*PASSED", output) else "skipped"
 
