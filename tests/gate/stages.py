@@ -64,9 +64,9 @@ EXPECTED_S = {
     "kafka/test_restart": 130, "clients/test_tools": 160, "kafka/test_faults": 1500, "kafka/test_layouts": 240,
     "kafka/test_hosts": 190, "kafka/test_stops": 170,
 }
-# Files that run several clusters or JVMs, or that keep a CPU busy.
-SLOTS = {"faults/test_faults": 3, "peers/test_kafka_peer": 2, "hostile/test_floods": 2, "soak/test_soak": 2,
-         "kafka/test_restart": 2, "kafka/test_streams": 3, "clients/test_suites": 4}
+# Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
+SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
+         "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_suites": 4}
 
 
 def build(directory, *options, cc="gcc"):
@@ -89,8 +89,8 @@ def python(folder, only=None, without=(), directory="build", env=None, in_memory
     names = only or sorted(path.stem for path in (ROOT / "tests" / folder).glob("test_*.py"))
     env = {"STEPDOWN_BUILD": str(ROOT / directory), "PYTHONPATH": str(ROOT / "tests/support"), **(env or {})}
     return [Job(name, [PYTHON, "tests/gate/run_unittest.py", f"tests/{folder}/{name}.py"], env, results.from_unittest,
-                expected_s=EXPECTED_S.get(f"{folder}/{name}", 0), slots=SLOTS.get(f"{folder}/{name}", 1),
-                in_memory=in_memory)
+                expected_s=EXPECTED_S.get(f"{folder}/{name}", 0), in_memory=in_memory,
+                slots=SLOTS.get(f"{folder}/{name}", SLOTS.get(folder, 1)))
             for name in names if name not in without]
 
 
@@ -181,8 +181,8 @@ def long_stages():
     def stage(name, title, jobs, *needs, may_skip=True, phase=Phase.LONG):
         return Stage(name, title, phase, ALL_ONLY, jobs, ("build-gcc", *needs), may_skip)
 
-    def heavy(jobs):
-        return [replace(job, slots=max(job.slots, 2), timeout_s=3600) for job in jobs]
+    def slow(jobs):
+        return [replace(job, timeout_s=3600) for job in jobs]
 
     def soak(directory, env):
         env = {"STEPDOWN_SOAK_MINUTES": "10", **env}
@@ -197,12 +197,12 @@ def long_stages():
         stage("cluster-tsan", "a cluster under TSan",
               python("cluster", ["test_drain", "test_securing", "test_transactions"], directory="build-tsan",
                      env=sanitized), "build-tsan"),
-        stage("peers", "every test with Apache Kafka 3.9", heavy(python("peers", in_memory=False)), "fetch-kafka"),
+        stage("peers", "every test with Apache Kafka 3.9", slow(python("peers", in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
-              heavy(python("kafka", without=["test_restart"])),
+              slow(python("kafka", without=["test_restart"])),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", may_skip=False),
         stage("clients", "eight clients, Kafka's tools and the clients' own suites",
-              heavy(python("clients", without=["test_debian"])), "fetch-clients", may_skip=False),
+              slow(python("clients", without=["test_debian"])), "fetch-clients", may_skip=False),
         # One test of the manifests needs kubectl.
         stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
               python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False),
