@@ -1,7 +1,6 @@
 """Drives conformance consumers. Such a program takes BOOTSTRAP TOPIC GROUP [KEY=VALUE]…, subscribes with its
 client's defaults except that it starts at the earliest offset, prints each value, and closes on SIGTERM."""
 
-import functools
 import json
 import subprocess
 import tempfile
@@ -9,14 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import cluster as c
+from downloads import directory_from, kafka_jars
 
 HERE = Path(__file__).resolve().parent
 PYTHON_CONSUMER = ["/usr/bin/python3", HERE / "consumer.py"]
-
-
-@functools.cache
-def directory_from(*command):
-    return Path(subprocess.check_output(command, text=True).strip())
 
 
 def installed():
@@ -24,7 +19,7 @@ def installed():
 
 
 def java(main):
-    jars = directory_from(c.SUPPORT / "fetch_kafka", "--4.4")
+    jars = kafka_jars("--4.4")
     return ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}/*:{installed()}/java", main]
 
 

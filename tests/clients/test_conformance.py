@@ -2,24 +2,23 @@
 
 import unittest
 
-import cluster as c
 from conformance import (
     HERE,
     PYTHON_CONSUMER,
     Group,
     assert_conform,
     assert_roll_is_unnoticed,
-    directory_from,
     installed,
     java,
 )
+from downloads import confluent_kafka
 from harness import ClusterCase
 
 KIP_848 = "group.protocol=consumer"
 
 
 def confluent():
-    package = directory_from(c.SUPPORT / "setup", "python", "confluent-kafka")
+    package = confluent_kafka()
     return ["env", f"PYTHONPATH={package}", *PYTHON_CONSUMER, "confluent-kafka"]
 
 

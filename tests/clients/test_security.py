@@ -7,7 +7,8 @@ import unittest
 
 import cluster as c
 from access_table import CLIENT_APIS, assert_table_holds
-from conformance import PYTHON_CONSUMER, Consumer, directory_from, installed, java
+from conformance import PYTHON_CONSUMER, Consumer, installed, java
+from downloads import confluent_kafka
 from harness import PATIENT, ClusterCase
 from secure_cluster import MECHANISMS, SecureCluster, jaas, password, write_properties
 
@@ -36,7 +37,7 @@ class SecureClients(ClusterCase):
         subprocess.run(["kcat", "-P", "-b", cl.bootstrap, "-t", "t", "-F", cl.admin_config], input=b"7\n", check=True)
         for user in ("alice", "ANONYMOUS", "CN=app"):
             cl.allow(user, "Read", "--topic", "t", "--group", "*")
-        confluent = directory_from(c.SUPPORT / "setup", "python", "confluent-kafka")
+        confluent = confluent_kafka()
         programs = {"java": java("GroupConsumer"), "franz-go": [installed() / "go-consumer", "franz-go"],
                     "librdkafka": ["env", f"PYTHONPATH={confluent}", *PYTHON_CONSUMER, "confluent-kafka"]}
         ways = [("SSL", cl.tls_only()), ("MUTUAL", cl.tls_only(cl.ca.issue("app")))]

@@ -1,19 +1,18 @@
 """Applications from Apache Kafka's distribution, each in its own JVM, as clients of a Stepdown cluster."""
 
-import functools
 import os
 import subprocess
 
 import cluster as c
+from downloads import kafka_jars
 from harness import ClusterCase
 from stock_kafka import JVM
 
 TIMEOUT_S = 240  # covers a ZooKeeper session timeout, a transaction timeout and a rebalance in sequence
 
 
-@functools.cache
 def jars(option):
-    return subprocess.check_output([c.SUPPORT / "fetch_kafka", option], text=True).strip() + "/*"
+    return f"{kafka_jars(option)}/*"
 
 
 class Application:

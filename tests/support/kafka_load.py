@@ -1,17 +1,14 @@
 """The load generator for clusters that contain Apache Kafka brokers."""
 
 import os
-import subprocess
-from pathlib import Path
 
-import cluster as c
+from downloads import confluent_kafka
 from harness import Load
 
 
 def current_librdkafka():
     """An environment in which a program uses the librdkafka of confluent-kafka's wheel instead of Debian's 2.0.2."""
-    package = subprocess.check_output([c.SUPPORT / "setup", "python", "confluent-kafka"], text=True).strip()
-    (library,) = Path(package).glob("confluent_kafka.libs/librdkafka-*")
+    (library,) = confluent_kafka().glob("confluent_kafka.libs/librdkafka-*")
     return {**os.environ, "LD_PRELOAD": str(library)}
 
 

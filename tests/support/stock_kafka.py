@@ -1,7 +1,6 @@
 """Stock Apache Kafka on loopback, with a Stepdown sidecar beside each node."""
 
 import contextlib
-import functools
 import json
 import os
 import shutil
@@ -15,6 +14,7 @@ from pathlib import Path
 
 import cluster as c
 import kafka_peer
+from downloads import kafka_jars
 from kafka_link import Link
 from secure_cluster import write_properties
 
@@ -29,10 +29,9 @@ SETTINGS = {"default.replication.factor": 3, "min.insync.replicas": 2, "log.inde
             "log.cleaner.dedupe.buffer.size": 8388608}
 
 
-@functools.cache
 def jars(version):
     option = ["--4.4"] if version == "4.4" else []
-    return subprocess.check_output([c.SUPPORT / "fetch_kafka", *option], text=True).strip()
+    return str(kafka_jars(*option))
 
 
 def in_parallel(work, items):

@@ -1,0 +1,21 @@
+"""Where the set-up scripts put what they download."""
+
+import functools
+import subprocess
+from pathlib import Path
+
+SUPPORT = Path(__file__).resolve().parent
+
+
+@functools.cache
+def directory_from(*command):
+    """Runs a script that downloads what is missing and prints its directory."""
+    return Path(subprocess.check_output(command, text=True).strip())
+
+
+def kafka_jars(*option):
+    return directory_from(SUPPORT / "fetch_kafka", *option)
+
+
+def confluent_kafka():
+    return directory_from(SUPPORT / "setup", "python", "confluent-kafka")
