@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdatomic.h>
 
 #include "base/clock.h"
@@ -141,11 +142,45 @@ static void readers_and_flushers_run_beside_appends_truncation_and_retention(voi
         partition_log_free(s.log);
 }
 
+struct first_read {
+        struct partition_log *log;
+        atomic_bool done; /* relaxed, so that it hides no race from TSan */
+};
+
+static void *read_first_batch(void *userdata)
+{
+        cleanup_with(buf_donep) struct buf out = {0};
+        struct first_read *f = userdata;
+        size_t n;
+
+        CHECK(partition_log_read(f->log, 0, 1, 1 << 20, true, &out, &n) == 0);
+        atomic_store_explicit(&f->done, true, memory_order_relaxed);
+        return NULL;
+}
+
+/* Only TSan can detect the race. */
+static void a_reader_loads_the_index_of_the_active_segment(void **state)
+{
+        struct first_read f = {.log = open_log(tmpdir_path(state, "t-0"), NULL, 0, false)};
+        pthread_t thread;
+
+        append_many(f.log, 2, (struct made){0}, 0);
+        assert_int_equal(partition_log_flush(f.log), 0); /* creates the index file without loading it */
+        assert_int_equal(pthread_create(&thread, NULL, read_first_batch, &f), 0);
+        while (!atomic_load_explicit(&f.done, memory_order_relaxed))
+                sched_yield();
+        append_many(f.log, 1, (struct made){0}, 0);
+        assert_int_equal(pthread_join(thread, NULL), 0);
+        assert_int_equal(check_readable(f.log, 1 << 20), 3);
+        partition_log_free(f.log);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
 #define T(name) cmocka_unit_test_setup_teardown(name, tmpdir_setup, tmpdir_teardown)
                 T(readers_and_flushers_run_beside_appends_truncation_and_retention),
+                T(a_reader_loads_the_index_of_the_active_segment),
 #undef T
         };
 
