@@ -72,6 +72,19 @@ static int check_plain(sasl_conn_t *conn, void *context, const char *user, const
                        : SASL_BADAUTH;
 }
 
+/* Cyrus SASL 2.1.28 leaks its copy of a name that exceeds its buffer, so such a name must not reach it. */
+static int copy_name(sasl_conn_t *conn, void *context, const char *name, unsigned len, unsigned flags,
+                     const char *realm, char *out, unsigned out_max, unsigned *ret_len)
+{
+        (void)conn, (void)context, (void)flags, (void)realm;
+        if (len >= out_max)
+                return SASL_BUFOVER;
+        memmove(out, name, len);
+        out[len] = '\0';
+        *ret_len = len;
+        return SASL_OK;
+}
+
 /* The system's SASL configuration and user databases must not admit anybody. */
 static int get_option(void *context, const char *plugin, const char *option, const char **ret,
                       unsigned *ret_len)
@@ -129,6 +142,7 @@ struct sasl_exchange *sasl_exchange_serve(enum sasl_mechanism m, const struct sa
                 return NULL;
         *x = (struct sasl_exchange){.mechanism = m, .users = *users};
         x->callbacks[0] = CALLBACK(SASL_CB_SERVER_USERDB_CHECKPASS, check_plain, x);
+        x->callbacks[1] = CALLBACK(SASL_CB_CANON_USER, copy_name, NULL);
         return sasl_server_new("kafka", NAME, NULL, NULL, NULL, x->callbacks, SASL_SUCCESS_DATA, &x->conn) ==
                                SASL_OK
                        ? x
