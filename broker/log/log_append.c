@@ -52,7 +52,7 @@ static bool too_old(const struct partition_log *l, const struct segment *s, int6
 static bool must_roll(const struct partition_log *l, size_t pending, const struct batch_meta *b,
                       int64_t now_ms)
 {
-        struct segment *s = log_active(l);
+        const struct segment *s = log_active(l);
         int64_t size = s->size + (int64_t)pending, after = size + b->size;
 
         if (size == 0)
@@ -64,7 +64,7 @@ static bool must_roll(const struct partition_log *l, size_t pending, const struc
         if (b->last_offset - s->base_offset > INT32_MAX)
                 return true;
         /* The time index is the one that fills first, and sealing needs a last entry. */
-        if (((int64_t)segment_index_entries(s) + 2) * TIME_INDEX_ENTRY > l->config.index_max_bytes)
+        if (((int64_t)s->offsets.n + 2) * TIME_INDEX_ENTRY > l->config.index_max_bytes)
                 return true;
         return too_old(l, s, b->max_timestamp, now_ms);
 }

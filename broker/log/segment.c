@@ -247,16 +247,6 @@ int segment_reset_indexes(struct segment *s)
         return r;
 }
 
-uint32_t segment_index_entries(struct segment *s)
-{
-        uint32_t n;
-
-        pthread_mutex_lock(&s->lock);
-        n = s->offsets.n;
-        pthread_mutex_unlock(&s->lock);
-        return n;
-}
-
 static void note_maxima(struct segment *s, const struct batch_meta *b)
 {
         if (b->position == 0)

@@ -47,7 +47,7 @@ struct segment {
         struct cached_file file;
         struct txn_index txns;
         pthread_mutex_t lock; /* guards what follows; the partition's lock is enough to read it */
-        struct sparse_index offsets, times; /* always need this lock: any reader may load them */
+        struct sparse_index offsets, times; /* need this lock, except .n: any reader may load them */
         bool nameless; /* its files were unlinked, and another segment's may have their names */
         int64_t index_interval_bytes, bytes_since_index;
         int64_t first_timestamp;           /* the first batch's largest; -1: unknown or empty */
@@ -95,8 +95,6 @@ int segment_append(struct segment *s, const void *data, size_t len, struct batch
 /* Note @b, at b->position, in the indexes and the maxima, as an append does: for recovery. */
 void segment_note_batch(struct segment *s, const struct batch_meta *b);
 int segment_reset_indexes(struct segment *s) must_check;
-/* The number of entries in the offset index; 0 until it is loaded. */
-uint32_t segment_index_entries(struct segment *s);
 
 /* The first batch whose last offset is >= @offset. -ENXIO: all are smaller. -EBADMSG: the log is damaged
  * there. -ENOENT: the file is gone. */

@@ -88,8 +88,9 @@ void sparse_index_init(struct sparse_index *x, uint8_t entry_size)
 
 void sparse_index_done(struct sparse_index *x)
 {
-        free(x->tail);
-        sparse_index_init(x, x->entry_size);
+        free(TAKE_PTR(x->tail));
+        x->n = x->n_written = x->tail_first = 0; /* assigning the whole struct would not be atomic */
+        x->loaded = false;
 }
 
 static int last_entry(struct sparse_index *x, const char *path, struct entry *ret)

@@ -24,7 +24,7 @@ struct sparse_index {
         uint8_t *tail; /* entries [tail_first, n) */
         uint32_t tail_first;
         uint32_t n_written; /* entries [0, n_written) are in the file; tail_first <= n_written <= n */
-        uint32_t n;
+        _Atomic uint32_t n; /* an append reads it without the lock, while a reader may load the index */
         uint8_t entry_size;
         bool loaded;
 };
