@@ -1,10 +1,10 @@
 """Apache Kafka 4.4 on loopback: brokers with default settings, and one separate KRaft controller."""
 
-import functools
 import json
 import subprocess
 
 import cluster as c
+import downloads
 from kafka_peer import KafkaBroker
 
 CLUSTER_ID = "StepdownBenchmarkKRaAA"
@@ -19,9 +19,8 @@ def output_of(*command):
     return r.stdout.strip()
 
 
-@functools.cache
 def java():
-    jars = output_of(c.SUPPORT / "fetch_kafka", "--4.4")
+    jars = downloads.kafka_jars("--4.4")
     return "java", "-cp", f"{jars}/*", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"
 
 

@@ -4,7 +4,7 @@ import functools
 import subprocess
 from pathlib import Path
 
-SUPPORT = Path(__file__).resolve().parent
+from cluster import SUPPORT
 
 
 @functools.cache
