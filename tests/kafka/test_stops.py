@@ -154,6 +154,37 @@ class Stops(StockKafkaCase):
         self.assertEqual(json.loads(self.cluster.ask("drains", "--json").stdout)["drains"][1]["verdict"], "expired")
         c.wait_for("the orders are restored", lambda: self.cluster.orders() == orders)
 
+    def verdict_without_sidecars(self, event):
+        """The verdict of broker 1's stop after `event`, which no sidecar records."""
+        self.assertEqual(result_of(self.cluster[1].begin_stop())["verdict"], "cleared")
+        for node in self.cluster.brokers:
+            node.kill_sidecar()
+        event()
+        self.cluster.wait_idle()
+        newest = json.loads(self.cluster.ask("drains", "--json").stdout)["drains"][0]
+        self.assertEqual((newest["broker"], newest["ended_ms"]), (1, None))
+        return newest["verdict"]
+
+    def test_the_history_shows_a_restart_as_soon_as_the_slot_is_free(self):
+        def restart():
+            self.cluster[1].stop()
+            self.cluster[1].start_unit()
+
+        self.assertEqual(self.verdict_without_sidecars(restart), "cleared")
+
+    def test_the_history_shows_an_expiry_as_soon_as_the_slot_is_free(self):
+        self.cluster.use_sidecars({"drain.slot.lease": "15s", "endpoints.refresh": "1s"})
+        self.assertEqual(self.verdict_without_sidecars(lambda: None), "expired")
+
+    def test_an_unreadable_slot_is_not_reported_as_free(self):
+        leader = metadata(self.cluster[1])[SLOT_TOPIC, 0]["leader"]
+        survivor, *others = sorted(self.cluster.brokers, key=lambda n: n.id == leader)
+        for node in others:  # the slot's leader goes last, when no quorum can replace it
+            node.kill()
+        query = ("cluster", "--bootstrap-server", survivor.address, "--timeout", "15s")
+        self.assertIsNone(json.loads(self.cluster.client(*query, "--json").stdout)["slot_holders"])
+        self.assertIn("drain slot: unknown", self.cluster.client(*query).stdout)
+
     def test_foreign_and_void_records_do_not_change_the_slot(self):
         first = self.cluster[1]
         self.assertEqual(result_of(first.begin_stop())["verdict"], "cleared")

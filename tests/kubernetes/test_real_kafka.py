@@ -107,7 +107,7 @@ class KafkaPods(unittest.TestCase):
         def idle():
             v = cls.query("cluster")
             return (sum("broker" in b["roles"] for b in v.get("brokers", ())) == 3 and not v["under_replicated"]
-                    and not v["slot_holders"])
+                    and v["slot_holders"] == [])
 
         try:
             c.wait_for("Kafka is in sync", idle, 300, 1)

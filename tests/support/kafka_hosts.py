@@ -77,7 +77,7 @@ class KafkaHosts(HostsCluster):
         def settled():
             v = self.query("cluster")
             return (len(v.get("brokers", ())) == len(self.ids) and all("broker" in b["roles"] for b in v["brokers"])
-                    and not v["under_replicated"] and not v["offline"] and not v["slot_holders"])
+                    and not v["under_replicated"] and not v["offline"] and v["slot_holders"] == [])
 
         c.wait_for("all brokers are in sync", settled, 300, 0.5)
 

@@ -250,7 +250,7 @@ class StockKafka(c.Cluster):
         def idle():
             v = self.overview()
             return (len(v.get("brokers", ())) == len(self.brokers) and v["controller_available"]
-                    and not v["under_replicated"] and not v["offline"] and not v["slot_holders"]
+                    and not v["under_replicated"] and not v["offline"] and v["slot_holders"] == []
                     and json.loads(self.ask("drains", "--json").stdout).get("orders_pending_for", 0) is None)
 
         c.wait_for("the cluster is idle", idle, 180, 0.3)
@@ -302,7 +302,8 @@ class StockKafkaCase(unittest.TestCase):
     def settle(self):
         for node in self.cluster.brokers:
             node.wait_running(180)
-        holders = c.wait_for("the cluster responds", lambda: (v := self.cluster.overview()).get("brokers") and v)
+        holders = c.wait_for("the slot is readable",
+                             lambda: (v := self.cluster.overview()).get("slot_holders") is not None and v)
         for holder in holders["slot_holders"]:
             self.cluster[holder["broker"]].stepdown("drain", "--undo")
         self.cluster.wait_idle()

@@ -301,6 +301,8 @@ void admin_print_slot(const json_t *response)
 
         if (admin_flag(response, "cluster_shutdown"))
                 printf("cluster shutdown in progress: no broker waits for the drain slot\n");
+        if (json_is_null(holders))
+                printf("drain slot: unknown, because it cannot be read\n");
         for (size_t i = 0; i < json_array_size(holders); i++) {
                 const json_t *h = json_array_get(holders, i);
                 char until[32], by[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX];

@@ -124,6 +124,8 @@ int kafka_probe_leaders(struct kafka *k, const struct kafka_node *n, int32_t *re
 
 /* Reads the slot and the cluster. Writes nothing. */
 int kafka_load(struct kafka *k, int32_t subject) must_check;
+/* Reads the slot, and gives a drain that is over the verdict that kafka_settle() will record. */
+int kafka_load_history(struct kafka *k) must_check;
 /* The holder, unless its drain is over and only awaits kafka_settle(). */
 struct slot_drain *kafka_holder(struct kafka *k);
 bool kafka_holder_is_down(struct kafka *k, const struct slot_drain *h);

@@ -160,17 +160,24 @@ static json_t *partition_json(const struct kafka_partition *p)
                          json_of_ids(p->m->replica_nodes.items, p->m->replica_nodes.n));
 }
 
+static json_t *holders_json(struct kafka *k)
+{
+        json_t *holder = kafka_holder_json(k);
+
+        if (k->round->access == SLOT_UNREADABLE)
+                return json_null();
+        return json_is_null(holder) ? json_array() : json_pack("[o]", holder);
+}
+
 /* Adds the members that the cluster, broker and check documents share, and responds. */
 static int respond(struct kafka *k, json_t *body)
 {
         const struct kafka_view *v = &k->round->view;
-        json_t *holder = kafka_holder_json(k);
 
-        if (json_object_update_new(body,
-                                   json_pack("{s:i, s:b, s:o, s:b}", "controller", v->controller,
-                                             "controller_available", v->controller_available, "slot_holders",
-                                             json_is_null(holder) ? json_array() : json_pack("[o]", holder),
-                                             "cluster_shutdown", kafka_cluster_stops(k))) < 0)
+        if (json_object_update_new(body, json_pack("{s:i, s:b, s:o, s:b}", "controller", v->controller,
+                                                   "controller_available", v->controller_available,
+                                                   "slot_holders", holders_json(k), "cluster_shutdown",
+                                                   kafka_cluster_stops(k))) < 0)
                 json_decref(TAKE_PTR(body));
         return worker_respond(k->reply, DRIVER_OK, body);
 }
@@ -442,7 +449,7 @@ int kafka_report_drains(struct kafka *k)
 {
         const struct slot_state *s = &k->round->slot;
         cleanup_with(json_decrefp) json_t *list = json_array();
-        int r = slot_read(k);
+        int r = kafka_load_history(k);
 
         if (r == 0 && k->round->access == SLOT_UNREADABLE)
                 return kafka_fail(k, -EREMOTEIO, "%s", k->round->slot_trouble.text);

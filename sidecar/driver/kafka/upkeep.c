@@ -26,22 +26,42 @@ bool kafka_cluster_stops(const struct kafka *k)
         return clock_mono_ms() < MAX(k->declared_stop_until_ms, k->seen_stop_until_ms);
 }
 
+/* Loads the view, and finds out whether a holder that has left is back. */
+static int load_return(struct kafka *k, const struct slot_drain *h)
+{
+        int r = kafka_load_view(k, h->broker);
+
+        if (r == 0)
+                r = kafka_is_in_sync(k, view_node(&k->round->view, h->broker));
+        k->round->holder_is_back = r > 0 && !kafka_holder_is_down(k, h);
+        return MIN(r, 0);
+}
+
 /* The slot comes first. A write then succeeds only if the state has not changed since before the view. */
 int kafka_load(struct kafka *k, int32_t subject)
 {
-        struct kafka_round *round = k->round;
         const struct slot_drain *h;
         int r = slot_read(k);
 
         note_cluster_stop(k);
-        h = slot_holder(&round->slot);
-        if (r == 0)
-                r = kafka_load_view(k, h && h->left_ms != 0 ? h->broker : subject);
-        if (r < 0 || !h || h->left_ms == 0)
+        if (r < 0)
                 return r;
-        r = kafka_is_in_sync(k, view_node(&round->view, h->broker));
-        round->holder_is_back = r > 0 && !kafka_holder_is_down(k, h);
-        return MIN(r, 0);
+        h = slot_holder(&k->round->slot);
+        return h && h->left_ms != 0 ? load_return(k, h) : kafka_load_view(k, subject);
+}
+
+int kafka_load_history(struct kafka *k)
+{
+        int r = slot_read(k);
+        const struct slot_drain *h = slot_holder(&k->round->slot);
+
+        if (r < 0 || !h)
+                return r;
+        if (h->left_ms != 0)
+                (void)!load_return(k, h); /* without a view, the stored record stands */
+        if (!kafka_holder(k))
+                slot_release(&k->round->slot, k->round->holder_is_back ? NULL : "expired");
+        return 0;
 }
 
 static int64_t expiry_of(const struct slot_drain *h)
