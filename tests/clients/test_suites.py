@@ -21,10 +21,14 @@ AUTHORIZER = {"authorizer.class.name": "AclAuthorizer", "allow.everyone.if.no.ac
 # Races inside librdkafka's tests, by their exact message, so that any other failure of these tests still counts.
 RACES = {
     "0055": "average latency .* is outside range|expected duration",  # bounds of a few milliseconds
+    "0091": "consumer-6 rebalanced 3 times, max was 2",  # its heartbeat falls between the two consumers' close()
+    "0103": "Expected ERR__STATE error, not _TIMED_OUT",  # 1 ms for a reply from the client's own thread
     "0113": "nonempty_assign_call_cnt to be . not",  # one member's heartbeat falls between two topic creations
     "0115": r"produce\(\) failed: Broker: Topic authorization failed",  # Metadata arrives before produce() returns
     "0150": "Expected difference to be",  # the timing of the client's own mock broker
 }
+# These tests leave only a few seconds for each start of a JVM.
+RUN_KAFKA_TOOLS = {"0052", "0077", "0109", "0115", "0119"}
 
 
 def only_lost_races(number, output):
@@ -79,7 +83,7 @@ class Librdkafka(Suite):
     def test_suite(self):
         config = self.dir / "test.conf"
         config.write_text(f"bootstrap.servers={self.cluster.bootstrap}\n")
-        patient = self.dir / "patient.conf"  # 0119 leaves only 3 s for two runs of kafka-acls
+        patient = self.dir / "patient.conf"
         patient.write_text(config.read_text() + "test.timeout.multiplier=4\n")
         (self.dir / "bin").mkdir(exist_ok=True)
         for tool in ("Topic", "Acl"):
@@ -93,7 +97,7 @@ class Librdkafka(Suite):
             status, output = self.execute(
                 f"librdkafka-{self.protocol}-{name}", ["./test-runner", "-p1", "-L", "-E"], "librdkafka/tests",
                 TESTS=number, LD_LIBRARY_PATH="../src:../src-cpp",
-                RDKAFKA_TEST_CONF=str(patient if number == "0119" else config),
+                RDKAFKA_TEST_CONF=str(patient if number in RUN_KAFKA_TOOLS else config),
                 TEST_KAFKA_VERSION="4.0.0", TEST_CONSUMER_GROUP_PROTOCOL=self.protocol, SUBTESTS=subtests,
                 KAFKA_PATH=str(self.dir), BROKERS=self.cluster.bootstrap)
             if status and only_lost_races(number, output):

@@ -66,7 +66,7 @@ EXPECTED_S = {
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
-         "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_suites": 4}
+         "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1}
 
 
 def build(directory, *options, cc="gcc"):
@@ -201,8 +201,11 @@ def long_stages():
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
               slow(python("kafka", without=["test_restart"])),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", may_skip=False),
-        stage("clients", "eight clients, Kafka's tools and the clients' own suites",
-              slow(python("clients", without=["test_debian"])), "fetch-clients", may_skip=False),
+        stage("clients", "eight clients and Kafka's tools",
+              slow(python("clients", without=["test_debian", "test_suites"])), "fetch-clients", may_skip=False),
+        # Their timeouts assume an idle machine.
+        stage("clients-suites", "three clients' own test suites", slow(python("clients", ["test_suites"])),
+              "fetch-clients", may_skip=False, phase=Phase.ALONE),
         # One test of the manifests needs kubectl.
         stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
               python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False),
