@@ -266,7 +266,11 @@ class Load:
                 raise c.ClusterError("the load generator ended:\n" + self.log_file.read_text(errors="replace")[-2000:])
             return self.acked() >= goal
 
-        c.wait_for(f"{n} more messages are acknowledged", reached, timeout)
+        try:
+            c.wait_for(f"{n} more messages are acknowledged", reached, timeout)
+        except c.ClusterError:  # the brokers' logs do not show why a client sends nothing
+            print(f"--- load generator: {self.stats()} ---\n{self.log_file.read_text(errors='replace')[-6000:]}")
+            raise
 
     def _signal(self, number):
         """Send @number, and return the statistics of a report that was begun after it was handled."""
