@@ -114,6 +114,19 @@ static void tell_rights(struct api_request *r, const struct metadata_request *re
                                 api_topic_rights(r, res->topics.items[i].name);
 }
 
+/* librdkafka 2.10 and later discard all their brokers, sometimes for good, if a response has topics but no
+ * brokers (librdkafka#5301). After a disconnect, every client keeps its metadata and tries another broker. */
+static void turn_away(struct api_request *r)
+{
+        int64_t suppressed;
+
+        if (slog_gate_pass(&r->api->too_early, clock_mono_ms(), &suppressed))
+                slog_info("metadata-unavailable",
+                          "closing a client's connection because the controller has sent no metadata yet",
+                          SL_STR("peer", r->net->peer), SL_INT("suppressed", suppressed));
+        api_abort(r);
+}
+
 void api_handle_metadata(struct api_request *r)
 {
         const struct metadata_request *req = r->body;
@@ -126,6 +139,10 @@ void api_handle_metadata(struct api_request *r)
         }
         filter_metadata(r, req, res);
         api_translate_metadata(r, res);
+        if (res->brokers.n == 0 && res->topics.n > 0) {
+                turn_away(r);
+                return;
+        }
         /* Before v4 the request had no word about it and creation was implied. */
         if (r->api->env.auto_create_topics && req->topics.n > 0 &&
             (r->header.api_version < 4 || req->allow_auto_topic_creation))

@@ -76,7 +76,7 @@ struct api {
         struct list control_queue; /* struct api_request; control loop only */
         bool control_busy, control_running, control_paused;
         struct api_commander commander; /* control loop only */
-        struct slog_gate refusals, freed, slow, failed_logins, denials, dir_moves, deferrals;
+        struct slog_gate refusals, freed, slow, failed_logins, denials, dir_moves, deferrals, too_early;
         struct strays strays; /* [any thread] */
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */

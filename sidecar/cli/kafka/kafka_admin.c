@@ -62,13 +62,32 @@ static size_t count_addresses(const char *list)
         return n;
 }
 
+/* -EAGAIN: the broker is starting. It then lists no brokers, or disconnects if the request names topics. */
+static int ask_metadata(struct kafka_admin *k, const char *host, uint16_t port,
+                        const struct metadata_request *req, int64_t timeout_ms, struct metadata_response *res)
+{
+        static const struct metadata_request no_topics;
+        const struct wire_api *api = wire_api_find(KEY_METADATA);
+        int64_t until_ms = clock_mono_ms() + timeout_ms;
+        int16_t version;
+        int r = kclient_call_negotiated(host, port, CLIENT_ID, api, 12, req, timeout_ms, &k->arena, &version,
+                                        res);
+
+        /* A listener that requires TLS or SASL disconnects too, but does so for every request. */
+        if (r == -ECONNRESET && req->topics.n > 0 &&
+            kclient_call_negotiated(host, port, CLIENT_ID, api, 12, &no_topics,
+                                    MAX(until_ms - clock_mono_ms(), INT64_C(1)), &k->arena, &version,
+                                    res) == 0)
+                return -EAGAIN;
+        return r == 0 && res->brokers.n == 0 ? -EAGAIN : r;
+}
+
 static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *req,
                          struct metadata_response *res)
 {
-        char host[256], at[HOST_PORT_SIZE], tried[300] = "";
+        char host[256], at[HOST_PORT_SIZE], tried[300] = "", starting[HOST_PORT_SIZE] = "";
         size_t left = count_addresses(k->bootstrap);
         int64_t until_ms = clock_mono_ms() + k->timeout_ms;
-        int16_t version;
         uint16_t port;
         int r, last = -ENOENT;
 
@@ -79,13 +98,21 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
                 if (r < 0)
                         break;
                 /* One that hangs leaves time for those behind it. */
-                last = kclient_call_negotiated(host, port, CLIENT_ID, wire_api_find(KEY_METADATA), 12, req,
-                                               MAX(until_ms - clock_mono_ms(), INT64_C(1)) / (int64_t)left,
-                                               &k->arena, &version, res);
+                last = ask_metadata(k, host, port, req,
+                                    MAX(until_ms - clock_mono_ms(), INT64_C(1)) / (int64_t)left, res);
                 if (last == 0)
                         return 0;
+                if (last == -EAGAIN)
+                        format_host_port(host, port, starting);
                 format_host_port(host, port, at);
                 (void)snprintf(tried, sizeof(tried), "%.200s: %s", at, kclient_explain(host, port, last));
+        }
+        if (starting[0]) {
+                (void)snprintf(k->error, sizeof(k->error),
+                               "the broker at %.200s has no cluster metadata yet; wait until it has started, "
+                               "or use another broker",
+                               starting);
+                return -EAGAIN;
         }
         if (last == -EKEYREJECTED)
                 (void)snprintf(k->error, sizeof(k->error), "cannot log in to %s", tried);
@@ -97,11 +124,23 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
         return last;
 }
 
+/* Returns false, without pausing, once the time is up. */
+static bool pause_before_retry(int64_t until_ms)
+{
+        const struct timespec pause = {.tv_nsec = RETRY_WAIT_MS * 1000L * 1000L};
+
+        if (clock_mono_ms() >= until_ms)
+                return false;
+        (void)nanosleep(&pause, NULL);
+        return true;
+}
+
 int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metadata_response **ret)
 {
         struct metadata_request_topic one = {.name = wire_str(topic ? topic : "")};
         const struct wire_api *api = wire_api_find(KEY_METADATA);
         struct metadata_response *res = arena_alloc(&k->arena, 1, sizeof(*res));
+        int64_t until_ms = clock_mono_ms() + k->timeout_ms;
         struct metadata_request req;
         int r;
 
@@ -111,7 +150,9 @@ int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metada
         req.allow_auto_topic_creation = false;
         req.topics.items = topic ? &one : NULL;
         req.topics.n = topic ? 1 : -1;
-        r = ask_bootstrap(k, &req, res);
+        do
+                r = ask_bootstrap(k, &req, res);
+        while (r == -EAGAIN && pause_before_retry(until_ms));
         if (r == 0)
                 *ret = res;
         return r;
@@ -253,18 +294,14 @@ int kafka_admin_ask_controller(struct kafka_admin *k, const struct wire_api *api
                                const void *body, bool (*is_moved)(const void *response), void **ret_response)
 {
         void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
-        const struct timespec pause = {.tv_nsec = RETRY_WAIT_MS * 1000L * 1000L};
         int64_t until = clock_mono_ms() + k->timeout_ms;
         int r;
 
         if (!response)
                 return -ENOMEM;
-        for (;;) {
+        do
                 r = ask_once(k, api, max_version, body, is_moved, response);
-                if (r != -EAGAIN || clock_mono_ms() >= until)
-                        break;
-                (void)nanosleep(&pause, NULL);
-        }
+        while (r == -EAGAIN && pause_before_retry(until));
         if (r == 0)
                 *ret_response = response;
         return r;

@@ -31,7 +31,7 @@ static inline void kafka_admin_donep(struct kafka_admin *k)
 }
 
 /* Metadata of all topics (@topic NULL) or of one, from the first bootstrap broker that answers; never creates
- * a topic. -errno with k->error set. */
+ * a topic. Waits for brokers that have no metadata yet, up to the timeout. -errno with k->error set. */
 int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metadata_response **ret) must_check;
 /* Send @body to the active controller; @is_moved (may be NULL) says of a response that it came from a broker
  * that is not the controller any more: then the controller is looked up again, until timeout_ms is over. */
