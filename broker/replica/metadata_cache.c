@@ -401,6 +401,7 @@ static int64_t count_partitions(const struct update_metadata_request *req)
 
 int metadata_cache_apply(struct metadata_cache *m, const struct update_metadata_request *req, int16_t version)
 {
+        int64_t n = count_partitions(req);
         int r;
 
         pthread_rwlock_wrlock(&m->lock);
@@ -410,9 +411,17 @@ int metadata_cache_apply(struct metadata_cache *m, const struct update_metadata_
                 r = apply_partitions(m, req);
         if (m->first_ms == 0)
                 m->first_ms = clock_mono_ms();
-        m->filled = m->filled || (r == 0 && count_partitions(req) < UPDATE_METADATA_MAX_PARTITIONS);
+        m->filled =
+                m->filled || (r == 0 && n < UPDATE_METADATA_MAX_PARTITIONS && (n > 0 || !m->expects_topics));
         pthread_rwlock_unlock(&m->lock);
         return r;
+}
+
+void metadata_cache_expect_topics(struct metadata_cache *m)
+{
+        pthread_rwlock_wrlock(&m->lock);
+        m->expects_topics = true;
+        pthread_rwlock_unlock(&m->lock);
 }
 
 uint64_t metadata_cache_topics_version(struct metadata_cache *m)

@@ -95,7 +95,10 @@ bool metadata_cache_is_other_cluster(struct metadata_cache *m, struct wire_str c
 /* May there be topics that this broker has not heard of yet? The controller tells a broker that has just
  * registered of all of them, in as many requests as it takes. */
 bool metadata_cache_is_filling(struct metadata_cache *m, int64_t now_ms);
-/* Meanwhile: instead of "unknown", and of a topic with some of its partitions, @res says
+/* The broker has logs, so an update without partitions does not end the filling. A newly elected Apache
+ * Kafka controller sends such an update first. */
+void metadata_cache_expect_topics(struct metadata_cache *m);
+/* While filling: instead of "unknown", and of a topic with some of its partitions, @res says
  * LEADER_NOT_AVAILABLE, so that clients ask again, or somebody else. */
 void metadata_admit_filling(struct metadata_response *res);
 

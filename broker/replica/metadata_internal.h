@@ -31,8 +31,9 @@ struct metadata_cache {
         char *listener;
         char *cluster_id;
         int32_t controller_id;
-        int64_t first_ms;                /* the first update; 0: none yet */
-        bool filled;                     /* everything there was to tell then has been told */
+        int64_t first_ms; /* the first update; 0: none yet */
+        bool filled;      /* everything there was to tell then has been told */
+        bool expects_topics;
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
         struct buf endpoints; /* struct cached_endpoint, of all listeners */

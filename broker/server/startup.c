@@ -59,6 +59,14 @@ static int load_logs(void *userdata)
         return r < 0 ? say(&s->work_error, r, "cannot open the log directories", c->log_dirs) : 0;
 }
 
+static void expect_topic(const char *topic, int32_t partition, struct partition_log *l, void *metadata)
+{
+        (void)topic;
+        (void)partition;
+        (void)l;
+        metadata_cache_expect_topics(metadata);
+}
+
 static int start_replicas(struct server *s)
 {
         const struct broker_config *c = s->config;
@@ -69,6 +77,7 @@ static int start_replicas(struct server *s)
         r = metadata_cache_new("", broker_config_inter_broker(c)->name, &s->metadata);
         if (r < 0)
                 return r;
+        log_manager_each(s->logs, expect_topic, s->metadata);
         replica_options_default(&o);
         o.broker_id = c->broker_id;
         o.min_insync_replicas = c->min_insync_replicas;

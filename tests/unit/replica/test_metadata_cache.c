@@ -397,6 +397,26 @@ static void it_is_filling_until_the_controller_has_told_all(void **state)
         assert_false(metadata_cache_is_filling(m, 0));
 }
 
+static void an_empty_update_ends_the_filling_only_without_logs(void **state)
+{
+        cleanup_with(metadata_cache_freep) struct metadata_cache *with_logs = NULL;
+        struct metadata_cache *without_logs = *state;
+        struct update_metadata_request empty;
+        int64_t now_ms = clock_mono_ms();
+
+        wire_init(&update_metadata_request_wire, &empty);
+        assert_int_equal(metadata_cache_apply(without_logs, &empty, 6), 0);
+        assert_false(metadata_cache_is_filling(without_logs, now_ms));
+
+        assert_int_equal(metadata_cache_new("", NULL, &with_logs), 0);
+        metadata_cache_expect_topics(with_logs);
+        assert_int_equal(metadata_cache_apply(with_logs, &empty, 6), 0);
+        assert_true(metadata_cache_is_filling(with_logs, now_ms));
+        assert_false(metadata_cache_is_filling(with_logs, clock_mono_ms() + 10000)); /* all were deleted */
+        apply(with_logs, 3, "a", &id_a, 0, 1, 1);
+        assert_false(metadata_cache_is_filling(with_logs, now_ms));
+}
+
 /* A client that sees fewer partitions than before takes the others for deleted. */
 static void ask_filling(struct metadata_cache *m, const char *topic)
 {
@@ -462,6 +482,7 @@ int main(void)
                 TEST(what_is_unknown_is_said_to_be),
                 TEST(counts_and_brokers_are_current),
                 TEST(it_is_filling_until_the_controller_has_told_all),
+                TEST(an_empty_update_ends_the_filling_only_without_logs),
                 TEST(many_partitions_come_in_several_requests),
                 TEST(names_follow_kafkas_rule),
                 TEST(readers_see_whole_updates),
