@@ -3,6 +3,7 @@
 import json
 import signal
 import subprocess
+import time
 
 import cluster as c
 import kafka_wire
@@ -175,6 +176,22 @@ class Stops(StockKafkaCase):
     def test_the_history_shows_an_expiry_as_soon_as_the_slot_is_free(self):
         self.cluster.use_sidecars({"drain.slot.lease": "15s", "endpoints.refresh": "1s"})
         self.assertEqual(self.verdict_without_sidecars(lambda: None), "expired")
+
+    def test_an_unrecorded_departure_keeps_the_slot_past_the_lease(self):
+        """The next sidecar will record the departure, which restarts the lease."""
+        self.cluster.use_sidecars({"drain.slot.lease": "15s", "endpoints.refresh": "1s"})
+        self.assertEqual(result_of(self.cluster[1].begin_stop())["verdict"], "cleared")
+        for node in self.cluster.brokers:
+            node.kill_sidecar()
+        self.cluster[1].stop()
+
+        def overdue():
+            now_ms = time.time() * 1000
+            holders = self.cluster.overview()["slot_holders"] or ()
+            return [(h["broker"], h["state"]) for h in holders if h["expires_ms"] < now_ms]
+
+        c.wait_for("broker 1 holds the slot past its lease", lambda: overdue() == [(1, "down")], 90, 0.5)
+        self.assertIsNone(json.loads(self.cluster.ask("drains", "--json").stdout)["drains"][0]["verdict"])
 
     def test_an_unreadable_slot_is_not_reported_as_free(self):
         leader = metadata(self.cluster[1])[SLOT_TOPIC, 0]["leader"]

@@ -27,10 +27,14 @@ bool kafka_cluster_stops(const struct kafka *k)
 }
 
 /* Loads the view, and finds out whether a holder that has left is back. */
-static int load_return(struct kafka *k, const struct slot_drain *h)
+static int load_view(struct kafka *k, int32_t subject)
 {
-        int r = kafka_load_view(k, h->broker);
+        const struct slot_drain *h = slot_holder(&k->round->slot);
+        int r;
 
+        if (!h || h->left_ms == 0)
+                return kafka_load_view(k, subject);
+        r = kafka_load_view(k, h->broker);
         if (r == 0)
                 r = kafka_is_in_sync(k, view_node(&k->round->view, h->broker));
         k->round->holder_is_back = r > 0 && !kafka_holder_is_down(k, h);
@@ -40,40 +44,10 @@ static int load_return(struct kafka *k, const struct slot_drain *h)
 /* The slot comes first. A write then succeeds only if the state has not changed since before the view. */
 int kafka_load(struct kafka *k, int32_t subject)
 {
-        const struct slot_drain *h;
         int r = slot_read(k);
 
         note_cluster_stop(k);
-        if (r < 0)
-                return r;
-        h = slot_holder(&k->round->slot);
-        return h && h->left_ms != 0 ? load_return(k, h) : kafka_load_view(k, subject);
-}
-
-int kafka_load_history(struct kafka *k)
-{
-        int r = slot_read(k);
-        const struct slot_drain *h = slot_holder(&k->round->slot);
-
-        if (r < 0 || !h)
-                return r;
-        if (h->left_ms != 0)
-                (void)!load_return(k, h); /* without a view, the stored record stands */
-        if (!kafka_holder(k))
-                slot_release(&k->round->slot, k->round->holder_is_back ? NULL : "expired");
-        return 0;
-}
-
-static int64_t expiry_of(const struct slot_drain *h)
-{
-        return h->renewed_ms + h->lease_ms;
-}
-
-struct slot_drain *kafka_holder(struct kafka *k)
-{
-        struct slot_drain *h = slot_holder(&k->round->slot);
-
-        return h && !k->round->holder_is_back && clock_real_ms() < expiry_of(h) ? h : NULL;
+        return r < 0 ? r : load_view(k, subject);
 }
 
 bool kafka_holder_is_down(struct kafka *k, const struct slot_drain *h)
@@ -83,22 +57,59 @@ bool kafka_holder_is_down(struct kafka *k, const struct slot_drain *h)
         return !n || !(h->registered ? n->registered : n->caught_up);
 }
 
+static int64_t expiry_of(const struct slot_drain *h)
+{
+        return h->renewed_ms + h->lease_ms;
+}
+
+/* What has happened to the holder but is not recorded yet. Queries and upkeep must agree on it. */
+enum change { UNCHANGED, DEPARTED, RETURNED, EXPIRED };
+
+static enum change change_of(struct kafka *k, const struct slot_drain *h)
+{
+        if (h->left_ms == 0 && kafka_holder_is_down(k, h))
+                return DEPARTED; /* which restarts the lease */
+        if (k->round->holder_is_back)
+                return RETURNED;
+        return clock_real_ms() >= expiry_of(h) ? EXPIRED : UNCHANGED;
+}
+
+static void apply_change(struct kafka *k, enum change change)
+{
+        if (change == DEPARTED)
+                slot_note_departure(&k->round->slot, k->lease_ms);
+        else if (change != UNCHANGED)
+                slot_release(&k->round->slot, change == EXPIRED ? "expired" : NULL);
+        k->round->holder_is_back = false;
+}
+
+int kafka_load_history(struct kafka *k)
+{
+        int r = slot_read(k);
+        const struct slot_drain *h = slot_holder(&k->round->slot);
+
+        /* Without a view, the stored record stands. */
+        if (r == 0 && h && load_view(k, -1) == 0)
+                apply_change(k, change_of(k, h));
+        return r;
+}
+
+struct slot_drain *kafka_holder(struct kafka *k)
+{
+        struct slot_drain *h = slot_holder(&k->round->slot);
+        enum change change = h ? change_of(k, h) : UNCHANGED;
+
+        return change == RETURNED || change == EXPIRED ? NULL : h;
+}
+
 static int settle_holder(struct kafka *k, const struct slot_drain *h)
 {
-        struct kafka_round *round = k->round;
-        int64_t not_before_ms = 0;
+        enum change change = change_of(k, h);
+        int64_t not_before_ms = change == EXPIRED ? expiry_of(h) : 0;
 
-        if (h->left_ms == 0 && kafka_holder_is_down(k, h)) {
-                slot_note_departure(&round->slot, k->lease_ms);
-        } else if (round->holder_is_back) {
-                round->holder_is_back = false;
-                slot_release(&round->slot, NULL);
-        } else if (clock_real_ms() >= expiry_of(h)) {
-                not_before_ms = expiry_of(h);
-                slot_release(&round->slot, "expired");
-        } else {
+        if (change == UNCHANGED)
                 return 0;
-        }
+        apply_change(k, change);
         return slot_write(k, not_before_ms, NULL, 0);
 }
 
