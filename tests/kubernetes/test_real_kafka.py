@@ -13,7 +13,7 @@ from control_plane import SERVER, ControlPlane, Pods, why_not
 from existing_unit import commands
 from host_cluster import run
 from kafka_load import KafkaLoad
-from stock_kafka import CLUSTER_ID, JVM, SETTINGS, jars
+from stock_kafka import CLUSTER_ID, JVM, SETTINGS, is_idle, jars
 
 HOSTS = [f"kafka-{i}.kafka-brokers.default.svc.cluster.local" for i in range(3)]
 LABELS = {"stepdown/kafka": "true"}
@@ -106,8 +106,7 @@ class KafkaPods(unittest.TestCase):
     def wait_idle(cls):
         def idle():
             v = cls.query("cluster")
-            return (sum("broker" in b["roles"] for b in v.get("brokers", ())) == 3 and not v["under_replicated"]
-                    and v["slot_holders"] == [])
+            return is_idle(v) and sum("broker" in b["roles"] for b in v["brokers"]) == 3
 
         try:
             c.wait_for("Kafka is in sync", idle, 300, 1)

@@ -263,7 +263,7 @@ class Load:
 
         def reached():
             if self.process.poll() is not None:
-                raise c.ClusterError("the load generator ended:\n" + self.log_file.read_text(errors="replace")[-2000:])
+                raise c.ClusterError("the load generator ended")
             return self.acked() >= goal
 
         try:

@@ -8,7 +8,7 @@ import cluster as c
 from existing_unit import commands
 from host_cluster import HostsCluster, run
 from secure_cluster import write_properties
-from stock_kafka import CLUSTER_ID, JVM, SETTINGS, in_parallel, jars
+from stock_kafka import CLUSTER_ID, JVM, SETTINGS, in_parallel, is_idle, jars
 
 JAVA = ("/usr/bin/java", *JVM, "-cp", "/opt/kafka/*")
 UNIT = f"""[Unit]
@@ -76,8 +76,7 @@ class KafkaHosts(HostsCluster):
     def wait_in_sync(self):
         def settled():
             v = self.query("cluster")
-            return (len(v.get("brokers", ())) == len(self.ids) and all("broker" in b["roles"] for b in v["brokers"])
-                    and not v["under_replicated"] and not v["offline"] and v["slot_holders"] == [])
+            return is_idle(v) and sum("broker" in b["roles"] for b in v["brokers"]) == len(self.ids)
 
         c.wait_for("all brokers are in sync", settled, 300, 0.5)
 

@@ -45,6 +45,12 @@ def metadata(node):
         return {(t["name"], p["partition"]): p for t in link.metadata(None)["topics"] for p in t["partitions"]}
 
 
+def is_idle(overview):
+    """Whether `stepdown cluster --json` succeeded and shows a controller, all replicas in sync and a free slot."""
+    return (overview.get("controller_available") and not overview["under_replicated"] and not overview["offline"]
+            and overview["slot_holders"] == [])
+
+
 class IsrWatch(threading.Thread):
     """Records the smallest ISR that any broker reports while its block runs."""
 
@@ -249,8 +255,7 @@ class StockKafka(c.Cluster):
         """Every node is in sync, the slot is free and no replica order awaits its restoration."""
         def idle():
             v = self.overview()
-            return (len(v.get("brokers", ())) == len(self.brokers) and v["controller_available"]
-                    and not v["under_replicated"] and not v["offline"] and v["slot_holders"] == []
+            return (is_idle(v) and len(v["brokers"]) == len(self.brokers)
                     and json.loads(self.ask("drains", "--json").stdout).get("orders_pending_for", 0) is None)
 
         c.wait_for("the cluster is idle", idle, 180, 0.3)
