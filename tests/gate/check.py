@@ -89,7 +89,7 @@ def list_stages(table):
 def main():
     p = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     p.add_argument("names", nargs="*", metavar="STAGE", help="a stage from --list, or quick")
-    p.add_argument("--all", action="store_true", help="run everything, with random seeds; takes about 90 minutes")
+    p.add_argument("--all", action="store_true", help="run everything, with random seeds; takes about two hours")
     p.add_argument("--list", action="store_true", help="list the stages and the modes that include them")
     # End-to-end tests mostly wait, so the pool is larger than the number of CPUs.
     p.add_argument("--jobs", type=int, default=min(len(os.sched_getaffinity(0)) + 3, 8), metavar="N",
