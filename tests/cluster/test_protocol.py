@@ -396,7 +396,7 @@ class Metadata(OneBroker):
             seen = set()
 
             def served(seen=seen):
-                with contextlib.suppress(OSError), Link(self.broker) as link:  # while it is not yet up
+                with contextlib.suppress(OSError, EOFError), Link(self.broker) as link:  # until it has metadata
                     for _ in range(200):
                         seen.add(link.metadata([t])["topics"][0]["error"])
                 return NONE in seen
