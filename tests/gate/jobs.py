@@ -16,6 +16,7 @@ import results
 
 ROOT = Path(__file__).resolve().parents[2]
 PYTHON = "/usr/bin/python3"
+BACKGROUND_JOBS = 2
 
 
 @dataclass(eq=False)
@@ -26,7 +27,7 @@ class Job:
     count: Callable[[int, str], results.Result] = results.from_status
     report: Path | None = None  # count this file instead of the output
     expected_s: float = 0  # longer jobs start first
-    slots: int = 1  # its share of the pool
+    slots: int = 1  # its share of the pool; 0 for a job at the lowest priority, which must delay no test
     in_memory: bool = False  # keep temporary files on tmpfs, so that a slow disk stalls no cluster
     timeout_s: float = 1800
 
@@ -69,13 +70,20 @@ def run(job, log_path):
     return result
 
 
+def fits(job, running, slots):
+    if job.slots == 0:
+        return sum(other.slots == 0 for other in running) < BACKGROUND_JOBS
+    used = sum(other.slots for other in running)
+    return used == 0 or used + job.slots <= slots
+
+
 def run_pool(jobs, slots, work):
     """Yields (job, work(job)) as jobs finish. A job that needs more slots than the pool has runs alone."""
     waiting, running = sorted(jobs, key=lambda job: (-job.slots, -job.expected_s)), {}
-    with ThreadPoolExecutor(slots) as pool:
+    with ThreadPoolExecutor(slots + BACKGROUND_JOBS) as pool:
         while waiting or running:
             for job in list(waiting):
-                if not running or job.slots + sum(other.slots for other in running.values()) <= slots:
+                if fits(job, running.values(), slots):
                     waiting.remove(job)
                     running[pool.submit(work, job)] = job
             for future in wait(running, return_when=FIRST_COMPLETED).done:

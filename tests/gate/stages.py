@@ -125,10 +125,10 @@ def build_stages():
 
 def program_stages():
     compute, unit, asan, tsan = Phase.COMPUTE, Phase.UNIT, ("build-asan",), ("build-tsan",)
-    fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers, timeout_s=3600)
+    fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers, slots=0, timeout_s=3600)
     # Like the fuzzers, these builds use only the CPU time that the long tests leave.
     types = [Job(name, ["sh", "-c", f'nice -n 19 {SETUP} build "$TMPDIR/build" -Dwerror=true {option}'], {"CC": "gcc"},
-                 timeout_s=3600) for name, option in BUILD_TYPES.items()]
+                 slots=0, timeout_s=3600) for name, option in BUILD_TYPES.items()]
     return [
         Stage("lint", "formatting, layering and linters", compute, DEFAULT, meson("build", "lint")),
         Stage("lint-quick", "lint without clang-tidy", compute, QUICK_ONLY, meson("build", "lint", "slow")),

@@ -102,6 +102,12 @@ class Pool(unittest.TestCase):
             finished.append(job.name)
         self.assertEqual(finished, ["big", "small", "small"])
 
+    def test_background_jobs_take_no_slot_and_are_limited(self):
+        barrier = threading.Barrier(3)
+        work = [Job("fuzz", [], slots=0), Job("build", [], slots=0), Job("test", [])]
+        self.assertEqual(len(list(jobs.run_pool(work, 1, lambda _: barrier.wait(60)))), 3)
+        self.assertFalse(jobs.fits(Job("third", [], slots=0), work, 1))
+
 
 class Running(unittest.TestCase):
     def setUp(self):
