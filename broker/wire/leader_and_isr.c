@@ -67,6 +67,7 @@ static const struct wire_field leader_and_isr_response_partition_error_fields[] 
         STRUCT(leader_and_isr_response_partition_error, log, log_report, 4, LAST, TAG(7300), IGNORABLE),
         FIELD(leader_and_isr_response_partition_error, log_leader_epoch, INT32, 4, LAST, TAG(7301),
               IGNORABLE),
+        FIELD(leader_and_isr_response_partition_error, damaged, BOOL, 4, LAST, TAG(7302), IGNORABLE),
 };
 const struct wire_struct leader_and_isr_response_partition_error_wire =
         STRUCT_TABLE(leader_and_isr_response_partition_error);

@@ -59,6 +59,7 @@ struct leader_and_isr_response_partition_error {
         /* Stepdown's tagged fields, v4+: the requested report, and the leader epoch in which it was taken. */
         struct log_report log;
         int32_t log_leader_epoch;
+        bool damaged; /* the replica's log lacks records or has corrupt ones, and is being repaired */
 };
 
 struct leader_and_isr_response_topic {

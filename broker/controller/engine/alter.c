@@ -71,6 +71,7 @@ static int members_of(const struct controller *c, const struct ctx_partition *p,
                                                .epoch = p->slots[i].broker->epoch,
                                                .assigned = true,
                                                .alive = p->slots[i].broker->alive && !p->slots[i].dir_offline,
+                                               .sick = ctx_slot_is_sick(&p->slots[i]),
                                                /* KAFKA-1097: what leaves must not come in again */
                                                .draining = p->slots[i].broker->drain ||
                                                            (p->finishing && p->slots[i].removing)};

@@ -11,8 +11,8 @@ struct metric controller_metric_elections[N_ELECTION_KINDS] = {
         ELECTIONS(ELECTION_OFFLINE, "offline"),   ELECTIONS(ELECTION_LEADERLESS, "leaderless"),
         ELECTIONS(ELECTION_DRAIN, "drain"),       ELECTIONS(ELECTION_SHRINK, "shrink"),
         ELECTIONS(ELECTION_REASSIGN, "reassign"), ELECTIONS(ELECTION_PREFERRED, "preferred"),
-        ELECTIONS(ELECTION_RENEW, "renew"),       ELECTIONS(ELECTION_UNCLEAN, "unclean"),
-        ELECTIONS(ELECTION_RECOVERY, "recovery"),
+        ELECTIONS(ELECTION_SICK, "sick"),         ELECTIONS(ELECTION_RENEW, "renew"),
+        ELECTIONS(ELECTION_UNCLEAN, "unclean"),   ELECTIONS(ELECTION_RECOVERY, "recovery"),
 };
 #define STALE(kind, label)                                                                                   \
         [kind] = {.type = METRIC_T_COUNTER,                                                                  \

@@ -77,6 +77,23 @@ void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ct
         writer_mark(c, p, WRITER_URGENT);
 }
 
+void recovery_on_damage_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot)
+{
+        if (slot->damaged == slot->damage_reported)
+                return;
+        slot->damaged = slot->damage_reported;
+        if (slot->damaged)
+                slog_warning("replica-damaged",
+                             "a replica's log is damaged; it is not in sync until it is repaired",
+                             SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                             SL_INT("broker", slot->broker_id));
+        else
+                slog_notice("replica-repaired", "a replica's log is no longer damaged",
+                            SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                            SL_INT("broker", slot->broker_id));
+        writer_mark(c, p, WRITER_URGENT);
+}
+
 static bool is_leaderless(const struct ctx_partition *p)
 {
         return p->has_state && p->leader < 0 && !p->unreadable && !p->topic->deleting && !p->topic->forgotten;

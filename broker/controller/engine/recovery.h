@@ -15,6 +15,8 @@ void recovery_on_state_written(struct ctx_partition *p, const struct election_re
 /* Take the log report of a LeaderAndIsr response, unless it is missing, invalid or outdated. */
 void recovery_on_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot,
                         const struct leader_and_isr_response_partition_error *response);
+/* A LeaderAndIsr response has set slot->damage_reported: decide the partition again if that is news. */
+void recovery_on_damage_report(struct controller *c, struct ctx_partition *p, struct ctx_slot *slot);
 /* Store the brokers that @p waits for in @ret and return their number; 0 if it does not wait. */
 int recovery_awaited(const struct controller *c, const struct ctx_partition *p,
                      int32_t ret[ZNODE_MAX_REPLICAS]);

@@ -325,30 +325,36 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
         for (size_t i = 0; i < s->n_items; i++) {
                 struct ctx_slot *slot = ctx_slot(s->items[i], s->broker->id);
 
-                if (slot)
-                        slot->lai_error = KAFKA_NONE;
+                if (!slot)
+                        continue;
+                slot->lai_error = KAFKA_NONE;
+                slot->damage_reported = false;
         }
         for (int32_t i = 0; i < res->topics.n; i++)
                 for (int32_t k = 0; k < res->topics.items[i].partition_errors.n; k++) {
                         const struct leader_and_isr_response_partition_error *e =
                                 &res->topics.items[i].partition_errors.items[k];
-                        struct ctx_partition *p =
-                                e->error_code == KAFKA_NONE && e->log.integrity == LOG_UNREPORTED
-                                        ? NULL
-                                        : item_of(s, &res->topics.items[i].topic_id, WIRE_NULL_STR,
-                                                  e->partition_index);
+                        struct ctx_partition *p = e->error_code == KAFKA_NONE &&
+                                                                  e->log.integrity == LOG_UNREPORTED &&
+                                                                  !e->damaged
+                                                          ? NULL
+                                                          : item_of(s, &res->topics.items[i].topic_id,
+                                                                    WIRE_NULL_STR, e->partition_index);
                         struct ctx_slot *slot = p ? ctx_slot(p, s->broker->id) : NULL;
 
                         if (!slot)
                                 continue;
                         slot->lai_error = e->error_code;
+                        slot->damage_reported = e->damaged;
                         recovery_on_report(s->c, p, slot, e);
                 }
         for (size_t i = 0; i < s->n_items; i++) {
                 struct ctx_slot *slot = ctx_slot(s->items[i], s->broker->id);
 
-                if (slot)
-                        changed |= settle_role(s, s->items[i], slot);
+                if (!slot)
+                        continue;
+                changed |= settle_role(s, s->items[i], slot);
+                recovery_on_damage_report(s->c, s->items[i], slot);
         }
         s->coordinators_loading = res->coordinators_loading;
         if (!s->refused)

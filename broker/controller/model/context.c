@@ -573,6 +573,11 @@ bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p)
         return b && b->alive;
 }
 
+bool ctx_slot_is_sick(const struct ctx_slot *s)
+{
+        return s->damaged;
+}
+
 void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool unclean,
                         struct election_replica *replicas, struct election_input *ret)
 {
@@ -591,6 +596,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .stopped = s->stopped,
                         .mute = s->broker->mute,
                         .bounced = s->bounced,
+                        .sick = ctx_slot_is_sick(s),
                         .voice = s->broker->voice,
                         .leaving = p->finishing && s->removing,
                         .eligible = s->eligible,

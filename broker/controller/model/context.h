@@ -68,6 +68,8 @@ struct ctx_slot { /* one replica */
         uint8_t delete_failed;           /* how often it could not be deleted, of `removing` */
         int16_t lai_error;               /* its broker's answer to the last LeaderAndIsr */
         bool dir_offline : 1;            /* which was KAFKA_STORAGE_ERROR, and no better one since */
+        bool damaged : 1;                /* that answer said that its log lacks records or has corrupt ones */
+        bool damage_reported : 1;        /* the same of the answer that is being read */
         bool taken : 1;                  /* its leadership is being returned and is not yet counted */
         bool bounced : 1;                /* restarted; not yet taken out of the ISR */
         bool stop_sent : 1, stopped : 1; /* drain: StopReplica queued or sent; acknowledged or given up on */
@@ -207,6 +209,8 @@ void ctx_partition_set_state(struct ctx *c, struct ctx_partition *p, int32_t lea
                              int32_t controller_epoch, int32_t version, int32_t **isr, int32_t n_isr);
 struct ctx_slot *ctx_slot(struct ctx_partition *p, int32_t broker_id); /* NULL: no replica there */
 bool ctx_in_isr(const struct ctx_partition *p, int32_t broker_id);
+/* Whether the replica cannot serve properly: see `sick` in struct election_replica. */
+bool ctx_slot_is_sick(const struct ctx_slot *s);
 /* Has a leader, and that broker lives. */
 bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p);
 

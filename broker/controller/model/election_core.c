@@ -9,7 +9,7 @@ static const char *const kind_names[N_ELECTION_KINDS] = {
         [ELECTION_DRAIN] = "drain",       [ELECTION_SHRINK] = "shrink",
         [ELECTION_REASSIGN] = "reassign", [ELECTION_PREFERRED] = "preferred",
         [ELECTION_RENEW] = "renew",       [ELECTION_UNCLEAN] = "unclean",
-        [ELECTION_RECOVERY] = "recovery",
+        [ELECTION_RECOVERY] = "recovery", [ELECTION_SICK] = "sick",
 };
 
 const char *election_kind_name(enum election_kind k)
@@ -54,7 +54,15 @@ static bool leaves(const struct election_input *in, const struct election_replic
         return r->leaving && !(l && l->leaving);
 }
 
-bool election_needs_draining(const struct election_input *in)
+/* A sick replica gives way only to a leader that is better. Under a sick leader it is as good as any. */
+static bool is_worse(const struct election_input *in, const struct election_replica *r, int32_t leader)
+{
+        const struct election_replica *l = find(in, leader);
+
+        return r->sick && !(l && l->sick);
+}
+
+static bool needs_draining_under(const struct election_input *in, int32_t leader)
 {
         int32_t replicas = 0, with = 0, without = 0;
 
@@ -66,12 +74,17 @@ bool election_needs_draining(const struct election_input *in)
                 if (!r->assigned || r->leaving)
                         continue;
                 replicas++;
-                if (!serves(r) || !in_isr(in, r->id))
+                if (!serves(r) || !in_isr(in, r->id) || is_worse(in, r, leader))
                         continue;
                 with += !r->draining || !r->mute;
                 without += !r->draining;
         }
         return without < in->min_isr && with >= in->min_isr && replicas > in->min_isr;
+}
+
+bool election_needs_draining(const struct election_input *in)
+{
+        return needs_draining_under(in, in->leader);
 }
 
 /* Does @id stay in the ISR under @leader? A draining follower leaves when it has stopped fetching (R11), or
@@ -82,7 +95,7 @@ static bool stays(const struct election_input *in, int32_t id, int32_t leader, b
 
         if (id == leader)
                 return true;
-        if (!serves(r) || leaves(in, r, leader))
+        if (!serves(r) || leaves(in, r, leader) || is_worse(in, r, leader))
                 return false;
         return !r->draining || (needed && r->assigned && !r->mute) || !(new_leader || r->stopped);
 }
@@ -91,7 +104,7 @@ static bool stays(const struct election_input *in, int32_t id, int32_t leader, b
 static void shrink_isr(const struct election_input *in, int32_t leader, bool new_leader,
                        struct election_result *ret)
 {
-        bool needed = election_needs_draining(in);
+        bool needed = needs_draining_under(in, leader);
 
         ret->n_isr = 0;
         for (int i = 0; i < in->n_isr && i < ZNODE_MAX_REPLICAS; i++)
@@ -99,15 +112,18 @@ static void shrink_isr(const struct election_input *in, int32_t leader, bool new
                         ret->isr[ret->n_isr++] = in->isr[i];
 }
 
-/* A new partition starts with every live replica in sync (all are empty). A draining broker is used only when
- * there is nobody else. */
+/* A new partition starts with every live replica in sync (all are empty). A draining or sick broker is used
+ * only when there is nobody else. */
 static void decide_new(const struct election_input *in, struct election_result *ret)
 {
-        for (int with_draining = 0; with_draining < 2 && ret->n_isr == 0; with_draining++)
+        enum { FIT, ALSO_SICK, ALSO_DRAINING };
+
+        for (int pass = FIT; pass <= ALSO_DRAINING && ret->n_isr == 0; pass++)
                 for (int i = 0; i < in->n_replicas && ret->n_isr < ZNODE_MAX_REPLICAS; i++) {
                         const struct election_replica *r = &in->replicas[i];
 
-                        if (r->assigned && r->alive && (with_draining || !r->draining))
+                        if (r->assigned && r->alive && (pass >= ALSO_SICK || !r->sick) &&
+                            (pass >= ALSO_DRAINING || !r->draining))
                                 ret->isr[ret->n_isr++] = r->id;
                 }
         if (ret->n_isr == 0)
@@ -119,14 +135,14 @@ static void decide_new(const struct election_input *in, struct election_result *
 
 /* Assignment order, so that leaders return where they were placed (KAFKA-3670). A bounced replica may have
  * lost its tail, and is left to recovery. */
-static const struct election_replica *offline_candidate(const struct election_input *in)
+static const struct election_replica *offline_candidate(const struct election_input *in, bool sick)
 {
         for (int with_leaving = 0; with_leaving < 2; with_leaving++)
                 for (int i = 0; i < in->n_replicas; i++) {
                         const struct election_replica *r = &in->replicas[i];
 
                         if (r->assigned && serves(r) && !r->draining && in_isr(in, r->id) &&
-                            (with_leaving || !r->leaving))
+                            r->sick == sick && (with_leaving || !r->leaving))
                                 return r;
                 }
         return NULL;
@@ -161,8 +177,10 @@ static bool recover(const struct election_input *in, struct election_result *ret
 
 static void decide_offline(const struct election_input *in, struct election_result *ret)
 {
-        const struct election_replica *r = offline_candidate(in);
+        const struct election_replica *r = offline_candidate(in, false);
 
+        if (!r) /* a sick leader still serves what it can, which is more than no leader does */
+                r = offline_candidate(in, true);
         if (r) {
                 ret->kind = ELECTION_OFFLINE;
                 ret->leader = r->id;
@@ -179,8 +197,8 @@ static void decide_offline(const struct election_input *in, struct election_resu
         }
 }
 
-const struct election_replica *election_drain_candidate(const struct election_input *in,
-                                                        const struct election_replica **ret_silent)
+static const struct election_replica *handover_candidate(const struct election_input *in, bool sick,
+                                                         const struct election_replica **ret_silent)
 {
         const struct election_replica *best = NULL, *silent = NULL;
 
@@ -188,7 +206,7 @@ const struct election_replica *election_drain_candidate(const struct election_in
                 const struct election_replica *r = &in->replicas[i];
 
                 if (!r->assigned || !serves(r) || r->draining || r->leaving || r->id == in->leader ||
-                    !in_isr(in, r->id))
+                    !in_isr(in, r->id) || r->sick != sick)
                         continue;
                 if (r->voice != VOICE_HEARD) {
                         if (!silent || r->voice < silent->voice)
@@ -200,8 +218,21 @@ const struct election_replica *election_drain_candidate(const struct election_in
         /* One that may answer in a moment is waited for, or the first to answer would get everything (D6). */
         if (silent && silent->voice == VOICE_ASKED)
                 best = NULL;
+        *ret_silent = best ? NULL : silent;
+        return best;
+}
+
+const struct election_replica *election_drain_candidate(const struct election_input *in,
+                                                        const struct election_replica **ret_silent)
+{
+        const struct election_replica *leader = find(in, in->leader), *silent;
+        const struct election_replica *best = handover_candidate(in, false, &silent);
+
+        /* A sick successor is acceptable only if it is no worse: a shared fault must not block every stop. */
+        if (!best && !silent && leader && leader->sick)
+                best = handover_candidate(in, true, &silent);
         if (ret_silent)
-                *ret_silent = best ? NULL : silent;
+                *ret_silent = silent;
         return best;
 }
 
@@ -209,7 +240,9 @@ const struct election_replica *election_preferred(const struct election_input *i
 {
         const struct election_replica *r = in->n_replicas > 0 ? &in->replicas[0] : NULL;
 
-        return r && r->assigned && serves(r) && !r->draining && !r->leaving && in_isr(in, r->id) ? r : NULL;
+        if (!r || is_worse(in, r, in->leader))
+                return NULL;
+        return r->assigned && serves(r) && !r->draining && !r->leaving && in_isr(in, r->id) ? r : NULL;
 }
 
 /* Who takes over from a leader that serves; NULL: it stays. The order is the order of importance. */
@@ -217,13 +250,19 @@ static const struct election_replica *successor(const struct election_input *in,
                                                 const struct election_replica *leader,
                                                 enum election_kind *ret_kind)
 {
-        const struct election_replica *r;
+        const struct election_replica *r, *silent;
 
         if (leader->draining || leader->leaving) {
                 *ret_kind = leader->draining ? ELECTION_DRAIN : ELECTION_REASSIGN;
                 r = election_drain_candidate(in, NULL);
                 if (r)
                         return r;
+        }
+        /* Only to a replica that is not sick, or leadership would circle among sick ones. */
+        r = leader->sick ? handover_candidate(in, false, &silent) : NULL;
+        if (r) {
+                *ret_kind = ELECTION_SICK;
+                return r;
         }
         *ret_kind = ELECTION_PREFERRED;
         r = in->prefer ? election_preferred(in) : NULL;

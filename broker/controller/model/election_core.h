@@ -29,6 +29,9 @@ struct election_replica {
         bool mute;       /* draining, and will not fetch again: of no use in an ISR */
         bool leaving;    /* its reassignment ends: no leadership, leaves the ISR (R60, KAFKA-1097) */
         bool bounced;    /* restarted since it was last in sync: counts as dead unless nobody else is left */
+        /* It cannot serve this partition properly. It leads, and is in the ISR, only while no ISR member that
+         * is not sick can lead, so a fault that all replicas share changes nothing. */
+        bool sick;
         enum broker_voice voice; /* nothing is handed over to one that has not been heard */
         /* For recovery_core.h. */
         bool eligible;   /* as the partition state records it */
@@ -64,6 +67,7 @@ enum election_kind {
         ELECTION_RENEW,     /* same leader, same ISR, next epoch */
         ELECTION_UNCLEAN,   /* outside the ISR */
         ELECTION_RECOVERY,  /* no replica is known to be complete; the most complete one takes over */
+        ELECTION_SICK,      /* the leader is sick; an ISR member that is not takes over */
         N_ELECTION_KINDS,
 };
 const char *election_kind_name(enum election_kind k);

@@ -48,6 +48,9 @@ static bool eligible(const struct isr_current *cur, const struct isr_proposal *p
                 return true;
         if (!m->assigned || !m->alive || m->draining)
                 return false;
+        /* The next election would remove it again. Under a sick leader it stays, so there it may join. */
+        if (m->sick && !member(cur, cur->leader)->sick)
+                return false;
         return !p->epochs || p->epochs[i] == -1 || p->epochs[i] == m->epoch;
 }
 

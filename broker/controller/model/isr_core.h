@@ -8,6 +8,7 @@ struct isr_member { /* what the controller knows of one broker that matters to t
         int32_t id;
         int64_t epoch;
         bool assigned, alive, draining;
+        bool sick; /* see struct election_replica */
 };
 
 struct isr_current {

@@ -137,6 +137,8 @@ static bool is_better(const struct survey *s, const struct election_replica *a,
                 return x->last_epoch > y->last_epoch;
         if (x->end_offset != y->end_offset)
                 return x->end_offset > y->end_offset;
+        if (a->sick != b->sick && a->draining == b->draining)
+                return b->sick;
         return (b->draining && !a->draining) || (b->leaving && !a->leaving);
 }
 

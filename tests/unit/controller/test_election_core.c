@@ -12,7 +12,7 @@
 #include "controller/model/election_core.h"
 
 /* Notation of the table: a replica is its id and letters: '-' dead, 'd' draining, 's' stopped, 'b' bounced,
- * 'l' leaving, 'm' mute, 'p' (of the first) to be preferred,
+ * 'l' leaving, 'm' mute, 'i' sick, 'p' (of the first) to be preferred,
  * 'x' not assigned; "L<n>" leaders. Lists are separated by blanks. */
 struct row {
         const char *name, *replicas, *isr;
@@ -43,6 +43,8 @@ static int parse_replicas(const char *s, struct election_replica *ret)
                                 r->bounced = true;
                         else if (*s == 'm')
                                 r->mute = true;
+                        else if (*s == 'i')
+                                r->sick = true;
                         else if (*s == 'l')
                                 r->leaving = true;
                         else if (*s == 'x')
@@ -335,6 +337,36 @@ static void an_isr_that_needs_a_draining_member_keeps_it(void **state)
                 check_row_at(&rows[i].row, rows[i].min_isr, false, false, true);
 }
 
+static void a_sick_replica_gives_way_only_to_one_that_is_not_sick(void **state)
+{
+        static const struct row rows[] = {
+                {"a sick leader hands over and leaves", "1i 2 3", "1 2 3", 1, ELECTION_SICK, 2, "2 3"},
+                {"never to a sick follower", "1i 2i 3L9", "1 2 3", 1, ELECTION_SICK, 3, "3"},
+                {"never outside the ISR", "1i 2 3", "1", 1, ELECTION_NONE, 1, "1"},
+                {"never to a draining broker", "1i 2d", "1 2", 1, ELECTION_NONE, 1, "1 2"},
+                {"a shared fault changes nothing", "1i 2i 3i", "1 2 3", 1, ELECTION_NONE, 1, "1 2 3"},
+                {"a sick follower leaves", "1 2i 3", "1 2 3", 1, ELECTION_SHRINK, 1, "1 3"},
+                {"it does not replace a dead leader", "1- 2i 3", "1 2 3", 1, ELECTION_OFFLINE, 3, "3"},
+                {"unless it is the last", "1- 2i 3", "1 2", 1, ELECTION_OFFLINE, 2, "2"},
+                {"it is no successor in a drain", "1d 2i", "1 2", 1, ELECTION_SHRINK, 1, "1"},
+                {"unless the leader is sick too", "1di 2i", "1 2", 1, ELECTION_DRAIN, 2, "2"},
+                {"it is not preferred", "1pi 2 3", "1 2 3", 2, ELECTION_SHRINK, 2, "2 3"},
+        };
+        static const struct row fresh[] = {
+                {"a new partition avoids it", "1i 2 3", "", -1, ELECTION_NEW, 2, "2 3"},
+                {"unless all are sick", "1i 2i", "", -1, ELECTION_NEW, 1, "1 2"},
+        };
+        static const struct row needed = {
+                "it does not fill the ISR", "1 2ds 3i", "1 2 3", 1, ELECTION_SHRINK, 1, "1 2"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+                check_row(&rows[i], false, false, true);
+        for (size_t i = 0; i < ARRAY_SIZE(fresh); i++)
+                check_row(&fresh[i], false, false, false);
+        check_row_at(&needed, 2, false, false, true);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -343,6 +375,7 @@ int main(void)
                 cmocka_unit_test(a_renewal_writes_the_same_state_in_a_new_epoch),
                 cmocka_unit_test(a_new_partition_starts_with_its_live_replicas_in_sync),
                 cmocka_unit_test(an_isr_that_needs_a_draining_member_keeps_it),
+                cmocka_unit_test(a_sick_replica_gives_way_only_to_one_that_is_not_sick),
                 cmocka_unit_test(no_combination_breaks_an_invariant),
         };
 

@@ -167,11 +167,33 @@ static void a_registration_that_is_not_known_yet_is_no_reason_to_refuse(void **s
         assert_int_equal(isr_proposal_check(&current, &p, &unchanged), KAFKA_NOT_CONTROLLER);
 }
 
+static void a_sick_replica_joins_only_a_sick_leader(void **state)
+{
+        const struct isr_proposal p = {.broker_id = 1,
+                                       .leader_epoch = 5,
+                                       .partition_epoch = 9,
+                                       .isr = (const int32_t[]){1, 2, 3},
+                                       .n_isr = 3,
+                                       .version = 3};
+        struct isr_member sick[] = {members[0], members[1], members[2]};
+        struct isr_current cur = current;
+        bool unchanged;
+
+        (void)state;
+        cur.members = sick;
+        cur.n_members = 3;
+        sick[2].sick = true;
+        assert_int_equal(isr_proposal_check(&cur, &p, &unchanged), KAFKA_INELIGIBLE_REPLICA);
+        sick[0].sick = true;
+        assert_int_equal(isr_proposal_check(&cur, &p, &unchanged), KAFKA_NONE);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(proposals_are_judged_in_kafkas_order),
                 cmocka_unit_test(members_that_stay_are_not_judged),
+                cmocka_unit_test(a_sick_replica_joins_only_a_sick_leader),
                 cmocka_unit_test(an_epoch_of_an_earlier_life_is_refused),
                 cmocka_unit_test(a_registration_that_is_not_known_yet_is_no_reason_to_refuse),
         };
