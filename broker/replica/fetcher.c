@@ -28,7 +28,6 @@ void fetcher_arm(struct fetcher *f, int64_t ms)
 
 static void withdraw(struct fetch_entry *e, bool stays)
 {
-        fetch_entry_settle(e);
         list_remove(&e->node);
         if (!stays && e->known)
                 fetch_lane_forget(&e->f->lanes[e->lane], e);
@@ -73,7 +72,9 @@ static enum fetch_lane_id lane_for(struct fetch_entry *e)
 {
         if (e->has_cut)
                 return e->lane == LANE_LIVE ? LANE_BEHIND : LANE_LIVE;
-        return fetch_entry_position(e) && e->position.offset < e->leader_hw ? LANE_BEHIND : LANE_LIVE;
+        if (!fetch_entry_position(e) || e->position.offset >= e->leader_hw)
+                return LANE_LIVE;
+        return fetch_entry_is_throttled(e) ? LANE_THROTTLED : LANE_BEHIND;
 }
 
 void fetch_entry_ready(struct fetch_entry *e)
@@ -188,7 +189,6 @@ static struct fetcher *fetcher_free(struct fetcher *f)
         for (int i = 0; i < N_FETCH_LANES; i++) {
                 drop_all(&f->lanes[i].ready);
                 drop_all(&f->lanes[i].members);
-                drop_all(&f->lanes[i].rationed);
                 fetch_lane_done(&f->lanes[i]);
         }
         f->timer = loop_timer_remove(f->timer);

@@ -9,17 +9,17 @@
 
 struct fetcher;
 
-enum fetch_lane_id { LANE_LIVE, LANE_BEHIND, N_FETCH_LANES };
+enum fetch_lane_id { LANE_LIVE, LANE_BEHIND, LANE_THROTTLED, N_FETCH_LANES };
 
 /*     ready ---------> member            ready: the next request of its lane carries its position
  *     ^  ^ <---------- |  |              member: the leader has that, and will say what is new
- *     |  `- delayed <--'  |              delayed: for a pause, after an error or by the throttle
+ *     |  `- delayed <--'  |              delayed: for a pause, after an error
  *     `---- ranging <-----'              ranging: the leader is asked where its log begins and ends
  */
 enum fetch_state { FETCH_READY, FETCH_MEMBER, FETCH_DELAYED, FETCH_RANGING };
 
-struct fetch_entry {      /* one partition followed through one fetcher */
-        struct list node; /* on its lane's ready, members or rationed, or on fetcher.delayed, as state says */
+struct fetch_entry {         /* one partition followed through one fetcher */
+        struct list node;    /* on its lane's ready or members, or on fetcher.delayed, as state says */
         struct partition *p; /* a reference */
         struct fetcher *f;
         int32_t epoch, failures;
@@ -34,10 +34,7 @@ struct fetch_entry {      /* one partition followed through one fetcher */
         struct partition_position position;
         bool has_position;
         int64_t leader_hw; /* that was last taken over; -1: none */
-        /* While throttled (KIP-73). */
-        int64_t ask_bytes;                /* of the next request; 0: as much as any */
-        int64_t taken_bytes, given_bytes; /* of the throttle for the one in flight, and used of them */
-        bool starved; /* with less than a partition's most nothing came: the next batch may be larger */
+        bool probing;      /* throttled, and its latest request asked for few bytes to learn leader_hw */
 };
 
 struct fetch_left; /* a partition that the leader's session has and that is to be taken out of it */
@@ -56,7 +53,7 @@ struct fetch_lane { /* a connection with one session (KIP-227) */
         int n_in_flight;
         int32_t failures;     /* in a row */
         int64_t idle_wait_ms; /* how long the next request may wait if nothing is to be told with it */
-        struct list ready, members, rationed /* members with ask_bytes */;
+        struct list ready, members;
         struct fetch_left *left;
         size_t n_left, left_cap;
 };
@@ -112,11 +109,13 @@ void fetch_lane_schedule(struct fetch_lane *lane);
 void fetch_lane_forget(struct fetch_lane *lane, struct fetch_entry *e);
 
 /* --- fetcher_throttle.c --- */
-/* Those ready on @lane that the throttle holds back are delayed until it does not; the others know how much
- * to ask for. */
-void fetcher_hold_back(struct fetch_lane *lane);
-/* @e comes out of its request. */
-void fetch_entry_settle(struct fetch_entry *e);
+/* Does the follower throttle apply to @e while it is not in sync? */
+bool fetch_entry_is_throttled(const struct fetch_entry *e);
+/* Count @bytes of records that arrived for @e, if they were fetched under the throttle. */
+void fetch_entry_charge(const struct fetch_entry *e, int64_t bytes);
+/* The size limit for the next response on @lane. -EAGAIN: the throttle allows no request now, and the
+ * fetcher's timer is armed. */
+int32_t fetch_lane_allowance(struct fetch_lane *lane) must_check;
 
 /* --- fetcher_range.c --- */
 /* The partition's end is outside the leader's log: ask where that is, and act on it. */

@@ -23,6 +23,7 @@
 #define RETRY_MS              100 /* out of memory, or nobody knows where the leader listens */
 #define NO_SESSION_EPOCH      (-1)
 #define MAX_IN_FLIGHT         2
+#define PROBE_BYTES           4096
 #define IDLE_WAIT_MAX_MS      INT64_C(10000)
 
 struct fetch_left {
@@ -71,24 +72,20 @@ static void forget_all(struct list *l)
 /* Begin a new session with the next request. What is under way belongs to the old one. */
 static void begin_anew(struct fetch_lane *lane, int64_t pause_ms)
 {
-        struct list *members[] = {&lane->members, &lane->rationed};
-
         lane->generation++;
         if (lane->session_id != 0)
                 lane->lost_id = lane->session_id;
         lane->session_id = 0;
         lane->must_begin = false;
         forget_all(&lane->ready);
-        for (size_t i = 0; i < ARRAY_SIZE(members); i++) {
-                forget_all(members[i]);
-                list_for_each_safe (it, next, members[i]) {
-                        struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
+        forget_all(&lane->members);
+        list_for_each_safe (it, next, &lane->members) {
+                struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
 
-                        if (pause_ms > 0)
-                                fetch_entry_delay(e, pause_ms);
-                        else
-                                fetch_entry_ready(e);
-                }
+                if (pause_ms > 0)
+                        fetch_entry_delay(e, pause_ms);
+                else
+                        fetch_entry_ready(e);
         }
         drop_left(lane);
 }
@@ -128,6 +125,7 @@ static size_t take_positions(struct fetch_lane *lane)
                         lane->by_name = true;
                         lane->must_begin |= lane->session_id != 0;
                 }
+                e->probing = e->leader_hw < 0 && fetch_entry_is_throttled(e);
                 n++;
         }
         return n;
@@ -141,13 +139,14 @@ static bool same_topic(const struct fetch_entry *a, const struct fetch_entry *b)
 
 static void fill_partition(const struct fetch_entry *e, struct fetch_request_partition *out)
 {
+        int32_t most = e->f->owner->m->options.replica_fetch_max_bytes;
+
         out->partition = e->p->index;
         out->current_leader_epoch = e->epoch; /* always (F2, §2.5) */
         out->fetch_offset = e->position.offset;
         out->last_fetched_epoch = e->position.last_epoch;
         out->log_start_offset = e->position.log_start_offset;
-        out->partition_max_bytes =
-                e->ask_bytes > 0 ? (int32_t)e->ask_bytes : e->f->owner->m->options.replica_fetch_max_bytes;
+        out->partition_max_bytes = e->probing ? MIN(most, PROBE_BYTES) : most;
 }
 
 /* Neighbours of the same topic share an entry. LeaderAndIsr brings partitions by topic, so runs are long. */
@@ -266,7 +265,6 @@ static int send(struct fetch_lane *lane, struct fetch_request *req)
         *sent = (struct sent){.lane = lane, .number = lane->number + 1, .generation = lane->generation};
         req->max_wait_ms = (int32_t)wait_of(lane);
         req->min_bytes = m->options.replica_fetch_min_bytes;
-        req->max_bytes = m->options.replica_fetch_response_max_bytes;
         req->session_id = lane->session_id != 0 ? lane->session_id : lane->lost_id;
         req->session_epoch = lane->refused ? NO_SESSION_EPOCH : lane->session_id != 0 ? lane->epoch : 0;
         if (version >= 15) {
@@ -296,12 +294,12 @@ static void become_members(struct fetch_lane *lane)
                 e->state = FETCH_MEMBER;
                 e->known = !lane->refused;
                 e->sent_in = lane->number;
-                list_push_back(e->ask_bytes > 0 ? &lane->rationed : &lane->members, it);
+                list_push_back(&lane->members, it);
         }
         drop_left(lane);
 }
 
-static int send_ready(struct fetch_lane *lane, size_t n)
+static int send_ready(struct fetch_lane *lane, size_t n, int32_t max_bytes)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         struct fetch_request req;
@@ -309,6 +307,7 @@ static int send_ready(struct fetch_lane *lane, size_t n)
 
         arena_init(&a, 0);
         wire_init(&fetch_request_wire, &req);
+        req.max_bytes = max_bytes;
         r = fetcher_client(lane->f, &lane->client);
         if (r == 0)
                 r = fill_ready(lane, n, &a, &req);
@@ -323,25 +322,32 @@ static int send_ready(struct fetch_lane *lane, size_t n)
 
 static bool is_empty(const struct fetch_lane *lane)
 {
-        return list_empty(&lane->ready) && list_empty(&lane->members) && list_empty(&lane->rationed);
+        return list_empty(&lane->ready) && list_empty(&lane->members);
 }
 
 static bool may_send(const struct fetch_lane *lane)
 {
         if (lane->n_in_flight == 0)
                 return !is_empty(lane);
+        /* The request in flight has the whole allowance, and the leader responds as soon as its own throttle
+         * allows. A second request would only end that wait early. */
+        if (lane->id == LANE_THROTTLED)
+                return false;
         return lane->session_id != 0 && lane->n_in_flight < MAX_IN_FLIGHT && !list_empty(&lane->ready);
 }
 
 void fetch_lane_schedule(struct fetch_lane *lane)
 {
+        int32_t max_bytes;
         size_t n;
         int r;
 
         if (!may_send(lane))
                 return;
+        max_bytes = fetch_lane_allowance(lane);
+        if (max_bytes < 0)
+                return;
         drop_unportable_session(lane);
-        fetcher_hold_back(lane);
         n = take_positions(lane);
         if (lane->must_begin) {
                 begin_anew(lane, 0);
@@ -349,7 +355,7 @@ void fetch_lane_schedule(struct fetch_lane *lane)
         }
         if (!may_send(lane)) /* they have left, or are to wait for the answer that is under way */
                 return;
-        r = send_ready(lane, n);
+        r = send_ready(lane, n, max_bytes);
         if (r == 0)
                 return;
         slog_warning("fetch-not-sent", "cannot send a fetch request to the leader; retrying",
@@ -362,14 +368,14 @@ void fetch_lane_schedule(struct fetch_lane *lane)
 /* --- the answer --- */
 
 /* What follower_core decided is done, except for asking again. */
-static void next_step(struct fetch_entry *e, enum follower_action action, bool moved)
+static void next_step(struct fetch_entry *e, enum follower_action action, bool resend)
 {
         int64_t max_ms = e->f->owner->m->options.replica_fetch_backoff_ms;
 
         switch (action) {
         case FOLLOWER_APPEND:
                 e->failures = 0;
-                if (moved)
+                if (resend)
                         fetch_entry_ready(e);
                 break;
         case FOLLOWER_TRUNCATE:
@@ -413,8 +419,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
         int64_t suppressed;
         int r;
 
-        e->given_bytes = a->records.len;
-        e->starved = e->ask_bytes > 0 && a->records.len == 0 && a->error_code == KAFKA_NONE;
+        fetch_entry_charge(e, MAX(a->records.len, 0));
         if (!has_news(e, a))
                 return;
         r = partition_follow_answer(e->p, e->epoch, &answer, &action);
@@ -424,7 +429,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
                         replica_flush_now(e->f->owner->m, e->p);
                 e->has_position = action == FOLLOWER_APPEND && !moves;
                 e->leader_hw = action == FOLLOWER_APPEND ? a->high_watermark : -1;
-                next_step(e, action, moves);
+                next_step(e, action, moves || e->probing);
                 return;
         }
         e->has_position = false;
@@ -456,19 +461,6 @@ static void on_partitions(const struct sent *sent, const struct fetch_response *
                         if (e && e->state == FETCH_MEMBER && (int32_t)(sent->number - e->sent_in) >= 0)
                                 on_partition(e, a);
                 }
-        }
-}
-
-/* Nothing came for those who could take little: the next batch may be larger than that. */
-static void ask_again(const struct sent *sent)
-{
-        list_for_each_safe (it, next, &sent->lane->rationed) {
-                struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
-
-                if ((int32_t)(sent->number - e->sent_in) < 0)
-                        continue;
-                e->starved = true;
-                fetch_entry_ready(e);
         }
 }
 
@@ -521,7 +513,6 @@ static void on_answer(const struct sent *sent, const struct fetch_response *resp
                 lane->epoch = 1;
         }
         on_partitions(sent, resp);
-        ask_again(sent);
         /* One that gave way to the next request says nothing of how quiet it is. */
         if (resp->responses.n > 0 || lane->n_in_flight == 0)
                 note_quiet(lane, resp->responses.n == 0);
@@ -554,7 +545,6 @@ void fetch_lane_init(struct fetch_lane *lane, struct fetcher *f, enum fetch_lane
         lane->id = id;
         list_init(&lane->ready);
         list_init(&lane->members);
-        list_init(&lane->rationed);
 }
 
 void fetch_lane_done(struct fetch_lane *lane)

@@ -1,58 +1,58 @@
 /* The follower's side of the replication throttle (KIP-73).
  *
- * A replica is in sync when it has everything up to the leader's high watermark: those who are in the ISR
- * are, or the watermark would not be there. What the watermark is, the first answer tells; so the first
- * question always goes out, and asks for little. */
+ * Throttled replicas that are not in sync share one lane per leader. That lane has one request in flight,
+ * sends it when the token bucket allows, and asks for no more than the bucket holds. Records are paid for
+ * when they arrive, so a leader that is slow or throttled itself withholds no tokens from the other leaders.
+ *
+ * A replica is in sync when it has everything up to the leader's high watermark. Only a response tells the
+ * high watermark, so a replica's first request is a probe: it is never delayed and asks for few bytes. */
 #include "replica/fetcher_internal.h"
 
-#define FIRST_ASK_BYTES 4096
+#include <errno.h>
 
-static struct throttle *throttle_of(const struct fetch_entry *e)
+static struct throttle *throttle_of(const struct fetcher *f)
 {
-        return &e->f->owner->m->throttles[THROTTLE_FOLLOWER];
+        return &f->owner->m->throttles[THROTTLE_FOLLOWER];
 }
 
-static bool counts(const struct fetch_entry *e)
+bool fetch_entry_is_throttled(const struct fetch_entry *e)
 {
-        return atomic_load_explicit(&e->p->follower_throttled, memory_order_relaxed);
+        return throttle_is_on(throttle_of(e->f)) &&
+               atomic_load_explicit(&e->p->follower_throttled, memory_order_relaxed);
 }
 
-/* How much may @e ask for: 0: not now. */
-static int64_t grant(struct fetch_entry *e)
+void fetch_entry_charge(const struct fetch_entry *e, int64_t bytes)
 {
-        int64_t most = e->f->owner->m->options.replica_fetch_max_bytes;
-
-        if (e->leader_hw < 0)
-                return MIN(most, (int64_t)FIRST_ASK_BYTES);
-        e->taken_bytes = throttle_take(throttle_of(e), most);
-        return e->starved && e->taken_bytes > 0 ? most : e->taken_bytes;
+        if (e->lane == LANE_THROTTLED || e->probing)
+                throttle_settle(throttle_of(e->f), 0, bytes);
 }
 
-static void hold_back(struct fetch_entry *e)
+/* An entry normally changes lanes when records arrive. With a rate of zero none would. */
+static void release_unthrottled(struct fetch_lane *lane, struct list *entries)
 {
-        int64_t most = e->f->owner->m->options.replica_fetch_max_bytes;
+        list_for_each_safe (it, next, entries) {
+                struct fetch_entry *e = list_entry(it, struct fetch_entry, node);
 
-        e->ask_bytes = e->taken_bytes = e->given_bytes = 0;
-        if (!counts(e) || !fetch_entry_position(e)) /* who has moved on leaves with the request */
-                return;
-        if (e->leader_hw >= 0 && e->position.offset >= e->leader_hw)
-                return;
-        e->ask_bytes = grant(e);
-        if (e->ask_bytes == 0)
-                fetch_entry_delay(e, MAX(throttle_wait_ms(throttle_of(e), most), (int64_t)1));
+                if (fetch_entry_is_throttled(e))
+                        continue;
+                fetch_entry_ready(e);
+                fetcher_arm(lane->f, 0);
+        }
 }
 
-void fetcher_hold_back(struct fetch_lane *lane)
+int32_t fetch_lane_allowance(struct fetch_lane *lane)
 {
-        if (!throttle_is_on(&lane->f->owner->m->throttles[THROTTLE_FOLLOWER]))
-                return; /* nobody has anything to ask for but the most */
-        list_for_each_safe (it, next, &lane->ready)
-                hold_back(list_entry(it, struct fetch_entry, node));
-}
+        int32_t most = lane->f->owner->m->options.replica_fetch_response_max_bytes;
+        struct throttle *t = throttle_of(lane->f);
+        int64_t allowed;
 
-void fetch_entry_settle(struct fetch_entry *e)
-{
-        if (e->ask_bytes > 0)
-                throttle_settle(throttle_of(e), e->taken_bytes, e->given_bytes);
-        e->ask_bytes = e->taken_bytes = e->given_bytes = 0;
+        if (lane->id != LANE_THROTTLED || most == 0)
+                return most;
+        allowed = throttle_available(t, most);
+        if (allowed > 0)
+                return (int32_t)allowed;
+        release_unthrottled(lane, &lane->ready);
+        release_unthrottled(lane, &lane->members);
+        fetcher_arm(lane->f, MAX(throttle_wait_ms(t, most), (int64_t)1));
+        return -EAGAIN;
 }

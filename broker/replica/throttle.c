@@ -54,18 +54,29 @@ void throttle_set_rate(struct throttle *t, int64_t rate)
         metric_set(&limit[t->side], on ? rate : -1);
 }
 
-int64_t throttle_take(struct throttle *t, int64_t want)
+static int64_t query(struct throttle *t, int64_t (*fn)(struct throttle_core *, int64_t, int64_t),
+                     int64_t want)
 {
         int64_t n;
 
         if (want <= 0 || !throttle_is_on(t))
                 return want;
         pthread_mutex_lock(&t->lock);
-        n = throttle_core_take(&t->core, want, clock_mono_us());
+        n = fn(&t->core, want, clock_mono_us());
         pthread_mutex_unlock(&t->lock);
         if (n == 0)
                 metric_add(&waits[t->side], 1);
         return n;
+}
+
+int64_t throttle_take(struct throttle *t, int64_t want)
+{
+        return query(t, throttle_core_take, want);
+}
+
+int64_t throttle_available(struct throttle *t, int64_t want)
+{
+        return query(t, throttle_core_available, want);
 }
 
 int64_t throttle_wait_ms(struct throttle *t, int64_t want)

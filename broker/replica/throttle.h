@@ -26,6 +26,7 @@ static inline bool throttle_is_on(const struct throttle *t)
 }
 /* As in throttle_core.h, by the clock. */
 int64_t throttle_take(struct throttle *t, int64_t want);
+int64_t throttle_available(struct throttle *t, int64_t want);
 int64_t throttle_wait_ms(struct throttle *t, int64_t want);
 /* Of @taken bytes @used have gone: gives back the rest, and counts. */
 void throttle_settle(struct throttle *t, int64_t taken, int64_t used);

@@ -50,10 +50,8 @@ void throttle_core_set_rate(struct throttle_core *t, int64_t rate, int64_t now_u
         t->at_us = now_us;
 }
 
-int64_t throttle_core_take(struct throttle_core *t, int64_t want, int64_t now_us)
+int64_t throttle_core_available(struct throttle_core *t, int64_t want, int64_t now_us)
 {
-        int64_t n;
-
         if (want <= 0)
                 return 0;
         if (t->rate == THROTTLE_NONE)
@@ -61,8 +59,15 @@ int64_t throttle_core_take(struct throttle_core *t, int64_t want, int64_t now_us
         refill(t, now_us);
         if (t->rate == 0 || t->level < portion(t, want))
                 return 0;
-        n = MIN(want, t->level);
-        t->level -= n;
+        return MIN(want, t->level);
+}
+
+int64_t throttle_core_take(struct throttle_core *t, int64_t want, int64_t now_us)
+{
+        int64_t n = throttle_core_available(t, want, now_us);
+
+        if (t->rate != THROTTLE_NONE)
+                t->level -= n;
         return n;
 }
 

@@ -1,8 +1,8 @@
 /* How many bytes of a throttled move may go now (KIP-73): a token bucket. Pure: the caller passes the time.
  *
- * Bytes are taken before they are asked for or read, and what was not used is given back. A batch is never
- * cut, so more may be used than was taken: the level then falls below zero and is waited out, which is how a
- * batch larger than the rate gets through. */
+ * A leader takes bytes before it reads and gives back the unused; a follower pays afterwards. A batch is
+ * never cut, so more may be used than was taken: the level then falls below zero and is waited out, which is
+ * how a batch larger than the rate gets through. */
 #pragma once
 
 #include <stdint.h>
@@ -25,6 +25,8 @@ void throttle_core_set_rate(struct throttle_core *t, int64_t rate, int64_t now_u
 /* Take up to @want bytes: the number that may go, 0: none now. Crumbs are not handed out: it is at least a
  * tenth of a second's, or all that is wanted. */
 int64_t throttle_core_take(struct throttle_core *t, int64_t want, int64_t now_us);
+/* What throttle_core_take() would return, without taking it. */
+int64_t throttle_core_available(struct throttle_core *t, int64_t want, int64_t now_us);
 /* @n of what was taken has not been used; negative: more was. */
 void throttle_core_give_back(struct throttle_core *t, int64_t n);
 /* How long until throttle_core_take() has something; 0: now. */

@@ -30,3 +30,7 @@ test('replica/replica_isr', exe, suite: 'unit', protocol: 'exitcode')
 exe = executable('test_replica_histories', 'test_replica_histories.c', 'replica_pair.c', dependencies: [replica_testing_dep, net_dep],
     link_args: ['-Wl,--wrap=pwrite64', '-Wl,--wrap=write', '-Wl,--wrap=rename'])
 test('replica/histories', exe, suite: 'unit', protocol: 'exitcode')
+
+exe = executable('test_fetcher_throttle', 'test_fetcher_throttle.c', 'replica_pair.c',
+    dependencies: [replica_testing_dep, net_dep])
+test('replica/fetcher_throttle', exe, suite: 'unit', protocol: 'exitcode')
