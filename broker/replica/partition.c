@@ -503,13 +503,47 @@ void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t
 /* KAFKA_NONE, or why the batch before this one was refused a moment ago. */
 int16_t partition_refused_before(struct partition *p, const uint8_t *data, size_t len)
 {
-        if (p->refusal == KAFKA_NONE)
+        struct record_batch b;
+        int64_t now_ms;
+
+        if (p->refusal == KAFKA_NONE && p->rejected_ms == 0)
                 return KAFKA_NONE;
-        if (clock_mono_ms() - p->refusal_ms > GAP_GRACE_MS) {
+        now_ms = clock_mono_ms();
+        if (now_ms - p->refusal_ms > GAP_GRACE_MS)
                 p->refusal = KAFKA_NONE;
+        if (now_ms - p->rejected_ms > GAP_GRACE_MS)
+                p->rejected_ms = 0;
+        if (!partition_log_skips_sequences(p->log, data, len))
                 return KAFKA_NONE;
+        if (p->refusal == KAFKA_NONE && p->rejected_ms != 0 && record_batch_parse(data, len, &b) == 0 &&
+            b.producer_id == p->rejected_producer_id)
+                return KAFKA_NOT_LEADER_OR_FOLLOWER; /* the earlier error may be fatal, and this batch is
+                                                        valid */
+        return p->refusal;
+}
+
+/* The log did not take the batch, so its producer's next one will find a gap. */
+static void note_failed_append(struct partition *p, int16_t error, const uint8_t *data, size_t len)
+{
+        struct record_batch b;
+
+        switch (error) {
+        case KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER:
+        case KAFKA_INVALID_PRODUCER_EPOCH:
+        case KAFKA_INVALID_TXN_STATE:
+                return; /* the next batch is wrong for the same reason, and the producer must be told */
+        case KAFKA_STORAGE_ERROR:
+        case KAFKA_NOT_LEADER_OR_FOLLOWER:
+                note_refusal(p, error);
+                return;
+        default:
+                /* A fault of this batch. It must not hide the gaps of other producers, or one client could
+                 * keep them retrying for ever. */
+                if (record_batch_parse(data, len, &b) < 0 || b.producer_id < 0)
+                        return;
+                p->rejected_producer_id = b.producer_id;
+                p->rejected_ms = clock_mono_ms();
         }
-        return partition_log_skips_sequences(p->log, data, len) ? p->refusal : KAFKA_NONE;
 }
 
 /* KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER, or that it is not sure yet. */
@@ -534,9 +568,10 @@ static int16_t check_transaction(struct partition *p, const uint8_t *data, size_
             b.producer_id < 0)
                 return KAFKA_NONE; /* the log rejects what is invalid */
         error = guard ? partition_guard_error(p, &b, guard) : KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
-        /* Later batches must not overtake a first one that will be retried. */
-        if (b.base_sequence == 0 &&
-            (error == KAFKA_NOT_ENOUGH_REPLICAS || error == KAFKA_NOT_LEADER_OR_FOLLOWER))
+        /* Later batches must not overtake one that will be retried. A batch behind a gap may have its error
+         * from the grace period, and must not renew it. */
+        if ((error == KAFKA_NOT_ENOUGH_REPLICAS || error == KAFKA_NOT_LEADER_OR_FOLLOWER) &&
+            !partition_log_skips_sequences(p->log, data, len))
                 note_refusal(p, error);
         return error;
 }
@@ -561,6 +596,8 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         if (ret->error == KAFKA_NONE) {
                 p->leader.may_commit = lease;
                 partition_append_locked(p, partition_log_append_leader, data, len, ret, ret_effects);
+                if (ret->error != KAFKA_NONE)
+                        note_failed_append(p, ret->error, data, len);
         }
         if (ret->error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
                 ret->error = judge_gap(p);

@@ -63,7 +63,8 @@ struct partition {
          * partition.c, GAP_GRACE_MS. */
         int16_t refusal;
         int64_t refusal_ms, gap_ms;
-        struct leader leader; /* valid while role is LEADER */
+        int64_t rejected_producer_id, rejected_ms; /* of the latest invalid batch; 0 ms: none lately */
+        struct leader leader;                      /* valid while role is LEADER */
         int32_t *replicas, n_replicas;
         int32_t min_isr;
         bool syncs;     /* the topic wants every record synced before it is acknowledged */

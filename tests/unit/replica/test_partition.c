@@ -7,6 +7,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "replica/partition.h"
 #include "wire/record_batch.h"
 
@@ -78,8 +79,14 @@ static struct partition_append append(struct partition *p)
         return a;
 }
 
-/* @n records of idempotent producer 7 from @sequence on; the error. */
-static int16_t append_sequence(struct partition *p, int32_t sequence, int32_t n)
+struct sequenced {
+        int64_t producer_id;
+        int32_t sequence, n;
+        bool corrupt;
+        const struct txn_guard *guard; /* not NULL: the batch is transactional */
+};
+
+static int16_t append_sequenced(struct partition *p, const struct sequenced *s)
 {
         cleanup_with(buf_donep) struct buf data = {0};
         struct record_batch_spec spec = RECORD_BATCH_SPEC_PLAIN;
@@ -87,15 +94,93 @@ static int16_t append_sequence(struct partition *p, int32_t sequence, int32_t n)
         struct partition_append a;
         struct partition_effects e;
 
-        spec.producer_id = 7;
+        spec.producer_id = s->producer_id;
         spec.producer_epoch = 0;
-        spec.base_sequence = sequence;
-        for (int32_t i = 0; i < n; i++)
+        spec.base_sequence = s->sequence;
+        spec.attributes = s->guard ? RECORD_ATTR_TRANSACTIONAL : 0;
+        for (int32_t i = 0; i < s->n; i++)
                 records[i] = (struct record_spec){
                         .timestamp_ms = 1000, .key = WIRE_NULL_BYTES, .value = WIRE_NULL_BYTES};
-        assert_int_equal(record_batch_build(&spec, records, (size_t)n, &data), 0);
-        partition_produce(p, data.data, data.len, -1, NULL, &a, &e);
+        assert_int_equal(record_batch_build(&spec, records, (size_t)s->n, &data), 0);
+        data.data[data.len - 1] ^= s->corrupt;
+        partition_produce(p, data.data, data.len, -1, s->guard, &a, &e);
         return a.error;
+}
+
+/* @n records of idempotent producer 7 from @sequence on; the error. */
+static int16_t append_sequence(struct partition *p, int32_t sequence, int32_t n)
+{
+        return append_sequenced(p, &(struct sequenced){.producer_id = 7, .sequence = sequence, .n = n});
+}
+
+/* Added to the start of a grace period, so that a stalled test does not outlast it. */
+#define HOUR_MS 3600000
+
+/* Producer 7 has written sequences 0 to 2, and no earlier event gives a gap a grace period. */
+static void lead_without_grace(struct partition *p)
+{
+        apply(p, 1, 5);
+        assert_int_equal(append_sequence(p, 0, 3), KAFKA_NONE);
+        p->refusal = KAFKA_NONE;
+        p->gap_ms = clock_mono_ms() + HOUR_MS;
+        assert_int_equal(append_sequence(p, 5, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+}
+
+static void a_gap_behind_a_storage_error_is_retriable(void **state)
+{
+        struct fixture *f = *state;
+        struct rlimit before;
+        int16_t error;
+
+        lead_without_grace(f->p);
+        (void)signal(SIGXFSZ, SIG_IGN);
+        assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+        assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){0, before.rlim_max}), 0);
+        error = append_sequence(f->p, 3, 2);
+        assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+        assert_int_equal(error, KAFKA_STORAGE_ERROR);
+        f->p->refusal_ms += HOUR_MS;
+
+        assert_int_equal(append_sequence(f->p, 5, 2), KAFKA_STORAGE_ERROR);
+        assert_int_equal(append_sequence(f->p, 3, 2), KAFKA_NONE);
+        assert_int_equal(append_sequence(f->p, 5, 2), KAFKA_NONE);
+}
+
+static void a_gap_behind_an_invalid_batch_is_retriable_for_its_producer_only(void **state)
+{
+        struct fixture *f = *state;
+
+        lead_without_grace(f->p);
+        assert_int_equal(
+                append_sequenced(f->p, &(struct sequenced){.producer_id = 8, .n = 2, .corrupt = true}),
+                KAFKA_CORRUPT_MESSAGE);
+        f->p->rejected_ms += HOUR_MS;
+
+        assert_int_equal(append_sequenced(f->p, &(struct sequenced){.producer_id = 8, .sequence = 2, .n = 1}),
+                         KAFKA_NOT_LEADER_OR_FOLLOWER);
+        assert_int_equal(append_sequence(f->p, 5, 2), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+        f->p->rejected_ms -= HOUR_MS + 2001;
+        assert_int_equal(append_sequenced(f->p, &(struct sequenced){.producer_id = 8, .sequence = 2, .n = 1}),
+                         KAFKA_NONE);
+}
+
+/* Sequence numbers continue from one transaction to the next, so its first batch need not have sequence 0. */
+static void a_gap_behind_an_unverified_transactional_batch_is_retriable(void **state)
+{
+        struct fixture *f = *state;
+        struct txn_guard guard = {.error = KAFKA_NOT_ENOUGH_REPLICAS, .end_offset = 3};
+        struct sequenced batch = {.producer_id = 7, .sequence = 3, .n = 2, .guard = &guard};
+
+        lead_without_grace(f->p);
+        guard.term = f->p->term;
+        assert_int_equal(append_sequenced(f->p, &batch), KAFKA_NOT_ENOUGH_REPLICAS);
+        f->p->refusal_ms += HOUR_MS;
+
+        guard.error = KAFKA_NONE;
+        batch.sequence = 5;
+        assert_int_equal(append_sequenced(f->p, &batch), KAFKA_NOT_ENOUGH_REPLICAS);
+        batch.sequence = 3;
+        assert_int_equal(append_sequenced(f->p, &batch), KAFKA_NONE);
 }
 
 static void a_gap_behind_a_refused_batch_has_its_reason(void **state)
@@ -630,6 +715,9 @@ int main(void)
                 TEST(having_led_without_data_leaves_no_trace_in_the_history),
                 TEST(a_gap_behind_a_refused_batch_has_its_reason),
                 TEST(a_gap_is_called_one_when_it_stays),
+                TEST(a_gap_behind_a_storage_error_is_retriable),
+                TEST(a_gap_behind_an_invalid_batch_is_retriable_for_its_producer_only),
+                TEST(a_gap_behind_an_unverified_transactional_batch_is_retriable),
                 TEST(a_gap_at_a_new_leader_is_asked_to_come_again),
                 TEST(a_new_producer_does_not_begin_behind_its_refused_first_batch),
         };
