@@ -94,6 +94,27 @@ int produced_prepare(uint8_t *data, size_t len, const struct produced_rules *rul
         return repack(&b, &it, rules, repacked, ret);
 }
 
+static void find_record_faults(const struct record_batch *b, struct record_iter it,
+                               const struct record_rules *rules, struct produced_faults *ret)
+{
+        struct record record;
+        int more = 0;
+
+        for (int32_t i = 0; ret->n < PRODUCED_FAULTS_MAX && (more = record_iter_next(&it, &record)) > 0;
+             i++) {
+                int r = record_check(b, &record, rules);
+
+                if (record.offset_delta != i)
+                        ret->reason = "the offset deltas of the records do not count up from 0";
+                if (r < 0) {
+                        ret->items[ret->n].index = i;
+                        ret->items[ret->n++].timestamp = r == -ETIME;
+                }
+        }
+        if (more < 0)
+                ret->reason = "the batch does not hold as many well-formed records as its header claims";
+}
+
 void produced_find_faults(const uint8_t *data, size_t len, const struct produced_rules *rules,
                           struct produced_faults *ret)
 {
@@ -101,18 +122,29 @@ void produced_find_faults(const uint8_t *data, size_t len, const struct produced
         struct record_rules record_rules = record_rules_of(rules);
         struct record_batch b;
         struct record_iter it;
-        struct record record;
 
         ret->n = 0;
-        if (check_header(data, len, rules, &b) < 0 ||
-            unpack_records(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it) < 0)
+        ret->reason = NULL;
+        if (record_batch_parse(data, len, &b) < 0)
                 return;
-        for (int32_t i = 0; ret->n < PRODUCED_FAULTS_MAX && record_iter_next(&it, &record) > 0; i++) {
-                int r = record_check(&b, &record, &record_rules);
+        ret->reason = b.size != len ? "a request may carry only one batch per partition"
+                                    : record_batch_header_fault(&b);
+        if (check_header(data, len, rules, &b) == 0 &&
+            unpack_records(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it) == 0)
+                find_record_faults(&b, it, &record_rules, ret);
+}
 
-                if (r < 0) {
-                        ret->items[ret->n].index = i;
-                        ret->items[ret->n++].timestamp = r == -ETIME;
-                }
-        }
+const char *produced_size_fault(const uint8_t *data, size_t len, const struct produced_rules *rules)
+{
+        cleanup_with(buf_donep) struct buf unpacked = {0};
+        struct record_batch b;
+        struct record_iter it;
+
+        if (check_header(data, len, rules, &b) < 0)
+                return "the batch is larger than the topic's max.message.bytes";
+        if (rules->codec != PRODUCED_ANY_CODEC && rules->codec != record_batch_codec(&b) &&
+            unpack_records(&b, PRODUCED_MAX_UNPACKED, &unpacked, &it) == 0)
+                return "converted to the topic's compression.type, the batch is larger than the topic's "
+                       "max.message.bytes";
+        return "the batch decompresses to more than the limit of 64 MiB; send smaller batches";
 }

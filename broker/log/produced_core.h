@@ -32,6 +32,7 @@ int produced_prepare(uint8_t *data, size_t len, const struct produced_rules *rul
 #define PRODUCED_FAULTS_MAX 1000
 
 struct produced_faults {
+        const char *reason; /* a fault of the batch as a whole, for the producer; NULL: none */
         int32_t n;
         struct {
                 int32_t index;
@@ -39,6 +40,9 @@ struct produced_faults {
         } items[PRODUCED_FAULTS_MAX];
 };
 
-/* The first records for which produced_prepare() rejects a well-formed batch. */
+/* Why produced_prepare() rejected the batch with -EINVAL or -ETIME: the first invalid records, or a reason.
+ */
 void produced_find_faults(const uint8_t *data, size_t len, const struct produced_rules *rules,
                           struct produced_faults *ret);
+/* Which limit made produced_prepare() reject the batch with -EMSGSIZE, as an error message. */
+const char *produced_size_fault(const uint8_t *data, size_t len, const struct produced_rules *rules);

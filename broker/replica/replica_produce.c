@@ -132,13 +132,11 @@ static struct wire_str explanation(int16_t error)
                 int16_t error;
                 const char *text;
         } known[] = {
-                {KAFKA_INVALID_RECORD,
-                 "invalid record; with cleanup.policy compact, every record needs a key"},
+                {KAFKA_INVALID_RECORD, "the request has no valid record batch for this partition"},
                 {KAFKA_INVALID_TIMESTAMP,
                  "a record's timestamp is farther from now than the topic's "
                  "message.timestamp.before.max.ms or message.timestamp.after.max.ms"},
                 {KAFKA_INVALID_TOPIC_EXCEPTION, "only a coordinator writes to this topic"},
-                {KAFKA_MESSAGE_TOO_LARGE, "the batch is larger than the topic's max.message.bytes"},
                 {KAFKA_INVALID_TXN_STATE, "the partition is not part of an open transaction of this "
                                           "producer, or the batch is not transactional although it is"},
                 {KAFKA_TRANSACTION_ABORTABLE,
@@ -166,7 +164,8 @@ static void finish_partition(struct produce_op *op, const struct produce_status 
         out->error_code =
                 replica_client_error(s->p, out->error_code, &produce_response_wire, op->call.version);
         op->response->failed = true;
-        out->error_message = explanation(out->error_code);
+        if (out->error_message.len <= 0)
+                out->error_message = explanation(out->error_code);
         if (out->error_code != KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND &&
             out->error_code != KAFKA_REQUEST_TIMED_OUT) {
                 out->base_offset = -1;
@@ -331,22 +330,14 @@ static int16_t check_batch(struct wire_bytes records, int16_t version)
         return KAFKA_NONE;
 }
 
-/* KIP-467: lets a producer fail only these records. A second pass keeps this work out of valid appends. */
-static void name_invalid_records(struct produce_op *op, struct produce_status *s, struct wire_bytes records)
+/* KIP-467: lets a producer fail only these records. */
+static void name_invalid_records(struct produce_op *op, struct produce_status *s, struct wire_bytes records,
+                                 const struct produced_rules *rules)
 {
         struct produce_response_record_error *errors;
         struct produced_faults faults;
-        struct produced_rules rules;
-        bool known;
 
-        pthread_mutex_lock(&s->p->lock);
-        known = s->p->log != NULL;
-        if (known)
-                partition_log_rules(s->p->log, clock_real_ms(), &rules);
-        pthread_mutex_unlock(&s->p->lock);
-        if (!known)
-                return;
-        produced_find_faults(records.data, (size_t)records.len, &rules, &faults);
+        produced_find_faults(records.data, (size_t)records.len, rules, &faults);
         errors = WIRE_NEW(&op->response->arena, produce_response_record_error, (size_t)faults.n);
         for (int32_t i = 0; errors && i < faults.n; i++) {
                 errors[i].batch_index = faults.items[i].index;
@@ -358,6 +349,33 @@ static void name_invalid_records(struct produce_op *op, struct produce_status *s
         }
         s->out->record_errors.items = errors;
         s->out->record_errors.n = errors ? faults.n : 0;
+        if (s->out->error_code != KAFKA_INVALID_RECORD)
+                return;
+        if (faults.reason)
+                s->out->error_message = wire_str(faults.reason);
+        else if (faults.n > 0)
+                s->out->error_message =
+                        wire_str("invalid record; with cleanup.policy compact, every record needs a key");
+}
+
+/* A second pass over the batch keeps this work out of valid appends. */
+static void explain_rejection(struct produce_op *op, struct produce_status *s, struct wire_bytes records)
+{
+        struct produced_rules rules;
+        bool known;
+
+        pthread_mutex_lock(&s->p->lock);
+        known = s->p->log != NULL;
+        if (known)
+                partition_log_rules(s->p->log, clock_real_ms(), &rules);
+        pthread_mutex_unlock(&s->p->lock);
+        if (!known)
+                return;
+        if (s->out->error_code == KAFKA_MESSAGE_TOO_LARGE)
+                s->out->error_message =
+                        wire_str(produced_size_fault(records.data, (size_t)records.len, &rules));
+        else
+                name_invalid_records(op, s, records, &rules);
 }
 
 /* By ID if the request has one: the name may already belong to a new topic. */
@@ -391,8 +409,9 @@ static void append_one(struct produce_op *op, struct produce_status *s, const st
         partition_produce(s->p, (uint8_t *)(uintptr_t)from->records.data, (size_t)from->records.len, op->acks,
                           op->call.guards ? &op->call.guards[s - op->statuses] : NULL, &a, &s->effects);
         s->out->error_code = a.error;
-        if (a.error == KAFKA_INVALID_RECORD || a.error == KAFKA_INVALID_TIMESTAMP)
-                name_invalid_records(op, s, from->records);
+        if (a.error == KAFKA_INVALID_RECORD || a.error == KAFKA_INVALID_TIMESTAMP ||
+            a.error == KAFKA_MESSAGE_TOO_LARGE)
+                explain_rejection(op, s, from->records);
         s->out->base_offset = a.base_offset; /* of the first record, whatever acks is (KAFKA-1255) */
         s->out->log_append_time_ms = a.append_time_ms;
         s->out->log_start_offset = a.log_start_offset;

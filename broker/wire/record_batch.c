@@ -76,6 +76,23 @@ int record_batch_check(const struct record_batch *b)
         return b->base_offset > INT64_MAX - b->last_offset_delta ? -EBADMSG : 0;
 }
 
+const char *record_batch_header_fault(const struct record_batch *b)
+{
+        if (b->n_records < 1)
+                return "the batch header claims no records";
+        if (b->n_records > RECORD_BATCH_MAX_RECORDS)
+                return "the batch header claims more records than the limit of 16777216";
+        if (b->n_records - 1 != b->last_offset_delta)
+                return "the record count in the batch header does not match its last offset delta";
+        if (b->attributes & (RECORD_ATTR_CONTROL | RECORD_ATTR_LOG_APPEND_TIME | RECORD_ATTR_DELETE_HORIZON))
+                return "only a broker may set the control, log append time or delete horizon attribute";
+        if (b->producer_id >= 0 && (b->producer_epoch < 0 || b->base_sequence < 0))
+                return "a batch with a producer ID needs a producer epoch and a sequence number";
+        if (b->producer_id < 0 && b->attributes & RECORD_ATTR_TRANSACTIONAL)
+                return "a transactional batch needs a producer ID";
+        return NULL;
+}
+
 int record_batch_check_produced(const struct record_batch *b)
 {
         int r;
@@ -83,15 +100,7 @@ int record_batch_check_produced(const struct record_batch *b)
         r = record_batch_check(b);
         if (r < 0) /* producers resend a corrupt batch, which helps only if it was damaged on the way */
                 return compute_crc(b->data, b->size) == b->crc ? -EINVAL : r;
-        if (b->n_records < 1 || b->n_records > RECORD_BATCH_MAX_RECORDS ||
-            b->n_records - 1 != b->last_offset_delta)
-                return -EINVAL;
-        /* Only a broker writes control batches, its own clock's timestamps, and when tombstones may go. */
-        if (b->attributes & (RECORD_ATTR_CONTROL | RECORD_ATTR_LOG_APPEND_TIME | RECORD_ATTR_DELETE_HORIZON))
-                return -EINVAL;
-        if (b->producer_id >= 0 && (b->producer_epoch < 0 || b->base_sequence < 0))
-                return -EINVAL;
-        if (b->producer_id < 0 && b->attributes & RECORD_ATTR_TRANSACTIONAL)
+        if (record_batch_header_fault(b))
                 return -EINVAL;
         return record_batch_codec(b) >= N_RECORD_CODECS ? -ENOPROTOOPT : 0;
 }

@@ -56,6 +56,8 @@ int record_batch_check(const struct record_batch *b) must_check;
  * brokers say, a sequence where there is a producer id. -EBADMSG  corrupt: CRC, sizes   -EINVAL  an invalid
  * header   -ENOPROTOOPT  unknown codec */
 int record_batch_check_produced(const struct record_batch *b) must_check;
+/* Which of these header rules @b breaks, as an error message for the producer. NULL: none. */
+const char *record_batch_header_fault(const struct record_batch *b);
 
 static inline enum record_codec record_batch_codec(const struct record_batch *b)
 {

@@ -4,6 +4,8 @@ Expected behaviour is Kafka's; the comment of a test names the KIP or the report
 """
 
 import contextlib
+import functools
+import gzip
 import os
 import re
 import signal
@@ -139,9 +141,28 @@ class Produce(OneBroker):
         """KIP-467: the producer's log shows the sentence; the code alone is that of a dozen mistakes."""
         compacted = self.topic(**{"cleanup.policy": "compact"})
         small = self.topic(**{"max.message.bytes": 1000})
+        converting = self.topic(**{"max.message.bytes": 1000, "compression.type": "uncompressed"})
+
+        @functools.cache
+        def zipped(size, n=1):
+            return k.batch(records=gzip.compress(k.record(bytes(size))), n=n, attributes=1)
+
         for topic, batch, error, sentence in (
             (compacted, k.batch(), INVALID_RECORD, "every record needs a key"),
-            (small, k.batch([b"x" * 2000]), TOO_LARGE, "max.message.bytes"),
+            (small, k.batch([b"x" * 2000]), TOO_LARGE, "larger than the topic's max.message.bytes"),
+            (small, zipped(2000, n=2), INVALID_RECORD, "as many well-formed records as its header claims"),
+            (small, k.batch(n=2), INVALID_RECORD, "as many well-formed records as its header claims"),
+            (small, k.batch(n=1 << 25), INVALID_RECORD, "more records than the limit of 16777216"),
+            (small, k.batch(n=2, last_offset_delta=0), INVALID_RECORD, "does not match its last offset delta"),
+            (small, k.batch(records=k.record(b"v", offset_delta=3)), INVALID_RECORD, "do not count up from 0"),
+            (small, k.batch() + k.batch(), INVALID_RECORD, "only one batch per partition"),
+            (small, k.batch(attributes=0x20), INVALID_RECORD, "only a broker may set"),
+            (small, k.batch(producer=(5, 0, -1)), INVALID_RECORD, "needs a producer epoch and a sequence number"),
+            (small, b"", INVALID_RECORD, "no valid record batch"),
+            (converting, zipped(2000), TOO_LARGE, "converted to the topic's compression.type"),
+            (converting, zipped(65 << 20), TOO_LARGE, "larger than the topic's max.message.bytes"),
+            (self.topic(), zipped(65 << 20), TOO_LARGE, "decompresses to more than the limit of 64 MiB"),
+            (self.topic(**{"compression.type": "lz4"}), zipped(65 << 20), TOO_LARGE, "limit of 64 MiB"),
         ):
             r = self.link.produce(topic, batch)
             self.assertEqual(r["error"], error)
