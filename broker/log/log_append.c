@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/fs.h"
 #include "base/slog.h"
 #include "log/produced_core.h"
 #include "wire/txn_marker.h"
@@ -140,11 +141,15 @@ static int write_group(struct partition_log *l, struct group *g, int64_t now_ms)
 
         if (g->n == 0)
                 return 0;
+        if (l->space && atomic_load_explicit(&l->space->full, memory_order_relaxed))
+                return -ENOSPC;
         r = prepare(l, g);
         if (r == 0 && g->metas[0].marker != MARKER_NONE)
                 r = log_append_marker(l, g->data, g->metas);
         else if (r == 0)
                 r = segment_append(log_active(l), g->data, g->len, g->metas, g->n);
+        if (l->space && fs_is_full(r))
+                atomic_store(&l->space->exhausted, true);
         if (r < 0)
                 return log_storage_error(l, r);
         if (atomic_load_explicit(&l->recovery_point, memory_order_relaxed) ==

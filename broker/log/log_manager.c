@@ -263,6 +263,7 @@ static int create_in(struct log_manager *m, struct managed_dir *d, const char *t
                 r = partition_log_open(path, &m->defaults, 0, false, &l->log);
         if (r < 0)
                 return r;
+        l->log->space = &d->space;
         pthread_mutex_lock(&m->lock);
         r = map_put_str(m->logs, l->name, l);
         /* The directory may have failed since it was chosen, and its logs have been marked without this one.

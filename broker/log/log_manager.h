@@ -3,6 +3,7 @@
 #pragma once
 
 #include "base/uuid.h"
+#include "log/log_space.h"
 #include "log/partition_log.h"
 #include "wire/log_report.h"
 
@@ -35,7 +36,9 @@ DEFINE_FREEP(struct log_manager, log_manager_free)
 const char *log_manager_dir(const struct log_manager *m, size_t i);
 /* Is it out of service? Any thread. */
 bool log_manager_dir_failed(const struct log_manager *m, size_t i);
-/* Are all of them? Any thread. */
+/* The free-space flags of the @i-th entry, valid as long as @m. Any thread. */
+struct log_space *log_manager_dir_space(struct log_manager *m, size_t i);
+/* Are all entries out of service? Any thread. */
 bool log_manager_all_failed(const struct log_manager *m);
 /* Did one fail at the start? Then a log that is not known may be there, and must not be made anew elsewhere
  * (KAFKA-10314). */

@@ -99,6 +99,11 @@ bool log_manager_dir_failed(const struct log_manager *m, size_t i)
         return i < m->n_dirs && atomic_load(&m->dirs[i].failed);
 }
 
+struct log_space *log_manager_dir_space(struct log_manager *m, size_t i)
+{
+        return &m->dirs[i].space;
+}
+
 bool log_manager_all_failed(const struct log_manager *m)
 {
         return count_sound(m) == 0;

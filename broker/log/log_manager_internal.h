@@ -32,6 +32,7 @@ struct managed_dir {
         bool written[N_CHECKPOINTS]; /* there is a file that names some partitions */
         struct map *saved;           /* while loading: struct saved_offsets by "<topic>-<partition>" */
         struct epoch_history history;
+        struct log_space space;
 };
 
 struct saved_offsets { /* 0: none */

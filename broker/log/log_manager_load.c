@@ -14,6 +14,7 @@
 #include "base/parse.h"
 #include "base/slog.h"
 #include "log/log_dir.h"
+#include "log/partition_log_internal.h"
 
 #define TOPIC_MAX   249 /* Kafka's: "-<partition>" has to fit into a file name behind it */
 #define THREADS_MAX 64
@@ -174,6 +175,7 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
                         saved ? saved->at[CHECKPOINT_CLEANER] : 0, l->dir->clean, &l->log);
         if (r < 0)
                 return r;
+        l->log->space = &l->dir->space;
         if (saved && saved->at[CHECKPOINT_START] > 0)
                 r = partition_log_restore_start(l->log, saved->at[CHECKPOINT_START]);
         if (r < 0)

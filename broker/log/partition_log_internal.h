@@ -14,6 +14,7 @@
 
 #include "log/epoch_cache_core.h"
 #include "log/log_dir.h"
+#include "log/log_space.h"
 #include "log/partition_log.h"
 #include "log/producer_state_core.h"
 #include "log/txn_index.h"
@@ -28,6 +29,7 @@ struct segment_list {
 struct partition_log {
         atomic_int refs;
         char *dir;
+        struct log_space *space; /* the log manager's; NULL without one */
         struct log_config config;
         pthread_rwlock_t content;
         pthread_mutex_t naming, lock;

@@ -169,6 +169,12 @@ static void on_disks(void *userdata)
                 look_at_dirs(m, true);
 }
 
+void replica_manager_check_dirs(struct replica_manager *m)
+{
+        if (!atomic_exchange(&m->disks_posted, true))
+                loop_post_task(m->housekeeping, &m->disks_task);
+}
+
 /* Whoever finds that the disk fails holds the partition's lock, and others wait for what was written before.
  */
 static void went_offline(void *userdata)
@@ -177,8 +183,7 @@ static void went_offline(void *userdata)
 
         if (!atomic_exchange(&m->offline_posted, true))
                 loop_post_task(m->replication, &m->offline_task);
-        if (!atomic_exchange(&m->disks_posted, true))
-                loop_post_task(m->housekeeping, &m->disks_task);
+        replica_manager_check_dirs(m);
         if (m->ops.replica_offline)
                 m->ops.replica_offline(m->ops.userdata);
 }
@@ -477,6 +482,25 @@ int32_t replica_manager_step_down(struct replica_manager *m, const char *reason)
         slog_warning("stepped-down", "this broker resigned its leadership until the controller renews it",
                      SL_STR("reason", reason), SL_INT("partitions", n));
         return n;
+}
+
+void replica_manager_depose(struct replica_manager *m, const char *topic, int32_t partition, int32_t leader,
+                            int32_t leader_epoch)
+{
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, wire_str(topic), partition);
+        bool later;
+
+        if (!p || leader == m->options.broker_id)
+                return;
+        pthread_mutex_lock(&p->lock);
+        later = leader_epoch > p->leader_epoch;
+        pthread_mutex_unlock(&p->lock);
+        /* A ZooKeeper server can lag behind the LeaderAndIsr that made this broker the leader. */
+        if (!later)
+                return;
+        metadata_cache_lead(m->metadata, wire_str(topic), partition, leader, leader_epoch);
+        if (partition_step_down(p))
+                replica_check_waiting(p);
 }
 
 /* Waiting requests are answered while the connections still stand; the checkpoint is written when nothing can

@@ -119,6 +119,13 @@ void replica_manager_set_broker_epoch(struct replica_manager *m, int64_t broker_
 /* Stop leading everything until LeaderAndIsr says so again: after a lost session (zk-fencing §2.5 rule 4).
  * What waits is answered NOT_LEADER_OR_FOLLOWER. Returns the number of partitions given up. [any thread] */
 int32_t replica_manager_step_down(struct replica_manager *m, const char *reason);
+/* ZooKeeper names @leader in @leader_epoch, but no LeaderAndIsr can arrive. If that is another broker and a
+ * later epoch, stop leading the partition and direct clients there. Control thread. */
+void replica_manager_depose(struct replica_manager *m, const char *topic, int32_t partition, int32_t leader,
+                            int32_t leader_epoch);
+/* A log directory returned an I/O error: write the checkpoints soon, which takes a failed directory out of
+ * service even if no client writes to it. [any thread] */
+void replica_manager_check_dirs(struct replica_manager *m);
 /* Configuration of one topic, known or not yet known; copied. */
 struct replica_topic_config {
         int32_t min_isr; /* <= 0: the default */

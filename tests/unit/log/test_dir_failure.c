@@ -88,6 +88,29 @@ static void a_log_that_cannot_be_made_on_one_disk_is_made_on_another(void **stat
         log_manager_free(m);
 }
 
+static void a_directory_that_is_marked_full_rejects_appends_and_the_others_do_not(void **state)
+{
+        struct log_manager *m = open_manager(state, 1, 0, NULL);
+        const struct made batch = {.n_records = 1};
+        struct partition_log *first, *second;
+        struct log_append_info info;
+
+        assert_int_equal(log_manager_get(m, "t", 0, true, &first), 0);
+        assert_int_equal(log_manager_get(m, "t", 1, true, &second), 0);
+        atomic_store(&log_manager_dir_space(m, 0)->full, true);
+        assert_int_equal(append_made(first, &batch, 0, &info), -ENOSPC);
+        assert_int_equal(append_made(second, &batch, 0, &info), 0);
+        atomic_store(&log_manager_dir_space(m, 0)->full, false);
+        assert_int_equal(append_made(first, &batch, 0, &info), 0);
+        assert_int_equal(log_manager_close_clean(m), 0);
+
+        m = open_manager(state, 1, 0, NULL);
+        assert_int_equal(log_manager_get(m, "t", 0, false, &first), 0);
+        atomic_store(&log_manager_dir_space(m, 0)->full, true);
+        assert_int_equal(append_made(first, &batch, 0, &info), -ENOSPC);
+        log_manager_free(m);
+}
+
 static void a_full_disk_leaves_new_logs_to_the_others(void **state)
 {
         struct log_manager *m = open_manager(state, 1, 0, NULL);
@@ -182,6 +205,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, quiet_setup, tmpdir_teardown)
                 T(a_log_made_while_its_directory_fails_has_failed_too),
                 T(a_log_that_cannot_be_made_on_one_disk_is_made_on_another),
+                T(a_directory_that_is_marked_full_rejects_appends_and_the_others_do_not),
                 T(a_full_disk_leaves_new_logs_to_the_others),
                 T(a_refused_start_names_a_log_of_a_directory_that_failed_meanwhile),
 #undef T

@@ -495,6 +495,23 @@ static void stepping_down_stops_serving_until_the_controller_speaks(void **state
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);
 }
 
+static void a_leader_is_deposed_only_by_another_broker_in_a_later_epoch(void **state)
+{
+        struct node *n = *state;
+        struct outcome o;
+
+        lead(n, 5);
+        replica_manager_depose(n->rm, TOPIC, 0, 2, 4);
+        replica_manager_depose(n->rm, TOPIC, 0, 1, 6);
+        assert_int_equal(produce_now(n, 1), KAFKA_NONE);
+        outcome_init(&o);
+        produce(n, -1, 60000, &o);
+        replica_manager_depose(n->rm, TOPIC, 0, 2, 6);
+        assert_int_equal(produced(&o)->error_code, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        outcome_done(&o);
+        assert_int_equal(produce_now(n, 1), KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
 /* --- the lease (F2) --- */
 
 /* KAFKA-2729 */
@@ -826,6 +843,7 @@ int main(void)
                 TEST(going_on_leading_does_not_fail_who_waits),
                 TEST(leadership_lost_and_regained_stays_an_error),
                 TEST(stepping_down_stops_serving_until_the_controller_speaks),
+                TEST(a_leader_is_deposed_only_by_another_broker_in_a_later_epoch),
                 TEST(without_the_lease_nothing_is_acknowledged_or_served),
                 TEST(a_follower_that_has_caught_up_is_proposed_and_joins),
                 TEST(a_proposal_that_fails_is_sent_again),
