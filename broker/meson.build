@@ -12,6 +12,8 @@ broker_lib = static_library('broker', files(
         'server/config_describe.c',
         'server/controller_link.c',
         'server/coordinator_topic.c',
+        'server/descriptors.c',
+        'server/descriptors_core.c',
         'server/dir_report.c',
         'server/dynamic_config.c',
         'server/group_lag.c',

@@ -48,6 +48,7 @@ int admin_new(const struct admin_env *env, const struct admin_listener *at, stru
         const struct http_server_options o = {
                 .host = at->host,
                 .port = at->port,
+                .max_connections = at->max_connections,
                 .owner = a,
                 .routes = admin_routes,
                 .n_routes = admin_n_routes,

@@ -7,8 +7,6 @@
 #include "base/clock.h"
 #include "http/http_internal.h"
 
-#define CROWDED 192 /* from so many on, a new connection takes the place of an idle one */
-
 struct retired {
         struct list node;
         struct http_secrets *secrets;
@@ -119,7 +117,7 @@ static void make_room(struct http_server *s)
 {
         int64_t suppressed;
 
-        if (s->n_peers < CROWDED)
+        if (s->n_peers < s->options.max_connections * 3 / 4)
                 return;
         list_for_each (it, &s->peers) {
                 struct http_peer *p = list_entry(it, struct http_peer, node);

@@ -134,7 +134,7 @@ static int start_daemon(struct http_server *s)
                 MHD_OPTION_SOCK_ADDR, (struct sockaddr *)&where, MHD_OPTION_URI_LOG_CALLBACK, http_on_uri, s,
                 MHD_OPTION_NOTIFY_COMPLETED, http_on_completed, s, MHD_OPTION_NOTIFY_CONNECTION,
                 http_on_connection, s, MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_TIMEOUT_S,
-                MHD_OPTION_CONNECTION_LIMIT, (unsigned)CONNECTION_LIMIT,
+                MHD_OPTION_CONNECTION_LIMIT, (unsigned)s->options.max_connections,
                 s->tls ? MHD_OPTION_ARRAY : MHD_OPTION_END, tls, MHD_OPTION_END);
         return s->daemon ? 0 : errno ? -errno : -EADDRINUSE;
 }
@@ -189,6 +189,8 @@ int http_server_new(const struct http_server_options *o, struct http_server **re
         if (!s)
                 return -ENOMEM;
         s->options = *o;
+        if (o->max_connections == 0)
+                s->options.max_connections = CONNECTION_LIMIT;
         list_init(&s->peers);
         list_init(&s->retired);
         (void)pthread_mutex_init(&s->lock, NULL);

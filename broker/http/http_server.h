@@ -53,8 +53,9 @@ struct http_files {
 };
 
 struct http_server_options {
-        const char *host; /* "" or "*": every address; a name is looked up */
-        uint16_t port;    /* 0: the kernel's choice, see http_server_port() */
+        const char *host;    /* "" or "*": every address; a name is looked up */
+        uint16_t port;       /* 0: the kernel's choice, see http_server_port() */
+        int max_connections; /* 0: 256 */
         struct loop *loop;
         void *owner;                     /* r->owner of every request */
         const struct http_route *routes; /* must outlive the server */

@@ -19,7 +19,8 @@
 static struct {
         pthread_mutex_t lock;
         struct cached_file *hand; /* NULL: none is open */
-        size_t n, max;            /* max 0: not known yet */
+        size_t n;
+        _Atomic size_t max; /* 0: not known yet; written under the lock */
         atomic_int pins;
 } cache = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
@@ -271,6 +272,18 @@ void file_cache_set_max(size_t max)
         pthread_mutex_unlock(&cache.lock);
         while (close_oldest(max, CLOSE_AT_ONCE))
                 ;
+}
+
+size_t file_cache_max(void)
+{
+        size_t max = atomic_load_explicit(&cache.max, memory_order_relaxed);
+
+        if (max > 0)
+                return max;
+        pthread_mutex_lock(&cache.lock);
+        max = max_locked();
+        pthread_mutex_unlock(&cache.lock);
+        return max;
 }
 
 size_t file_cache_count(void)

@@ -57,4 +57,5 @@ int file_cache_open(const char *path, int flags) must_check;
 /* The most files that are open at once. 0: half of what the process may open (RLIMIT_NOFILE), which leaves
  * the other half to connections; that is the default. */
 void file_cache_set_max(size_t max);
+size_t file_cache_max(void);
 size_t file_cache_count(void); /* open ones */

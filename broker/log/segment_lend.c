@@ -6,8 +6,8 @@
 
 #include "log/segment.h"
 
-/* A descriptor stays open while its file is being sent, maybe for long. That many at once leave enough for
- * others: by default the limit of open files is 1024 at least, and half of it for logs. */
+/* A descriptor stays open while its file is being sent, maybe for long. So clients that do not read may pin
+ * no more than this many, nor more than half of the files that the logs may have open. */
 #define MAX_LENT 256
 
 static atomic_int n_lent;
@@ -110,9 +110,9 @@ bool segment_is_cut_short(const struct segment *s)
 
 int segment_lend(struct segment *s, int64_t position, size_t len, struct segment_loan *ret)
 {
-        int fd;
+        int most = (int)MIN(file_cache_max() / 2, (size_t)MAX_LENT), fd;
 
-        if (atomic_fetch_add(&n_lent, 1) >= MAX_LENT) {
+        if (atomic_fetch_add(&n_lent, 1) >= most) {
                 (void)atomic_fetch_sub(&n_lent, 1);
                 return -EBUSY;
         }

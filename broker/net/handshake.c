@@ -4,8 +4,6 @@
 
 #include "net/net_internal.h"
 
-#define PENDING_MAX 1024
-
 struct handshaker {
         struct net_server *server;
         struct loop *loop;
@@ -71,7 +69,7 @@ static void on_begin(void *userdata)
         struct handshaker *owner = h->owner;
 
         /* Dropping the oldest keeps idle connections from locking out those that make progress. */
-        if (owner->n_pending > PENDING_MAX && !list_empty(&owner->pending))
+        if (owner->n_pending > owner->server->limits.max_handshakes / 2 && !list_empty(&owner->pending))
                 end(list_entry(owner->pending.next, struct handshake, node), false,
                     "too many handshakes are in progress");
         list_push_back(&owner->pending, &h->node);
@@ -85,7 +83,8 @@ static void on_begin(void *userdata)
 
 void handshaker_take(struct handshaker *owner, struct net_arrival *a)
 {
-        struct handshake *h = owner->n_pending < 2 * PENDING_MAX ? malloc(sizeof(*h)) : NULL;
+        struct handshake *h =
+                owner->n_pending < owner->server->limits.max_handshakes ? malloc(sizeof(*h)) : NULL;
 
         if (!h) {
                 net_metrics_closed(CLOSE_HANDSHAKE);

@@ -68,6 +68,7 @@ struct net_limits {
         size_t max_queued_response_bytes;
         int max_inflight, max_connections; /* at least two in flight are granted */
         int reserved_connections;          /* beyond max_connections, for who may exceed it */
+        int max_handshakes; /* TLS, in progress; from half of it on, a new one replaces the oldest */
         int64_t frame_timeout_ms, idle_timeout_ms, stall_timeout_ms;
         int64_t authentication_timeout_ms; /* for the TLS handshake, and again for SASL */
 };
@@ -87,6 +88,8 @@ struct net_ops {
         /* [connection's loop] Beyond max_connections: may the connection stay whose first request @frame is?
          * NULL: nobody is accepted then. */
         bool (*may_exceed_limit)(const struct buf *frame);
+        /* [any thread] A connection is admitted; @connections includes it. May be NULL. */
+        void (*on_admission)(int connections);
         /* [connection's loop] The handler owns answering @r: one of the three calls below, now or later; or
          * it lets it wait its turn and gets it again. */
         void (*on_request)(struct net_request *r, void *userdata);
@@ -94,7 +97,7 @@ struct net_ops {
 };
 
 /* 100 MiB frames, 16 MiB unsent, 512 MiB of requests and of responses, 64 in flight, 10000 connections, 256
- * beyond them, 30 s a frame, 10 min idle, 3 s standing still. */
+ * beyond them, 2048 handshakes, 30 s a frame, 10 min idle, 3 s standing still. */
 void net_limits_default(struct net_limits *ret);
 /* Bind and listen. @port 0: the kernel's choice, see net_server_port(). -errno of socket/bind/listen. */
 int net_server_new(struct loop *l, const char *host, uint16_t port, const struct net_limits *limits,

@@ -253,6 +253,7 @@ enum net_metric {
         NET_BYTES_OUT,
         NET_REQUESTS,
         NET_CONNECTIONS,
+        NET_CONNECTION_LIMIT,
         NET_ACCEPTED,
         NET_QUEUED_REQUEST_BYTES,
         NET_UNSENT_RESPONSE_BYTES,

@@ -23,6 +23,7 @@ void net_limits_default(struct net_limits *ret)
                 .max_inflight = 64,
                 .max_connections = 10000,
                 .reserved_connections = 256,
+                .max_handshakes = 2048,
                 .frame_timeout_ms = 30 * 1000,
                 .idle_timeout_ms = 10 * 60 * 1000,
                 .stall_timeout_ms = 3 * 1000,
@@ -68,6 +69,8 @@ void server_admit(struct net_server *s, struct net_arrival *a)
         } else if (a->listener->options.tls && !a->tls) {
                 handshaker_take(s->handshaker, a);
         } else {
+                if (s->ops.on_admission)
+                        s->ops.on_admission(net_server_connections(s) + 1);
                 worker_adopt(server_pick(s), a);
         }
 }
@@ -222,6 +225,7 @@ int net_server_new(struct loop *l, const char *host, uint16_t port, const struct
                 net_limits_default(&s->limits);
         s->limits.max_inflight = MAX(s->limits.max_inflight, MIN_INFLIGHT);
         net_metrics_register();
+        metric_set(&net_metrics[NET_CONNECTION_LIMIT], s->limits.max_connections);
         r = budget_init(&s->budget, &s->limits);
         if (r < 0) {
                 free(s);

@@ -8,6 +8,7 @@
 #include "base/fs.h"
 #include "base/processors.h"
 #include "base/slog.h"
+#include "server/descriptors.h"
 #include "server/dynamic_config.h"
 
 static int say(char **ret_error, int r, const char *what, const char *about)
@@ -238,7 +239,7 @@ static int start_net_loops(struct server *s)
         return r;
 }
 
-static int listen_for_clients(struct server *s, char **ret_error)
+static int listen_for_clients(struct server *s, const struct descriptor_shares *shares, char **ret_error)
 {
         const struct broker_config *c = s->config;
         struct net_limits limits;
@@ -252,7 +253,9 @@ static int listen_for_clients(struct server *s, char **ret_error)
                 return r;
         net_limits_default(&limits);
         limits.max_frame_bytes = (size_t)c->socket_request_max_bytes;
-        limits.max_connections = c->max_connections;
+        limits.max_connections = shares->clients;
+        limits.reserved_connections = shares->brokers;
+        limits.max_handshakes = shares->handshakes;
         limits.max_queued_request_bytes = (size_t)c->queued_max_request_bytes;
         limits.max_queued_response_bytes = (size_t)c->queued_max_response_bytes;
         limits.max_inflight = c->max_inflight_per_connection;
@@ -262,6 +265,7 @@ static int listen_for_clients(struct server *s, char **ret_error)
         ops = (struct net_ops){.on_request = api_on_request,
                                .free_session = api_free_session,
                                .may_exceed_limit = api_is_of_broker,
+                               .on_admission = descriptors_note_connections,
                                .userdata = s->api};
         r = new_net_loops(s, network_threads(c));
         if (r == 0)
@@ -315,7 +319,7 @@ int server_check_files(const struct broker_config *c, char **ret_error)
         return r < 0 ? r : http_files_check(&files, ret_error);
 }
 
-static int listen_for_admin(struct server *s, char **ret_error)
+static int listen_for_admin(struct server *s, int max_connections, char **ret_error)
 {
         const struct broker_config *c = s->config;
         struct listener at, told;
@@ -325,7 +329,10 @@ static int listen_for_admin(struct server *s, char **ret_error)
         broker_config_admin(c, &at, &told);
         server_fill_admin_env(s, &env);
         r = admin_new(&env,
-                      &(struct admin_listener){.host = at.host, .port = at.port, .files = admin_files(c)},
+                      &(struct admin_listener){.host = at.host,
+                                               .port = at.port,
+                                               .max_connections = max_connections,
+                                               .files = admin_files(c)},
                       &s->admin, ret_error);
         if (r < 0)
                 return r;
@@ -335,6 +342,19 @@ static int listen_for_admin(struct server *s, char **ret_error)
                        told.port ? told.port : admin_port(s->admin));
         warn_of_loopback(s, &told);
         return 0;
+}
+
+static int open_listeners(struct server *s, char **ret_error)
+{
+        const struct descriptor_shares *shares;
+        bool tls = false;
+        int r;
+
+        for (size_t i = 0; i < ARRAY_SIZE(s->listening.items); i++)
+                tls |= s->listening.items[i].tls != NULL;
+        shares = descriptors_budget(s->config, network_threads(s->config), tls);
+        r = listen_for_clients(s, shares, ret_error);
+        return r < 0 ? r : listen_for_admin(s, shares->admin, ret_error);
 }
 
 /* The listeners are up before this broker registers: the controller's first requests follow at once. */
@@ -360,9 +380,7 @@ static int start_modules(struct server *s, char **ret_error)
         if (r == 0)
                 r = start_helpers(s);
         if (r == 0)
-                r = listen_for_clients(s, ret_error);
-        if (r == 0)
-                r = listen_for_admin(s, ret_error);
+                r = open_listeners(s, ret_error);
         return r < 0 ? say(ret_error, r, "cannot start", "the broker's modules") : 0;
 }
 

@@ -2,6 +2,7 @@ foreach name, wrapped : {
     'blocking': [],
     'config': [],
     'controller_link': [],
+    'descriptors_core': [],
     'security': [],
     'session_core': [],
     'settings': [],
