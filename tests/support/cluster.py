@@ -17,6 +17,7 @@ import time
 import urllib.parse
 from pathlib import Path
 
+import shared_zookeeper
 from processes import is_frozen, stat
 from zk_client import ZooKeeperClient, close_session, password_of
 
@@ -298,6 +299,8 @@ class Cluster:
     tls = None  # an ssl.SSLContext, when the admin listeners speak TLS
     broker_class = Broker
     zookeeper_host = "127.0.0.1"
+    share_zookeeper = False  # only for a cluster that ends before this process does
+    shared_zookeeper = None  # the server, until the test disturbs it
 
     def __init__(self, directory, build=None):
         self.dir = Path(directory).resolve()
@@ -318,7 +321,7 @@ class Cluster:
 
     def _zk(self, verb, *args):
         r = subprocess.run(
-            [str(SUPPORT / "zookeeper"), verb, "--dir", str(self.dir / "zk"), *args],
+            [str(SUPPORT / "zookeeper"), verb, "--dir", str((self.dir / "zk").resolve()), *args],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             check=True,
@@ -327,13 +330,21 @@ class Cluster:
         return r.stdout.strip()
 
     def start_zookeeper(self):
+        if self.share_zookeeper and self.zookeeper_host == "127.0.0.1" and not (self.dir / "zk").exists():
+            self.shared_zookeeper = shared_zookeeper.acquire()
+            self.zookeeper = self.shared_zookeeper.address
+            self.dir.mkdir(parents=True, exist_ok=True)
+            (self.dir / "zk").symlink_to(self.shared_zookeeper.dir)
+            return
         port = ["--port", self.zookeeper.rsplit(":", 1)[1]] if self.zookeeper else []
         self.zookeeper = self._zk("start", "--no-sync", "--host", self.zookeeper_host, *port)
 
     def stop_zookeeper(self):
+        self.shared_zookeeper = None
         self._zk("stop")
 
     def zookeeper_pid(self):
+        self.shared_zookeeper = None
         return int((self.dir / "zk" / "zookeeper.pid").read_text())
 
     def zookeeper_for(self, broker):
@@ -375,6 +386,11 @@ class Cluster:
         for b in self.brokers:
             for name in ("sidecar", "broker"):
                 wait_for(f"{name} {b.id} is gone", lambda b=b, name=name: b.pid(name) is None, 60)
+        if self.shared_zookeeper:
+            shared_zookeeper.release(self.shared_zookeeper)
+            (self.dir / "zk").unlink()
+            (self.dir / "cluster.json").unlink(missing_ok=True)
+            self.shared_zookeeper = self.zookeeper = None
         if self.zookeeper:  # else nothing was started by this object, and what is there is somebody else's
             self.stop_zookeeper()
             (self.dir / "cluster.json").unlink(missing_ok=True)

@@ -34,6 +34,8 @@ class ClusterCase(unittest.TestCase):
     def setUpClass(cls):
         cls.dir = Path(tempfile.mkdtemp(prefix="stepdown-test-"))
         cls.cluster = cls.cluster_class(cls.dir / "c")
+        # A kept directory must contain ZooKeeper's files.
+        cls.cluster.share_zookeeper = not os.environ.get("STEPDOWN_KEEP")
         cls.failed = False
         try:
             cls.cluster.up(cls.brokers, cls.sidecars, cls.config, cls.sidecar_config)

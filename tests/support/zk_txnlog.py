@@ -63,8 +63,15 @@ def _read_file(path):
         at += 12 + n + 1
 
 
+def begin_after(directory, zxid):
+    """Hides the transactions up to @zxid from read(): they belong to an earlier user of the server."""
+    (Path(directory) / "begin-after").write_text(str(zxid))
+
+
 def read(directory):
     """All transactions under a server's log directory, oldest first."""
+    marker = Path(directory) / "begin-after"
+    hidden = int(marker.read_text()) if marker.exists() else 0
     files = sorted(Path(directory).glob("**/log.*"), key=lambda p: int(p.name.split(".")[1], 16))
     for path in files:
-        yield from _read_file(path)
+        yield from (txn for txn in _read_file(path) if txn.zxid > hidden)
