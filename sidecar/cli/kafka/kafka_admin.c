@@ -62,6 +62,11 @@ static size_t count_addresses(const char *list)
         return n;
 }
 
+static int64_t ms_left(int64_t until_ms)
+{
+        return MAX(until_ms - clock_mono_ms(), INT64_C(1));
+}
+
 /* -EAGAIN: the broker is starting. It then lists no brokers, or disconnects if the request names topics. */
 static int ask_metadata(struct kafka_admin *k, const char *host, uint16_t port,
                         const struct metadata_request *req, int64_t timeout_ms, struct metadata_response *res)
@@ -75,19 +80,17 @@ static int ask_metadata(struct kafka_admin *k, const char *host, uint16_t port,
 
         /* A listener that requires TLS or SASL disconnects too, but does so for every request. */
         if (r == -ECONNRESET && req->topics.n > 0 &&
-            kclient_call_negotiated(host, port, CLIENT_ID, api, 12, &no_topics,
-                                    MAX(until_ms - clock_mono_ms(), INT64_C(1)), &k->arena, &version,
-                                    res) == 0)
+            kclient_call_negotiated(host, port, CLIENT_ID, api, 12, &no_topics, ms_left(until_ms), &k->arena,
+                                    &version, res) == 0)
                 return -EAGAIN;
         return r == 0 && res->brokers.n == 0 ? -EAGAIN : r;
 }
 
-static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *req,
+static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *req, int64_t until_ms,
                          struct metadata_response *res)
 {
         char host[256], at[HOST_PORT_SIZE], tried[300] = "", starting[HOST_PORT_SIZE] = "";
         size_t left = count_addresses(k->bootstrap);
-        int64_t until_ms = clock_mono_ms() + k->timeout_ms;
         uint16_t port;
         int r, last = -ENOENT;
 
@@ -98,8 +101,7 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
                 if (r < 0)
                         break;
                 /* One that hangs leaves time for those behind it. */
-                last = ask_metadata(k, host, port, req,
-                                    MAX(until_ms - clock_mono_ms(), INT64_C(1)) / (int64_t)left, res);
+                last = ask_metadata(k, host, port, req, ms_left(until_ms) / (int64_t)left, res);
                 if (last == 0)
                         return 0;
                 if (last == -EAGAIN)
@@ -124,23 +126,24 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
         return last;
 }
 
-/* Returns false, without pausing, once the time is up. */
+/* Returns false, without pausing, if the retry would have no time to get a response. The error of the last
+ * attempt then stands, which says more than a timeout. */
 static bool pause_before_retry(int64_t until_ms)
 {
         const struct timespec pause = {.tv_nsec = RETRY_WAIT_MS * 1000L * 1000L};
 
-        if (clock_mono_ms() >= until_ms)
+        if (ms_left(until_ms) < 2 * RETRY_WAIT_MS)
                 return false;
         (void)nanosleep(&pause, NULL);
         return true;
 }
 
-int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metadata_response **ret)
+static int metadata_until(struct kafka_admin *k, const char *topic, int64_t until_ms,
+                          struct metadata_response **ret)
 {
         struct metadata_request_topic one = {.name = wire_str(topic ? topic : "")};
         const struct wire_api *api = wire_api_find(KEY_METADATA);
         struct metadata_response *res = arena_alloc(&k->arena, 1, sizeof(*res));
-        int64_t until_ms = clock_mono_ms() + k->timeout_ms;
         struct metadata_request req;
         int r;
 
@@ -151,11 +154,16 @@ int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metada
         req.topics.items = topic ? &one : NULL;
         req.topics.n = topic ? 1 : -1;
         do
-                r = ask_bootstrap(k, &req, res);
+                r = ask_bootstrap(k, &req, until_ms, res);
         while (r == -EAGAIN && pause_before_retry(until_ms));
         if (r == 0)
                 *ret = res;
         return r;
+}
+
+int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metadata_response **ret)
+{
+        return metadata_until(k, topic, clock_mono_ms() + k->timeout_ms, ret);
 }
 
 static const struct metadata_response_broker *controller_of(const struct metadata_response *m)
@@ -166,14 +174,15 @@ static const struct metadata_response_broker *controller_of(const struct metadat
         return NULL;
 }
 
-int kafka_admin_controller(struct kafka_admin *k, int32_t *ret_id, char host[256], uint16_t *ret_port)
+static int find_controller(struct kafka_admin *k, int64_t until_ms, int32_t *ret_id, char host[256],
+                           uint16_t *ret_port)
 {
         const struct metadata_response_broker *b;
         struct metadata_response *m;
         int r;
 
         /* No topic is named "": that response has only the brokers and the controller. */
-        r = kafka_admin_metadata(k, k->attempts ? k->attempts->topic : "", &m);
+        r = metadata_until(k, k->attempts ? k->attempts->topic : "", until_ms, &m);
         if (r < 0)
                 return r;
         if (k->attempts && k->attempts->sent == 0)
@@ -187,6 +196,11 @@ int kafka_admin_controller(struct kafka_admin *k, int32_t *ret_id, char host[256
         *ret_id = b->node_id;
         *ret_port = (uint16_t)b->port;
         return 0;
+}
+
+int kafka_admin_controller(struct kafka_admin *k, int32_t *ret_id, char host[256], uint16_t *ret_port)
+{
+        return find_controller(k, clock_mono_ms() + k->timeout_ms, ret_id, host, ret_port);
 }
 
 static void did_not_answer(struct kafka_admin *k, const struct wire_api *api, const char *who,
@@ -205,7 +219,7 @@ static void did_not_answer(struct kafka_admin *k, const struct wire_api *api, co
 
 /* Brokers name a controller that was killed, hangs, or has lost its power until its session has expired. So
  * it is asked something harmless first: what it has not been asked yet can be asked of the next one. */
-static int is_there(struct kafka_admin *k, const char *host, uint16_t port)
+static int is_there(struct kafka_admin *k, const char *host, uint16_t port, int64_t until_ms)
 {
         const struct wire_api *api = wire_api_find(KEY_API_VERSIONS);
         void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
@@ -214,13 +228,13 @@ static int is_there(struct kafka_admin *k, const char *host, uint16_t port)
         if (!response)
                 return -ENOMEM;
         wire_init(api->request, &req);
-        return kclient_call(host, port, CLIENT_ID, api, 0, &req, MIN(k->timeout_ms, (int64_t)THERE_MS),
+        return kclient_call(host, port, CLIENT_ID, api, 0, &req, MIN(ms_left(until_ms), (int64_t)THERE_MS),
                             &k->arena, response);
 }
 
 /* 0; -EAGAIN: no controller yet, it moved, or it is not there; else -errno. */
 static int ask_once(struct kafka_admin *k, const struct wire_api *api, int16_t max_version, const void *body,
-                    bool (*is_moved)(const void *response), void *response)
+                    bool (*is_moved)(const void *response), int64_t until_ms, void *response)
 {
         char host[256], who[64];
         bool there;
@@ -229,15 +243,15 @@ static int ask_once(struct kafka_admin *k, const struct wire_api *api, int16_t m
         int32_t id;
         int r;
 
-        r = kafka_admin_controller(k, &id, host, &port);
+        r = find_controller(k, until_ms, &id, host, &port);
         if (r < 0)
                 return r;
-        r = is_there(k, host, port);
+        r = is_there(k, host, port, until_ms);
         there = r == 0;
         if (there && k->attempts)
                 k->attempts->sent++;
         if (there)
-                r = kclient_call_negotiated(host, port, CLIENT_ID, api, max_version, body, k->timeout_ms,
+                r = kclient_call_negotiated(host, port, CLIENT_ID, api, max_version, body, ms_left(until_ms),
                                             &k->arena, &version, response);
         if (r < 0) {
                 (void)snprintf(who, sizeof(who), "the controller, broker %d,", id);
@@ -294,14 +308,14 @@ int kafka_admin_ask_controller(struct kafka_admin *k, const struct wire_api *api
                                const void *body, bool (*is_moved)(const void *response), void **ret_response)
 {
         void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
-        int64_t until = clock_mono_ms() + k->timeout_ms;
+        int64_t until_ms = clock_mono_ms() + k->timeout_ms;
         int r;
 
         if (!response)
                 return -ENOMEM;
         do
-                r = ask_once(k, api, max_version, body, is_moved, response);
-        while (r == -EAGAIN && pause_before_retry(until));
+                r = ask_once(k, api, max_version, body, is_moved, until_ms, response);
+        while (r == -EAGAIN && pause_before_retry(until_ms));
         if (r == 0)
                 *ret_response = response;
         return r;

@@ -34,7 +34,8 @@ static inline void kafka_admin_donep(struct kafka_admin *k)
  * a topic. Waits for brokers that have no metadata yet, up to the timeout. -errno with k->error set. */
 int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metadata_response **ret) must_check;
 /* Send @body to the active controller; @is_moved (may be NULL) says of a response that it came from a broker
- * that is not the controller any more: then the controller is looked up again, until timeout_ms is over. */
+ * that is not the controller any more: then the controller is looked up again. The lookups, the request and
+ * its retries share one deadline, timeout_ms from now. */
 int kafka_admin_ask_controller(struct kafka_admin *k, const struct wire_api *api, int16_t max_version,
                                const void *body, bool (*is_moved)(const void *response), void **ret_response)
         must_check;

@@ -192,6 +192,16 @@ class PreferredElection(ClusterCase):
         self.expect(self.kafka("preferred-election", "--timeout", "5s"), UNAVAILABLE, "",
                     ["the controller, broker 1, at 127.0.0.1:1 did not respond: Connection refused"])
 
+    def test_the_lookup_and_the_request_share_one_timeout(self):
+        """Three silent addresses use 6 of the 8 s. A new timeout for the request would end after 14 s."""
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        bootstrap = ",".join([f"127.0.0.1:{silent.getsockname()[1]}"] * 3 + [self.broker.address])
+        self.broker.script(Metadata=METADATA, DeleteTopics="hold")
+        began = time.monotonic()
+        r = self.run_tool("topics", "delete", "a", "--bootstrap", bootstrap, "--timeout", "8s")
+        self.expect(r, UNAVAILABLE, "", ["timed out"])
+        self.assertLess(time.monotonic() - began, 13)
+
     def test_a_controller_that_hangs_or_whose_host_has_no_power_is_waited_out(self):
         for backlog in (0, 9):  # beyond it nobody is answered, nor refused; within it one is connected, and not served
             with socket.create_server(("127.0.0.1", 0), backlog=backlog) as silent:
