@@ -8,7 +8,7 @@ from certificates import Authority
 from secure_cluster import MECHANISMS, jaas, password, write_properties
 from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, result_of
 
-USERS = ("admin", "sidecar", "partial")
+USERS = ("admin", "sidecar", "partial", "historian")
 
 
 class SecureKafka(StockKafka):
@@ -114,6 +114,19 @@ class Security(StockKafkaCase):
         self.assertEqual(self.leaders(node), 0)
         self.succeed(node.stepdown("drain", "--undo"))
         c.wait_for("the orders are restored", lambda: self.cluster.orders() == orders)
+
+    def test_the_history_shows_an_expired_lease_without_a_view_of_the_cluster(self):
+        self.cluster.use_sidecars({"drain.slot.lease": "15s", "endpoints.refresh": "1s"})
+        self.allow("historian", "Read", "--topic", SLOT_TOPIC)
+        config = self.login("historian")
+        self.expect(lambda: self.query(config, "drains"), 0)
+        self.assertEqual(result_of(self.cluster[1].begin_stop())["verdict"], "cleared")
+        for node in self.cluster.brokers:
+            node.kill_sidecar()
+        self.expect(lambda: self.query(config, "drains"), 0, "broker 1  cleared to stop")
+        self.expect(lambda: self.query(config, "cluster"), 1, "the ACL Describe on")
+        self.cluster.wait_idle()
+        self.assertEqual(json.loads(self.query(config, "drains", "--json").stdout)["drains"][0]["verdict"], "expired")
 
     def test_a_hidden_topic_never_counts_as_zero_leaders(self):
         self.allow("partial", "All", "--topic", SLOT_TOPIC)

@@ -88,9 +88,14 @@ int kafka_load_history(struct kafka *k)
         int r = slot_read(k);
         const struct slot_drain *h = slot_holder(&k->round->slot);
 
-        /* Without a view, the stored record stands. */
-        if (r == 0 && h && load_view(k, -1) == 0)
+        if (r < 0 || !h)
+                return r;
+        /* A departure or a return shows only in the view, but the record and the clock show an expiry. This
+         * changes only the report: the slot is released by kafka_settle(), which has a view. */
+        if (load_view(k, -1) == 0)
                 apply_change(k, change_of(k, h));
+        else if (clock_real_ms() >= expiry_of(h))
+                apply_change(k, EXPIRED);
         return r;
 }
 
