@@ -150,25 +150,24 @@ class HostileBytes(ClusterCase):
     def test_random_bytes_close_their_connection(self):
         rng = random.Random(20261130)
         for _ in range(200):
-            with connect(self.broker, timeout=5) as s:
+            with connect(self.broker, timeout=30) as s:
                 try:
                     s.sendall(frame(rng.randbytes(rng.randrange(1, 400))))
-                    s.shutdown(socket.SHUT_WR)
                 except OSError:
                     pass  # closed meanwhile
-                is_closed(s)
+                self.assertTrue(is_closed(s))
 
     def test_random_bodies_of_known_requests_harm_nobody(self):
         rng = random.Random(7)
         for key in (0, 1, 2, 3, 4, 5, 6, 7, 10, 18, 19, 20, 22, 23, 56):
             for version in range(0, 18):
-                with connect(self.broker, timeout=5) as s:
+                with connect(self.broker, timeout=30) as s:
                     try:
                         s.sendall(request(key, version, body=rng.randbytes(rng.randrange(0, 200))))
                         s.shutdown(socket.SHUT_WR)
                     except OSError:
                         pass
-                    is_closed(s)
+                    self.assertTrue(is_closed(s), (key, version))
 
     def test_a_two_gigabyte_length_closes_the_connection(self):
         with connect(self.broker) as s:

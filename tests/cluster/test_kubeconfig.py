@@ -3,6 +3,7 @@
 import base64
 import json
 import os
+import shutil
 import ssl
 import subprocess
 import tempfile
@@ -14,7 +15,7 @@ from certificates import Authority
 from fake_kube import FakeKube
 from harness import ClusterCase
 
-KUBECTL = c.find_build() / "kubernetes/kubectl"
+KUBECTL = shutil.which("kubectl", path=f"{c.find_build()}/kubernetes:{os.environ['PATH']}")
 API = "client.authentication.k8s.io/v1"
 # Appends its input to `calls`, and prints the file `credential-N` on its Nth call, or else `credential`.
 PLUGIN = """#!/bin/sh
@@ -174,7 +175,7 @@ class Kubeconfig(ClusterCase):
         options = json.loads(record)["options"]
         self.assertEqual([options[k] for k in ("kubeconfig", "context", "namespace")], [str(self.file), "test", "ns"])
 
-    @unittest.skipUnless(KUBECTL.exists(), "kubectl is not in the build directory")
+    @unittest.skipUnless(KUBECTL, "kubectl is neither in the build directory nor on PATH")
     def test_a_file_written_by_kubectl(self):
         for args in (
             ("set-cluster", "k", "--server", self.kube.url, "--certificate-authority", self.ca.cert, "--embed-certs"),

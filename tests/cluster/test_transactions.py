@@ -28,21 +28,29 @@ class TransactionCase(ClusterCase):
 
 
 class Contract(TransactionContract, TransactionCase):
-    def test_pipelined_first_batches_keep_their_order(self):
-        topic, producer = self.new_topic(), self.producer()
-        producer.transact(topic, [b"start"])
+    def pipeline(self, producer, topic, values):
+        """Returns the error code of each of the first batches of a transaction."""
         self.assertEqual(producer.add(topic), 0)
-        values = [b"%d" % i for i in range(5)]
         with Link(t.leader(self.cluster, topic), 60) as link:
             for value in values:
                 records = producer.batch(topic, value)
                 link.send(0, 9, k.produce_body(9, [(topic, [(0, records)])], transactional_id=producer.name))
                 producer.sequences[topic, 0] += 1
-            results = [k.produce_answer(9, link.receive(0, 9)[1])[0][topic, 0][0]["error"] for _ in values]
-        if results[0] == t.NOT_ENOUGH_REPLICAS:
-            self.skipTest("the coordinator stalled for longer than a verification waits")
+            return [k.produce_answer(9, link.receive(0, 9)[1])[0][topic, 0][0]["error"] for _ in values]
+
+    def test_pipelined_first_batches_keep_their_order(self):
+        topic, producer = self.new_topic(), self.producer()
+        starts, values = [], [b"%d" % i for i in range(5)]
+        # A verification times out after one second, so a stall of three seconds can fail as many attempts.
+        for _ in range(4):
+            starts.append(b"start")
+            producer.transact(topic, [b"start"])
+            results = self.pipeline(producer, topic, values)
+            if results[0] != t.NOT_ENOUGH_REPLICAS:
+                break
+            self.assertEqual(producer.init(), 0)  # aborts the transaction
         self.assertEqual((results, producer.end(True)), ([0] * 5, 0))
-        t.wait_committed(self.cluster, topic, [b"start", *values])
+        t.wait_committed(self.cluster, topic, [*starts, *values])
 
     def test_a_deleted_topic_does_not_block_its_transaction(self):
         topic, producer = self.new_topic(), self.producer()
