@@ -88,7 +88,8 @@ class CoordinatorLoad(Benchmark):
         with GroupLink(old, self.groups[-1]) as link:
             old.signal(signal.SIGTERM)
             c.wait_for("the coordinator moves", lambda: link.coordinator() != old.id, interval=0.002)
-            began, new = time.monotonic(), self.cluster[c.wait_for("it has a successor", link.coordinator)]
+            began = time.monotonic()
+            new = self.cluster[c.wait_for("it has a successor", link.coordinator, interval=0.02)]
         with GroupLink(new, self.groups[-1]) as link:
             c.wait_for("the offsets are served", lambda: link.committed("t") == (0, 1), 300, 0.005)
         return {"load_ms": 1000 * (time.monotonic() - began),

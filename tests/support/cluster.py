@@ -65,16 +65,18 @@ def free_port():
         return port
 
 
-def wait_for(what, condition, timeout=90.0, interval=0.02):
-    """Poll @condition until it is truthy and return that; never a fixed sleep for a result."""
-    deadline = time.monotonic() + timeout
+def wait_for(what, condition, timeout=90.0, interval=None):
+    """Poll @condition until it is truthy and return that; never a fixed sleep for a result. By default a long wait polls
+    less often, because most conditions cost a request."""
+    began = time.monotonic()
+    deadline = began + timeout
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > deadline:
             raise ClusterError(f"timed out after {timeout:g} s waiting until {what}")
-        time.sleep(interval)
+        time.sleep(min(max((time.monotonic() - began) / 10, 0.02), 0.1) if interval is None else interval)
 
 
 def find_build(build=None):
@@ -429,7 +431,7 @@ class Cluster:
 
         return wait_for(f"the controller sees {n} brokers", registered, timeout)
 
-    def wait_in_sync(self, timeout=60, interval=0.02):
+    def wait_in_sync(self, timeout=60, interval=None):
         """Every partition has a leader and a full ISR, every running broker says it is in sync, and the controller knows each
         in its present life: of one that has just been killed and started it may not have heard yet."""
 
