@@ -1,4 +1,4 @@
-"""The clients' own test suites. Only tests that expected_failures.txt or RACES lists may fail. The suites run in a
+"""The clients' own test suites, which must give the published results except for RACES. They run in a
 network namespace with only loopback, and their logs stay in the build directory."""
 
 import collections
@@ -12,7 +12,8 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import cluster as c
-from conformance import HERE, installed, java
+import published
+from conformance import installed, java
 from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase
 from host_cluster import CLONE_NEWNET
@@ -63,13 +64,8 @@ class Suite(ClusterCase):
         return status, log.read_text(errors="replace")
 
     def judge(self, suite, outcomes):
-        rows = [line.split("#")[0].split() for line in (HERE / "expected_failures.txt").read_text().splitlines()]
-        expected = {name for row in rows if row and suite.startswith(row[0]) for name in row[1:]}
-        counts = collections.Counter(outcomes.values())
-        print(f"\n{suite}: {dict(counts)}", flush=True)
-        self.assertGreater(counts["passed"], counts["failed"])
-        unexpected = sorted({name for name, outcome in outcomes.items() if outcome == "failed"} - expected)
-        self.assertFalse(unexpected, f"see {self.cluster.build}/suites")
+        print(f"\n{suite}: {dict(collections.Counter(outcomes.values()))}", flush=True)
+        self.assertEqual(published.differences(suite, outcomes), [], f"see {self.cluster.build}/suites")
 
 
 class Librdkafka(Suite):
@@ -107,7 +103,9 @@ class Librdkafka(Suite):
         numbers = sorted({path.name[:4] for path in (installed() / "librdkafka/tests").glob("0???-*.c*")}, reverse=True)
         # 0081 ends at its first failure, before these, and leaves log.cleanup.policy=compact on a broker.
         numbers += ["0081:DeleteGroups", "0081:ConsumerGroup", "0081:Acls", "0081:Scram"]
-        last = ["0055", "0115", "0081"]  # the first two lose their races less often alone
+        # The first three lose their races less often alone. 0113 reads running consumers one after another, and can
+        # see one partition twice during a transfer. That is not tolerated, because a broker's bug looks the same.
+        last = ["0055", "0113", "0115", "0081"]
         numbers = [number for number in numbers if number not in last]
         with ThreadPoolExecutor(16) as pool:
             outcomes = dict(zip(numbers, pool.map(outcome, numbers), strict=True))
