@@ -16,8 +16,9 @@ from loaded_cluster import LoadedCluster
 from transactions import Transactions
 from workloads import Commits, Idle, Stream, Workload
 
-SEEDS = (1, 3, 11, 14, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
+SEEDS = (1, 11, 14, 3, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
 STEPS = 3
+QUICK = 3  # ./check runs only the first schedules, and ./check --all also the others
 
 
 class FixedSchedules(unittest.TestCase):
@@ -29,13 +30,19 @@ class FixedSchedules(unittest.TestCase):
         self.assertEqual(wanted - covered, set(), "find seeds for these with tests/faults/run --list")
 
     def test_no_acknowledged_record_is_lost_and_the_cluster_heals(self):
+        self.run_schedules(SEEDS[:QUICK])
+
+    def test_the_other_schedules(self):
+        self.run_schedules(SEEDS[QUICK:])
+
+    def run_schedules(self, seeds):
         if why := network.unavailable():
             self.skipTest(why)
-        command = [c.ROOT / "tests/faults/run", "--jobs", "4", "--steps", str(STEPS), *map(str, SEEDS)]
+        command = [c.ROOT / "tests/faults/run", "--jobs", "4", "--steps", str(STEPS), *map(str, seeds)]
         r = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
         print(r.stdout, flush=True)
         self.assertEqual(r.returncode, 0, "the failed schedules are listed above")
-        self.assertRegex(r.stdout, rf"failed=0 steps={len(SEEDS) * STEPS} acked=[1-9]\d* lost=0 unverified=0 ")
+        self.assertRegex(r.stdout, rf"failed=0 steps={len(seeds) * STEPS} acked=[1-9]\d* lost=0 unverified=0 ")
 
 
 class Checks(ClusterCase):

@@ -1,35 +1,53 @@
 """Install the test dependencies, build Stepdown and run its tests.
 
   ./check           what CI runs: lint, unit tests and every end-to-end area, with fixed seeds
-  ./check quick     the inner loop: fast lint, fast unit tests and one cluster
+  ./check changed   the tests of the files that differ from the upstream branch
+  ./check --failed  what failed in the last run
+  ./check quick     fast lint, fast unit tests and one cluster
   ./check --all     also TSan, fuzzing, soaks, random faults, every Kafka test and real Kubernetes
-  ./check STAGE...  only these stages and the builds they need
+  ./check STAGE...  only these stages and the builds they need; STAGE/JOB runs one job
 
+Results of clang-tidy, the models and the simulators are reused while their inputs stay the same, except with --all.
+With CI=true, a skipped test fails unless tests/gate/allowed_skips.txt names it.
 Logs are in build/check/STAGE/, and each starts with the command that repeats it.
 The last line of output is "N passed, N failed". The exit status is 1 if a test failed.
 """
 
 import argparse
 import collections
+import json
 import os
+import re
 import shutil
 import subprocess
 import sys
 import time
 
+import changes
+import durations
 import jobs
+import result_cache
+import shards
 import stages
-from results import Result
+from results import Result, allowed_skips
 from stages import Phase
+
+LOGS = jobs.ROOT / "build/check"
+LAST_RUN = "last-run.json"
+NEED_ALL_PACKAGES = ("fetch-kubernetes", "build-images", "fetch-clients", "build-packages")
 
 
 class Run:
     """Runs stages phase by phase and reports their results."""
 
-    def __init__(self, logs, slots):
-        self.logs, self.slots = logs, slots
+    def __init__(self, logs, slots, reuse=True, allowed=None):
+        """@allowed: patterns of the only tests that may be skipped; None allows all."""
+        self.logs, self.slots, self.reuse, self.allowed = logs, slots, reuse, allowed
         self.results = collections.defaultdict(Result)  # by stage name
-        self.failures = []
+        self.failures, self.reused = [], []
+        self.durations = {}  # by STAGE/JOB
+        self.complete = set()  # jobs that ran in full and passed
+        self.to_repeat = []  # names for stages.select()
         self.began = time.monotonic()
 
     def say(self, text):
@@ -47,71 +65,157 @@ class Run:
             tail = log.read_text(errors="replace").splitlines()[-60:]
             self.say("\n    ".join([f"{stage.name} failed{where}:", *tail]))
 
+    def repeat_later(self, stage, job, parts=()):
+        name = f"{stage.name}/{job.name}"
+        self.to_repeat += [f"{name}:{part}" for part in parts or job.only] or [name]
+
     def start(self, stage):
         """Returns the jobs to run. A stage that cannot run counts as one failure."""
         shutil.rmtree(self.logs / stage.name, ignore_errors=True)
         (self.logs / stage.name).mkdir(parents=True)
         if broken := [name for name in stage.needs if self.results[name].failed]:
             self.record(stage, Result(failed=[f"not run because {broken[0]} failed"]))
+            for job in stage.jobs:
+                self.repeat_later(stage, job)
             return []
         if not stage.jobs:
             self.record(stage, Result(failed=["no test files found"]))
+            self.to_repeat.append(stage.name)
         return stage.jobs
 
+    def finish(self, stage, job, result, duration):
+        name = f"{stage.name}/{job.name}"
+        if not stage.may_skip:
+            result = result.without_skips()
+        elif self.allowed is not None:
+            result = result.without_skips(self.allowed)
+        self.record(stage, result, self.log(stage, job))
+        self.reused += [f"reused: {name}: {what}" for what in result.reused]
+        self.durations[name] = duration
+        if result.failed:
+            self.repeat_later(stage, job, job.parts.failed(result) if job.parts else ())
+        elif not (result.reused or result.skipped or job.only):
+            self.complete.add(name)
+
     def run_phase(self, phase, members):
+        def work(job):
+            return jobs.run_or_reuse(job, self.log(pending[job], job), self.reuse)
+
         self.say(f"{phase.value}: {', '.join(stage.name for stage in members)}")
         pending = {job: stage for stage in members for job in self.start(stage)}
-        slots = 1 if phase is Phase.ALONE else self.slots
-        for job, result in jobs.run_pool(pending, slots, lambda job: jobs.run(job, self.log(pending[job], job))):
+        for job, (result, duration) in jobs.run_pool(pending, 1 if phase is Phase.ALONE else self.slots, work):
             stage = pending.pop(job)
-            self.record(stage, result if stage.may_skip else result.without_skips(), self.log(stage, job))
+            self.finish(stage, job, result, duration)
             if stage not in pending.values():
                 self.say(f"  {stage.name:<16} {self.results[stage.name]}")
+
+    def print_slowest(self):
+        self.say(f"the slowest jobs; all jobs used {sum(d.cpu_s for d in self.durations.values()):.0f} s of CPU:")
+        for name, duration in sorted(self.durations.items(), key=lambda item: -item[1].wall_s)[:10]:
+            print(f"{duration.wall_s:7.0f} s {duration.cpu_s:5.0f} s of CPU  {name}")
 
     def run(self, selected):
         """Returns the exit status."""
         for phase in Phase:
             if members := [stage for stage in selected if stage.phase is phase]:
                 self.run_phase(phase, members)
-        for name, result in self.results.items():
-            for reason, count in collections.Counter(result.skipped).items():
-                print(f"skipped: {name}: {reason} ({count})")
-        print(*self.failures, sum(self.results.values(), Result()), sep="\n")
+        self.logs.mkdir(parents=True, exist_ok=True)
+        (self.logs / LAST_RUN).write_text(json.dumps({"all": not self.reuse, "failed": self.to_repeat}))
+        self.print_slowest()
+        skips = [f"skipped: {name}: {skip}" for name, result in self.results.items() for skip in result.skipped]
+        print(*self.reused, *skips, *self.failures, sum(self.results.values(), Result()), sep="\n")
         return int(bool(self.failures))
+
+
+def last_run(logs):
+    """Returns the names of what failed, and whether the run had --all."""
+    try:
+        saved = json.loads((logs / LAST_RUN).read_text())
+    except FileNotFoundError:
+        raise ValueError("--failed needs an earlier run that finished; run ./check first") from None
+    return saved["failed"], saved["all"]
+
+
+def shard_number(text):
+    match = re.fullmatch(r"([0-9]{1,2})/([0-9]{1,2})", text)
+    if not match or not 1 <= int(match[1]) <= int(match[2]):
+        raise argparse.ArgumentTypeError(f"'{text}' is not I/N with 1 <= I <= N <= 99, such as 1/8")
+    return int(match[1]), int(match[2])
+
+
+def make_parser():
+    p = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    p.add_argument("names", nargs="*", metavar="STAGE", help="a stage from --list, STAGE/JOB, quick or changed")
+    p.add_argument("--all", action="store_true", help="run everything, with random seeds; takes about two hours")
+    p.add_argument("--shard", type=shard_number, metavar="I/N", help="run only the I-th of N parts")
+    p.add_argument("--failed", action="store_true", help="repeat what failed in the last run")
+    p.add_argument("--since", metavar="COMMIT", help="what `changed` compares with (default: the upstream branch)")
+    p.add_argument("--list", action="store_true", help="list the stages and the modes that include them")
+    p.add_argument("--dry-run", action="store_true", help="print the selected jobs instead of running them")
+    p.add_argument("--record", action="store_true", help="write the jobs' durations to tests/gate/durations.txt")
+    # End-to-end tests mostly wait, so the pool is larger than the number of CPUs.
+    p.add_argument("--jobs", type=int, default=min(len(os.sched_getaffinity(0)) + 4, 8), metavar="N",
+                   help="run up to N test files concurrently (default: %(default)s)")
+    return p
+
+
+def choose(args):
+    """Returns the stages to run, and whether this is a run of --all. Raises ValueError for a usage error."""
+    if args.jobs < 1:
+        raise ValueError("--jobs must be at least 1")
+    if args.since and "changed" not in args.names:
+        raise ValueError("--since applies only to ./check changed")
+    if args.failed and (args.names or args.all or args.shard):
+        raise ValueError("--failed repeats the last run's selection; omit the stages, --all and --shard")
+    names = [*args.names, "all"] if args.all else args.names or ["default"]
+    names, everything = last_run(LOGS) if args.failed else (names, "all" in names)
+    table = stages.table(random_seeds=everything)
+    if "changed" in names:
+        names = [name for name in names if name != "changed"] + changes.select(table, changes.paths(args.since))
+    selected = stages.select(table, names)
+    if args.shard:
+        selected = shards.split(selected, args.shard[1])[args.shard[0] - 1]
+    return selected, everything
 
 
 def list_stages(table):
     for stage in table:
-        modes = [mode for mode in stages.MODES if stage in stages.select(table, [mode])]
+        modes = [mode for mode in stages.MODES if stage.name in [s.name for s in stages.select(table, [mode])]]
         print(f"{stage.name:<17} {','.join(modes):<18} {stage.title}")
 
 
+def list_jobs(selected):
+    for stage in selected:
+        for job in stage.jobs:
+            print(f"{stage.name}/{job.name}", *job.only)
+    print(f"about {shards.estimate_s(selected) / 60:.0f} minutes on two cores, for whole jobs and empty caches")
+
+
 def main():
-    p = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    p.add_argument("names", nargs="*", metavar="STAGE", help="a stage from --list, or quick")
-    p.add_argument("--all", action="store_true", help="run everything, with random seeds; takes about two hours")
-    p.add_argument("--list", action="store_true", help="list the stages and the modes that include them")
-    # End-to-end tests mostly wait, so the pool is larger than the number of CPUs.
-    p.add_argument("--jobs", type=int, default=min(len(os.sched_getaffinity(0)) + 3, 8), metavar="N",
-                   help="run up to N test files concurrently (default: %(default)s)")
-    args = p.parse_intermixed_args()
-    if args.jobs < 1:
-        p.error("--jobs must be at least 1")
-    names = [*args.names, "all"] if args.all else args.names or ["default"]
-    table = stages.table(random_seeds="all" in names)
+    parser = make_parser()
+    args = parser.parse_intermixed_args()
     if args.list:
-        list_stages(table)
-        return 0
+        return list_stages(stages.table())
     try:
-        selected = stages.select(table, names)
+        selected, everything = choose(args)
     except ValueError as error:
-        p.error(str(error))
-    need_all = ("fetch-kubernetes", "build-images", "fetch-clients", "build-packages")
-    packages = "all" if any(stage.name in need_all for stage in selected) else "check"
+        parser.error(str(error))
+    if args.dry_run:
+        return list_jobs(selected)
+    if not selected:
+        print("check: nothing to run", Result(), sep="\n")
+        return 0
+    packages = "all" if any(stage.name in NEED_ALL_PACKAGES for stage in selected) else "check"
     if subprocess.call([stages.SETUP, "packages", packages], cwd=jobs.ROOT) != 0:
         print("failed: cannot install the Debian packages", Result(failed=["packages"]), sep="\n")
         return 1
-    return Run(jobs.ROOT / "build/check", args.jobs).run(selected)
+    result_cache.prune()
+    run = Run(LOGS, args.jobs, not everything, allowed_skips() if os.environ.get("CI") == "true" else None)
+    status = run.run(selected)
+    if args.record:
+        existing = {f"{stage.name}/{job.name}" for stage in stages.table() for job in stage.jobs}
+        durations.record({name: run.durations[name] for name in run.complete}, existing)
+    return status
 
 
 if __name__ == "__main__":

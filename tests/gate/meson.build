@@ -1,8 +1,11 @@
-test('gate/runner', system_python, args: [files('test_gate.py'), '--buffer'], suite: 'unit',
-    env: {'STEPDOWN_BUILD': meson.project_build_root()})
+foreach name, file : {'runner': 'test_gate.py', 'reuse': 'test_reuse.py', 'selection': 'test_selection.py'}
+    test('gate/' + name, system_python, args: [files(file), '--buffer'], timeout: 120,
+        suite: name == 'reuse' ? ['unit', 'slow'] : 'unit',
+        env: {'STEPDOWN_BUILD': meson.project_build_root(), 'PYTHONPATH': meson.project_source_root() / 'tests/support'})
+endforeach
 
 if get_option('b_sanitize') == 'none'
     fortified = get_option('optimization') in ['0', 'plain'] ? [] : ['--fortify']
     test('gate/hardening', system_python, args: [files('hardening.py'), fortified, broker_exe, sidecar_exe, cli_exe],
-        suite: 'unit')
+        suite: 'lint')
 endif

@@ -1,8 +1,10 @@
-"""Runs one unittest file and prints a summary for results.py: run_unittest.py FILE
+"""Runs one unittest file and prints a summary for results.py.
 
 unittest's own totals cannot give the number of passed tests: they mix in subtests and class fixtures.
 """
 
+import argparse
+import importlib
 import json
 import os
 import random
@@ -19,18 +21,41 @@ class CountingResult(unittest.TextTestResult):
         self.passed += 1
 
 
-def main(path):
+def flatten(suite):
+    for test in suite:
+        yield from flatten(test) if isinstance(test, unittest.TestSuite) else [test]
+
+
+def named(tests, names):
+    """The tests that the names of classes or of Class.method denote. A stale name is an error."""
+    found = []
+    for name in names:
+        matching = [test for test in tests if f"{test.id().partition('.')[2]}.".startswith(f"{name}.")]
+        found += matching or sys.exit(f"run_unittest.py: no test is named {name}")
+    return found
+
+
+def main(args):
+    path = args.file.resolve()
     sys.path[0] = str(path.parent)
     if os.environ.get("STEPDOWN_FIXED_RANDOM"):
         random.seed(path.stem)
-    suite = unittest.defaultTestLoader.loadTestsFromName(path.stem)
+    tests = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(importlib.import_module(path.stem))))
+    chosen, left_out = named(tests, args.names) or tests, named(tests, args.without)
+    repeated = named(tests, args.only) or tests
+    suite = unittest.TestSuite(test for test in tests if test in chosen and test in repeated and test not in left_out)
     result = unittest.TextTestRunner(verbosity=2, resultclass=CountingResult).run(suite)
     failed = [test for test, _ in result.failures + result.errors] + result.unexpectedSuccesses
     summary = {"passed": result.passed + len(result.expectedFailures), "failed": [test.id() for test in failed],
-               "skipped": [reason for _, reason in result.skipped]}
+               "skipped": [f"{test.id()} ({reason})" for test, reason in result.skipped]}
     print("\nunittest result:", json.dumps(summary), flush=True)
     return int(bool(failed))
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]).resolve()))
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("file", type=Path)
+    parser.add_argument("names", nargs="*", metavar="NAME", help="Class or Class.method (default: all)")
+    parser.add_argument("--without", action="append", default=[], metavar="NAME", help="leave these tests out")
+    parser.add_argument("--only", action="append", default=[], metavar="NAME", help="narrow the selection further")
+    sys.exit(main(parser.parse_args()))

@@ -1,12 +1,18 @@
 """The stages of ./check: what each one runs, in which phase, and in which modes."""
 
 import enum
+import json
 import os
 from dataclasses import dataclass, replace
+from fnmatch import fnmatchcase
+from functools import partial
 from pathlib import Path
 
+import durations
+import inputs
+import result_cache
 import results
-from jobs import PYTHON, ROOT, Job
+from jobs import PYTHON, ROOT, Job, Parts
 
 
 class Phase(enum.Enum):
@@ -51,52 +57,99 @@ BUILD_TYPES = {
     "plain": "--buildtype=plain", "debug": "--buildtype=debug", "release": "--buildtype=release",
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
 }
-REAL_KUBERNETES = ("test_chart", "test_real", "test_real_helm", "test_real_kafka", "test_roll")
+REAL_KUBERNETES = ("test_real", "test_real_helm", "test_real_kafka", "test_roll")
 
-# Approximate seconds of the slow files, from the last line of their logs. They affect only the starting order.
-EXPECTED_S = {
-    "cluster/test_kills": 100, "cluster/test_recovery": 50, "cluster/test_outage": 90, "cluster/test_sessions": 85,
-    "cluster/test_disks": 75, "cluster/test_lifecycle": 70, "cluster/test_roll": 90, "cluster/test_slot": 70,
-    "cluster/test_controller_faults": 60, "kubernetes/test_pod_life": 120, "peers/test_kafka_peer": 120,
-    "systemd/test_faults": 120, "systemd/test_stop": 90, "systemd/test_installed": 50, "systemd/test_restart_all": 90,
-    "systemd/test_without_zookeeper": 50, "systemd/test_together": 40, "cluster/test_protocol": 40,
-    "clients/test_debian": 50, "cluster/test_securing": 40, "cluster/test_authorization": 40,
-    "kafka/test_restart": 130, "clients/test_tools": 160, "kafka/test_faults": 1500, "kafka/test_layouts": 240,
-    "kafka/test_hosts": 190, "kafka/test_stops": 170,
+# Tests that only --all runs, in the stage end-to-end-rest, because ./check has no time for them. Each area keeps
+# tests in ./check.
+DEFERRED = {
+    "cluster/test_decommission": ["Interrupted", "OfflineBrokers"],
+    "cluster/test_sessions": ["History"],
+    "faults/test_faults": ["FixedSchedules.test_the_other_schedules"],
+    "peers/test_kafka_peer": [
+        "BetweenApacheKafkas",
+        "UnderApacheKafka.test_z_ours_is_controller_while_apache_kafka_restarts",
+        "UnderStepdown.test_a_live_group_moves_between_both_kinds_of_coordinator",
+        "UnderStepdown.test_apache_kafka_hands_over_at_sigterm_and_comes_back",
+        "UnderStepdown.test_z_apache_kafka_becomes_controller_when_ours_ends_and_hands_back",
+    ],
+    "systemd/test_faults": ["Client", "Broker.test_a_broker_that_hangs_is_restarted_by_its_watchdog"],
+    "systemd/test_restart_all": [
+        "RestartAll.test_concurrent_reboots_drain_one_at_a_time",
+        "RestartAll.test_concurrent_restarts_without_execstop_are_no_cluster_shutdown",
+    ],
+    "systemd/test_stop": ["NobodyElse.test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five"],
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
-         "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1}
+         "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1}
 
 
 def build(directory, *options, cc="gcc"):
-    return [Job("build", [SETUP, "build", directory, *options], {"CC": cc}, expected_s=60)]
+    return [Job("build", [SETUP, "build", directory, *options], {"CC": cc})]
+
+
+def meson_tests(directory, patterns):
+    tests = json.loads((ROOT / directory / "meson-info/intro-tests.json").read_text())
+    return [test["name"] for test in tests if any(fnmatchcase(test["name"], pattern) for pattern in patterns)]
 
 
 def meson(directory, suite, without=None):
     name = f"{suite}-without-{without}" if without else suite
+    # Most of the slow unit tests wait for timers.
     command = ["meson", "test", "-C", directory, "--no-rebuild", "--print-errorlogs", "--timeout-multiplier=4",
-               "--num-processes=4", f"--logbase={name}", f"--suite={suite}"]
+               "--num-processes=6", f"--logbase={name}", f"--suite={suite}"]
     command += [f"--no-suite={without}"] if without else []
     env = {**SANITIZERS, "MALLOC_PERTURB_": "165"}  # meson would choose a random byte
     if suite == "lint":
-        env["PATH"] = f"{os.environ['PATH']}:{ROOT}/build/tools:{ROOT}/build/kubernetes"
-    return [Job(suite, command, env, results.from_meson, ROOT / directory / f"meson-logs/{name}.json", slots=2)]
+        env["PATH"] = f"{os.environ['PATH']}:{result_cache.directory().parent}/tools:{ROOT}/build/kubernetes"
+    return [Job(suite, command, env, results.from_meson, ROOT / directory / f"meson-logs/{name}.json", slots=2,
+                inputs=partial(inputs.simulators, ROOT, directory) if suite == "sim" else None,
+                parts=Parts(partial(meson_tests, directory), results.failed_programs))]
 
 
 def python(folder, only=None, without=(), directory="build", env=None, in_memory=True):
     """One job per test file in tests/FOLDER."""
     names = only or sorted(path.stem for path in (ROOT / "tests" / folder).glob("test_*.py"))
     env = {"STEPDOWN_BUILD": str(ROOT / directory), "PYTHONPATH": str(ROOT / "tests/support"), **(env or {})}
+    classes = Parts(lambda names: [f"--only={name}" for name in names], results.failed_classes)
     return [Job(name, [PYTHON, "tests/gate/run_unittest.py", f"tests/{folder}/{name}.py"], env, results.from_unittest,
-                expected_s=EXPECTED_S.get(f"{folder}/{name}", 0), in_memory=in_memory,
-                slots=SLOTS.get(f"{folder}/{name}", SLOTS.get(folder, 1)))
+                in_memory=in_memory, slots=SLOTS.get(f"{folder}/{name}", SLOTS.get(folder, 1)), parts=classes)
             for name in names if name not in without]
 
 
+def with_arguments(job, arguments, **changes):
+    return replace(job, command=[*job.command, *arguments], **changes)
+
+
+def without_tests(job, names):
+    return with_arguments(job, [f"--without={name}" for name in names])
+
+
+def one_job_per_class(job, classes):
+    """The last job runs every class that is not listed."""
+    return [*(with_arguments(job, [name], name=f"{job.name}-{name}") for name in classes), without_tests(job, classes)]
+
+
+def model_jobs():
+    """The other tests of test_model.py read the whole tree, so their result is never reused."""
+    models, others = one_job_per_class(*python("model", ["test_model"], in_memory=False), ["Model"])
+    return [replace(models, inputs=partial(inputs.models, ROOT)), others,
+            *python("model", without=["test_model"], in_memory=False)]
+
+
+def kafka_fault_jobs(count=5, runs=10):
+    def job(i):
+        env = {"STEPDOWN_KAFKA_RUNS": str(runs)}
+        if first := os.environ.get("STEPDOWN_SEED"):
+            env["STEPDOWN_SEED"] = str(int(first) + i * runs)
+        return replace(*python("kafka", ["test_faults"], env=env), name=f"test_faults-{i + 1}")
+
+    return [job(i) for i in range(count)]
+
+
 def build_stages():
-    def stage(name, title, jobs, modes=()):
-        return Stage(name, title, Phase.BUILD, modes, jobs, needs=())
+    def stage(name, title, jobs):
+        return Stage(name, title, Phase.BUILD, (), jobs, needs=())
 
     sanitized = ["-Doptimization=1", "-Dc_args=-g1"]  # reports need only line numbers
     prepare, support = [PYTHON, "tests/gate/prepare.py"], {"PYTHONPATH": "tests/support:tests/upgrade:tests/kubernetes"}
@@ -116,7 +169,7 @@ def build_stages():
               [Job(name, [SETUP, "kafka", f"--{name}"]) for name in ("apps", "mirror")]),
         stage("fetch-clients", "clients from their registries", [Job("fetch", ["tests/clients/install"])]),
         stage("fetch-schemas", "the Kubernetes API schemas", [Job("fetch", [*prepare, "schemas"], support)]),
-        stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])], ALL_ONLY),
+        stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])]),
         stage("build-images", "the container images",
               [Job("build", ["manifests/build-image", "build/images"], slots=2, timeout_s=3600)]),
         stage("fetch-kubernetes", "the Kubernetes programs", [Job("fetch", [SETUP, "kubernetes"], timeout_s=7200)]),
@@ -125,18 +178,22 @@ def build_stages():
 
 def program_stages():
     compute, unit, asan, tsan = Phase.COMPUTE, Phase.UNIT, ("build-asan",), ("build-tsan",)
+    lint_needs = ("build-gcc", "fetch-promtool")
+    tidy = Job("files", [PYTHON, "tests/lint/tidy.py", "build"])
     fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers, slots=0, timeout_s=3600)
     # Like the fuzzers, these builds use only the CPU time that the long tests leave.
     types = [Job(name, ["sh", "-c", f'nice -n 19 {SETUP} build "$TMPDIR/build" -Dwerror=true {option}'], {"CC": "gcc"},
                  slots=0, timeout_s=3600) for name, option in BUILD_TYPES.items()]
     return [
-        Stage("lint", "formatting, layering and linters", compute, DEFAULT, meson("build", "lint")),
-        Stage("lint-quick", "lint without clang-tidy", compute, QUICK_ONLY, meson("build", "lint", "slow")),
-        Stage("model", "the Spin models", compute, DEFAULT, python("model", in_memory=False), ()),
+        Stage("lint", "formatting, layering and linters", compute, DEFAULT, meson("build", "lint"), lint_needs),
+        Stage("lint-quick", "lint without its slow tests", compute, QUICK_ONLY, meson("build", "lint", "slow"),
+              lint_needs),
+        Stage("clang-tidy", "static analysis of the C files", compute, DEFAULT, [tidy]),
+        Stage("model", "the Spin models", compute, DEFAULT, model_jobs(), ()),
         Stage("sim", "the seeded simulator", compute, DEFAULT, meson("build", "sim")),
         Stage("sim-asan", "the simulator under ASan", compute, DEFAULT, meson("build-asan", "sim"), asan),
         Stage("sim-tsan", "the simulator under TSan", compute, ALL_ONLY, meson("build-tsan", "sim"), tsan),
-        Stage("unit", "unit tests and fuzz corpora", unit, DEFAULT, meson("build", "unit")),
+        Stage("unit", "unit tests and fuzz corpora", unit, ALL_ONLY, meson("build", "unit")),
         Stage("unit-quick", "unit tests except the slow ones", unit, QUICK_ONLY, meson("build", "unit", "slow")),
         Stage("unit-asan", "unit tests and fuzz corpora under ASan", unit, DEFAULT, meson("build-asan", "unit"), asan),
         Stage("unit-tsan", "unit tests under TSan", Phase.ALONE, ALL_ONLY, meson("build-tsan", "unit"), tsan),
@@ -162,19 +219,32 @@ def end_to_end_stages(seed):
               "build-asan"),
         stage("systemd", "hosts with real systemd", python("systemd", env=seed)),
         stage("kubernetes", "the manifests, and pods under a simulated kubelet",
-              python("kubernetes", without=REAL_KUBERNETES, env=seed), "fetch-schemas"),
+              python("kubernetes", without=[*REAL_KUBERNETES, "test_chart"], env=seed), "fetch-schemas"),
         stage("hostile", "client floods and malformed znodes", python("hostile", env=seed)),
         stage("faults", "fixed fault schedules", python("faults")),
         stage("upgrade", "a rolling upgrade from the last release", python("upgrade", env=seed), "build-release"),
         stage("soak-short", "a soak of a few seconds", python("soak", env=seed)),
-        # With --all, the peers stage runs this file.
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
-              modes=("default",), may_skip=False),
+              may_skip=False),
         stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", ["test_restart"]), "fetch-kafka-4",
               may_skip=False),
-        stage("clients-debian", "consumer groups with Debian's clients", python("clients", ["test_debian"])),
+        stage("clients-debian", "consumer groups with Debian's clients",
+              python("clients", ["test_debian", "test_published"])),
         stage("docs", "the links and commands in the docs", python("docs")),
     ]
+
+
+def defer(stages):
+    """Moves the DEFERRED tests of @stages to a stage of their own."""
+    rest = Stage("end-to-end-rest", "the end-to-end tests that ./check has no time for", Phase.END_TO_END, ALL_ONLY, [])
+    for stage in stages:
+        for i, job in enumerate(stage.jobs):
+            file = job.command[2].removeprefix("tests/").removesuffix(".py")
+            if file in DEFERRED:
+                stage.jobs[i] = without_tests(job, DEFERRED[file])
+                rest.jobs.append(with_arguments(job, DEFERRED[file], name=f"{stage.name}-{job.name}"))
+                rest.needs = tuple(sorted({*rest.needs, *stage.needs}))
+    return [*stages, rest]
 
 
 def long_stages():
@@ -187,33 +257,38 @@ def long_stages():
     def soak(directory, env):
         env = {"STEPDOWN_SOAK_MINUTES": "10", **env}
         jobs = python("soak", ["test_soak"], directory=directory, env=env, in_memory=False)
-        return [replace(job, slots=1, expected_s=660) for job in jobs]  # so that one runs beside the heavy jobs
+        return [replace(job, slots=1) for job in jobs]  # so that one runs beside the heavy jobs
 
     sanitized = {**SANITIZED_CLUSTER, **PLAIN_LOADGEN}
     programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
     kube = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
-    faults = ["tests/faults/run", "--build=build", "--schedules=100", "--jobs=4"]
+    faults = ["tests/faults/run", "--build=build", "--schedules=25", "--jobs=4"]
+    suites = one_job_per_class(*python("clients", ["test_suites"]), ["Librdkafka", "LibrdkafkaConsumerProtocol"])
     return [
         stage("cluster-tsan", "a cluster under TSan",
               python("cluster", ["test_drain", "test_securing", "test_transactions"], directory="build-tsan",
                      env=sanitized), "build-tsan"),
-        stage("peers", "every test with Apache Kafka 3.9", slow(python("peers", in_memory=False)), "fetch-kafka"),
+        stage("peers", "every other test with Apache Kafka 3.9",
+              slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
-              slow(python("kafka", without=["test_restart"])),
+              slow(python("kafka", without=["test_restart", "test_faults"]) + kafka_fault_jobs()),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
-              slow(python("clients", without=["test_debian", "test_suites"])), "fetch-clients", may_skip=False),
+              slow(python("clients", without=["test_debian", "test_published", "test_suites"])),
+              "fetch-clients", may_skip=False),
         # Their timeouts assume an idle machine.
-        stage("clients-suites", "three clients' own test suites", slow(python("clients", ["test_suites"])),
+        stage("clients-suites", "three clients' own test suites", slow(suites),
               "fetch-clients", may_skip=False, phase=Phase.ALONE),
+        stage("kubernetes-chart", "the Helm chart's output", python("kubernetes", ["test_chart"], env=kube),
+              "fetch-kubernetes", "fetch-schemas", may_skip=False),
         # One test of the manifests needs kubectl.
         stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
               python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False),
               "build-images", "fetch-kubernetes", "fetch-schemas", "fetch-kafka-4", may_skip=False, phase=Phase.ALONE),
         stage("packages", "the Debian packages in a minimal root and on hosts with real systemd",
               python("packages", in_memory=False), "build-packages", may_skip=False, phase=Phase.ALONE),
-        stage("faults-long", "100 random fault schedules", [Job("run", faults, in_memory=True)],
-              phase=Phase.ALONE),
+        stage("faults-long", "100 random fault schedules",
+              [Job(f"run-{i + 1}", faults, in_memory=True) for i in range(4)], phase=Phase.ALONE),
         stage("soak", "a ten-minute soak", soak("build", {})),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
         stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),
@@ -222,12 +297,41 @@ def long_stages():
 
 def table(random_seeds=False):
     fixed = {"STEPDOWN_SEED": os.environ.get("STEPDOWN_SEED", "1"), "STEPDOWN_FIXED_RANDOM": "1"}
-    return [*build_stages(), *program_stages(), *end_to_end_stages({} if random_seeds else fixed), *long_stages()]
+    stages = [*build_stages(), *program_stages(), *defer(end_to_end_stages({} if random_seeds else fixed)),
+              *long_stages()]
+    recorded = durations.load()
+    for stage in stages:
+        for job in stage.jobs:
+            job.expected = recorded.get(f"{stage.name}/{job.name}", job.expected)
+    return stages
+
+
+def with_builds(stages, chosen):
+    """@chosen and the builds that they need, in the order of @stages."""
+    needed = {name for stage in chosen for name in stage.needs}
+    wanted = {stage.name: stage for stage in [*chosen, *(stage for stage in stages if stage.name in needed)]}
+    return [wanted[stage.name] for stage in stages if stage.name in wanted]
 
 
 def select(stages, names):
-    """The stages and modes in @names, with the builds they need. Raises ValueError for an unknown name."""
-    if unknown := set(names) - {*MODES, *(stage.name for stage in stages)}:
+    """The stages that @names denote, with the builds they need. Raises ValueError for an unknown name.
+
+    A name is a mode, STAGE, STAGE/JOB or STAGE/JOB:PART. JOB may be a pattern. A part is a class of a Python file, or
+    a pattern for the names of meson tests.
+    """
+    chosen, unknown = [], set(names) - {*MODES, *(stage.name for stage in stages)}
+    for stage in stages:
+        jobs = []
+        for job in stage.jobs:
+            matching = [name for name in names if fnmatchcase(f"{stage.name}/{job.name}", name.partition(":")[0])]
+            unknown -= set(matching)
+            parts = sorted({name.partition(":")[2] for name in matching})
+            if parts:
+                jobs.append(replace(job, only=parts) if all(parts) and job.parts else job)
+        if {stage.name, *stage.modes} & set(names):
+            chosen.append(stage)
+        elif jobs:
+            chosen.append(replace(stage, jobs=jobs))
+    if unknown:
         raise ValueError(f"no such stage: {', '.join(sorted(unknown))}; see ./check --list")
-    wanted = {name for s in stages if {s.name, *s.modes} & set(names) for name in (s.name, *s.needs)}
-    return [stage for stage in stages if stage.name in wanted]
+    return with_builds(stages, chosen)

@@ -4,6 +4,7 @@ import contextlib
 import io
 import json
 import os
+import re
 import tempfile
 import textwrap
 import threading
@@ -13,7 +14,8 @@ from pathlib import Path
 import jobs
 import results
 import stages
-from check import Run
+from check import Run, last_run
+from durations import Duration
 from jobs import PYTHON, ROOT, Job
 from results import Result
 from stages import Phase, Stage
@@ -53,7 +55,16 @@ class Selection(unittest.TestCase):
 
     def test_a_stage_brings_only_the_builds_it_needs(self):
         self.assertEqual(selected("unit-asan"), ["build-asan", "unit-asan"])
-        self.assertEqual(selected("quick"), ["build-gcc", "lint-quick", "unit-quick", "cluster-quick"])
+        self.assertEqual(selected("quick"),
+                         ["build-gcc", "fetch-promtool", "lint-quick", "unit-quick", "cluster-quick"])
+
+    def test_all_runs_what_the_default_leaves_out_of_a_file(self):
+        commands = [job.command[2:] for stage in stages.select(stages.table(), ["all"]) for job in stage.jobs]
+        for file, names in stages.DEFERRED.items():
+            self.assertIn([f"tests/{file}.py", *names], commands)
+            text = (ROOT / f"tests/{file}.py").read_text()
+            for name in names:
+                self.assertRegex(text, rf"(class|def) {name.rpartition('.')[2]}\(")
 
     def test_every_dependency_is_a_build_stage(self):
         builds = {stage.name for stage in stages.table() if stage.phase is Phase.BUILD}
@@ -68,13 +79,17 @@ class Counting(unittest.TestCase):
     def test_meson_counts_cmocka_cases_crashes_and_skips(self):
         log = "\n".join(map(json.dumps, [
             {"name": "a", "result": "OK", "stderr": "[  PASSED  ] 7 test(s).\n"},
-            {"name": "b", "result": "FAIL", "stdout": "[  FAILED  ] x\n",
+            {"name": "stepdown:unit / b", "result": "FAIL", "stdout": "[  FAILED  ] x\n",
              "stderr": "[  PASSED  ] 2 test(s).\n[  FAILED  ] 1 test(s), listed below:\n[  FAILED  ] x\n"},
             {"name": "c", "result": "TIMEOUT"},
             {"name": "d", "result": "SKIP", "stdout": "no tool\n"},
             {"name": "e", "result": "OK"},
+            {"name": "f", "result": "OK", "stderr": "Ran 3 tests in 1s\n\nOK (skipped=2)\n"},
         ]))
-        self.assertEqual(results.from_meson(2, log), Result(10, ["b: x", "c: TIMEOUT"], ["no tool"]))
+        self.assertEqual(results.from_meson(2, log),
+                         Result(11, ["b: x", "c: TIMEOUT"], ["d (no tool)", "f (skipped=2)"]))
+        self.assertEqual(results.failed_programs(results.from_meson(2, log)), ["b", "c"])
+        self.assertEqual(results.failed_programs(results.from_meson(2, "")), [])
 
     def test_fuzzers_count_once_per_target(self):
         output = "fuzz_a: 9 inputs in 1 s\nfuzz_b: ? inputs in 0 s\nFAIL: fuzz_b\n"
@@ -87,7 +102,7 @@ class Counting(unittest.TestCase):
 
 class Pool(unittest.TestCase):
     def test_the_longest_job_starts_first(self):
-        work = [Job(str(seconds), [], expected_s=seconds) for seconds in (1, 9, 5)]
+        work = [Job(str(seconds), [], expected=Duration(seconds, 0)) for seconds in (1, 9, 5)]
         self.assertEqual([name for _, name in jobs.run_pool(work, 1, lambda job: job.name)], ["9", "5", "1"])
 
     def test_small_jobs_run_together_after_an_oversized_one(self):
@@ -116,17 +131,21 @@ class Running(unittest.TestCase):
     def stage(self, name, script, phase=Phase.UNIT, needs=(), **options):
         return Stage(name, "", phase, (), [Job("job", ["sh", "-c", f"cd {self.dir}; {script}"])], needs, **options)
 
-    def check(self, *table):
+    def check(self, *table, **options):
         with contextlib.redirect_stdout(io.StringIO()) as output:
-            status = Run(self.dir / "logs", 4).run(table)
+            status = Run(self.dir / "logs", 4, **options).run(table)
         self.output = output.getvalue()
         return status, self.output.splitlines()[-1]
 
-    def run_file(self, source):
+    def file_stage(self, source, *arguments):
         path = self.dir / "test_x.py"
         path.write_text(textwrap.dedent(source))
-        job = Job("x", [PYTHON, "tests/gate/run_unittest.py", str(path)], count=results.from_unittest)
-        return jobs.run(job, self.dir / "x.log")
+        (job,) = stages.python("gate", ["test_x"], in_memory=False)
+        job.command[2:] = [str(path), *arguments]
+        return Stage("file", "", Phase.UNIT, (), [job], ())
+
+    def run_file(self, source, *arguments):
+        return jobs.run(self.file_stage(source, *arguments).jobs[0], self.dir / "x.log")[0]
 
     def test_subtests_and_fixtures_do_not_distort_the_count(self):
         result = self.run_file("""
@@ -142,7 +161,58 @@ class Running(unittest.TestCase):
                 def setUpClass(cls): raise OSError
             """)
         failed = ["test_x.A.test_sub [1]", "test_x.A.test_sub [2]", "setUpClass (test_x.B)"]
-        self.assertEqual(result, Result(1, failed, ["why"]))
+        self.assertEqual(result, Result(1, failed, ["test_x.A.test_skip (why)"]))
+        self.assertEqual(results.failed_classes(result), ["A", "B"])
+
+    def test_a_selection_and_its_complement_run_each_test_once(self):
+        source = """
+            import unittest
+            class A(unittest.TestCase):
+                def test_a(self): self.fail()
+                def test_ab(self): self.fail()
+            class AB(A): pass
+            """
+        self.assertEqual(self.run_file(source, "A.test_a", "AB").failed,
+                         ["test_x.A.test_a", "test_x.AB.test_a", "test_x.AB.test_ab"])
+        self.assertEqual(self.run_file(source, "--without=A.test_a", "--without=AB").failed, ["test_x.A.test_ab"])
+        self.assertEqual(self.run_file(source, "--without=Renamed"), Result(failed=["exit status 1"]))
+
+    def test_only_what_failed_or_could_not_run_is_repeated(self):
+        table = [self.stage("b", "test -f fixed", Phase.BUILD), self.stage("x", "true", needs=("b",)),
+                 self.stage("y", "test ! -f fixed"), self.file_stage(f"""
+            import os, unittest
+            class Good(unittest.TestCase):
+                def test(self): self.assertFalse(os.path.exists("{self.dir}/fixed"))
+            class Bad(unittest.TestCase):
+                def test(self): self.assertTrue(os.path.exists("{self.dir}/fixed"))
+            """)]
+        with self.assertRaisesRegex(ValueError, "needs an earlier run"):
+            last_run(self.dir / "logs")
+        self.assertEqual(self.check(*table), (1, "2 passed, 3 failed"))
+        (self.dir / "fixed").touch()
+        self.assertEqual(self.check(*stages.select(table, last_run(self.dir / "logs")[0])), (0, "3 passed, 0 failed"))
+        self.assertEqual(last_run(self.dir / "logs"), ([], False))
+
+    def test_the_ten_slowest_jobs_are_printed(self):
+        self.check(*(self.stage(f"x{i}", "true") for i in range(11)))
+        self.assertEqual(len(re.findall(r"(?m)^ +\d+ s +\d+ s of CPU  x\d+/job$", self.output)), 10)
+
+    def test_cpu_time_includes_detached_processes(self):
+        burn = f"{PYTHON} -c 'import time\nwhile time.process_time() < 1: pass'"
+        job = Job("x", ["sh", "-c", f"(setsid {burn} &) | cat"])
+        self.assertGreaterEqual(jobs.run(job, self.dir / "x.log")[1].cpu_s, 1)
+
+    def test_in_ci_only_a_listed_test_may_be_skipped(self):
+        stage = self.file_stage("""
+            import unittest
+            class A(unittest.TestCase):
+                def test_listed(self): self.skipTest("why")
+                def test_other(self): self.skipTest("test_x.A.test_listed")
+            """)
+        self.assertEqual(self.check(stage), (0, "0 passed, 0 failed"))
+        self.assertEqual(self.check(stage, allowed=["test_x.*.test_listed"]), (1, "0 passed, 1 failed"))
+        self.assertIn("failed: file: must not be skipped: test_x.A.test_other", self.output)
+        self.assertNotIn("lint/promtool", results.allowed_skips())
 
     def test_a_file_that_runs_no_test_fails(self):
         for source in ("", "import no_such_module", "import os; os._exit(0)"):
@@ -170,7 +240,7 @@ class Running(unittest.TestCase):
         self.assertEqual([os.path.exists(path) for path in (self.dir / "left").read_text().split()], [False, False])
 
     def test_a_job_that_hangs_is_stopped(self):
-        result = jobs.run(Job("x", ["sleep", "600"], timeout_s=0.5), self.dir / "x.log")
+        result, _ = jobs.run(Job("x", ["sleep", "600"], timeout_s=0.5), self.dir / "x.log")
         self.assertEqual(result, Result(failed=["exit status 124"]))
 
 

@@ -1,14 +1,12 @@
 """Run a linter on every source file that legacy_files.txt does not exempt.
 
     linters.py ruff|mypy|shellcheck|eslint
-    linters.py clang-tidy BUILD_DIR
 """
 
 import os
 import re
 import subprocess
 import sys
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -54,21 +52,6 @@ def eslint():
     return subprocess.call(command, cwd=ROOT, env=os.environ | {"NODE_PATH": "/usr/share/nodejs"})
 
 
-def clang_tidy(build):
-    """Headers are checked through the files that include them."""
-    files = sources("c")
-    headers = "|".join(["^$", *(re.escape(name) + "$" for name in files if name.endswith(".h"))])
-    command = ["clang-tidy-14", "--quiet", "-p", Path(build).resolve(), f"--header-filter={headers}", "--extra-arg=-w"]
-
-    def check(name):
-        # The analyzer does not know that a failed cmocka assertion ends the test.
-        checks = ["--checks=-clang-analyzer-*"] if name.startswith("tests/unit/") else []
-        return subprocess.call([*command, *checks, name], cwd=ROOT) != 0
-
-    with ThreadPoolExecutor(2) as pool:
-        return int(sum(pool.map(check, (name for name in files if name.endswith(".c")))) > 0)
-
-
 if __name__ == "__main__":
     match sys.argv[1:]:
         case ["ruff"]:
@@ -79,7 +62,5 @@ if __name__ == "__main__":
             sys.exit(shellcheck())
         case ["eslint"]:
             sys.exit(eslint())
-        case ["clang-tidy", build_dir]:
-            sys.exit(clang_tidy(build_dir))
         case _:
             sys.exit(__doc__)

@@ -13,5 +13,3 @@ foreach linter : ['ruff', 'mypy', 'shellcheck', 'eslint']
     test('lint/' + linter, python, args: [files('linters.py'), linter], suite: 'lint', timeout: 120)
 endforeach
 test('lint/linters', python, args: [files('test_linters.py')], suite: ['lint', 'slow'], timeout: 120)
-test('lint/clang-tidy', python, args: [files('linters.py'), 'clang-tidy', meson.project_build_root()],
-    suite: ['lint', 'slow'], priority: 1, timeout: 900)

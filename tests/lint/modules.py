@@ -37,19 +37,21 @@ def module_of(path):
 
 def upward_references(build):
     order, owners, uses = list(MAY_INCLUDE), {}, []
+    objects = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         path = (build / entry["file"]).resolve()
         generated = path.is_relative_to(build.resolve())
         source = str(path.relative_to(build.resolve() if generated else ROOT))
-        if module_of(source) not in order:
-            continue
-        rank = order.index(module_of(source))
-        for line in subprocess.check_output(["nm", "-gP", build / entry["output"]], text=True).splitlines():
-            symbol, kind, *_ = line.split()
-            if kind == "U":
-                uses.append((source, rank, symbol))
-            else:  # the broker and the sidecar may each define the same name
-                owners[symbol] = min(rank, owners.get(symbol, rank))
+        if module_of(source) in order:
+            objects[f"{entry['output']}:"] = source, order.index(module_of(source))
+    command = ["nm", "-gPA", *(name.removesuffix(":") for name in objects)]
+    for line in subprocess.check_output(command, cwd=build, text=True).splitlines() if objects else []:
+        name, symbol, kind, *_ = line.split()
+        source, rank = objects[name]
+        if kind == "U":
+            uses.append((source, rank, symbol))
+        else:  # the broker and the sidecar may each define the same name
+            owners[symbol] = min(rank, owners.get(symbol, rank))
     if not uses:
         sys.exit(f"{build} has no object files of the listed modules")
     return [f"{source} uses {symbol} of {order[owners[symbol]]}" for source, rank, symbol in uses

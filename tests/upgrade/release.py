@@ -7,6 +7,7 @@ import cluster as c
 
 COMMIT = "3438131946b10cf85a19d0e570b04ff6479c8ea1"
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
+CCACHE = (c.SUPPORT / "setup", "ccache")
 
 
 class NoHistoryError(Exception):
@@ -37,7 +38,7 @@ def build():
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (directory / "build.ninja").exists():
             run("tar", "-x", "-C", source, data=archive())
-            run("meson", "setup", directory, source, "--prefix=/usr", "-Dtests=false", "-Dwerror=false",
+            run(*CCACHE, "meson", "setup", directory, source, "--prefix=/usr", "-Dtests=false", "-Dwerror=false",
                 "-Doptimization=0", "-Ddebug=false")
-        run("ninja", "-C", directory, *PROGRAMS)
+        run(*CCACHE, "ninja", "-C", directory, *PROGRAMS)
     return directory

@@ -1,0 +1,126 @@
+"""Maps changed files to the tests that cover them, for ./check changed."""
+
+import re
+import subprocess
+from fnmatch import fnmatchcase
+
+from jobs import ROOT
+
+
+def unit(patterns):
+    return [f"unit/unit:{pattern}" for pattern in patterns.split()]
+
+
+def jobs(stage, names):
+    return [f"{stage}/test_{name}" for name in names.split()]
+
+
+def cluster(names):
+    return jobs("cluster", names)
+
+
+# Every matching row applies. A file that matches none, such as those of broker/base and tests/support, runs all of
+# ./check. A row should take less than three minutes.
+COVERAGE = {
+    "broker/wire/*": unit("wire/* api/* client/* fuzz/*") + cluster("basics protocol clients groups transactions"),
+    "broker/net/* broker/transport/*":
+        unit("net/* client/* fuzz/net_*") + cluster("basics authentication idle waiting") + jobs("hostile", "floods"),
+    "broker/auth/* broker/security/*":
+        unit("broker/security fuzz/security") + cluster("authentication authorization securing"),
+    "broker/http/* broker/admin/*":
+        unit("sidecar/probes fuzz/drain_body") + cluster("admin_tls check drain drain_output readiness status_page"),
+    "broker/client/*": unit("client/* replica/fetcher cli/topics") + cluster("basics replication securing tools"),
+    "broker/zk/*":
+        unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
+    "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics disks logs recovery"),
+    "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
+    "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],
+    "broker/txn/*": unit("txn/* fuzz/transactions") + cluster("transactions"),
+    "broker/controller/*": ["sim", *unit("controller/*"), *cluster("check drain recovery replication return slot")],
+    "broker/api/*":
+        unit("api/* fuzz/api_request") + cluster("authorization basics configs groups protocol transactions"),
+    "broker/config/*":
+        ["docs", *unit("broker/* fuzz/config"), *cluster("duration_units dynamic_defaults server_properties")],
+    "broker/server/* broker/main.c":
+        unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
+    "sidecar/driver/kafka/*":
+        ["kafka", *unit("sidecar/kafka_view sidecar/slot_record fuzz/kafka_driver"), *jobs("kafka-all", "contract")],
+    "sidecar/driver/[!k]*": unit("sidecar/* cli/drain fuzz/admin_answer") + cluster("drain_output driver_contract"),
+    "sidecar/[!cdk]* sidecar/co* sidecar/drain*":
+        unit("sidecar/* cli/drain") + cluster("driver_contract hurry restart_intent") + jobs("systemd", "together"),
+    "sidecar/kube/*": unit("sidecar/* fuzz/admission_review") + cluster("kubeconfig readiness"),
+    "sidecar/cli/*": ["docs", *unit("cli/options cli/reference")],
+    "sidecar/cli/common/* sidecar/cli/main.c sidecar/cli/verbs.c": unit("cli/* fuzz/cli_file") + cluster("check tools"),
+    "sidecar/cli/drain/*": unit("cli/drain cli/inspect") + cluster("check drain_output driver_contract"),
+    "sidecar/cli/dev/*": cluster("dev"),
+    "sidecar/cli/groups/*": cluster("groups_cli"),
+    "sidecar/cli/security/*": cluster("authorization securing"),
+    "sidecar/cli/roll/*": unit("cli/roll_* fuzz/roll fuzz/kubeconfig") + cluster("kubeconfig racks roll"),
+    "sidecar/cli/kafka/* sidecar/cli/topics/* sidecar/cli/reassign/*":
+        unit("cli/cases cli/decommission_core cli/json_file cli/placement cli/state* cli/t* fuzz/cli_file")
+        + cluster("decommission dynamic_defaults replication tools topic_failover"),
+    "hooks/*": jobs("systemd", "installed stop") + jobs("kubernetes", "pod_life"),
+    "units/*": jobs("systemd", "installed shutdown stop"),
+    "units/debian/*": jobs("packages", "root"),
+    "manifests/*": ["kubernetes"],
+    "manifests/helm/* docs/monitoring/*": ["kubernetes-chart"],
+    "*.md docs/*": ["docs", "model/test_model"],
+    "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),
+    "docs/man/*": unit("cli/reference"),
+    "docs/operating/*": jobs("systemd", "installed") + jobs("kubernetes", "manifests"),
+    "tests/lint/* tests/gate/* check .clang-* ruff.toml": ["clang-tidy", *unit("gate/*")],
+    "tests/unit/zk/*": unit("controller/*"),
+    "tests/unit/group/*": ["sim", *unit("fuzz/group")],
+    "tests/unit/sidecar/fake_controller": unit("cli/drain"),
+    "tests/model/*": ["model"],
+    "tests/sim/*": ["sim", "sim-asan"],
+    "tests/fuzz/*": unit("fuzz/*"),
+    "tests/faults/*": ["faults"],
+    "tests/soak/*": ["soak-short"],
+    "tests/docs/*": ["docs"],
+    "tests/upgrade/*": ["upgrade"],
+}
+
+
+def git(root, *arguments):
+    r = subprocess.run(["git", "-C", root, *arguments], capture_output=True, text=True, check=False)
+    if r.returncode != 0:
+        raise ValueError(f"cannot list the changed files: {r.stderr.strip()}; name a commit with --since")
+    return r.stdout
+
+
+def paths(since=None, root=ROOT):
+    """What differs from @since, or from where this branch left its upstream: committed, edited or new."""
+    base = git(root, "merge-base", "HEAD", since or "@{upstream}").strip()
+    # A moved file affects both of its modules.
+    listed = git(root, "diff", "-z", "--name-only", "--no-renames", base)
+    listed += git(root, "ls-files", "-z", "--others", "--exclude-standard")
+    return sorted(filter(None, listed.split("\0")))
+
+
+def jobs_that_run(table, path):
+    """Of the stages with this test file, the first has no sanitizer."""
+    running = [(stage.name, job.name) for stage in table for job in stage.jobs if path in job.command]
+    return [f"{stage}/{job}" for stage, job in running if stage in (running[0][0], "end-to-end-rest")]
+
+
+def covering(table, path):
+    """Empty if unknown."""
+    if re.search(r"/test_\w+\.py$", path) and (found := jobs_that_run(table, path)):
+        return found
+    own = unit(f"{match[1]}/*") if (match := re.match(r"tests/unit/(\w+)/", path)) else []
+    return own + [name for patterns, names in COVERAGE.items() for name in names
+                  if any(fnmatchcase(path, pattern) for pattern in patterns.split())]
+
+
+def select(table, changed):
+    """Names for stages.select()."""
+    names = []
+    for path in changed:
+        found = covering(table, path)
+        if not found:
+            print(f"check: {path} can affect any test, so all of ./check runs")
+        names += ["lint", *(["clang-tidy"] if path.endswith((".c", ".h")) else []), *(found or ["default"])]
+    if "default" in names:  # it runs the unit tests under ASan
+        names = [name for name in names if not name.startswith("unit/")]
+    return list(dict.fromkeys(names))
