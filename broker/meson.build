@@ -9,15 +9,18 @@ broker_lib = static_library('broker', files(
         'config/topic_configs.c',
         'server/ask_controller.c',
         'server/blocking.c',
+        'server/census.c',
         'server/config_describe.c',
         'server/controller_link.c',
         'server/coordinator_topic.c',
+        'server/deposal.c',
         'server/descriptors.c',
         'server/descriptors_core.c',
         'server/dir_report.c',
         'server/dynamic_config.c',
         'server/group_lag.c',
         'server/handover_record.c',
+        'server/health.c',
         'server/listening.c',
         'server/peers.c',
         'server/restore_probe.c',
@@ -28,13 +31,14 @@ broker_lib = static_library('broker', files(
         'server/startup.c',
         'server/state_change_log.c',
         'server/takedown.c',
+        'server/turn_away.c',
     ),
     include_directories: inc,
     dependencies: [base_dep, wire_dep, net_dep, client_dep, zk_dep, log_dep, replica_dep, controller_dep, api_dep, admin_dep,
-        systemd_dep, threads_dep])
+        health_dep, systemd_dep, threads_dep])
 broker_dep = declare_dependency(link_with: broker_lib, include_directories: inc,
     dependencies: [base_dep, wire_dep, net_dep, client_dep, zk_dep, log_dep, replica_dep, controller_dep, api_dep, admin_dep,
-        systemd_dep, threads_dep])
+        health_dep, systemd_dep, threads_dep])
 
 broker_exe = executable('stepdown-broker', 'main.c', dependencies: [broker_dep], install: true,
     install_dir: get_option('sbindir'))

@@ -35,7 +35,9 @@ static const char *why_not_ready(const struct broker_answer *b, int32_t wanted)
                 return "not registered";
         if (strcmp(b->state, "running") != 0)
                 return b->state;
-        return b->in_sync ? NULL : "catching up: some local replicas are not in sync";
+        if (b->in_sync)
+                return NULL;
+        return b->fault[0] ? b->fault : "catching up: some local replicas are not in sync";
 }
 
 static void answer_ready(struct http_request *r, const char *why)

@@ -158,6 +158,12 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
                 (void)json_object_set_new(o, "leaders_remaining", json_integer(s->leaders_remaining));
         if (o && s->risks)
                 (void)json_object_set_new(o, "risks", stop_check_summary_json(s->risks));
+        if (o && s->worst_other.health)
+                (void)json_object_set_new(o, "cause",
+                                          json_sprintf("broker %d is unhealthy (%s): %s",
+                                                       (int)s->worst_other.id,
+                                                       health_state_name(s->worst_other.health->state),
+                                                       s->worst_other.health->cause));
         set_affected_topics(o, s);
         http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, o);
 }

@@ -28,6 +28,9 @@ void admin_format_address(const char *host, uint16_t port, bool tls, char out[30
 struct slot_view;
 void admin_set_slot(json_t *o, const struct slot_view *slot);
 
+/* The value of a member `health`. NULL: out of memory. */
+json_t *admin_health_json(const struct health_status *h);
+
 /* See http_server_options. */
 bool admin_allows_origin(void *admin, const char *origin);
 

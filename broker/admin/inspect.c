@@ -43,7 +43,7 @@ static bool waits_for_slot(const struct broker_check *c)
         for (size_t i = 0; i < c->slot.n_holders; i++)
                 if (c->slot.holders[i].broker == c->broker_id)
                         return false;
-        return c->slot.n_holders > 0 && !c->slot.cluster_stop;
+        return c->slot.n_holders > 0 && !c->slot.cluster_stop && !c->needs_no_slot;
 }
 
 /* What cannot move waits for others, and nobody knows for how long: then no budget is known to be enough. */
@@ -57,6 +57,17 @@ static json_t *budget_json(const struct broker_check *c, int64_t budget_ms)
 
         return json_pack("{s:I, s:b, s:s}", "ms", (json_int_t)budget_ms, "suffices", (int)(why[0] == '\0'),
                          "why", why);
+}
+
+static json_t *unhealthy_json(const struct broker_check *c)
+{
+        json_t *list = json_array();
+
+        for (size_t i = 0; i < c->n_unhealthy; i++)
+                (void)json_array_append_new(list,
+                                            json_pack("{s:i, s:o}", "broker", (int)c->unhealthy[i].id,
+                                                      "health", admin_health_json(c->unhealthy[i].health)));
+        return list;
 }
 
 static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
@@ -78,6 +89,8 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
         (void)json_object_set_new(o, "unclean", json_integer(c->sum.unclean));
         (void)json_object_set_new(o, "never_safe", json_integer(c->sum.never_safe));
         (void)json_object_set_new(o, "draining", draining);
+        (void)json_object_set_new(o, "unhealthy", unhealthy_json(c));
+        (void)json_object_set_new(o, "needs_no_slot", json_boolean(c->needs_no_slot));
         admin_set_slot(o, &c->slot);
         (void)json_object_set_new(o, "waits_for_slot", json_boolean(waits_for_slot(c)));
         (void)json_object_set_new(o, "estimate", estimate_json(&c->estimate));
@@ -165,14 +178,16 @@ static json_t *info_json(const struct broker_info *b)
         if (!o)
                 return NULL;
         (void)json_object_update_new(
-                o,
-                json_pack("{s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:b, s:i}", "leaders", (int)b->leaders,
-                          "leaders_rf1", (int)b->leaders_single, "preferred", (int)b->preferred,
-                          "preferred_elsewhere", (int)b->preferred_elsewhere, "replicas", (int)b->replicas,
-                          "in_sync", (int)b->in_sync, "under_replicated", (int)b->under_replicated, "offline",
-                          (int)b->offline, "caught_up", (int)(b->registered && b->in_sync == b->replicas),
-                          "catching_up_total", (int)(b->replicas - b->in_sync)));
+                o, json_pack("{s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:i, s:b, s:i}", "leaders", (int)b->leaders,
+                             "leaders_rf1", (int)b->leaders_single, "preferred", (int)b->preferred,
+                             "preferred_elsewhere", (int)b->preferred_elsewhere, "replicas", (int)b->replicas,
+                             "in_sync", (int)b->in_sync, "under_replicated", (int)b->under_replicated,
+                             "offline", (int)b->offline, "caught_up",
+                             (int)(b->registered && b->in_sync == b->replicas && !b->health.stepped_down),
+                             "catching_up_total", (int)(b->replicas - b->in_sync)));
         (void)json_object_set_new(o, "catching_up", catching_up_json(b));
+        (void)json_object_set_new(o, "replicas_failed", json_integer(b->replicas_failed));
+        (void)json_object_set_new(o, "health", admin_health_json(&b->health));
         drain = draining_json(&b->drain);
         if (drain) {
                 (void)json_object_del(drain, "broker");

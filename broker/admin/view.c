@@ -28,17 +28,23 @@ const struct http_route admin_routes[] = {
 };
 const size_t admin_n_routes = ARRAY_SIZE(admin_routes);
 
+json_t *admin_health_json(const struct health_status *h)
+{
+        return json_pack("{s:s, s:s, s:b}", "state", health_state_name(h->state), "cause", h->cause,
+                         "stepped_down", (int)h->stepped_down);
+}
+
 static json_t *broker_json(const struct cluster_broker *b)
 {
         char admin[300] = "";
 
         if (b->admin_host[0] != '\0')
                 admin_format_address(b->admin_host, b->admin_port, b->admin_tls, admin);
-        return json_pack("{s:i, s:I, s:s, s:i, s:s, s:b, s:s, s:i, s:i, s:s*}", "id", (int)b->id, "epoch",
-                         (json_int_t)b->epoch, "host", b->host, "port", (int)b->port, "admin", admin,
+        return json_pack("{s:i, s:I, s:s, s:i, s:s, s:b, s:s, s:i, s:i, s:o, s:s*}", "id", (int)b->id,
+                         "epoch", (json_int_t)b->epoch, "host", b->host, "port", (int)b->port, "admin", admin,
                          "draining", (int)(b->drain != DRAIN_NONE), "drain_state", drain_state_name(b->drain),
-                         "leaders", (int)b->leaders, "replicas", (int)b->replicas, "rack",
-                         b->rack && b->rack[0] ? b->rack : NULL);
+                         "leaders", (int)b->leaders, "replicas", (int)b->replicas, "health",
+                         admin_health_json(&b->health), "rack", b->rack && b->rack[0] ? b->rack : NULL);
 }
 
 static json_t *topic_json(const struct cluster_topic *t)
@@ -239,7 +245,7 @@ void admin_get_broker(struct http_request *r)
         env->broker_status(&s, env->userdata);
         http_reply_json(r, MHD_HTTP_OK,
                         json_pack("{s:i, s:I, s:I, s:s, s:i, s:i, s:i, s:i, s:i, s:b, s:i, s:i, s:s, s:b, "
-                                  "s:b, s:b, s:s*}",
+                                  "s:b, s:b, s:b, s:o, s:s*}",
                                   "broker", (int)env->broker_id, "epoch", (json_int_t)s.epoch, "started_ms",
                                   (json_int_t)s.started_ms, "state", s.state, "leaders", (int)s.leaders,
                                   "leaders_rf1", (int)s.leaders_rf1, "replicas", (int)s.replicas,
@@ -248,7 +254,8 @@ void admin_get_broker(struct http_request *r)
                                   (int)controller_active_id(env->controller), "pid", (int)getpid(),
                                   "zookeeper", s.zookeeper_connected ? "connected" : "disconnected",
                                   "lease_valid", (int)s.lease_valid, "fenced", (int)s.fenced, "caught_up",
-                                  (int)s.caught_up, "invocation_id", getenv("INVOCATION_ID")));
+                                  (int)s.caught_up, "counts_stale", (int)s.counts_stale, "health",
+                                  admin_health_json(&s.health), "invocation_id", getenv("INVOCATION_ID")));
 }
 
 void admin_get_livez(struct http_request *r)
@@ -256,24 +263,32 @@ void admin_get_livez(struct http_request *r)
         http_reply_json(r, MHD_HTTP_OK, json_pack("{s:s}", "status", "alive"));
 }
 
-/* Ready: registered, not fenced, not draining, every replica in sync (L7). */
+/* Ready: registered, not fenced, not draining, in service, every replica in sync (L7). */
 void admin_get_readyz(struct http_request *r)
 {
         const struct admin_env *env = &admin_of(r)->env;
         struct admin_broker_status s = {0};
+        char fault[HEALTH_CAUSE_SIZE + 32];
         const char *why = NULL;
 
         env->broker_status(&s, env->userdata);
+        (void)snprintf(fault, sizeof(fault), "%s: %s", health_state_name(s.health.state), s.health.cause);
         if (strcmp(s.state, "running") != 0)
                 why = s.state;
         else if (s.fenced)
                 why = "fenced: no confirmed ZooKeeper session";
         else if (s.epoch < 0)
                 why = "not registered: the ZooKeeper session was lost";
+        else if (!s.caught_up && s.health.state >= HEALTH_DISK_FAILED)
+                why = fault;
+        else if (s.counts_stale)
+                why = "blocked: a partition has been locked for over a second, probably by a slow disk";
         else if (!s.caught_up)
                 why = "catching up: some local replicas are not in sync";
         if (why)
                 http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "not_ready", why);
         else
-                http_reply_json(r, MHD_HTTP_OK, json_pack("{s:s}", "status", "ready"));
+                http_reply_json(
+                        r, MHD_HTTP_OK,
+                        json_pack("{s:s, s:o}", "status", "ready", "health", admin_health_json(&s.health)));
 }

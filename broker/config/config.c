@@ -89,6 +89,9 @@ static const struct config_row rows[] = {
          "500", 1, 3600000,
          .help = "With reconnect: maximum random delay before the first attempt. Later delays grow to 20 "
                  "times this."},
+        {"broker.health.timeout.ms", CONFIG_DURATION_MS, AT(health_timeout_ms), "0", 0, DAY_MS,
+         .help = "Time without a response after which a log directory is hung or another broker is "
+                 "unreachable, at least 1 s; 0: half of zookeeper.session.timeout.ms, from 6 to 30 s."},
 
         {"listener.security.protocol.map", CONFIG_STRING, AT(listener_protocol_map), "",
          .help = "NAME:PROTOCOL pairs for listeners that are not named PLAINTEXT, SSL, SASL_PLAINTEXT or "

@@ -47,6 +47,7 @@ struct broker_config {
         int zookeeper_outage_policy; /* enum outage_policy */
         int32_t session_reconnect_max_attempts;
         int64_t session_reconnect_backoff_ms;
+        int64_t health_timeout_ms; /* 0: derived from the session timeout */
 
         int32_t num_partitions, default_replication_factor, min_insync_replicas;
         bool auto_leader_rebalance, leadership_return;

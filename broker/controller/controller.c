@@ -101,6 +101,8 @@ static int on_tick(struct loop *l, void *userdata)
         drain_history_tick(c);
         slot_tick(c);
         recovery_tick(c);
+        health_tick(c);
+        leader_return_tick(c);
         ctl_progress(c);
         return 0;
 }
@@ -138,6 +140,12 @@ static void on_broker_up(struct controller *c, struct ctx_broker *b)
         leader_return_on_back(c, b);
         drain_schedule(c); /* what other drains wait for may come back with it */
         slot_settle_soon(c);
+}
+
+static void on_broker_responds(struct controller *c)
+{
+        health_revisit(c);
+        drain_schedule(c);
 }
 
 static void on_broker_down(struct controller *c, struct ctx_broker *b)
@@ -187,7 +195,7 @@ static const struct controller_events events = {
                         [WATCH_LOG_DIRS] = log_dirs_on_changed,
                 },
         .broker_up = on_broker_up,
-        .broker_responds = drain_schedule,
+        .broker_responds = on_broker_responds,
         .broker_leaving = leader_return_on_dead,
         .broker_down = on_broker_down,
         .leader_drained = drain_on_moved,
@@ -470,6 +478,7 @@ struct controller *controller_free(struct controller *c)
         (void)pthread_cond_destroy(&c->farewell.done_cond);
         c->topics->claimed = map_free(c->topics->claimed);
         slot_free(c);
+        free(c->health.last);
         free(c->listener);
         free(c);
         return NULL;

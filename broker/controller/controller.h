@@ -23,6 +23,7 @@
 #include "controller/model/stop_check_core.h"
 #include "controller/model/types.h"
 #include "zk/zk.h"
+#include "zk/znode_health.h"
 #include "zk/znode_slot.h"
 
 struct controller;
@@ -107,6 +108,10 @@ void controller_on_topic_settings(struct controller *c, const char *topic);
  * thread. */
 void controller_on_broker_settings(struct controller *c, int32_t min_isr, bool unclean);
 
+/* The health reports of all registered brokers, which are copied. With @yields this broker resigns as the
+ * controller, and stands for election only if no other broker does. */
+void controller_on_health(struct controller *c, const struct health_member *members, size_t n, bool yields);
+
 /* --- who is it; [any thread], lock-free or a short lock --- */
 int32_t controller_active_id(const struct controller *c); /* last known controller, -1: unknown */
 bool controller_is_active(const struct controller *c);    /* elected and loaded; a hint, never a fence */
@@ -146,6 +151,11 @@ struct stopped_topic {
         bool unavailable; /* a partition loses its leader; otherwise one only rejects acks=all */
 };
 
+struct unhealthy_broker {
+        int32_t id;
+        const struct health_status *health;
+};
+
 struct drain_status {
         enum drain_state state;
         bool stale; /* D2: the request named an epoch older than the registration: nothing to do */
@@ -173,7 +183,8 @@ struct drain_status {
         const struct stop_check
                 *risks; /* D4: what stopping the broker means now; answers to a request only */
         bool unsafe;    /* D4: nothing has begun; `risks` says which partitions are worth waiting for */
-        bool ended;     /* with `stale`: a drain with this id is over, however its broker stands */
+        struct unhealthy_broker worst_other; /* the least healthy other broker; health NULL: none is unfit */
+        bool ended; /* with `stale`: a drain with this id is over, however its broker stands */
 };
 /* @error: a Kafka code: NONE; NOT_CONTROLLER; BROKER_NOT_AVAILABLE (not registered: nothing to drain; said
  * only after a fresh look at ZooKeeper); INVALID_REQUEST (another drain id holds this broker: @status
@@ -291,6 +302,7 @@ struct cluster_broker {
         bool admin_tls;
         enum drain_state drain;
         int32_t leaders, replicas; /* partitions it leads and hosts */
+        struct health_status health;
 };
 struct cluster_topic {
         const char *name;

@@ -33,7 +33,10 @@ struct broker_check {
         enum drain_state drain;                 /* its own */
         const struct draining_broker *draining; /* the others */
         size_t n_draining;
+        const struct unhealthy_broker *unhealthy; /* of the whole cluster, ascending by ID */
+        size_t n_unhealthy;
         struct slot_view slot;
+        bool needs_no_slot;   /* it has stepped down, and may stop beside the holder */
         const char *rack;     /* NULL: the broker alone was checked */
         const int32_t *group; /* the brokers that `sum` covers */
         int32_t n_group;
@@ -61,6 +64,8 @@ struct broker_info {
         size_t n_catching_up;                        /* listed; replicas - in_sync is the count */
         struct draining_broker drain;                /* state NONE: none */
         int32_t drain_moved;
+        int32_t replicas_failed; /* offline after a disk failure; counted among those not in sync */
+        struct health_status health;
 };
 typedef void (*controller_broker_info_fn)(int16_t error, const struct broker_info *info, void *userdata);
 void controller_broker_info(struct controller *c, int32_t broker_id, controller_broker_info_fn fn,

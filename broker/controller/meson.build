@@ -21,6 +21,7 @@ controller_lib = static_library('controller', files(
         'engine/brokers.c',
         'engine/controller_metrics.c',
         'engine/elector.c',
+        'engine/health.c',
         'engine/loader.c',
         'engine/log_dirs.c',
         'engine/recovery.c',

@@ -65,6 +65,7 @@ static int describe_broker(const struct controller *c, const struct ctx_broker *
                                        .admin_port = where.admin_port,
                                        .admin_tls = where.admin_tls,
                                        .drain = drain_state_shown(c, b),
+                                       .health = b->health,
                                        .leaders = b->leaders,
                                        .replicas = (int32_t)b->n_hosted};
         return ret->host && ret->admin_host ? 0 : -ENOMEM;

@@ -106,6 +106,7 @@ int listening_open(struct listening *l, struct net_server *net, struct loop *con
 
                 if (port < 0)
                         return port;
+                o->bound_port = (uint16_t)port;
                 o->advertised_port = n->advertised.port != 0 ? n->advertised.port : (uint16_t)port;
                 if (o->tls && watch_certificate(l, o, control_loop) < 0)
                         return -ENOMEM;

@@ -8,7 +8,7 @@
 struct open_listener {
         struct api_listener api;
         struct tls_context *tls;
-        uint16_t advertised_port;
+        uint16_t bound_port, advertised_port;
         struct metric expiry;
         char label[80];
 };

@@ -68,23 +68,6 @@ int server_result(const struct server *s)
 
 /* --- for the admin listener (HTTP thread) --- */
 
-struct sync_check {
-        int32_t broker_id;
-        struct replica_manager *replicas;
-        bool out_of_sync, catching_up;
-};
-
-static void check_partition(const struct metadata_partition *p, void *userdata)
-{
-        struct sync_check *c = userdata;
-
-        if (!ids_contain(p->replicas, p->n_replicas, c->broker_id) ||
-            ids_contain(p->isr, p->n_isr, c->broker_id))
-                return;
-        c->out_of_sync = true;
-        c->catching_up = c->catching_up || !replica_manager_is_adding(c->replicas, p->topic, p->partition);
-}
-
 /* Partitions with one replica need no confirmation, so they are no evidence against isolation. */
 static bool is_fenced(const struct server *s, const struct replica_counts *n)
 {
@@ -97,28 +80,32 @@ static bool is_fenced(const struct server *s, const struct replica_counts *n)
 static void on_broker_status(struct admin_broker_status *ret, void *userdata)
 {
         struct server *s = userdata;
-        struct replica_counts n = {0};
-        struct sync_check sync = {.broker_id = s->config->broker_id, .replicas = s->replicas};
-        struct metadata_broker self;
-        /* Before the controller's first UpdateMetadata nothing is known, and unknown is not in sync. */
-        bool known = metadata_cache_broker(s->metadata, s->config->broker_id, &self);
+        struct census_result census;
+        bool current = census_take(s->census, &census);
+        const struct health_status health = health_monitor_status(s->health.monitor);
+        const struct replica_counts *n = &census.counts;
+        /* Such a broker does not learn that it has left the ISRs. A full disk that all brokers share leaves
+         * them ready, because clients must still reach them to read and delete. */
+        bool in_service = current && !health.stepped_down && health.state != HEALTH_DISK_HUNG;
+        /* It cannot process LeaderAndIsr, but it has disconnected its clients and so leads nothing. */
+        bool leads = !atomic_load(&s->health.out_of_service);
 
-        replica_manager_get_counts(s->replicas, &n);
-        metadata_cache_each(s->metadata, check_partition, &sync);
         *ret = (struct admin_broker_status){
                 .state = state_name(__atomic_load_n(&s->state, __ATOMIC_ACQUIRE)),
                 .epoch = atomic_load(&s->broker_epoch),
                 .started_ms = s->started_real_ms,
-                .leaders = n.led_replicated,
-                .leaders_rf1 = n.led - n.led_replicated,
-                .replicas = n.partitions,
-                .under_replicated = n.under_replicated,
-                .offline = n.offline,
-                .in_sync = known && !sync.out_of_sync && n.lagging == 0,
-                .caught_up = known && !sync.catching_up && n.lagging == n.lagging_added,
-                .fenced = is_fenced(s, &n),
+                .leaders = leads ? n->led_replicated : 0,
+                .leaders_rf1 = n->led - n->led_replicated,
+                .replicas = n->partitions,
+                .under_replicated = n->under_replicated,
+                .offline = n->offline,
+                .in_sync = in_service && census.in_sync,
+                .caught_up = in_service && census.caught_up,
+                .fenced = is_fenced(s, n),
                 .zookeeper_connected = zk_is_connected(s->zk),
                 .lease_valid = zk_lease_valid(s->zk),
+                .counts_stale = !current,
+                .health = health,
         };
 }
 
@@ -165,6 +152,7 @@ static void replica_offline(void *userdata)
 {
         struct server *s = userdata;
 
+        atomic_store(&s->health.replica_failed, true);
         dir_report_wanted(s->dir_report);
 }
 
@@ -501,9 +489,11 @@ void server_reload(struct server *s)
 
 static int on_watchdog(struct loop *l, void *userdata)
 {
+        const struct server *s = userdata;
+
         (void)l;
-        (void)userdata;
-        (void)sd_notify(0, "WATCHDOG=1");
+        if (!atomic_load(&s->health.out_of_service))
+                (void)sd_notify(0, "WATCHDOG=1");
         return 0;
 }
 

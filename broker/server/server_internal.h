@@ -7,12 +7,15 @@
 #include "api/api.h"
 #include "base/slog.h"
 #include "group/coordinator.h"
+#include "health/monitor.h"
 #include "security/store.h"
 #include "server/blocking.h"
 #include "config/broker_configs.h"
 #include "controller/controller.h"
+#include "server/census.h"
 #include "server/controller_link.h"
 #include "server/coordinator_topic.h"
+#include "server/deposal.h"
 #include "server/dir_report.h"
 #include "server/group_lag.h"
 #include "server/handover_record.h"
@@ -25,6 +28,7 @@
 #include "server/server.h"
 #include "server/session_core.h"
 #include "server/state_change_log.h"
+#include "server/turn_away.h"
 #include "config/topic_configs.h"
 #include "txn/coordinator.h"
 #include "zk/producer_ids.h"
@@ -41,6 +45,15 @@ enum server_state {
         SERVER_STOPPING,
         SERVER_STOPPED,
         N_SERVER_STATES
+};
+
+struct server_health { /* health.c */
+        struct loop *loop;
+        struct health_monitor *monitor;
+        struct deposal *deposal;
+        struct turn_away *turn_away;
+        atomic_bool out_of_service; /* a disk hangs, other brokers have taken over, and no client is served */
+        atomic_bool replica_failed; /* since the start */
 };
 
 struct server {
@@ -90,6 +103,8 @@ struct server {
         struct api *api;
         struct net_server *net;
         struct admin *admin;
+        struct census *census;
+        struct server_health health;
 
         int64_t started_real_ms;
         _Atomic int64_t broker_epoch; /* -1: not registered in the current session */
@@ -144,6 +159,12 @@ void server_fill_admin_env(struct server *s, struct admin_env *ret);
 
 /* startup.c */
 int server_start_loading(struct server *s) must_check; /* the rest of the start follows by itself */
+
+/* health.c */
+int server_new_health(struct server *s) must_check; /* after the Kafka listeners are bound */
+void server_show_health(struct server *s);          /* in STATUS= of the unit */
+void server_stop_health(struct server *s);          /* before the modules that it calls stop */
+void server_free_health(struct server *s);          /* after the ZooKeeper client was freed */
 
 /* session.c */
 int server_init_session(struct server *s) must_check;

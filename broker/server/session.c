@@ -70,7 +70,6 @@ static void on_recovered(struct server *s)
                 metric_add(&recovered, 1);
                 slog_notice("session-recovered", "the broker re-registered and can receive leadership again",
                             SL_INT("attempts", s->recovery.attempts));
-                server_status(s, "Serving");
         }
         metric_set(&lost, 0);
         session_recovered(&s->recovery);
@@ -113,14 +112,17 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         topic_configs_on_session(s->topic_configs);
         producer_ids_reserve(s->producer_ids);
         dir_report_on_session(s->dir_report);
+        health_monitor_on_registered(s->health.monitor);
         controller_on_registered(s->controller, res->broker_epoch);
         slog_info("broker-registered", "the broker is registered", SL_INT("broker", s->config->broker_id),
                   SL_INT("broker_epoch", res->broker_epoch), SL_INT("session", res->session_id));
-        if (s->state != SERVER_STARTING)
+        if (s->state != SERVER_STARTING) {
+                server_show_health(s);
                 return;
+        }
         loop_timer_disarm(s->connect_timer);
         server_set_state(s, SERVER_RUNNING);
-        server_status(s, "Serving");
+        server_show_health(s);
         (void)sd_notify(0, "READY=1");
 }
 

@@ -354,6 +354,8 @@ static int open_listeners(struct server *s, char **ret_error)
                 tls |= s->listening.items[i].tls != NULL;
         shares = descriptors_budget(s->config, network_threads(s->config), tls);
         r = listen_for_clients(s, shares, ret_error);
+        if (r == 0)
+                r = server_new_health(s);
         return r < 0 ? r : listen_for_admin(s, shares->admin, ret_error);
 }
 

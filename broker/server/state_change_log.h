@@ -13,6 +13,6 @@ struct state_change_log *state_change_log_free(struct state_change_log *s);
 DEFINE_FREEP(struct state_change_log, state_change_log_free)
 
 /* @role: "Broker" or "Controller". @lines, separated by newlines, name their partitions as [topic,partition];
- * they get one time stamp. A write that fails is dropped and counted: diagnostics never hold up a state
- * change. */
+ * they get one time stamp. Never waits for the disk. Lines that cannot be written, or that find 16 MiB
+ * queued, are dropped and counted: diagnostics never hold up a state change. */
 void state_change_log_write(struct state_change_log *s, const char *role, const char *lines);

@@ -101,6 +101,7 @@ static void stop_coordinators(struct server *s)
 static void stop_serving(struct server *s)
 {
         atomic_store(&s->broker_epoch, -1);
+        server_stop_health(s);
         if (s->api)
                 api_control_pause(s->api); /* partitions are about to be shut down */
         controller_stop(s->controller);    /* answers what waits for it, the admin listener's requests too */
@@ -126,6 +127,7 @@ static void close_session(struct server *s)
 
 static void free_modules(struct server *s)
 {
+        server_free_health(s);
         s->security = security_store_free(s->security);
         s->controller = controller_free(s->controller);
         for (int i = 0; i < s->n_net_loops; i++)

@@ -16,6 +16,8 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "zk/znode_health.h"
+#include "zk/znode_slot.h"
 
 enum step {
         STEP_PATHS,
@@ -49,6 +51,8 @@ static const char *const skeleton[] = {
         ZNODE_LOG_DIR_EVENTS,
         ZNODE_PRODUCER_IDS,
         "/cluster",
+        ZNODE_STEPDOWN,
+        ZNODE_HEALTH,
 };
 
 #define RETRY_MS     100  /* after an operation whose outcome is unknown */

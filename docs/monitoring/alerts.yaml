@@ -188,6 +188,60 @@ groups:
           description: Find the client that opens them, or raise the limit in broker.yaml.
           runbook: docs/operating/troubleshooting.md#connections-are-rejected
 
+      - alert: StepdownDiskHung
+        expr: stepdown_broker_health{state="disk_hung"} == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} does not respond"
+          description: Other brokers take over if they can. `stepdown cluster` names the directory.
+          runbook: docs/operating/health.md#a-disk-hangs
+
+      - alert: StepdownBrokerIsolated
+        expr: stepdown_broker_health{state="isolated"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is cut off from other brokers and has stepped down"
+          description: "`stepdown cluster` lists the brokers concerned."
+          runbook: docs/operating/health.md#a-broker-is-isolated
+
+      - alert: StepdownBrokersUnreachable
+        expr: stepdown_unreachable_brokers > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} registered brokers do not respond to {{ $labels.instance }}"
+          description: Check the network and the credentials of the inter-broker listener.
+          runbook: docs/operating/health.md#a-broker-is-isolated
+
+      - alert: StepdownDiskFull
+        expr: stepdown_broker_health{state="disk_full"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is full"
+          description: The broker accepts no records. Lower retention.ms of the largest topics, or enlarge the volume.
+          runbook: docs/operating/troubleshooting.md#a-disk-is-full
+
+      - alert: StepdownDiskFailed
+        expr: stepdown_broker_health{state="disk_failed"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A log directory or log of {{ $labels.instance }} has failed"
+          description: Its replicas are offline until the broker restarts. `stepdown cluster` names the directory.
+          runbook: docs/operating/troubleshooting.md#a-disk-has-failed
+
+      - alert: StepdownDiskSlow
+        expr: stepdown_broker_health{state="disk_slow"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A log directory of {{ $labels.instance }} is slow"
+          description: The broker keeps serving, but latency may rise.
+          runbook: docs/operating/health.md#a-disk-is-slow
+
       - alert: StepdownOfflineReplicas
         expr: stepdown_offline_replicas > 0
         for: 1m

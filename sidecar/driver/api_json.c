@@ -241,6 +241,18 @@ int api_parse_drain(const char *body, size_t len, int32_t broker,
         return 0;
 }
 
+static void parse_fault(const json_t *health, char out[DRAIN_TEXT_MAX])
+{
+        const char *state = json_string_value(json_object_get(health, "state")),
+                   *cause = json_string_value(json_object_get(health, "cause"));
+        char text[2 * DRAIN_TEXT_MAX];
+
+        if (!state || !cause || !cause[0])
+                return;
+        (void)snprintf(text, sizeof(text), "%s: %s", state, cause);
+        text_copy(out, DRAIN_TEXT_MAX, text);
+}
+
 int api_parse_broker(const char *body, size_t len, struct broker_answer *ret)
 {
         cleanup_with(json_decrefp) json_t *o = load_object(body, len);
@@ -266,6 +278,7 @@ int api_parse_broker(const char *body, size_t len, struct broker_answer *ret)
                 json_is_true(json_object_get(o, "in_sync")) || json_is_true(json_object_get(o, "caught_up"));
         a.fenced = !json_is_true(json_object_get(o, "lease_valid")) &&
                    !json_is_false(json_object_get(o, "fenced"));
+        parse_fault(json_object_get(o, "health"), a.fault);
         a.zookeeper_down = zookeeper[0] != '\0' && strcmp(zookeeper, "connected") != 0;
         *ret = a;
         return 0;

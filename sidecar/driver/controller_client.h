@@ -62,6 +62,7 @@ struct broker_answer {
         bool no_epochs;    /* its kind has none: nothing can be read from a missing one */
         bool on_this_host; /* the driver found it on the caller's host */
         char state[32];
+        char fault[DRAIN_TEXT_MAX]; /* its health state and the cause; empty if it reports no fault */
 };
 
 struct cluster_answer {

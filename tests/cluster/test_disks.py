@@ -144,7 +144,7 @@ class FailedDisk(ClusterCase):
             load.wait_acked(500)
             totals = load.finish()
         self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0), totals)
-        self.assertEqual(self.led_by_victim("full"), {0, 2})
+        c.wait_for("it leads as before", lambda: self.led_by_victim("full") == {0, 2})
 
     def wait_ended(self):
         c.wait_for("the broker has ended", lambda: not self.victim.running())

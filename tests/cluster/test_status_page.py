@@ -79,7 +79,7 @@ class StatusPage(DrainCase):
         moved = self.wait_drained(2)["moved"]
         self.wait_text("#slot", "Broker 2", "kernel upgrade", f"drained: {moved} leaders moved, 0 remaining")
         self.wait_text("#brokers tr:nth-child(1)", "No", "below min.insync.replicas", "Broker 2 holds the drain slot")
-        self.wait_text("#brokers tr:nth-child(2)", "zone-b\t0\t", "Yes")
+        self.wait_text("#brokers tr:nth-child(2)", "zone-b\thealthy\t0\t", "Yes")
         self.wait_text("#drains", "active", "kernel upgrade\tsystemd")
         self.wait_text("#groups", "billing\torders\t0\t1,247", "shipping\torders\t0\t7")
         if path := os.environ.get("STEPDOWN_SCREENSHOT"):
@@ -100,7 +100,7 @@ class StatusPage(DrainCase):
         self.wait_text("#summary", "3 brokers")
         broker.stop()
         self.wait_text("#summary", "2 brokers")
-        self.wait_text("#brokers", "Start the broker that is down.")
+        self.wait_text("#brokers", "Start or repair the broker that is down or unhealthy.")
 
     def test_under_another_name_it_reports_the_unknown_and_links_to_the_controller(self):
         self.open(self.follower(), "localhost")

@@ -7,6 +7,7 @@
 
 #include "zk/znode.h"
 #include "zk/znode_drains.h"
+#include "zk/znode_health.h"
 #include "zk/znode_slot.h"
 
 static void check_broker(const char *s, size_t len)
@@ -148,9 +149,21 @@ static void check_slot(const char *s, size_t len)
         FUZZ_CHECK(again->n_holders == slot->n_holders && again->n_ended == slot->n_ended);
 }
 
+static void check_health(const char *s, size_t len)
+{
+        cleanup_with(buf_donep) struct buf out = {};
+        struct health_report report, again;
+
+        if (znode_health_decode(s, len, &report) < 0)
+                return;
+        FUZZ_CHECK(znode_health_encode(&report, &out) == 0);
+        FUZZ_CHECK(znode_health_decode((const char *)out.data, out.len, &again) == 0);
+        FUZZ_CHECK(again.status.state == report.status.state && again.unreachable.n == report.unreachable.n);
+}
+
 static void (*const checks[])(const char *s, size_t len) = {
         check_broker, check_topic, check_state,  check_partitions, check_config,
-        check_small,  check_path,  check_drains, check_slot,
+        check_small,  check_path,  check_drains, check_slot,       check_health,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

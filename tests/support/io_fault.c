@@ -1,6 +1,6 @@
 /* A disk that fails, for LD_PRELOAD: while the file named by $IO_FAULT exists, writing to any file whose path
  * contains what it holds is answered with EIO; or, where that begins with "full:", what follows with ENOSPC.
- */
+ * With "hang:" the write blocks for as long as the file exists. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FULL "full:"
+#define FULL    "full:"
+#define HANG    "hang:"
+#define POLL_US 20000
 
 ssize_t pwrite(int fd, const void *data, size_t n, off_t offset);
 
@@ -27,12 +29,12 @@ static bool read_pattern(char pattern[256])
         return n > 0;
 }
 
-/* Of a write to @fd; 0: it does not fail. */
-static int fault_of(int fd)
+/* Of a write to @fd; 0: it does not fail; EAGAIN: it blocks. */
+static int current_fault(int fd)
 {
         char pattern[256], link[64], path[PATH_MAX];
         int saved = errno;
-        bool full;
+        bool full, hang;
         ssize_t n = -1;
 
         if (read_pattern(pattern)) {
@@ -44,9 +46,19 @@ static int fault_of(int fd)
                 return 0;
         path[n] = '\0';
         full = strncmp(pattern, FULL, strlen(FULL)) == 0;
-        if (!strstr(path, full ? pattern + strlen(FULL) : pattern))
+        hang = strncmp(pattern, HANG, strlen(HANG)) == 0;
+        if (!strstr(path, full || hang ? strchr(pattern, ':') + 1 : pattern))
                 return 0;
-        return full ? ENOSPC : EIO;
+        return full ? ENOSPC : hang ? EAGAIN : EIO;
+}
+
+static int fault_of(int fd)
+{
+        int fault;
+
+        while ((fault = current_fault(fd)) == EAGAIN)
+                (void)usleep(POLL_US);
+        return fault;
 }
 
 ssize_t write(int fd, const void *data, size_t n)

@@ -14,7 +14,7 @@ const RISKS = {
 const REMEDIES = {
   catch_up: "Wait for replicas to catch up.",
   drained_return: "Wait for the drained broker to return.",
-  offline_return: "Start the broker that is down.",
+  offline_return: "Start or repair the broker that is down or unhealthy.",
   never: "Add replicas.",
 };
 
@@ -90,12 +90,19 @@ function canStop(check) {
   return reasons.length > 0 ? [span("busy", "Not yet"), ...reasons] : span("good", "Yes");
 }
 
+function showHealth({ state, cause, stepped_down: steppedDown } = { state: "unknown" }) {
+  const styles = { healthy: "good", unknown: "note", disk_slow: "busy", replicas_damaged: "busy" };
+  const label = span(styles[state] || "bad", state, steppedDown ? ", stepped down" : "");
+  return cause ? [label, note(cause)] : label;
+}
+
 function showBrokers() {
   const most = Math.max(...cluster.brokers.map((b) => b.leaders));
   showRows("brokers", cluster.brokers.map((b) => [
     [String(b.id), span("note", b.id === cluster.controller ? " controller" : "")],
     `${b.host}:${b.port}`,
     b.rack || "",
+    showHealth(b.health),
     span("together", bar(b.leaders, most), number(b.leaders)),
     number(b.replicas),
     canStop(checks.get(b.id)),

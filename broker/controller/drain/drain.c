@@ -282,7 +282,7 @@ static bool all_told(struct controller *c, struct drain *d)
         while (map_next(c->ctx.brokers, &cursor, NULL, NULL, &v)) {
                 const struct ctx_broker *b = v;
 
-                if (b != d->b && b->sender)
+                if (b != d->b && b->sender && !ctx_broker_is_unresponsive(b))
                         told = told && sender_told(b->sender);
         }
         if (told)

@@ -115,7 +115,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                              .replace = q->replace && (replace || slot_holder_of(next, q->broker_id)),
                              .cluster_stop = q->cluster_stop,
                              .unsafe = is_unsafe(c, q, &now),
-                             .beside = q->leaving,
+                             .beside = q->leaving || (b && slot_is_not_needed(c, b)),
                              .some_missing = some_missing(c, next)};
 
         q->asked_epoch = a.epoch;

@@ -136,6 +136,17 @@ static void fill_without_drain(struct controller *c, const struct ctx_broker *b,
         }
 }
 
+static struct unhealthy_broker worst_other(const struct controller *c, int32_t broker_id)
+{
+        struct unhealthy_broker worst = {0};
+
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                if (b->id != broker_id &&
+                    b->health.state > (worst.health ? worst.health->state : HEALTH_DISK_SLOW))
+                        worst = (struct unhealthy_broker){b->id, &b->health};
+        return worst;
+}
+
 void drain_status_fill(struct controller *c, int32_t broker_id, bool stale, struct arena *a,
                        struct drain_status *ret)
 {
@@ -145,6 +156,7 @@ void drain_status_fill(struct controller *c, int32_t broker_id, bool stale, stru
                                      .stale = stale,
                                      .zookeeper_available = zk_lease_valid(c->zk),
                                      .broker_id = broker_id,
+                                     .worst_other = worst_other(c, broker_id),
                                      .broker_epoch = b && b->alive ? b->epoch : -1,
                                      .controller_id = c->o.broker_id,
                                      .controller_epoch = c->epoch};

@@ -64,6 +64,9 @@ int slot_describe(const struct controller *c, struct arena *a, struct slot_view 
 /* slot_settle(), then slot_release_empty() for holders without replicas. True: @s must be written. */
 bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
                          size_t n_peers, const struct slot_now *now);
+/* Whether @b may stop beside the slot's holder: it has stepped down and is in no ISR of a replicated
+ * partition, so its stop takes nothing away. */
+bool slot_is_not_needed(const struct controller *c, const struct ctx_broker *b);
 void slot_settle_soon(struct controller *c);
 void slot_forget(struct controller *c);
 void slot_free(struct controller *c);

@@ -84,6 +84,24 @@ static int fill_draining(struct controller *c, const struct ctx_broker *self, st
         return 0;
 }
 
+static int fill_unhealthy(const struct controller *c, struct arena *a, struct broker_check *ret)
+{
+        int32_t n = 0;
+        cleanup_with(freep) int32_t *alive = ctx_alive_ids(&c->ctx, true, &n);
+        struct unhealthy_broker *list = arena_alloc(a, (size_t)n + 1, sizeof(*list));
+
+        if (!alive || !list)
+                return -ENOMEM;
+        for (int32_t i = 0; i < n; i++) {
+                const struct ctx_broker *b = ctx_broker(&c->ctx, alive[i]);
+
+                if (b->health.state > HEALTH_HEALTHY)
+                        list[ret->n_unhealthy++] = (struct unhealthy_broker){b->id, &b->health};
+        }
+        ret->unhealthy = list;
+        return 0;
+}
+
 static void count_work(const struct controller *c, const struct ctx_broker *b, struct broker_check *ret)
 {
         for (size_t i = 0; i < b->n_hosted; i++) {
@@ -132,9 +150,11 @@ static void answer_check(struct controller *c, const struct ctx_broker *b, struc
 
         arena_init(&a, 0);
         check.rack = q->whole_rack && b->info.rack && b->info.rack[0] ? b->info.rack : NULL;
+        check.needs_no_slot = !check.rack && slot_is_not_needed(c, b);
         if (fill_group(c, &a, &check) < 0 ||
             stop_check_group(c, check.group, check.n_group, INSPECT_LISTED, &a, &check.sum) < 0 ||
-            fill_draining(c, b, &a, &check) < 0 || slot_describe(c, &a, &check.slot) < 0) {
+            fill_draining(c, b, &a, &check) < 0 || fill_unhealthy(c, &a, &check) < 0 ||
+            slot_describe(c, &a, &check.slot) < 0) {
                 refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
                 return;
         }
@@ -218,12 +238,18 @@ static void answer_info(struct controller *c, const struct ctx_broker *b, struct
                                    .host = "",
                                    .admin_host = "",
                                    .catching_up = list,
+                                   .health = b->health,
                                    .drain = describe_drain(c, b),
                                    .drain_moved = b->drain ? b->drain->moved : 0};
 
         fill_address(c, b, &where, &info);
-        for (size_t i = 0; i < b->n_hosted; i++)
-                count_partition(c, b, ctx_partition(&c->ctx, b->hosted[i].partition), list, &info);
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+
+                count_partition(c, b, p, list, &info);
+                info.replicas_failed += b->alive && p->slots[b->hosted[i].slot].dir_offline &&
+                                        !p->topic->deleting && !ctx_in_isr(p, b->id);
+        }
         qsort(list, info.n_catching_up, sizeof(list[0]), compare_partitions);
         q->fn.info(KAFKA_NONE, &info, q->userdata);
         free(q);

@@ -105,39 +105,63 @@ static bool is_stopping(struct znode_slot *s, int32_t broker)
         return h && h->state != SLOT_RETURNING;
 }
 
-struct clear_due {
+struct due_change {
         struct slot_op op;
         int32_t broker;
 };
 
 static bool clear_due_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
 {
-        int32_t broker = container_of(op, struct clear_due, op)->broker;
+        int32_t broker = container_of(op, struct due_change, op)->broker;
 
         (void)c;
         /* A new drain may have been granted while this operation was queued. */
         return !is_stopping(next, broker) && znode_slot_remove_due(next, broker);
 }
 
-static void clear_due_done(struct controller *c, struct slot_op *op, int r)
+static void due_change_done(struct controller *c, struct slot_op *op, int r)
 {
         (void)c;
-        (void)r; /* after a failure the broker is still due, and a later step retries */
-        free(container_of(op, struct clear_due, op));
+        (void)r; /* after a failure the list is unchanged, and a later step or tick retries */
+        free(container_of(op, struct due_change, op));
+}
+
+static bool is_due(const struct znode_slot *s, int32_t broker)
+{
+        return ids_contain(s->due, (int64_t)s->n_due, broker);
+}
+
+static bool add_due_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
+{
+        int32_t broker = container_of(op, struct due_change, op)->broker;
+
+        (void)c;
+        if (is_due(next, broker))
+                return false;
+        znode_slot_add_due(next, broker);
+        return true;
+}
+
+static bool change_due(struct controller *c, const struct ctx_broker *b,
+                       bool (*apply)(struct controller *c, struct slot_op *op, struct znode_slot *next))
+{
+        struct due_change *change = malloc(sizeof(*change));
+
+        if (!change)
+                return false;
+        *change = (struct due_change){.op = {.apply = apply, .done = due_change_done}, .broker = b->id};
+        slot_submit(c, &change->op);
+        return true;
 }
 
 static void done(struct controller *c, struct ctx_broker *b)
 {
-        struct clear_due *clear = malloc(sizeof(*clear));
-
-        if (!clear)
+        if (!change_due(c, b, clear_due_apply))
                 return;
-        *clear =
-                (struct clear_due){.op = {.apply = clear_due_apply, .done = clear_due_done}, .broker = b->id};
-        slot_submit(c, &clear->op);
         b->in_sync_since_ms = 0;
         if (b->returned > 0) {
-                slog_notice("leaders-returned", "returned leadership to a previously drained broker",
+                slog_notice("leaders-returned",
+                            "returned leadership to a broker that was drained or unhealthy",
                             SL_INT("broker", b->id), SL_INT("partitions", b->returned));
                 ctl_log_change(c, "Broker %d leads again the %d partitions that its drain took", (int)b->id,
                                (int)b->returned);
@@ -162,7 +186,7 @@ static int64_t step(struct controller *c)
                 if (!b || !b->alive || b->drain)
                         continue;
                 next = next ? next : LOOK_MS;
-                if (!settled(c, b, hold || is_stopping(c->drains->slot.cur, b->id)))
+                if (!settled(c, b, hold || b->health.stepped_down || is_stopping(c->drains->slot.cur, b->id)))
                         continue;
                 if (c->writer.multis > 0) { /* the last batch, or something more urgent */
                         next = STEP_MS;
@@ -192,6 +216,17 @@ static int on_timer(struct loop *l, void *userdata)
 int leader_return_init(struct controller *c)
 {
         return loop_add_timer(c->loop, on_timer, c, &c->drains->return_timer);
+}
+
+void leader_return_tick(struct controller *c)
+{
+        map_for_each (struct ctx_broker, b, c->ctx.brokers) {
+                if (!b->health.stepped_down)
+                        continue;
+                if (!is_due(c->drains->slot.cur, b->id) && list_empty(&c->drains->slot.ops))
+                        (void)change_due(c, b, add_due_apply); /* the next tick retries */
+                look_in(c, LOOK_MS);
+        }
 }
 
 void leader_return_on_dead(struct controller *c, struct ctx_broker *b)

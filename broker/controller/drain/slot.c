@@ -18,8 +18,8 @@ static void drop_nothing(void *arg)
         (void)arg; /* the operation stands in the list, which slot_forget() empties */
 }
 
-/* Of the partitions it hosts. A replica that is being added is none yet, and one on a failed disk will not
- * get in sync by waiting. */
+/* Of the partitions it hosts. A replica that is being added is none yet, and one on a failed disk or on
+ * a broker that has stepped down will not get in sync by waiting. */
 static int32_t count_missing(const struct controller *c, const struct ctx_broker *b)
 {
         int32_t n = 0;
@@ -29,11 +29,22 @@ static int32_t count_missing(const struct controller *c, const struct ctx_broker
                 const struct ctx_slot *s = &p->slots[b->hosted[i].slot];
 
                 if (!p->has_state || p->unreadable || p->topic->deleting || s->adding || s->removing ||
-                    s->dir_offline)
+                    s->dir_offline || b->health.stepped_down)
                         continue;
                 n += s->bounced || !ctx_in_isr(p, b->id);
         }
         return n;
+}
+
+bool slot_is_not_needed(const struct controller *c, const struct ctx_broker *b)
+{
+        for (size_t i = 0; b->health.stepped_down && i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+
+                if (p->n_slots > 1 && !p->topic->deleting && ctx_in_isr(p, b->id))
+                        return false;
+        }
+        return b->health.stepped_down;
 }
 
 struct slot_peer *slot_peers(struct controller *c, bool count, size_t *ret_n)

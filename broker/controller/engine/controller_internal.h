@@ -78,6 +78,13 @@ struct topic_settings {
         size_t left; /* partitions below this index: their topics are still to be read */
 };
 
+struct reported {
+        struct health_call *last; /* NULL before the first reports; kept across terms */
+        bool yields;              /* this broker is unhealthy and leaves the controller role to others */
+        int64_t vacant_since_ms;  /* loop clock: it has left the role vacant since then; 0: it has not */
+        int64_t revisited_ms;
+};
+
 struct controller {
         struct controller_options o;
         struct controller_ops ops;
@@ -128,6 +135,7 @@ struct controller {
         struct list alters; /* alter_request */
         struct list moving; /* ctx_partition whose reassignment has something to be done */
         struct dir_events dir_events;
+        struct reported health;
         struct topic_settings settings;
         struct map *topic_watches; /* topic name -> watched; of any term */
         size_t topic_watch_bytes;
@@ -306,6 +314,11 @@ void alter_forget(struct controller *c);
 void voice_ask_all(struct controller *c, const struct ctx_broker *except); /* for a sign of life */
 void voice_heard(struct controller *c, struct ctx_broker *b);              /* it has answered something */
 void voice_check(struct controller *c); /* now and then, while there are drains */
+
+/* --- health.c --- */
+struct health_status health_of(const struct controller *c, const struct ctx_broker *b); /* as last reported */
+void health_revisit(struct controller *c); /* decide again what brokers that stepped down still lead */
+void health_tick(struct controller *c);
 
 /* --- sender.c --- */
 int sender_new(struct controller *c, struct ctx_broker *b, struct sender **ret) must_check;

@@ -12,6 +12,8 @@
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
 
+#define YIELD_MS 5000 /* for which an unhealthy broker leaves the role to the others */
+
 struct election {
         int32_t epoch, version; /* of /controller_epoch before the multi */
 };
@@ -197,10 +199,21 @@ static void on_controller_data(struct controller *c, const struct zk_result *res
                 read_location(c, who.broker_id);
 }
 
+/* The other brokers may be dead but still registered, and an unhealthy controller is better than none. */
+static bool leaves_role_to_others(struct controller *c)
+{
+        int64_t now_ms = loop_now_ms(c->loop);
+
+        if (c->health.vacant_since_ms == 0)
+                c->health.vacant_since_ms = now_ms;
+        return c->health.yields && now_ms - c->health.vacant_since_ms < YIELD_MS;
+}
+
 static void on_controller_exists(struct controller *c, const struct zk_result *res, void *arg)
 {
         (void)arg;
         if (res->r == 0) {
+                c->health.vacant_since_ms = 0;
                 if (ctl_zk_get(c, ZNODE_CONTROLLER, on_controller_data, NULL, drop_nothing) < 0)
                         check_later(c);
                 return;
@@ -215,7 +228,9 @@ static void on_controller_exists(struct controller *c, const struct zk_result *r
                 return;
         }
         publish(c, -1, NULL);
-        if (c->state == CTL_WATCHING) {
+        if (c->state == CTL_WATCHING && leaves_role_to_others(c)) {
+                check_later(c);
+        } else if (c->state == CTL_WATCHING) {
                 c->ownerless = false;
                 ctl_set_state(c, CTL_ELECTING);
                 read_epoch(c);

@@ -117,6 +117,7 @@ void ctx_broker_set_dead(struct ctx *c, struct ctx_broker *b)
         if (b->alive)
                 c->n_alive--;
         b->alive = false;
+        b->health = (struct health_status){0};
         b->epoch = -1;
 }
 
@@ -575,7 +576,7 @@ bool ctx_partition_online(const struct ctx *c, const struct ctx_partition *p)
 
 bool ctx_slot_is_sick(const struct ctx_slot *s)
 {
-        return s->damaged;
+        return s->damaged || s->broker->health.stepped_down;
 }
 
 void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool unclean,
@@ -597,6 +598,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .mute = s->broker->mute,
                         .bounced = s->bounced,
                         .sick = ctx_slot_is_sick(s),
+                        .health = s->broker->health.state,
                         .voice = s->broker->voice,
                         .leaving = p->finishing && s->removing,
                         .eligible = s->eligible,

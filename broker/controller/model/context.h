@@ -53,7 +53,8 @@ struct ctx_broker {
         bool mute; /* drains, and fetches nothing that it begins to follow: an Apache Kafka broker that stops
                     */
         bool stopping; /* stops with the whole cluster (D8): no leadership, but it stays in the ISRs */
-        struct sender *sender; /* while alive */
+        struct sender *sender;       /* while alive */
+        struct health_status health; /* as it reports it; zeroed while it is not alive */
         enum broker_voice voice;
         int64_t asked_ms;         /* loop clock: VOICE_ASKED since */
         int32_t returned;         /* leaderships returned since it came back */
@@ -173,6 +174,11 @@ struct ctx_broker *ctx_broker_make(struct ctx *c, int32_t id)
 /* Takes over @info. The broker is alive from now on. */
 void ctx_broker_set_alive(struct ctx *c, struct ctx_broker *b, int64_t epoch, struct znode_broker *info);
 void ctx_broker_set_dead(struct ctx *c, struct ctx_broker *b);
+/* Whether it has stepped down for a fault that keeps it from responding to the controller. */
+static inline bool ctx_broker_is_unresponsive(const struct ctx_broker *b)
+{
+        return b->health.stepped_down && health_is_unresponsive(b->health.state);
+}
 /* Ascending ids of live brokers; @with_draining false leaves those out. Caller frees. NULL: no memory. */
 int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n) must_check;
 

@@ -269,6 +269,24 @@ static const struct election_replica *successor(const struct election_input *in,
         return r != leader ? r : NULL;
 }
 
+/* A leader that its followers cannot reach may have removed them from the ISR before it stepped down, and
+ * they can never rejoin it. */
+static bool replace_unresponsive(const struct election_input *in, const struct election_replica *leader,
+                                 struct election_result *ret)
+{
+        const struct election_replica *r;
+
+        if (!leader->sick || !health_is_unresponsive(leader->health))
+                return false;
+        r = recovery_eligible_successor(in);
+        if (!r)
+                return false;
+        ret->kind = ELECTION_SICK;
+        ret->leader = ret->isr[0] = r->id;
+        ret->n_isr = 1;
+        return true;
+}
+
 static void decide_alive(const struct election_input *in, const struct election_replica *leader,
                          struct election_result *ret)
 {
@@ -281,6 +299,8 @@ static void decide_alive(const struct election_input *in, const struct election_
                 shrink_isr(in, target->id, true, ret);
                 return;
         }
+        if (replace_unresponsive(in, leader, ret))
+                return;
         shrink_isr(in, in->leader, false, ret);
         if (ret->n_isr != in->n_isr)
                 ret->kind = ELECTION_SHRINK;

@@ -12,6 +12,7 @@
 
 #include "wire/log_report.h"
 #include "zk/znode.h"
+#include "zk/znode_health.h"
 
 enum broker_voice {
         VOICE_HEARD,  /* it answers, as far as anybody knows */
@@ -32,7 +33,8 @@ struct election_replica {
         /* It cannot serve this partition properly. It leads, and is in the ISR, only while no ISR member that
          * is not sick can lead, so a fault that all replicas share changes nothing. */
         bool sick;
-        enum broker_voice voice; /* nothing is handed over to one that has not been heard */
+        enum health_state health; /* of its broker, which makes it sick only once that has stepped down */
+        enum broker_voice voice;  /* nothing is handed over to one that has not been heard */
         /* For recovery_core.h. */
         bool eligible;   /* as the partition state records it */
         bool reports;    /* its broker sends log reports */

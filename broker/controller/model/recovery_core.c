@@ -33,6 +33,23 @@ static bool is_eligible(const struct election_input *in, const struct election_r
                (in_isr(in, r) || (r->eligible && !r->leaving && !may_commit(in, in->leader, in->n_isr)));
 }
 
+const struct election_replica *recovery_eligible_successor(const struct election_input *in)
+{
+        const struct election_replica *best = NULL;
+
+        for_each_replica (r, in) {
+                if (r->id == in->leader || !r->alive || r->bounced || r->sick || r->draining)
+                        continue;
+                if (in_isr(in, r))
+                        return NULL; /* it may also hold the acks=1 records */
+                /* Only the process that was in sync is known to still have every committed record. */
+                if (is_eligible(in, r) && r->broker_epoch == r->in_sync_epoch && r->voice == VOICE_HEARD &&
+                    (!best || r->leaders < best->leaders))
+                        best = r;
+        }
+        return best;
+}
+
 bool eligibility_outdated(const struct election_input *in)
 {
         for_each_replica (r, in)

@@ -27,6 +27,10 @@ struct recovery {
 /* Precondition: no ISR member can lead without having restarted. */
 void recovery_decide(const struct election_input *in, struct recovery *ret);
 
+/* An eligible replica outside the ISR that can replace the living leader without a log report, or NULL. There
+ * is none while another ISR member may still take over. */
+const struct election_replica *recovery_eligible_successor(const struct election_input *in);
+
 /* Whether replicas outside the ISR are recorded as eligible although the leader may commit without them,
  * which happens when min.insync.replicas is lowered. The state must then be rewritten. */
 bool eligibility_outdated(const struct election_input *in);

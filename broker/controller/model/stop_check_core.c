@@ -20,7 +20,7 @@ static const struct {
         [STOP_WAIT_NOTHING] = {"nothing", "there is nothing to wait for"},
         [STOP_WAIT_CATCH_UP] = {"catch_up", "resolves when live replicas are in sync"},
         [STOP_WAIT_DRAINED] = {"drained_return", "resolves when draining brokers are back in sync"},
-        [STOP_WAIT_OFFLINE] = {"offline_return", "resolves when offline replicas return"},
+        [STOP_WAIT_OFFLINE] = {"offline_return", "resolves when offline or unhealthy replicas return"},
         [STOP_WAIT_NEVER] = {"never", "permanent: the partition has too few replicas"},
 };
 
@@ -62,6 +62,27 @@ static bool serves(const struct stop_check_partition *p, const struct election_r
         return in_isr(&p->state, r->id) && r->alive && !r->bounced;
 }
 
+/* In order of severity. */
+enum impairment { IMPAIRED_NOT, IMPAIRED_DAMAGED, IMPAIRED_FULL, IMPAIRED_UNRESPONSIVE };
+
+static enum impairment impairment_of(const struct election_replica *r)
+{
+        if (health_is_sick(r->health))
+                return health_is_unresponsive(r->health) ? IMPAIRED_UNRESPONSIVE : IMPAIRED_FULL;
+        return r->sick ? IMPAIRED_DAMAGED : IMPAIRED_NOT;
+}
+
+/* An impaired replica is no safe successor. The exception is an ISR whose members share the fault and still
+ * respond: it is no worse off without @me, and must be able to restart one broker at a time. */
+static bool can_replace(const struct stop_check_partition *p, const struct election_replica *r,
+                        const struct election_replica *me)
+{
+        enum impairment own = impairment_of(r);
+
+        return own == IMPAIRED_NOT ||
+               (own < IMPAIRED_UNRESPONSIVE && own == impairment_of(me) && serves(p, me));
+}
+
 /* The other replicas, by what can be expected of them. */
 struct others {
         int32_t in_sync, catching_up, draining, offline;
@@ -69,25 +90,27 @@ struct others {
         bool unclean;                       /* one that lives is outside the ISR */
 };
 
-static void count_others(const struct stop_check_partition *p, int32_t me, struct others *ret)
+static void count_others(const struct stop_check_partition *p, const struct election_replica *me,
+                         struct others *ret)
 {
         *ret = (struct others){0};
         for (int i = 0; i < p->state.n_replicas; i++) {
                 const struct election_replica *r = &p->state.replicas[i];
 
                 /* Who is not assigned is never elected, and who leaves the assignment is no help either. */
-                if (r->id == me || !r->assigned || r->leaving)
+                if (r == me || !r->assigned || r->leaving)
                         continue;
                 if (stops(p, r->id)) {
                         ret->stopping++;
-                        ret->stopping_in_sync += serves(p, r) && !r->draining;
+                        ret->stopping_in_sync += serves(p, r) && !r->draining && can_replace(p, r, me);
                         continue;
                 }
-                if (!r->alive)
+                /* A damaged replica repairs itself, but a sick broker needs an operator. */
+                if (!r->alive || (health_is_sick(r->health) && !can_replace(p, r, me)))
                         ret->offline++;
                 else if (r->draining)
                         ret->draining++;
-                else if (in_isr(&p->state, r->id) && !r->bounced)
+                else if (serves(p, r) && can_replace(p, r, me))
                         ret->in_sync++;
                 else
                         ret->catching_up++;
@@ -153,6 +176,17 @@ static const struct election_replica *self(const struct stop_check_partition *p)
         return found;
 }
 
+/* A sick broker takes no writes, so the harm is done before it stops, and the stop may be its cure. Waiting
+ * helps only while followers can still copy from it. */
+static void excuse_sick(const struct election_replica *me, struct stop_verdict *v)
+{
+        if (v->wait == STOP_WAIT_NOTHING ||
+            (v->wait == STOP_WAIT_CATCH_UP && !health_is_unresponsive(me->health)))
+                return;
+        v->before = MAX(v->before, v->risk);
+        v->wait = MAX(v->wait, (enum stop_wait)STOP_WAIT_OFFLINE);
+}
+
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret)
 {
         const struct election_replica *me = self(p);
@@ -163,7 +197,7 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
         *ret = (struct stop_verdict){.risk = STOP_SAFE};
         if (!me || p->deleting || !p->state.has_state)
                 return; /* a partition whose first state is not written holds nothing yet */
-        count_others(p, me->id, &o);
+        count_others(p, me, &o);
         factor = 1 + o.in_sync + o.catching_up + o.draining + o.offline + o.stopping;
         counts = serves(p, me);
         ret->left = o.in_sync;
@@ -176,12 +210,14 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
         /* One that is not in sync takes nothing away, unless it is its own drain that keeps it out: then what
          * the drain has done already is what its stop means. */
         if (!counts && !me->draining) {
-                ret->delays = ret->before > STOP_ONE_COPY && me->alive;
+                ret->delays = ret->before > STOP_ONE_COPY && me->alive && !health_is_sick(me->health);
                 return;
         }
         ret->risk = classify(o.in_sync, factor, min_isr);
         ret->wait = wait_for(&o, wanted(ret->risk, min_isr));
         ret->unclean = ret->risk == STOP_UNAVAILABLE && p->state.unclean && o.unclean;
+        if (health_is_sick(me->health))
+                excuse_sick(me, ret);
 }
 
 void stop_check_add(struct stop_check *sum, const struct stop_check_item *item)

@@ -1,8 +1,9 @@
 /* What stopping a broker would mean for each partition it hosts (D4, D10), and whether waiting helps. Pure.
  *
- * Judged is the ISR that would be left: its members that live, do not drain and have not just restarted,
- * without the broker. Draining brokers count as gone, because they are about to be. The answer is the same
- * for a drain and for a crash; what differs is only how long the hand-over takes. */
+ * Judged is the ISR that would be left: its members that live, do not drain, have not just restarted and
+ * are neither damaged nor on a sick broker, without the broker. Draining brokers count as gone, because they
+ * are about to be. The answer is the same for a drain and for a crash; what differs is only how long the
+ * hand-over takes. */
 #pragma once
 
 #include "controller/model/election_core.h"
@@ -33,7 +34,8 @@ enum stop_wait {
         STOP_WAIT_NOTHING,  /* there is no risk */
         STOP_WAIT_CATCH_UP, /* replicas that live get in sync: wait */
         STOP_WAIT_DRAINED,  /* and brokers that drain come back, or their drain is undone: wait */
-        STOP_WAIT_OFFLINE,  /* and replicas that are dead or on a failed disk return: somebody has to act */
+        STOP_WAIT_OFFLINE,  /* and replicas that are dead, on a failed disk or on a sick broker return:
+                               somebody has to act */
         STOP_WAIT_NEVER,    /* there are not enough replicas: RF <= min.insync.replicas, or RF = 1 */
         N_STOP_WAITS,
 };

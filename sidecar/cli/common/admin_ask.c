@@ -285,6 +285,23 @@ void admin_print_staleness(const json_t *response, const char *indent)
                 printf("%sthe controller cannot reach ZooKeeper: this is the last known state\n", indent);
 }
 
+const char *admin_fault(const json_t *o)
+{
+        const char *state = admin_text(json_object_get(o, "health"), "state");
+
+        return state[0] && strcmp(state, "healthy") != 0 && strcmp(state, "unknown") != 0 ? state : NULL;
+}
+
+void admin_print_fault(const json_t *o, int64_t broker)
+{
+        const json_t *health = json_object_get(o, "health");
+
+        if (admin_fault(o))
+                printf("broker %" PRId64 " is unhealthy (%s)%s: %s\n", broker, admin_fault(o),
+                       admin_flag(health, "stepped_down") ? " and has stepped down" : "",
+                       admin_text(health, "cause"));
+}
+
 void admin_format_ms(int64_t ms, char out[32])
 {
         if (ms < 1000)

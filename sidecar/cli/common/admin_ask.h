@@ -111,6 +111,10 @@ const char *admin_count(const json_t *o, const char *key, char out[24]);
 bool admin_is_current(const json_t *response);
 /* Prints a line if it does not. */
 void admin_print_staleness(const json_t *response, const char *indent);
+/* The state in the member `health` of @o if it reports a fault, else NULL. */
+const char *admin_fault(const json_t *o);
+/* Prints a line with the state and its cause, if the member `health` of @o reports a fault. */
+void admin_print_fault(const json_t *o, int64_t broker);
 /* "25 min", "1.2 s", "300 ms" */
 void admin_format_ms(int64_t ms, char out[32]);
 /* Prints a line for each drain slot holder in a cluster or check response. */

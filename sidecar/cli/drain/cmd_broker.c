@@ -24,7 +24,7 @@ static const struct cli_exit_row exits[] = {
         {CLI_FAILED, "no such broker"},
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, ""},
-        {CLI_INCOMPLETE, "the broker is not registered, or is catching up"},
+        {CLI_INCOMPLETE, "the broker is not registered, is catching up, or has stepped down"},
         {0, NULL},
 };
 
@@ -66,10 +66,17 @@ static void print_catching_up(const json_t *v)
 
 static void print_counts(const json_t *v)
 {
+        int64_t behind = admin_int(v, "catching_up_total"), failed = admin_int(v, "replicas_failed");
+
         printf("  leads %" PRId64 ", first replica of %" PRId64 ", of them %" PRId64 " led by others\n",
                admin_int(v, "leaders"), admin_int(v, "preferred"), admin_int(v, "preferred_elsewhere"));
-        printf("  replicas %" PRId64 ", in sync %" PRId64 ", catching up %" PRId64 "\n",
-               admin_int(v, "replicas"), admin_int(v, "in_sync"), admin_int(v, "catching_up_total"));
+        printf("  replicas %" PRId64 ", in sync %" PRId64 ", %s %" PRId64, admin_int(v, "replicas"),
+               admin_int(v, "in_sync"),
+               admin_flag(json_object_get(v, "health"), "stepped_down") ? "out of sync" : "catching up",
+               behind - failed);
+        if (failed > 0)
+                printf(", offline after a disk failure %" PRId64, failed);
+        printf("\n");
 }
 
 static void print_broker(const json_t *v)
@@ -90,6 +97,7 @@ static void print_broker(const json_t *v)
                        admin_text(v, "address"), admin_int(v, "epoch"),
                        admin_flag(v, "is_controller") ? ", the controller" : "");
         }
+        admin_print_fault(v, id);
         if (!admin_flag(v, "is_controller"))
                 printf("  controller %" PRId64 "\n", admin_int(v, "controller"));
         if (json_object_get(v, "replicas"))

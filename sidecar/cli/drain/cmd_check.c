@@ -176,6 +176,8 @@ static int judge(const struct options *o, const json_t *v)
 
         if (status == CLI_RISK || (budget && strcmp(admin_text(budget, "why"), "too_short") == 0))
                 return CLI_RISK;
+        if (admin_flag(v, "needs_no_slot"))
+                return status; /* it serves nothing that another drain could rely on */
         if (json_array_size(json_object_get(v, "draining")) > 0 || admin_flag(v, "waits_for_slot"))
                 return CLI_INCOMPLETE; /* one at a time (D3) */
         return status;
@@ -275,6 +277,7 @@ static void print_draining(const json_t *v)
 static void print_check(const json_t *v, int status)
 {
         const json_t *all = json_object_get(v, "risks"), *conditions = json_object_get(v, "conditions");
+        const json_t *unhealthy = json_object_get(v, "unhealthy");
 
         if (json_object_get(v, "rack")) {
                 printf("rack %s (brokers ", admin_text(v, "rack"));
@@ -286,6 +289,9 @@ static void print_check(const json_t *v, int status)
         printf(": %s\n", status == CLI_OK           ? "it can be stopped"
                          : status == CLI_INCOMPLETE ? "not now; waiting helps"
                                                     : "stopping it does harm");
+        for (size_t i = 0; i < json_array_size(unhealthy); i++)
+                admin_print_fault(json_array_get(unhealthy, i),
+                                  admin_int(json_array_get(unhealthy, i), "broker"));
         for (size_t i = 0; i < json_array_size(conditions); i++)
                 printf("%s: %s\n", admin_text(json_array_get(conditions, i), "name"),
                        admin_text(json_array_get(conditions, i), "message"));

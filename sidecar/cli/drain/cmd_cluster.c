@@ -25,13 +25,16 @@ static void print_broker(const json_t *b, json_int_t controller)
         const char *state = json_string_value(json_object_get(b, "drain_state"));
         const char *detail = json_object_get(b, "roles") ? "roles" : "admin";
         char address[HOST_PORT_SIZE], rack[256], leaders[24], replicas[24];
+        const char *fault = admin_fault(b);
 
+        if (!state || strcmp(state, "none") == 0)
+                state = fault ? "" : "serving";
         text_copy(rack, sizeof(rack), admin_text(b, "rack"));
         format_host_port(json_string_value(json_object_get(b, "host")),
                          (uint16_t)json_integer_value(json_object_get(b, "port")), address);
-        printf("%6lld%s  %-24s %-24s %8s %9s  %s%s%s\n", (long long)id, id == controller ? "*" : " ", address,
-               admin_text(b, detail), admin_count(b, "leaders", leaders),
-               admin_count(b, "replicas", replicas), state && strcmp(state, "none") != 0 ? state : "serving",
+        printf("%6lld%s  %-24s %-24s %8s %9s  %s%s%s%s%s\n", (long long)id, id == controller ? "*" : " ",
+               address, admin_text(b, detail), admin_count(b, "leaders", leaders),
+               admin_count(b, "replicas", replicas), state, state[0] && fault ? ", " : "", fault ? fault : "",
                rack[0] ? ", rack " : "", rack);
 }
 
@@ -81,6 +84,7 @@ static void print_cluster(const json_t *v)
         json_array_foreach(brokers, i, b) print_broker(b, controller);
         json_array_foreach(json_object_get(v, "brokers_down"), i, b)
                 printf("%6lld   down\n", (long long)json_integer_value(b));
+        json_array_foreach(brokers, i, b) admin_print_fault(b, admin_int(b, "id"));
         admin_print_slot(v);
         admin_print_staleness(v, "");
         print_waiting(v);

@@ -154,6 +154,12 @@ static bool waits_for_repair(const struct roll_broker *b)
         return b->ours && b->was_down && b->phase == ROLL_WAITING;
 }
 
+/* No other broker can stop before it is back in sync, and waiting does not bring that about. */
+static bool waits_stepped_down(const struct roll_broker *b)
+{
+        return b->ours && b->now.stepped_down && b->phase == ROLL_WAITING;
+}
+
 static enum roll_trouble find_trouble(const struct roll *r, const struct roll_look *look, int32_t *who,
                                       int32_t *count)
 {
@@ -166,6 +172,7 @@ static enum roll_trouble find_trouble(const struct roll *r, const struct roll_lo
         for (int32_t i = 0; i < r->n; i++) {
                 const struct roll_broker *b = &r->brokers[i];
 
+                repair = repair || waits_stepped_down(b);
                 if (roll_is_away(b) || waits_for_repair(b)) {
                         expected_offline += b->single;
                         repair = repair || waits_for_repair(b);
@@ -366,10 +373,11 @@ static bool advance(struct roll *r, struct roll_broker *b, int64_t now_ms, struc
 
 /* --- the next one --- */
 
-/* Who is down comes first, the controller last: each stop of a controller means a new one. */
+/* Who is down comes first, then who has stepped down, the controller last: each stop of a controller means a
+ * new one. */
 static struct roll_broker *choose(struct roll *r)
 {
-        struct roll_broker *found = NULL;
+        struct roll_broker *found = NULL, *sick = NULL;
         int32_t left = 0;
 
         for (int32_t i = 0; i < r->n; i++) {
@@ -380,9 +388,13 @@ static struct roll_broker *choose(struct roll *r)
                 left++;
                 if (waits_for_repair(b))
                         return b;
+                if (!sick && waits_stepped_down(b))
+                        sick = b;
                 if (b->phase == ROLL_WAITING && (!found || found->now.controller))
                         found = b;
         }
+        if (sick)
+                return sick;
         return found && found->now.controller && left > 1 ? NULL : found;
 }
 

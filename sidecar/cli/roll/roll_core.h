@@ -7,7 +7,8 @@
  * What holds at all times (roll_check() asserts it):
  *   - a broker is stopped only after its drain ended with "drained", and only while nothing else is wrong;
  *   - at most max_away brokers are between their drain and being in sync again, and one at most drains;
- *   - the active controller comes last; whoever was down when the roll began comes first.
+ *   - the active controller comes last; whoever was down when the roll began comes first, and
+ *     then a broker that has stepped down.
  *
  *                 check ok           drained                        a new life, in sync
  *   waiting --------------> draining -------> restarting -> returning ----------------> done
@@ -102,6 +103,8 @@ struct roll_params { /* durations in milliseconds */
 struct roll_sight { /* one broker in one look */
         int32_t id;
         bool registered, controller, draining, caught_up;
+        bool stepped_down;
+        char fault[24]; /* its health state; empty unless that is a fault */
         int32_t behind; /* replicas not in sync; ROLL_UNKNOWN */
         int64_t epoch;  /* of its registration: a process may register more than once */
         int64_t life;   /* differs with each process; ROLL_UNKNOWN: it did not say */

@@ -35,6 +35,18 @@ static const struct {
         [ROLL_INTERRUPTED] = {"interrupted", false, false},
 };
 
+static void append(char *out, size_t size, const char *fmt, ...) printf_like(3, 4);
+
+static void append(char *out, size_t size, const char *fmt, ...)
+{
+        size_t len = strlen(out);
+        va_list ap;
+
+        va_start(ap, fmt);
+        (void)vsnprintf(out + len, size - len, fmt, ap);
+        va_end(ap);
+}
+
 void roll_describe_trouble(const struct roll *r, char *out, size_t size)
 {
         const char *text = troubles[r->trouble].text;
@@ -46,18 +58,10 @@ void roll_describe_trouble(const struct roll *r, char *out, size_t size)
                                text);
         else
                 (void)snprintf(out, size, "%s", text);
-}
-
-static void append(char *out, size_t size, const char *fmt, ...) printf_like(3, 4);
-
-static void append(char *out, size_t size, const char *fmt, ...)
-{
-        size_t len = strlen(out);
-        va_list ap;
-
-        va_start(ap, fmt);
-        (void)vsnprintf(out + len, size - len, fmt, ap);
-        va_end(ap);
+        for (int32_t i = 0; r->trouble != ROLL_NO_TROUBLE && i < r->n; i++)
+                if (r->brokers[i].now.fault[0])
+                        append(out, size, "; broker %" PRId32 " is unhealthy (%s)", r->brokers[i].id,
+                               r->brokers[i].now.fault);
 }
 
 void roll_describe_broker(const struct roll_broker *b, const struct roll_note *n, char *out, size_t size)

@@ -87,7 +87,11 @@ int roll_parse_cluster(const json_t *body, struct roll_look *ret)
                         .behind = ROLL_UNKNOWN,
                         .epoch = json_integer_value(json_object_get(item, "epoch")),
                         .life = ROLL_UNKNOWN,
+                        .stepped_down = admin_flag(json_object_get(item, "health"), "stepped_down"),
                 };
+                if (admin_fault(item))
+                        text_copy(ret->brokers[ret->n - 1].fault, sizeof(ret->brokers[0].fault),
+                                  admin_fault(item));
         }
         return 0;
 }

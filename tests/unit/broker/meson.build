@@ -3,10 +3,14 @@ foreach name, wrapped : {
     'config': [],
     'controller_link': [],
     'descriptors_core': [],
+    'health_core': [],
+    'isolation_core': [],
+    'reserve_core': [],
     'security': [],
     'session_core': [],
     'settings': [],
     'topic_configs': ['zk_get', 'zk_children', 'zk_delay'],
+    'znode_health': [],
 }
     link_args = []
     foreach function : wrapped

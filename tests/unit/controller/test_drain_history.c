@@ -184,7 +184,6 @@ static void a_drain_that_nobody_takes_up_again_is_closed(void **state)
         (void)state;
         fixture_take_up_ms = 300;
         node_start(c, 2, NODE_BROKER);
-        assert_int_equal(do_create(c->admin, ZNODE_STEPDOWN, "", false), 0);
         (void)snprintf(text, sizeof(text),
                        "{\"drains\":[{\"drain_id\":\"lost\",\"broker\":2,\"epoch\":%lld,\"started_ms\":5},"
                        "{\"drain_id\":\"gone\",\"broker\":7,\"epoch\":3,\"started_ms\":6}]}",

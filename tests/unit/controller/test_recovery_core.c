@@ -146,6 +146,67 @@ static void the_minimum_of_the_leader_decides_which_replicas_stay_eligible(void 
         }
 }
 
+/* Broker 0 leads, is isolated, and has removed the others from the ISR. */
+static void given_an_isolated_leader(struct fixture *f)
+{
+        given(f);
+        f->in.leader = 0;
+        for (int i = 0; i < 3; i++) {
+                f->replicas[i].alive = true;
+                f->replicas[i].bounced = false;
+                f->replicas[i].broker_epoch = 10;
+        }
+        f->replicas[0].sick = true;
+        f->replicas[0].health = HEALTH_ISOLATED;
+}
+
+static void an_eligible_replica_replaces_a_leader_that_it_cannot_reach(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given_an_isolated_leader(&f);
+        f.replicas[1].leaders = 9; /* broker 2 leads less, but is not eligible */
+        assert_int_equal(elected(&f), 1);
+        assert_int_equal(f.out.n_isr, 1);
+        assert_int_equal(f.out.leader_epoch, 10);
+        assert_int_equal(f.out.eligibility.n, 2);
+}
+
+static void an_unreachable_leader_stays_unless_its_successor_is_known_to_be_complete(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        for (int obstacle = 0; obstacle < 9; obstacle++) {
+                given_an_isolated_leader(&f);
+                f.replicas[0].sick = obstacle != 0; /* a shared fault */
+                f.replicas[0].health =
+                        obstacle == 1 ? HEALTH_DISK_FULL : HEALTH_DISK_HUNG; /* can be fetched from */
+                f.replicas[0].min_isr = obstacle == 2 ? 1 : 2;               /* commits alone */
+                f.replicas[1].broker_epoch += obstacle == 3;
+                f.replicas[1].alive = obstacle != 4;
+                f.replicas[1].sick = obstacle == 5;
+                f.replicas[1].draining = obstacle == 6;
+                f.replicas[1].voice = obstacle == 7 ? VOICE_SILENT : VOICE_HEARD;
+                f.replicas[1].bounced = obstacle == 8;
+                assert_int_equal(elected(&f), 0);
+        }
+}
+
+static void an_isr_member_that_may_still_respond_precedes_an_eligible_replica(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        given_an_isolated_leader(&f);
+        f.replicas[0].min_isr = 3;
+        f.in.n_isr = 2;
+        f.replicas[1].voice = VOICE_ASKED;
+        f.replicas[2].eligible = true;
+        assert_int_equal(elected(&f), 0);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -156,6 +217,9 @@ int main(void)
                 cmocka_unit_test(a_draining_replica_with_the_best_log_is_awaited),
                 cmocka_unit_test(a_state_older_than_a_log_is_not_trusted),
                 cmocka_unit_test(the_minimum_of_the_leader_decides_which_replicas_stay_eligible),
+                cmocka_unit_test(an_eligible_replica_replaces_a_leader_that_it_cannot_reach),
+                cmocka_unit_test(an_unreachable_leader_stays_unless_its_successor_is_known_to_be_complete),
+                cmocka_unit_test(an_isr_member_that_may_still_respond_precedes_an_eligible_replica),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

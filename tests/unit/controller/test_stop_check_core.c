@@ -13,7 +13,8 @@
  * is the one that would stop.
  *   i in the ISR   o out of it, alive   D draining, in the ISR   d draining, out of it
  *   X dead, in the ISR   x dead, out of it   b restarted, still in the ISR
- *   l in the ISR, leaves the assignment     n in the ISR, not assigned at all */
+ *   l in the ISR, leaves the assignment     n in the ISR, not assigned at all
+ *   C damaged, F on a full disk, H on a hung disk: in the ISR; in lower case: out of it */
 struct row {
         const char *replicas;
         int32_t leader, min_isr;
@@ -72,6 +73,23 @@ static const struct row rows[] = {
         {"d1 i2 i3", 2, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_SAFE, 2, false},
         {"d1 i2 o3", 2, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_CATCH_UP, STOP_BELOW_MIN_ISR, 1, false},
         {"D1 o2 o3", 1, 1, STOP_UNAVAILABLE, STOP_WAIT_CATCH_UP, STOP_ONE_COPY, 0, false},
+        /* an impaired replica is no successor */
+        {"i1 i2 F3", 1, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_OFFLINE, STOP_SAFE, 1, false},
+        {"i1 i2 f3", 1, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_OFFLINE, STOP_SAFE, 1, false},
+        {"i1 i2 H3", 1, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_OFFLINE, STOP_SAFE, 1, false},
+        {"i1 i2 C3", 1, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_CATCH_UP, STOP_SAFE, 1, false},
+        {"C1 i2 F3", 1, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_OFFLINE, STOP_SAFE, 1, false},
+        /* unless the whole ISR shares a fault that lets it respond */
+        {"F1 F2 F3", 1, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_SAFE, 2, false},
+        {"C1 C2 C3", 1, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_SAFE, 2, false},
+        {"C1 C2 x3", 1, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_OFFLINE, STOP_SAFE, 1, false},
+        {"H1 H2 H3", 1, 2, STOP_UNAVAILABLE, STOP_WAIT_OFFLINE, STOP_UNAVAILABLE, 0, false},
+        {"f1 i2 F3", 2, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_BELOW_MIN_ISR, 1, false},
+        /* a sick broker waits only for followers that can still copy from it */
+        {"H1 i2 i3", 1, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_SAFE, 2, false},
+        {"H1 o2 o3", 1, 2, STOP_UNAVAILABLE, STOP_WAIT_OFFLINE, STOP_UNAVAILABLE, 0, false},
+        {"F1 x2 x3", 1, 2, STOP_UNAVAILABLE, STOP_WAIT_OFFLINE, STOP_UNAVAILABLE, 0, false},
+        {"F1 o2 o3", 1, 2, STOP_UNAVAILABLE, STOP_WAIT_CATCH_UP, STOP_BELOW_MIN_ISR, 0, false},
         /* somebody else's partition */
         {"i2 o3", 2, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_SAFE, 0, false},
 };
@@ -99,8 +117,12 @@ static struct stop_verdict judge(const struct row *row, struct stop_check_partit
                         .draining = strchr("Dd", *s) != NULL,
                         .bounced = *s == 'b',
                         .leaving = *s == 'l',
+                        .sick = *s == 'C',
+                        .health = strchr("Ff", *s) ? HEALTH_DISK_FULL
+                                  : *s == 'H'      ? HEALTH_DISK_HUNG
+                                                   : HEALTH_HEALTHY,
                 };
-                if (strchr("iDXbln", *s))
+                if (strchr("iDXblnCFH", *s))
                         isr[p->state.n_isr++] = id;
         }
         stop_check_judge(p, &v);
@@ -127,9 +149,9 @@ static void what_is_waited_for_takes_the_risk_away(void **state)
 {
         (void)state;
         for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-                static const char *const heal[N_STOP_WAITS] = {[STOP_WAIT_CATCH_UP] = "ob",
+                static const char *const heal[N_STOP_WAITS] = {[STOP_WAIT_CATCH_UP] = "obC",
                                                                [STOP_WAIT_DRAINED] = "obDd",
-                                                               [STOP_WAIT_OFFLINE] = "obDdXx"};
+                                                               [STOP_WAIT_OFFLINE] = "obDdXxFfH"};
                 char text[64];
                 struct row better = rows[i];
                 struct stop_check_partition p = {0};

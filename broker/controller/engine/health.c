@@ -1,0 +1,107 @@
+/* What the controller does with the brokers' health reports. The broker's health monitor reads them in
+ * ZooKeeper whether or not this controller is active, so a new term knows them before its first election. */
+#include "base/slog.h"
+#include "controller/engine/controller_internal.h"
+
+#define REVISIT_MS 1000
+
+struct health_call {
+        struct ctl_call call;
+        bool yields;
+        size_t n;
+        struct reported_health {
+                int32_t id;
+                int64_t epoch;
+                struct health_status status;
+        } reports[];
+};
+
+struct health_status health_of(const struct controller *c, const struct ctx_broker *b)
+{
+        const struct health_call *last = c->health.last;
+
+        /* A report from an earlier broker epoch says nothing about the current process. */
+        for (size_t i = 0; last && i < last->n; i++)
+                if (last->reports[i].id == b->id && last->reports[i].epoch == b->epoch)
+                        return last->reports[i].status;
+        return (struct health_status){0};
+}
+
+static void take_report(struct controller *c, struct ctx_broker *b)
+{
+        const struct health_status was = b->health;
+
+        b->health = health_of(c, b);
+        if (b->health.stepped_down == was.stepped_down)
+                return;
+        if (b->health.stepped_down) {
+                slog_warning("broker-stepped-down", "a broker is unhealthy; moving its leadership to others",
+                             SL_INT("broker", b->id), SL_STR("state", health_state_name(b->health.state)),
+                             SL_STR("cause", b->health.cause));
+                ctl_log_change(c, "Broker %d steps down: %s", (int)b->id, health_state_name(b->health.state));
+                if (ctl_is_active(c)) /* a dead broker is still registered, and must not take over */
+                        voice_ask_all(c, b);
+        }
+        for (size_t i = 0; i < b->n_hosted; i++)
+                writer_mark(c, ctx_partition(&c->ctx, b->hosted[i].partition), WRITER_URGENT);
+}
+
+void health_revisit(struct controller *c)
+{
+        c->health.revisited_ms = loop_now_ms(c->loop);
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                for (size_t i = 0; b->health.stepped_down && b->leaders_multi > 0 && i < b->n_hosted; i++) {
+                        struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+
+                        if (p->leader == b->id && p->n_slots > 1)
+                                writer_mark(c, p, WRITER_URGENT);
+                }
+}
+
+/* A successor can appear without an event for the partition: a follower catches up, a drain is undone, or
+ * another candidate is found to be silent. */
+void health_tick(struct controller *c)
+{
+        bool any = false;
+
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                any = any || b->health.stepped_down;
+        if (!any)
+                return;
+        voice_check(c);
+        if (loop_now_ms(c->loop) - c->health.revisited_ms >= REVISIT_MS)
+                health_revisit(c);
+}
+
+static void on_health(struct controller *c, struct ctl_call *call, bool active)
+{
+        struct health_call *q = container_of(call, struct health_call, call);
+
+        (void)active;
+        if (!loop_is_current(c->loop) || c->state == CTL_STOPPED) {
+                free(q);
+                return;
+        }
+        free(c->health.last);
+        c->health.last = q;
+        c->health.yields = q->yields;
+        /* Only on news: if no other broker takes the role, this one resumes it and keeps it (elector.c). */
+        if (q->yields)
+                ctl_resign(c, "this broker is unhealthy");
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                if (b->alive)
+                        take_report(c, b);
+}
+
+void controller_on_health(struct controller *c, const struct health_member *members, size_t n, bool yields)
+{
+        struct health_call *q = malloc(sizeof(*q) + n * sizeof(q->reports[0]));
+
+        if (!q)
+                return; /* the last reports stay in force until the next change */
+        *q = (struct health_call){.yields = yields, .n = n};
+        for (size_t i = 0; i < n; i++)
+                q->reports[i] =
+                        (struct reported_health){members[i].id, members[i].epoch, members[i].report.status};
+        ctl_post(c, &q->call, on_health);
+}
