@@ -1,6 +1,7 @@
 /* The path of a frame to its handler, and of the response back. */
 #include "api/request.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -17,8 +18,19 @@
 #define DECODE_MIN_BYTES        ((size_t)64 * 1024)
 #define REQUEST_ARENA_MAX_BYTES ((size_t)512 * 1024 * 1024) /* with the response that is built in it */
 
+/* What an array element of a request typically costs until the response has left: decoded, in its handler,
+ * and in the response. On the wire it may take two bytes. */
+#define ENTRY_BYTES 256
+/* More entries would keep a network thread busy for too long, and go to the bulk thread. */
+#define INLINE_MAX_ENTRIES ((size_t)16384)
+#define INLINE_SHARE       8 /* of one request's memory, as several network threads may be at work */
+
 /* Of requests without records, half a million partitions. */
 #define SHORT_MAX_BYTES ((size_t)16 * 1024 * 1024)
+
+#define TOO_MUCH_MEMORY                                                                                      \
+        "a request or its response needs more memory than one request may use; send smaller requests or "    \
+        "raise memory.limit.bytes"
 
 /* Only records make a request large: everything else that long is a mistake, or an attempt to keep the loop
  * busy. The controller's requests are as long as the cluster is large. */
@@ -46,11 +58,25 @@ static struct api_request *api_request_free(struct api_request *r)
 }
 DEFINE_FREEP(struct api_request, api_request_free)
 
+/* A hostile or broken peer comes back at once, for ever: it must not fill the journal. */
+static void report_refusal(struct api *a, const struct net_request *net, const char *what,
+                           const struct wire_request_header *h)
+{
+        int64_t suppressed;
+
+        if (slog_gate_pass(&a->refusals, clock_mono_ms(), &suppressed))
+                slog_warning("request-refused", what, SL_INT("request", net->id), SL_STR("peer", net->peer),
+                             SL_INT("api_key", h->api_key), SL_INT("api_version", h->api_version),
+                             SL_INT("bytes", net->frame.len), SL_INT("suppressed", suppressed));
+}
+
 static struct net_request *request_end(struct api_request *r)
 {
         struct net_request *net = r->net;
         int64_t us = clock_mono_us() - net->received_us;
 
+        if (r->arena.exceeded || r->denied.arena.exceeded)
+                report_refusal(r->api, net, TOO_MUCH_MEMORY, &r->header);
         metric_observe_us(&r->api->latency[r->handler - api_handlers], us);
         api_trace_end(r, us);
         (void)api_request_free(r);
@@ -61,13 +87,17 @@ int api_encode(struct api_request *r, const void *response, struct buf *out, str
 {
         int e;
 
+        if (!gaps) /* a fetch response has its own limits */
+                buf_init(out, r->api->request_max_bytes);
         if (response && r->denied.n > 0)
                 response = wire_split_merge(&r->denied, response);
         e = response ? wire_encode_response_around(r->desc->response, r->header.api_version,
                                                    r->header.correlation_id, response, out, gaps)
                      : -ENOMEM;
 
-        if (e < 0 && response)
+        if (e == -EMSGSIZE)
+                report_refusal(r->api, r->net, TOO_MUCH_MEMORY, &r->header);
+        else if (e < 0 && response)
                 slog_error("response-encode-failed", "cannot encode a response; closing the connection",
                            SL_INT("request", r->net->id), SL_STR("api", r->desc->name),
                            SL_INT("version", r->header.api_version), SL_STR("peer", r->net->peer), SL_ERR(e));
@@ -123,9 +153,33 @@ struct api_input api_take_input(struct api_request *r)
 
         /* Whoever takes it lets the request wait, and keeps a copy of about what was decoded. */
         charge_memory(r, &in.arena);
-        arena_init(&r->arena, REQUEST_ARENA_MAX_BYTES);
+        arena_init(&r->arena, r->api->request_max_bytes);
         r->body = NULL;
         return in;
+}
+
+bool api_is_abandoned(const struct api_request *r)
+{
+        return r->shed || net_request_abandoned(r->net);
+}
+
+void api_yield(struct api_request *r, void (*fn)(void *userdata), void *userdata)
+{
+        size_t bytes = r->yielded ? 0 : r->entries * ENTRY_BYTES;
+
+        r->yielded = true;
+        if (bytes <= r->net->frame.len + DECODE_MIN_BYTES) {
+                net_request_charge(r->net, bytes);
+        } else if (!net_request_reserve(r->net, MIN(bytes, r->api->request_max_bytes / 2))) {
+                report_refusal(
+                        r->api, r->net,
+                        "queued.max.request.bytes is exhausted; interrupting a request with many entries",
+                        &r->header);
+                r->shed = true;
+                fn(userdata);
+                return;
+        }
+        net_request_yield(r->net, fn, userdata);
 }
 
 static void run_on_control_loop(void *userdata)
@@ -133,24 +187,37 @@ static void run_on_control_loop(void *userdata)
         api_control_enqueue(userdata);
 }
 
-/* A hostile or broken peer comes back at once, for ever: it must not fill the journal. */
 static void refuse(struct api *a, struct net_request *net, const char *what,
                    const struct wire_request_header *h)
 {
-        int64_t suppressed;
-
-        if (slog_gate_pass(&a->refusals, clock_mono_ms(), &suppressed))
-                slog_warning("request-refused", what, SL_INT("request", net->id), SL_STR("peer", net->peer),
-                             SL_INT("api_key", h->api_key), SL_INT("api_version", h->api_version),
-                             SL_INT("bytes", net->frame.len), SL_INT("suppressed", suppressed));
+        report_refusal(a, net, what, h);
         net_request_abort(net);
+}
+
+/* The controller's requests grow with the cluster, and a broker that rejected them could not work at all. */
+static size_t max_bytes_of(const struct api *a, const struct api_handler *h)
+{
+        return h->when == API_ON_CONTROL_LOOP ? MIN(2 * a->request_max_bytes, REQUEST_ARENA_MAX_BYTES)
+                                              : a->request_max_bytes;
+}
+
+static size_t max_entries_of(const struct api *a, const struct api_handler *h, bool on_bulk_thread)
+{
+        size_t most = a->request_max_bytes / ENTRY_BYTES;
+
+        if (h->when == API_ON_CONTROL_LOOP) /* they must not wait behind clients' requests either */
+                return SIZE_MAX;
+        if (!on_bulk_thread)
+                return MIN(most / INLINE_SHARE, INLINE_MAX_ENTRIES);
+        /* Without a memory limit, SHORT_MAX_BYTES is bound enough for those that it applies to. */
+        return a->env.memory_limit_bytes > 0 || may_be_long(h) ? most : SIZE_MAX;
 }
 
 static void authorize_and_handle(struct api_request *r)
 {
-        r->arena.limit_bytes = REQUEST_ARENA_MAX_BYTES;
+        r->arena.limit_bytes = max_bytes_of(r->api, r->handler);
         r->denied = (struct wire_split){.api = r->desc, .version = r->header.api_version};
-        arena_init(&r->denied.arena, REQUEST_ARENA_MAX_BYTES);
+        arena_init(&r->denied.arena, r->api->request_max_bytes);
         if (!r->handler->guard(r))
                 return;
         charge_memory(r, &r->arena);
@@ -162,9 +229,37 @@ static void authorize_and_handle(struct api_request *r)
         }
 }
 
+static int decode_body(struct api_request *r, size_t header_len, size_t max_entries)
+{
+        const struct buf *frame = &r->net->frame;
+        size_t left = max_entries;
+        int e;
+
+        arena_init(&r->arena,
+                   MIN(DECODE_FACTOR * frame->len + DECODE_MIN_BYTES, max_bytes_of(r->api, r->handler)));
+        r->body = arena_alloc(&r->arena, 1, wire_struct_size(r->desc->request));
+        if (!r->body)
+                return -ENOMEM;
+        e = wire_decode_bounded(r->desc->request, r->header.api_version, frame->data + header_len,
+                                frame->len - header_len, &r->arena, &left, r->body);
+        r->entries = max_entries - left;
+        return e;
+}
+
+static const char *decode_problem(const struct api_request *r, int e)
+{
+        if (e == -E2BIG || r->arena.exceeded)
+                return TOO_MUCH_MEMORY;
+        return e == -ENOMEM ? "out of memory for a request; closing the connection"
+                            : "malformed request body; closing the connection";
+}
+
+static void dispatch_on_bulk_thread(struct net_request *net, void *userdata);
+
 /* The request is known and its version served: decode the body and hand it on. */
 static void dispatch(struct api *a, struct net_request *net, const struct wire_request_header *h,
-                     size_t header_len, const struct wire_api *desc, const struct api_handler *handler)
+                     size_t header_len, const struct wire_api *desc, const struct api_handler *handler,
+                     bool on_bulk_thread)
 {
         cleanup_with(api_request_freep) struct api_request *r = calloc(1, sizeof(*r));
         int e;
@@ -173,8 +268,6 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
                 net_request_abort(net);
                 return;
         }
-        arena_init(&r->arena,
-                   MIN(DECODE_FACTOR * net->frame.len + DECODE_MIN_BYTES, REQUEST_ARENA_MAX_BYTES));
         r->api = a;
         r->net = net;
         r->header = *h;
@@ -183,18 +276,23 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
         r->listener = api_listener_of(net);
         r->session = *net->session;
         api_trace_begin(r);
-        r->body = arena_alloc(&r->arena, 1, wire_struct_size(desc->request));
-        e = r->body ? wire_decode(desc->request, h->api_version, net->frame.data + header_len,
-                                  net->frame.len - header_len, &r->arena, r->body)
-                    : -ENOMEM;
-        if (e < 0) {
-                refuse(a, net,
-                       e == -ENOMEM ? "out of memory for a request; closing the connection"
-                                    : "malformed request body; closing the connection",
-                       h);
-                return;
-        }
-        authorize_and_handle(TAKE_PTR(r));
+        e = decode_body(r, header_len, max_entries_of(a, handler, on_bulk_thread));
+        if (e == -E2BIG && !on_bulk_thread)
+                net_request_offload(net, dispatch_on_bulk_thread);
+        else if (e < 0)
+                refuse(a, net, decode_problem(r, e), h);
+        else
+                authorize_and_handle(TAKE_PTR(r));
+}
+
+static void dispatch_on_bulk_thread(struct net_request *net, void *userdata)
+{
+        struct wire_request_header h = {0};
+        size_t header_len = 0;
+        int e = wire_decode_request_header(net->frame.data, net->frame.len, &h, &header_len);
+
+        assert(e == 0); /* route() has decoded it before */
+        dispatch(userdata, net, &h, header_len, wire_api_find(h.api_key), find_handler(h.api_key), true);
 }
 
 /* Consumers send FindCoordinator behind a long-polling Fetch. If its response comes later than librdkafka's
@@ -254,7 +352,7 @@ static void route(struct api *a, struct net_request *net)
         else if (runs_in_turn(handler, &h, net, header_len) && !net_request_is_next(net))
                 wait_turn(a, net, h.api_key);
         else
-                dispatch(a, net, &h, header_len, desc, handler);
+                dispatch(a, net, &h, header_len, desc, handler, false);
 }
 
 void api_on_request(struct net_request *net, void *userdata)
@@ -293,6 +391,9 @@ int api_new(const struct api_env *env, struct api **ret)
         if (!a)
                 return -ENOMEM;
         a->env = *env;
+        a->request_max_bytes = env->memory_limit_bytes > 0
+                                       ? MIN((size_t)env->memory_limit_bytes / 4, REQUEST_ARENA_MAX_BYTES)
+                                       : REQUEST_ARENA_MAX_BYTES;
         a->lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
         list_init(&a->control_queue);
         a->control_paused = true;

@@ -45,7 +45,8 @@ struct api_env {
         const char *super_users;
         int32_t broker_id;
         bool auto_create_topics;
-        int64_t slow_request_ms; /* an answer that takes longer is reported */
+        int64_t memory_limit_bytes; /* of the broker; 0: unknown */
+        int64_t slow_request_ms;    /* an answer that takes longer is reported */
 
         /* Ask the active controller, wherever it is, to create these topics; nobody waits for the answer (the
          * client asks for the metadata again). @req is valid during the call. [any thread] */

@@ -159,7 +159,7 @@ static bool is_abandoned(void *userdata)
 {
         const struct api_request *r = userdata;
 
-        return net_request_abandoned(r->net);
+        return api_is_abandoned(r);
 }
 
 static bool is_hurried(void *userdata)
@@ -190,12 +190,34 @@ static struct replica_call call_of(struct api_request *r, replica_done_fn fn)
         };
 }
 
-/* The request keeps its input, because this may run outside the connection's loop. */
+static bool should_pause(void *userdata)
+{
+        const struct api_request *r = userdata;
+
+        return net_request_should_yield(r->net);
+}
+
+static void pause_produce(void (*resume)(void *op), void *op, void *userdata)
+{
+        api_yield(userdata, resume, op);
+}
+
+static void drop_input(void *userdata)
+{
+        struct api_input in = api_take_input(userdata);
+
+        api_input_done(&in);
+}
+
 static void produce_guarded(struct api_request *r, const struct txn_guard *guards)
 {
         struct replica_call call = call_of(r, on_produced);
 
         call.guards = guards;
+        call.should_pause = should_pause;
+        call.pause = pause_produce;
+        if (!guards) /* a verification lives in the input's arena, and may still be its caller's */
+                call.on_appended = drop_input;
         replica_manager_produce(r->api->env.replicas, r->body, &call);
 }
 
@@ -215,28 +237,22 @@ static int resolve_topic_ids(struct api_request *r, struct produce_request *req)
         return 0;
 }
 
-/* Both calls may have answered, and @r be gone, when they return; the input is ours. */
 void api_handle_produce(struct api_request *r)
 {
-        struct replica_manager *m = r->api->env.replicas;
-        struct replica_call call = call_of(r, on_produced);
         const struct produce_request *req = r->body;
-        struct api_input in;
 
         if (r->header.api_version >= PRODUCE_TOPIC_ID_VERSION && resolve_topic_ids(r, r->body) < 0) {
                 api_abort(r);
                 return;
         }
         r->silent = req->acks == 0;
-        if (req->transactional_id.len > 0) {
+        if (req->transactional_id.len > 0)
                 api_guard_produce(r, produce_guarded);
-                return;
-        }
-        in = api_take_input(r);
-        replica_manager_produce(m, req, &call);
-        api_input_done(&in);
+        else
+                produce_guarded(r, NULL);
 }
 
+/* The call may have answered, and @r be gone, when it returns; the input is ours. */
 void api_handle_fetch(struct api_request *r)
 {
         struct replica_manager *m = r->api->env.replicas;
@@ -250,15 +266,42 @@ void api_handle_fetch(struct api_request *r)
         api_input_done(&in);
 }
 
+struct listing {
+        struct api_request *request;
+        struct offset_listing offsets;
+};
+
+static void list_some_offsets(void *userdata)
+{
+        struct listing *l = userdata;
+        struct api_request *r = l->request;
+
+        if (api_is_abandoned(r)) {
+                api_abort(r);
+                return;
+        }
+        while (replica_manager_list_next_offset(r->api->env.replicas, &l->offsets)) {
+                if (net_request_should_yield(r->net)) {
+                        api_yield(r, list_some_offsets, l);
+                        return;
+                }
+        }
+        api_reply(r, l->offsets.response);
+}
+
 void api_handle_list_offsets(struct api_request *r)
 {
-        struct list_offsets_response *res = api_response_new(r);
+        struct listing *l = arena_alloc(&r->arena, 1, sizeof(*l));
 
-        if (!res || replica_manager_list_offsets(r->api->env.replicas, r->body, r->header.api_version,
-                                                 &r->arena, res) < 0)
+        if (l)
+                *l = (struct listing){.request = r,
+                                      .offsets = {.request = r->body,
+                                                  .version = r->header.api_version,
+                                                  .response = api_response_new(r)}};
+        if (!l || !l->offsets.response || offset_listing_begin(&l->offsets, &r->arena) < 0)
                 api_abort(r);
         else
-                api_reply(r, res);
+                list_some_offsets(l);
 }
 
 void api_handle_delete_records(struct api_request *r)

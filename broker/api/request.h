@@ -27,6 +27,8 @@ struct api_request {
         uint32_t acl_version; /* under which a fetch was authorized */
         struct arena arena;
         void *body;          /* the decoded request, in the arena; points into the frame */
+        size_t entries;      /* its array elements, at any depth */
+        bool yielded, shed;  /* see api_yield() */
         bool silent;         /* acks=0 */
         char client[32];     /* its id, or how that begins */
         int64_t patience_ms; /* it may wait so long for what it asks for, and is not slow */
@@ -71,7 +73,8 @@ struct api_commander {
 
 struct api {
         struct api_env env;
-        struct metric *latency; /* one a handler */
+        size_t request_max_bytes; /* for a decoded request with its response, and again for encoding that */
+        struct metric *latency;   /* one a handler */
         char (*labels)[48];
         struct list control_queue; /* struct api_request; control loop only */
         bool control_busy, control_running, control_paused;
@@ -108,11 +111,16 @@ void api_reply_parts(struct api_request *r, struct buf *out, const struct net_pa
 void api_reply_nothing(struct api_request *r); /* acks=0 */
 void api_abort(struct api_request *r);         /* close the connection */
 
+/* As net_request_yield(). A request that has expanded far beyond its frame is shed if the memory budget
+ * cannot hold it meanwhile: @fn is then called immediately. It must end the request if api_is_abandoned(). */
+void api_yield(struct api_request *r, void (*fn)(void *userdata), void *userdata);
+bool api_is_abandoned(const struct api_request *r);
+
 /* Room for a response in the request's arena, with the schema's defaults; NULL on out of memory. */
 void *api_response_new(struct api_request *r);
 
 /* What was decoded and the bytes it points to, taken out of a request that may go on waiting without them: a
- * produce that waits for its followers must not keep its records in memory as long. The connection's loop. */
+ * produce that waits for its followers must not keep its records in memory as long. */
 struct api_input {
         struct buf frame;
         struct arena arena;

@@ -62,8 +62,10 @@ void *arena_alloc(struct arena *a, size_t n, size_t size)
                 return NULL;
         /* An empty array still gets an address of its own: NULL means failure and nothing else. */
         bytes = (MAX(bytes, (size_t)1) + ALIGNMENT - 1) & ~(size_t)(ALIGNMENT - 1);
-        if (a->limit_bytes && (bytes > a->limit_bytes || a->used_bytes > a->limit_bytes - bytes))
+        if (a->limit_bytes && (bytes > a->limit_bytes || a->used_bytes > a->limit_bytes - bytes)) {
+                a->exceeded = true;
                 return NULL;
+        }
         c = chunk_with_room(a, bytes);
         if (!c)
                 return NULL;

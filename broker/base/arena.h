@@ -9,6 +9,7 @@ struct arena {
         struct arena_chunk *chunks;
         size_t used_bytes, limit_bytes;
         size_t held_bytes; /* of the heap, for these */
+        bool exceeded;     /* an allocation failed because of the limit */
 };
 
 /* @limit_bytes: arena_alloc() fails past it (0: no limit). */

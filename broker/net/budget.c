@@ -45,6 +45,14 @@ static bool reserve(struct net_budget *b, size_t len)
         return true;
 }
 
+bool net_request_reserve(struct net_request *r, size_t bytes)
+{
+        if (!reserve(&r->conn->server->budget, bytes))
+                return false;
+        r->charged += bytes;
+        return true;
+}
+
 static void admit_queued(struct net_budget *b)
 {
         while (!list_empty(&b->queued)) {
@@ -220,12 +228,12 @@ bool conn_blocked(const struct net_conn *c)
 /* --- who holds up others --- */
 
 /* Requests behind one that has no answer yet, or a frame begun by a peer that takes no answers: neither goes
- * on before something else does. */
+ * on before something else does. A yielded or offloaded request may keep its frame for minutes. */
 bool conn_keeps_memory(const struct net_conn *c)
 {
         size_t begun = conn_has_turn(c) || atomic_load(&c->queued) ? 0 : c->frame_charged;
 
-        return c->turn_charged + begun > NET_SMALL_FRAME_BYTES;
+        return c->turn_charged + begun > NET_SMALL_FRAME_BYTES || conn_has_unfinished(c);
 }
 
 /* Since when no answer has left, or the first one is waited for. */
@@ -282,8 +290,8 @@ void worker_press(struct net_worker *w, int64_t now_ms)
                         break;
                 if (now_ms - stands_since_ms(c) >= timeout_ms)
                         cut_off(c, CLOSE_STALLED,
-                                "request memory exhausted; closing a connection with requests queued behind "
-                                "an unsent response");
+                                "request memory exhausted; closing a connection with a slow request, or with "
+                                "requests queued behind an unsent response");
         }
         if (w->n_sending > 0 && atomic_load(&b->responses) >= b->max_responses / 2) {
                 list_for_each_safe (it, tmp, &w->conns) {

@@ -87,10 +87,12 @@ void conn_close(struct net_conn *c, enum close_reason why)
         list_remove(&c->keeping_node);
         list_remove(&c->stranger_node);
         list_remove(&c->ending_node);
+        list_remove(&c->parked_node);
         buf_done(&c->frame);
         buf_done(&c->stash);
         conn_uncharge(c);
         conn_drop_requests(c);
+        conn_end_yielded(c);
         (void)conn_unref(c);
 }
 
@@ -169,6 +171,14 @@ void conn_post(struct net_conn *c)
         pthread_mutex_unlock(&c->lock);
 }
 
+void conn_wake_locked(struct net_conn *c)
+{
+        if (c->posted || c->in_pass)
+                return;
+        c->posted = true;
+        loop_post_task(c->loop, &conn_ref(c)->task);
+}
+
 static int conn_step(struct net_conn *c, bool readable, bool from_task)
 {
         int r, failed;
@@ -177,7 +187,9 @@ static int conn_step(struct net_conn *c, bool readable, bool from_task)
         c->in_pass = true;
         pthread_mutex_unlock(&c->lock);
 
+        c->slice_end_us = 0;
         conn_collect(c, false, from_task);
+        conn_resume(c);
         failed = conn_input(c, readable || stream_has_input(c->tls));
         do {
                 conn_collect(c, true, false);
@@ -190,6 +202,8 @@ static int conn_step(struct net_conn *c, bool readable, bool from_task)
         if (c->state == CONN_DRAINING && c->n_requests == 0)
                 return CONN_FAIL(CLOSE_EOF);
 
+        if (atomic_load(&c->n_yielded) > 0)
+                conn_park(c);
         conn_update_timers(c);
         conn_charge_stash(c);
         conn_update_paused(c);
@@ -257,6 +271,8 @@ struct net_conn *conn_new(struct net_worker *w, const struct net_arrival *a)
         (void)snprintf(c->peer, sizeof(c->peer), "%s", a->peer);
         list_init(&c->requests);
         list_init(&c->done);
+        list_init(&c->yielded);
+        list_init(&c->parked_node);
         list_init(&c->partial_node);
         list_init(&c->keeping_node);
         list_init(&c->ending_node);

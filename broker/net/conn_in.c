@@ -17,7 +17,8 @@ static _Atomic uint64_t next_request_id = 1;
 bool conn_has_turn(const struct net_conn *c)
 {
         return c->state == CONN_OPEN && c->n_requests < c->server->limits.max_inflight &&
-               atomic_load(&c->unsent_bytes) < c->server->limits.max_unsent_bytes && !atomic_load(&c->queued);
+               atomic_load(&c->unsent_bytes) < c->server->limits.max_unsent_bytes &&
+               !atomic_load(&c->queued) && !conn_is_held(c);
 }
 
 bool conn_may_read(const struct net_conn *c)
@@ -64,7 +65,6 @@ static bool conn_stands_trial(struct net_conn *c)
 /* The handler may answer at once, and even free the server. */
 static int conn_deliver(struct net_conn *c)
 {
-        struct net_server *s = c->server;
         struct net_request *r;
 
         if (c->on_trial && !conn_stands_trial(c))
@@ -91,7 +91,7 @@ static int conn_deliver(struct net_conn *c)
         c->frames_left--;
         metric_add(&net_metrics[NET_REQUESTS], 1);
         metric_add(&net_metrics[NET_BYTES_IN], (int64_t)(r->frame.len + sizeof(c->prefix)));
-        s->ops.on_request(r, s->ops.userdata);
+        conn_handle(c, r, r->received_us);
         return 0;
 }
 

@@ -52,10 +52,7 @@ static void request_settle(struct net_request *r, enum request_outcome outcome, 
         if (!closed) {
                 r->outcome = outcome;
                 list_push_back(&c->done, &r->done_node);
-                if (!c->posted && !c->in_pass) {
-                        c->posted = true;
-                        loop_post_task(c->loop, &conn_ref(c)->task);
-                }
+                conn_wake_locked(c);
         }
         pthread_mutex_unlock(&c->lock);
 
@@ -227,10 +224,9 @@ void net_request_wait_turn(struct net_request *r)
 
 bool conn_hand_on_waiting(struct net_conn *c)
 {
-        struct net_server *s = c->server;
         struct net_request *r;
 
-        if (list_empty(&c->requests))
+        if (list_empty(&c->requests) || conn_is_held(c))
                 return false;
         r = list_entry(c->requests.next, struct net_request, node);
         if (!r->waits)
@@ -240,7 +236,7 @@ bool conn_hand_on_waiting(struct net_conn *c)
         pthread_mutex_lock(&c->lock);
         c->in_pass = true;
         pthread_mutex_unlock(&c->lock);
-        s->ops.on_request(r, s->ops.userdata);
+        conn_handle(c, r, clock_mono_us());
         return true;
 }
 

@@ -15,7 +15,9 @@
  * All connections together, on whatever loops, hold at most max_queued_request_bytes of requests (frames
  * begun, and frames that handlers have and have not answered or taken) plus 32 KiB a connection, and
  * max_queued_response_bytes of answers plus what handlers answer at once with; beyond that they are not read
- * (budget.c). A peer that stands still for stall_timeout_ms while others wait for that memory is closed. */
+ * (budget.c). A peer that stands still for stall_timeout_ms while others wait for that memory is closed.
+ *
+ * Connections share their loop in time slices (slice.c). A handler with much to do yields or offloads. */
 #pragma once
 
 #include "base/buf.h"
@@ -58,6 +60,9 @@ struct net_request {
         struct net_parts parts;
         size_t buffer_sent, part, part_sent; /* of the answer; @part: the first that has not left */
         size_t charged;                      /* of the budget, for the frame */
+        int64_t slice_end_us;
+        void (*resume)(void *userdata); /* while it is yielded */
+        void *resume_userdata;
         int outcome;
         bool collected, waits;
 };
@@ -127,16 +132,28 @@ bool net_request_is_next(const struct net_request *r);
 /* Instead of answering, inside on_request(): hand @r on once more when it is the next. For
  * answers that would be out of date when those before them have left. */
 void net_request_wait_turn(struct net_request *r);
+/* [any thread] Has the handler of @r used up its connection's time slice? */
+bool net_request_should_yield(const struct net_request *r);
+/* [any thread] Continue @r with @fn on its connection's loop, after other connections have had a turn. No
+ * later request of the connection is handed on before. If the connection closes, @fn is called at that moment
+ * or immediately; it must check net_request_abandoned() and not yield again then. */
+void net_request_yield(struct net_request *r, void (*fn)(void *userdata), void *userdata);
+/* Inside on_request(), instead of answering: call @fn with net_ops.userdata on the server's bulk thread,
+ * which serves one request at a time. No later request of the connection is handed on until @fn returns. If
+ * that is impossible, or the connection has closed, @r is aborted instead. */
+void net_request_offload(struct net_request *r, void (*fn)(struct net_request *r, void *userdata));
 /* Inside on_request(): the requests ahead of @r on its connection should end soon. */
 void net_request_mark_urgent(struct net_request *r);
 /* [any thread] Until @r is answered: is an urgent request waiting behind it? */
 bool net_request_delays_urgent(const struct net_request *r);
-/* Inside on_request(): the frame becomes the caller's, who frees it before on_request() returns
+/* [the thread that handles @r] The frame becomes the caller's, who frees it before it returns
  * although @r goes on waiting. It is no longer counted. */
 struct buf net_request_take_frame(struct net_request *r);
-/* Inside on_request(): count @bytes that the handler holds for @r until it is answered, or its
+/* [the thread that handles @r] Count @bytes that the handler holds for @r until it is answered, or its
  * frame taken. */
 void net_request_charge(struct net_request *r, size_t bytes);
+/* The same, but only if they fit into the budget. */
+bool net_request_reserve(struct net_request *r, size_t bytes) must_check;
 /* [any thread] Until @r is answered: is its connection gone, so that no answer can leave any more? */
 bool net_request_abandoned(const struct net_request *r);
 /* [any thread] Until @r is answered: how many bytes of a large answer there is memory for now. */

@@ -67,7 +67,10 @@ struct net_worker {
         struct list keeping;   /* those that keep request memory and are not read for it */
         struct list ending;    /* those whose peer has sent its last byte, by when that was seen */
         struct list strangers; /* those that have yet to authenticate, oldest first */
-        int n_sending;         /* those whose peer does not take its answers as fast as they come */
+        struct list parked;    /* those that have used up their time slice, in the order of their turns */
+        struct loop_task turn_task;
+        bool turn_posted;
+        int n_sending; /* those whose peer does not take its answers as fast as they come */
         struct loop_timer *tick;
         bool ticking; /* the timer is armed for a look at what is slow, not only at what is idle */
         bool closed;
@@ -101,6 +104,10 @@ struct net_server {
         _Atomic int n_conns;
         struct net_worker **workers;
         size_t n_workers;
+
+        pthread_mutex_t bulk_lock; /* for starting and closing the bulk thread */
+        struct loop *bulk;
+        _Atomic bool bulk_closed;
 
         /* the listener, on the first worker's loop */
         struct net_listener listeners[NET_LISTENERS_MAX];
@@ -140,6 +147,12 @@ struct net_conn {
         _Atomic bool queued; /* the frame waits for memory; frame_charged is the budget's to write then */
         _Atomic bool paused;
 
+        /* time slices */
+        int64_t slice_end_us; /* of this pass; 0: no handler has run in it */
+        struct list parked_node;
+        _Atomic int n_yielded;  /* the length of the list, for reading without the lock */
+        _Atomic bool offloaded; /* a request of it is with the bulk thread */
+
         /* output */
         struct list requests; /* net_request.node, in order of arrival, until the answer has left */
         int n_requests;
@@ -152,8 +165,9 @@ struct net_conn {
         struct list queue_node, paused_node; /* the budget's lock */
 
         pthread_mutex_t
-                lock;     /* guards what follows, and the done_node/outcome/response of pending requests */
-        struct list done; /* answered, not yet collected by the loop */
+                lock;        /* guards what follows, and the done_node/outcome/response of pending requests */
+        struct list done;    /* answered, not yet collected by the loop */
+        struct list yielded; /* net_request.done_node */
         struct loop_task task;
         bool posted, in_pass, closed;
 };
@@ -186,6 +200,8 @@ void conn_close(struct net_conn *c, enum close_reason why);
 void conn_set_state(struct net_conn *c, enum conn_state to);
 void conn_work(struct net_conn *c, bool readable, bool from_task);
 void conn_post(struct net_conn *c); /* conn_work() as a task */
+/* The same under the lock of an open connection, unless its current pass will see what has changed. */
+void conn_wake_locked(struct net_conn *c);
 struct net_conn *conn_unref(struct net_conn *c);
 static inline struct net_conn *conn_ref(struct net_conn *c)
 {
@@ -206,6 +222,25 @@ static inline bool conn_mid_frame(const struct net_conn *c)
 {
         return c->prefix_len > 0;
 }
+
+/* slice.c */
+/* Has it a request that must be continued before the next one is handed on? */
+static inline bool conn_has_unfinished(const struct net_conn *c)
+{
+        /* In this order, because the bulk thread yields before it lets go. */
+        return atomic_load(&c->offloaded) || atomic_load(&c->n_yielded) > 0;
+}
+static inline bool conn_is_held(const struct net_conn *c)
+{
+        return list_linked(&c->parked_node) || conn_has_unfinished(c);
+}
+/* Call the handler of @r or its continuation, and park the connection if that uses up its slice. */
+void conn_handle(struct net_conn *c, struct net_request *r, int64_t now_us);
+void conn_park(struct net_conn *c);
+void conn_resume(struct net_conn *c);      /* one yielded request, unless the connection is parked */
+void conn_end_yielded(struct net_conn *c); /* it has closed */
+void worker_on_turn(void *userdata);
+void server_stop_bulk(struct net_server *s); /* waits for the request in progress and aborts the others */
 
 /* conn_in.c: one bounded step of input. 0, or a close_reason as -(reason) - 1 (see CONN_FAIL). */
 #define CONN_FAIL(reason) (-1 - (int)(reason))
@@ -258,6 +293,8 @@ enum net_metric {
         NET_QUEUED_REQUEST_BYTES,
         NET_UNSENT_RESPONSE_BYTES,
         NET_FRAMES_QUEUED,
+        NET_SLICES_USED_UP,
+        NET_OFFLOADED,
         N_NET_METRICS
 };
 extern struct metric net_metrics[N_NET_METRICS];

@@ -31,6 +31,12 @@ struct metric net_metrics[N_NET_METRICS] = {
         [NET_FRAMES_QUEUED] = {.type = METRIC_T_COUNTER,
                                .name = "stepdown_net_frames_queued_total",
                                .help = "Requests that had to wait for memory"},
+        [NET_SLICES_USED_UP] = {.type = METRIC_T_COUNTER,
+                                .name = "stepdown_net_yields_total",
+                                .help = "Times a connection used up its time slice and had to wait its turn"},
+        [NET_OFFLOADED] = {.type = METRIC_T_COUNTER,
+                           .name = "stepdown_net_bulk_requests_total",
+                           .help = "Requests with so many entries that the bulk thread served them"},
 };
 
 #define CLOSED_ROW(reason, text)                                                                             \

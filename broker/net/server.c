@@ -219,6 +219,7 @@ int net_server_new(struct loop *l, const char *host, uint16_t port, const struct
         assert(ops->on_request);
         atomic_init(&s->refs, 1);
         s->ops = *ops;
+        s->bulk_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
         if (limits)
                 s->limits = *limits;
         else
@@ -268,6 +269,7 @@ struct net_server *net_server_free(struct net_server *s)
         if (!s)
                 return NULL;
         net_server_stop_accepting(s);
+        server_stop_bulk(s);
         for (size_t i = 1; i < s->n_workers; i++) {
                 struct net_worker *w = s->workers[i];
 

@@ -212,6 +212,8 @@ int worker_new(struct net_server *s, struct loop *l, struct net_worker **ret)
         list_init(&w->partials);
         list_init(&w->keeping);
         list_init(&w->ending);
+        list_init(&w->parked);
+        w->turn_task = (struct loop_task){.fn = worker_on_turn, .userdata = w};
         r = loop_add_timer(l, on_tick, w, &w->tick);
         if (r < 0) {
                 free(w);

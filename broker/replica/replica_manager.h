@@ -182,6 +182,13 @@ struct replica_call {
         size_t (*response_room)(void *userdata);
         /* Should a waiting fetch return now? Asked after replica_manager_hurry(@connection). NULL: never. */
         bool (*is_hurried)(void *userdata);
+        /* Produce, between two partitions. NULL: never. If so, pause() is called, and must have @resume(@op)
+         * called once, on any thread. If the request is abandoned by then, the remaining partitions time out.
+         */
+        bool (*should_pause)(void *userdata);
+        void (*pause)(void (*resume)(void *op), void *op, void *userdata);
+        /* Produce, before on_done: the request and its records are no longer needed. May be NULL. */
+        void (*on_appended)(void *userdata);
         uint64_t connection;
         bool may_lend; /* can it send records out of files? */
         const struct txn_guard
@@ -189,8 +196,8 @@ struct replica_call {
         void *userdata;
 };
 
-/* @req need not outlive the call, but the record bytes it points to are modified (offsets are assigned in
- * place). */
+/* Unless it pauses, @req need not outlive the call. The record bytes it points to are modified (offsets are
+ * assigned in place). */
 void replica_manager_produce(struct replica_manager *m, const struct produce_request *req,
                              const struct replica_call *call);
 /* Takes the guard for a transactional write of @b's producer; @b may lack data. true: the write needs the
@@ -209,10 +216,19 @@ void replica_manager_hurry(struct replica_manager *m, uint64_t connection);
 void replica_manager_delete_records(struct replica_manager *m, const struct delete_records_request *req,
                                     const struct replica_call *call);
 
-/* Both answer at once. -ENOMEM. */
-int replica_manager_list_offsets(struct replica_manager *m, const struct list_offsets_request *req,
-                                 int16_t version, struct arena *a, struct list_offsets_response *ret)
-        must_check;
+/* ListOffsets, in steps, because a search by timestamp reads and decompresses a batch. */
+struct offset_listing {
+        const struct list_offsets_request *request;
+        int16_t version;
+        struct list_offsets_response *response;
+        int32_t topic, partition; /* private: the next to look up */
+};
+/* Lays out the response in @a. The caller has set the first three fields and zeroed the rest. -ENOMEM. */
+int offset_listing_begin(struct offset_listing *l, struct arena *a) must_check;
+/* Looks up one partition. false: the response is complete. */
+bool replica_manager_list_next_offset(struct replica_manager *m, struct offset_listing *l);
+
+/* Answers at once. -ENOMEM. */
 int replica_manager_offset_for_leader_epoch(struct replica_manager *m,
                                             const struct offset_for_leader_epoch_request *req,
                                             int16_t version, struct arena *a,

@@ -70,56 +70,67 @@ static void list_one(struct replica_manager *m, struct wire_str topic, const str
         to->leader_epoch = o.leader_epoch;
 }
 
-static void list_unless_seen(struct replica_manager *m, struct wire_str topic,
-                             const struct list_offsets_request *req, int16_t version, struct map *seen,
-                             const struct list_offsets_request_partition *q,
-                             struct list_offsets_response_partition *to)
+static int lay_out_topic(const struct list_offsets_request_topic *t, struct map *seen, struct arena *a,
+                         struct list_offsets_response_topic *ret)
 {
-        struct list_offsets_response_partition *first;
-
-        to->partition_index = q->partition_index;
-        first = seen_before(seen, topic, to);
-        if (!first) {
-                list_one(m, topic, req, version, q, to);
-        } else if (first != to) { /* as in Kafka, for each time it is named */
-                to->error_code = first->error_code = KAFKA_INVALID_REQUEST;
-                first->offset = first->timestamp = first->leader_epoch = -1;
-        }
-        /* Clients before v5 do not know the code; both mean: ask again soon. */
-        if (version < 5 && to->error_code == KAFKA_OFFSET_NOT_AVAILABLE)
-                to->error_code = KAFKA_LEADER_NOT_AVAILABLE;
-        if (version < 4) /* these cannot carry it, and it is not one to drop in silence */
-                to->leader_epoch = -1;
-}
-
-int replica_manager_list_offsets(struct replica_manager *m, const struct list_offsets_request *req,
-                                 int16_t version, struct arena *a, struct list_offsets_response *ret)
-{
-        cleanup_with(map_freep) struct map *seen = map_new();
-        size_t n = (size_t)MAX(req->topics.n, 0);
-
-        if (!seen)
+        ret->name = t->name;
+        ret->partitions.n = MAX(t->partitions.n, 0);
+        ret->partitions.items = WIRE_NEW(a, list_offsets_response_partition, (size_t)ret->partitions.n);
+        if (!ret->partitions.items)
                 return -ENOMEM;
-        wire_init(&list_offsets_response_wire, ret);
-        ret->topics.items = WIRE_NEW(a, list_offsets_response_topic, n);
-        if (!ret->topics.items)
-                return -ENOMEM;
-        ret->topics.n = (int32_t)n;
-        for (size_t i = 0; i < n; i++) {
-                const struct list_offsets_request_topic *t = &req->topics.items[i];
-                struct list_offsets_response_topic *to = &ret->topics.items[i];
+        for (int32_t i = 0; i < t->partitions.n; i++) {
+                struct list_offsets_response_partition *to = &ret->partitions.items[i], *first;
 
-                to->name = t->name;
-                to->partitions.items =
-                        WIRE_NEW(a, list_offsets_response_partition, (size_t)MAX(t->partitions.n, 0));
-                if (!to->partitions.items)
-                        return -ENOMEM;
-                to->partitions.n = MAX(t->partitions.n, 0);
-                for (int32_t j = 0; j < t->partitions.n; j++)
-                        list_unless_seen(m, t->name, req, version, seen, &t->partitions.items[j],
-                                         &to->partitions.items[j]);
+                to->partition_index = t->partitions.items[i].partition_index;
+                first = seen_before(seen, t->name, to);
+                if (first && first != to) /* as in Kafka, for each time it is named */
+                        to->error_code = first->error_code = KAFKA_INVALID_REQUEST;
         }
         return 0;
+}
+
+int offset_listing_begin(struct offset_listing *l, struct arena *a)
+{
+        cleanup_with(map_freep) struct map *seen = map_new();
+        struct list_offsets_response *res = l->response;
+        int r = 0;
+
+        wire_init(&list_offsets_response_wire, res);
+        res->topics.n = MAX(l->request->topics.n, 0);
+        res->topics.items = WIRE_NEW(a, list_offsets_response_topic, (size_t)res->topics.n);
+        if (!seen || !res->topics.items)
+                return -ENOMEM;
+        for (int32_t i = 0; r == 0 && i < res->topics.n; i++)
+                r = lay_out_topic(&l->request->topics.items[i], seen, a, &res->topics.items[i]);
+        return r;
+}
+
+static bool find_next(struct offset_listing *l)
+{
+        for (; l->topic < l->response->topics.n; l->topic++, l->partition = 0)
+                if (l->partition < l->response->topics.items[l->topic].partitions.n)
+                        return true;
+        return false;
+}
+
+bool replica_manager_list_next_offset(struct replica_manager *m, struct offset_listing *l)
+{
+        const struct list_offsets_request_topic *t;
+        struct list_offsets_response_partition *to;
+
+        if (!find_next(l))
+                return false;
+        t = &l->request->topics.items[l->topic];
+        to = &l->response->topics.items[l->topic].partitions.items[l->partition];
+        if (to->error_code == KAFKA_NONE)
+                list_one(m, t->name, l->request, l->version, &t->partitions.items[l->partition], to);
+        /* Clients before v5 do not know the code; both mean: ask again soon. */
+        if (l->version < 5 && to->error_code == KAFKA_OFFSET_NOT_AVAILABLE)
+                to->error_code = KAFKA_LEADER_NOT_AVAILABLE;
+        if (l->version < 4) /* these cannot carry it, and it is not one to drop in silence */
+                to->leader_epoch = -1;
+        l->partition++;
+        return find_next(l);
 }
 
 static void end_offset_one(struct replica_manager *m, struct wire_str topic,

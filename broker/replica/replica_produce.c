@@ -35,6 +35,9 @@ struct produce_op {
         struct produce_status *statuses;
         struct delayed_wait *waits;
         size_t n, n_waits;
+        const struct produce_request *request; /* until all is appended */
+        size_t n_appended;
+        int32_t topic, partition; /* of the next append, in the request */
         int16_t acks;
         bool replicates; /* some partition does */
 };
@@ -305,6 +308,7 @@ static int op_new(struct replica_manager *m, const struct produce_request *req,
         op->m = m;
         op->call = *call;
         op->acks = req->acks;
+        op->request = req;
         r = fill_op(op, req);
         if (r < 0) {
                 delayed_op_unref(&op->base);
@@ -424,26 +428,72 @@ static void append_one(struct produce_op *op, struct produce_status *s, const st
                 op->waits[op->n_waits++].key = &s->p->produce_key;
 }
 
-static void append_all(struct produce_op *op, const struct produce_request *req)
+static void append_next(struct produce_op *op)
 {
-        size_t n = 0;
+        const struct produce_request_topic *topics = op->request->topic_data.items;
 
-        for (int32_t i = 0; i < req->topic_data.n; i++) {
-                const struct produce_request_topic *t = &req->topic_data.items[i];
-
-                for (int32_t j = 0; j < t->partition_data.n; j++)
-                        append_one(op, &op->statuses[n++], &t->topic_id, &t->partition_data.items[j]);
+        while (op->partition >= topics[op->topic].partition_data.n) {
+                op->topic++;
+                op->partition = 0;
         }
-        /* Now, so that a follower that waits is told of all in one answer. */
-        for (size_t i = 0; i < n; i++)
-                if (op->statuses[i].p)
-                        replica_perform(op->m, op->statuses[i].p, &op->statuses[i].effects);
+        append_one(op, &op->statuses[op->n_appended++], &topics[op->topic].topic_id,
+                   &topics[op->topic].partition_data.items[op->partition++]);
 }
 
-static void refuse_all(struct produce_op *op, int16_t error)
+static void refuse_rest(struct produce_op *op, int16_t error)
 {
-        for (size_t i = 0; i < op->n; i++)
-                op->statuses[i].out->error_code = error;
+        while (op->n_appended < op->n)
+                op->statuses[op->n_appended++].out->error_code = error;
+}
+
+static void await_acks(struct produce_op *op)
+{
+        /* The request's time is for the other replicas to have it. Our own disk is waited for, as by Kafka.
+         */
+        int32_t timeout_ms = op->replicates ? op->request->timeout_ms : INT32_MAX;
+
+        op->request = NULL;
+        if (op->call.on_appended)
+                op->call.on_appended(op->call.userdata);
+        if (op->n_waits == 0) { /* R64: acks 0 and 1, or nothing was appended */
+                op_complete(&op->base, false);
+                delayed_op_unref(&op->base);
+                return;
+        }
+        purgatory_try_or_wait(op->m->produce, &op->base, op->waits, op->n_waits, timeout_ms);
+}
+
+static void resume_appending(void *userdata);
+
+/* Appends at least one partition, and more until the caller's time is up. */
+static void append_some(struct produce_op *op)
+{
+        size_t first = op->n_appended;
+
+        if (atomic_load(&op->m->closed))
+                refuse_rest(op, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        else if (op->acks < -1 || op->acks > 1)
+                refuse_rest(op, KAFKA_INVALID_REQUIRED_ACKS);
+        while (op->n_appended < op->n && (op->n_appended == first || !op->call.should_pause ||
+                                          !op->call.should_pause(op->call.userdata)))
+                append_next(op);
+        /* Now, so that a follower that waits is told of all in one answer. */
+        for (size_t i = first; i < op->n_appended; i++)
+                if (op->statuses[i].p)
+                        replica_perform(op->m, op->statuses[i].p, &op->statuses[i].effects);
+        if (op->n_appended < op->n)
+                op->call.pause(resume_appending, op, op->call.userdata);
+        else
+                await_acks(op);
+}
+
+static void resume_appending(void *userdata)
+{
+        struct produce_op *op = userdata;
+
+        if (op_is_abandoned(&op->base))
+                refuse_rest(op, KAFKA_REQUEST_TIMED_OUT);
+        append_some(op);
 }
 
 void replica_manager_produce(struct replica_manager *m, const struct produce_request *req,
@@ -451,23 +501,8 @@ void replica_manager_produce(struct replica_manager *m, const struct produce_req
 {
         struct produce_op *op;
 
-        if (op_new(m, req, call, &op) < 0) {
+        if (op_new(m, req, call, &op) < 0)
                 call->on_done(NULL, call->userdata);
-                return;
-        }
-        if (atomic_load(&m->closed))
-                refuse_all(op, KAFKA_NOT_LEADER_OR_FOLLOWER);
-        else if (req->acks < -1 || req->acks > 1)
-                refuse_all(op, KAFKA_INVALID_REQUIRED_ACKS);
         else
-                append_all(op, req);
-        if (op->n_waits == 0) { /* R64: acks 0 and 1, or nothing was appended */
-                op_complete(&op->base, false);
-                delayed_op_unref(&op->base);
-                return;
-        }
-        /* The request's time is for the other replicas to have it. Our own disk is waited for, as by Kafka.
-         */
-        purgatory_try_or_wait(m->produce, &op->base, op->waits, op->n_waits,
-                              op->replicates ? req->timeout_ms : INT32_MAX);
+                append_some(op);
 }

@@ -26,6 +26,9 @@ size_t wire_struct_size(const struct wire_message *m);
  * -EBADMSG: malformed or truncated; -ENOMEM; -EPROTONOSUPPORT: @version outside the table. */
 int wire_decode(const struct wire_message *m, int16_t version, const void *data, size_t len, struct arena *a,
                 void *ret) must_check;
+/* The same, subtracting the array elements at any depth from *@entries_left. -E2BIG: there are more. */
+int wire_decode_bounded(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                        struct arena *a, size_t *entries_left, void *ret) must_check;
 /* Append the encoding to @out; on failure @out is as before. -ENOMEM, -EMSGSIZE (ceiling), -EPROTONOSUPPORT,
  * -EINVAL: a null where @version has no null, or a non-default value of a field that @version cannot carry
  * and that the table marks as not ignorable. */

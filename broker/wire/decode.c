@@ -9,6 +9,7 @@ struct decoder {
         struct arena *arena;
         int16_t version;
         bool flexible;
+        size_t *entries_left; /* array elements, at any depth */
 };
 
 static int decode_struct(struct decoder *d, const struct wire_struct *s, void *ret);
@@ -168,6 +169,9 @@ static int decode_array(struct decoder *d, const struct wire_field *f, bool null
          * what we allocate is then within a constant factor of what was sent. */
         if ((size_t)n > cursor_left(&d->c) / MAX(wire_min_encoding(f, d->version, d->flexible), (size_t)1))
                 return -EBADMSG;
+        if ((size_t)n > *d->entries_left)
+                return -E2BIG;
+        *d->entries_left -= (size_t)n;
 
         items = arena_alloc(d->arena, (size_t)n, size);
         if (!items)
@@ -259,16 +263,23 @@ static int decode_struct(struct decoder *d, const struct wire_struct *s, void *r
         return d->flexible ? decode_tags(d, s, ret) : 0;
 }
 
-int wire_decode(const struct wire_message *m, int16_t version, const void *data, size_t len, struct arena *a,
-                void *ret)
+int wire_decode_bounded(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                        struct arena *a, size_t *entries_left, void *ret)
 {
         struct decoder d = {.c = cursor_of(data, len),
                             .arena = a,
                             .version = version,
-                            .flexible = wire_is_flexible(m, version)};
+                            .flexible = wire_is_flexible(m, version),
+                            .entries_left = entries_left};
 
         if (version < m->min_version || version > m->max_version)
                 return -EPROTONOSUPPORT;
         memset(ret, 0, m->body.size);
         return decode_struct(&d, &m->body, ret);
+}
+
+int wire_decode(const struct wire_message *m, int16_t version, const void *data, size_t len, struct arena *a,
+                void *ret)
+{
+        return wire_decode_bounded(m, version, data, len, a, &(size_t){SIZE_MAX}, ret);
 }

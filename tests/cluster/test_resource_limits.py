@@ -1,14 +1,22 @@
 """One client cannot take descriptors, a network thread or memory from the others."""
 
+import contextlib
+import gzip
 import json
+import random
 import unittest
 
 import cluster as c
 import kafka_wire as k
 from harness import PATIENT, ClusterCase, connect
 from kafka_link import Link
+from txn_link import TRANSACTIONAL, Producer
 
-API_VERSIONS = 18
+PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, API_VERSIONS = 0, 2, 3, 8, 9, 18
+GZIP = 1
+ALONE = {**PATIENT, "num.network.threads": 1, "default.replication.factor": 1, "offsets.topic.num.partitions": 1,
+         "offsets.topic.replication.factor": 1, "transaction.state.log.num.partitions": 1,
+         "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
 
 
 def events(broker, name):
@@ -39,7 +47,7 @@ class Descriptors(ClusterCase):
 
         def write_all():
             body = k.produce_body(9, [("flooded", [(p, k.batch()) for p in range(150)])])
-            return {r[0]["error"] for r in k.produce_answer(9, link.ask(0, 9, body))[0].values()}
+            return {r[0]["error"] for r in k.produce_answer(9, link.ask(PRODUCE, 9, body))[0].values()}
 
         c.wait_for("every partition takes writes", lambda: write_all() == {0})
         peer.stop()
@@ -53,6 +61,92 @@ class Descriptors(ClusterCase):
         self.cluster.wait_in_sync()
         self.assertEqual(small.log_bytes("flooded"), peer.log_bytes("flooded"))
         self.assertEqual(events(small, "net-accept-paused"), [])
+
+
+class OneBroker(ClusterCase):
+    brokers = 1
+    sidecars = False
+    config = ALONE
+
+    def setUp(self):
+        self.broker = self.cluster[1]
+        self.link = self.enterContext(Link(self.broker, timeout=120))
+
+    def topic(self, name, partitions, **config):
+        self.cluster.create_topic(name, partitions, 1, **config)
+        c.wait_for("the broker leads it", lambda: self.link.offset(name, -1, partition=partitions - 1)[0] == 0)
+        return name
+
+    def send_to_all(self, topic, partitions, batch, **more):
+        self.link.send(PRODUCE, 9, k.produce_body(9, [(topic, [(p, batch) for p in range(partitions)])], **more))
+
+    def results(self):
+        answers, _ = k.produce_answer(9, self.link.receive(PRODUCE, 9)[1])
+        return [(r[0]["error"], r[0]["base_offset"]) for r in answers.values()]
+
+
+class NetworkThread(OneBroker):
+    """The net unit tests show that other connections are served whenever one yields."""
+
+    bomb = gzip.compress(k.record(bytes(48 << 20)))
+
+    @contextlib.contextmanager
+    def assert_yields(self):
+        """A request that never pauses counts once, for overrunning its time slice."""
+        before = self.broker.metric("stepdown_net_yields_total")
+        yield
+        self.assertGreaterEqual(self.broker.metric("stepdown_net_yields_total") - before, 3)
+
+    def test_a_slow_produce_yields_and_is_not_overtaken_by_the_next(self):
+        t = self.topic("slow", 8)
+        with self.assert_yields():
+            self.send_to_all(t, 8, k.batch(records=self.bomb, attributes=GZIP))
+            self.send_to_all(t, 8, k.batch())
+            self.assertEqual((self.results(), self.results()), ([(0, 0)] * 8, [(0, 1)] * 8))
+
+    def test_recompression_yields(self):
+        t = self.topic("converted", 30, compression_type="gzip")
+        batch = k.batch([random.Random(1).randbytes(250000).hex().encode()])
+        with self.assert_yields():
+            self.send_to_all(t, 30, batch)
+            self.assertEqual(self.results(), [(0, 0)] * 30)
+
+    def test_a_slow_transactional_produce_yields(self):
+        t = self.topic("transacted", 8)
+        producer = Producer(self.cluster, "slow")
+        self.assertEqual([producer.init()] + [producer.add(t, p) for p in range(8)], [0] * 9)
+        batch = k.batch(records=self.bomb, attributes=GZIP | TRANSACTIONAL, producer=(producer.id, producer.epoch, 0))
+        with self.assert_yields():
+            self.send_to_all(t, 8, batch, transactional_id=producer.name)
+            self.assertEqual(self.results(), [(0, 0)] * 8)
+        self.assertEqual(producer.end(True), 0)
+
+    def test_a_produce_without_acks_completes_after_its_client_has_left(self):
+        t = self.topic("unacknowledged", 4)
+        batch = k.batch(records=self.bomb, attributes=GZIP)
+        with Link(self.broker) as link:
+            link.send(PRODUCE, 9, k.produce_body(9, [(t, [(p, batch) for p in range(4)])], acks=0))
+        c.wait_for("the last partition has its record", lambda: self.link.offset(t, -1, partition=3)[2] == 1)
+
+    def test_searches_by_timestamp_yield(self):
+        t, n = self.topic("searched", 100), 80000
+        records = b"".join(k.record(None, offset_delta=i, timestamp_delta=i == n - 1) for i in range(n))
+        self.send_to_all(t, 100, k.batch(records=gzip.compress(records, 1), n=n, attributes=GZIP, timestamp=1000))
+        self.assertEqual(self.results(), [(0, 0)] * 100)
+        body = k.list_offsets_body(7, [(t, [(p, 1001) for p in range(100)])])
+        with self.assert_yields():
+            found = k.list_offsets_answer(7, self.link.ask(LIST_OFFSETS, 7, body))
+        self.assertEqual(found, [(t, p, 0, 1001, n - 1) for p in range(100)])
+
+    def test_a_request_with_very_many_entries_runs_on_the_bulk_thread_in_order(self):
+        t = self.topic("many", 1)
+        before = self.broker.metric("stepdown_net_bulk_requests_total")
+        unknown = [(p, b"x") for p in range(1, 20000)]
+        self.link.send(PRODUCE, 9, k.produce_body(9, [(t, [*unknown, (0, k.batch())])]))
+        self.send_to_all(t, 1, k.batch())
+        self.assertEqual((self.results()[-1], self.results()), ((0, 0), [(0, 1)]))
+        self.assertEqual(len(self.link.metadata([f"{i:x}" for i in range(20000)])["topics"]), 20000)
+        self.assertEqual(self.broker.metric("stepdown_net_bulk_requests_total") - before, 2)
 
 
 if __name__ == "__main__":

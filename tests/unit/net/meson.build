@@ -14,6 +14,9 @@ foreach name, args : net_tests
     test('net/' + name, exe, suite: 'unit', protocol: 'exitcode', timeout: 60)
     test('net/' + name + '-3-loops', exe, env: {'NET_TEST_LOOPS': '3'}, suite: 'unit', protocol: 'exitcode', timeout: 60)
 endforeach
+exe = executable('net_test_slice', 'test_slice.c', link_args: ['-Wl,--wrap=clock_mono_ms', '-Wl,--wrap=clock_mono_us'],
+    dependencies: net_fixture_dep)
+test('net/test_slice', exe, suite: 'unit', protocol: 'exitcode', timeout: 60)
 exe = executable('net_test_loops', 'test_loops.c', dependencies: net_fixture_dep)
 test('net/test_loops', exe, suite: 'unit', protocol: 'exitcode', timeout: 60)
 

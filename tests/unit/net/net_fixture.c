@@ -111,8 +111,9 @@ void fixture_init(struct fixture *f)
 
 void fixture_start(struct fixture *f, const char *host)
 {
-        const struct net_ops ops = {
-                .on_request = on_request, .may_exceed_limit = f->may_exceed_limit, .userdata = f};
+        const struct net_ops ops = {.on_request = f->on_request ? f->on_request : on_request,
+                                    .may_exceed_limit = f->may_exceed_limit,
+                                    .userdata = f};
 
         assert_int_equal(loop_new("net-test", &f->loop), 0);
         assert_int_equal(net_server_new(f->loop, host, 0, &f->limits, &ops, &f->server), 0);
@@ -144,9 +145,14 @@ static void let_all_loops_run(struct fixture *f)
                 assert_int_equal(loop_call(f->more_loops[i], do_nothing, NULL), 0);
 }
 
-void fixture_pass_time(struct fixture *f, int64_t ms)
+void fixture_spend_time(int64_t ms)
 {
         stopped_us += ms * 1000;
+}
+
+void fixture_pass_time(struct fixture *f, int64_t ms)
+{
+        fixture_spend_time(ms);
         let_all_loops_run(f); /* to the end of what they are at, which may have begun before */
         let_all_loops_run(f);
 }

@@ -31,7 +31,8 @@ struct fixture {
         struct net_limits limits;
         bool (*may_exceed_limit)(const struct buf *frame);
         _Atomic int handler;
-        size_t big_bytes; /* HANDLER_BIG answers with so many */
+        void (*on_request)(struct net_request *r, void *userdata); /* not NULL: instead of @handler */
+        size_t big_bytes;                                          /* HANDLER_BIG answers with so many */
         pthread_mutex_t lock;
         pthread_cond_t changed;
         struct net_request *held[MAX_HELD];
@@ -46,6 +47,7 @@ void fixture_start(struct fixture *f, const char *host);
 /* The clock of servers in tests that are linked with --wrap (meson.build) stands still but for this. All
  * loops have done what was due when this returns, and what came in before. */
 void fixture_pass_time(struct fixture *f, int64_t ms);
+void fixture_spend_time(int64_t ms); /* the same inside a handler, without waiting for the loops */
 /* Time passes until it is so. Returns how much, in ms. */
 #define PASS_TIME_UNTIL(f, condition)                                                                        \
         ({                                                                                                   \

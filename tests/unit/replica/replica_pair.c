@@ -104,9 +104,7 @@ static void handle(struct exchange *x)
                 return;
         }
         assert_int_equal(x->header.api_key, 2);
-        assert_int_equal(
-                replica_manager_list_offsets(x->node->rm, x->body, x->header.api_version, &x->arena, &listed),
-                0);
+        list_offsets(x->node, x->body, x->header.api_version, &x->arena, &listed);
         reply(x, &list_offsets_response_wire, &listed);
 }
 

@@ -509,6 +509,16 @@ void follow(struct node *n, int32_t id, int64_t offset, int32_t epoch)
                     0);
 }
 
+void list_offsets(struct node *n, const struct list_offsets_request *req, int16_t version, struct arena *a,
+                  struct list_offsets_response *ret)
+{
+        struct offset_listing l = {.request = req, .version = version, .response = ret};
+
+        assert_int_equal(offset_listing_begin(&l, a), 0);
+        while (replica_manager_list_next_offset(n->rm, &l))
+                ;
+}
+
 int64_t list_offset(struct node *n, int64_t timestamp, int32_t replica_id, int16_t *ret_error)
 {
         struct list_offsets_request_partition p = {
@@ -526,7 +536,7 @@ int64_t list_offset(struct node *n, int64_t timestamp, int32_t replica_id, int16
         req.topics.items = &t;
         req.topics.n = 1;
         arena_init(&a, 0);
-        assert_int_equal(replica_manager_list_offsets(n->rm, &req, 7, &a, &resp), 0);
+        list_offsets(n, &req, 7, &a, &resp);
         offset = resp.topics.items[0].partitions.items[0].offset;
         *ret_error = resp.topics.items[0].partitions.items[0].error_code;
         arena_done(&a);

@@ -108,6 +108,8 @@ void fetch(struct node *n, const struct ask *a, struct outcome *o);
 int32_t fetch_now(struct node *n, const struct ask *a, int64_t *ret_hw);
 /* Broker @id follows: fetches at @offset in @epoch. */
 void follow(struct node *n, int32_t id, int64_t offset, int32_t epoch);
+void list_offsets(struct node *n, const struct list_offsets_request *req, int16_t version, struct arena *a,
+                  struct list_offsets_response *ret);
 int64_t list_offset(struct node *n, int64_t timestamp, int32_t replica_id, int16_t *ret_error);
 void info(struct node *n, int32_t partition, struct replica_info *ret); /* arrays are not to be used */
 /* The controller's answer to the proposal that waits. */

@@ -234,7 +234,7 @@ static void list(struct node *n, int16_t version, const int64_t *timestamps, int
         req.topics.items = &t;
         req.topics.n = 1;
         arena_init(a, 0);
-        assert_int_equal(replica_manager_list_offsets(n->rm, &req, version, a, ret), 0);
+        list_offsets(n, &req, version, a, ret);
 }
 
 static void a_question_of_a_later_version_is_unsupported(void **state)
