@@ -9,7 +9,8 @@ from results import SKIP_STATUS
 match sys.argv[1:]:
     case ["release"]:
         try:
-            release.build()
+            for commit in release.COMMITS:
+                release.build(commit)
         except release.NoHistoryError as error:
             print(error)
             sys.exit(SKIP_STATUS)

@@ -1,11 +1,13 @@
-"""Builds the programs of the last release from the git history, and caches them in build-release/."""
+"""Builds the programs of released commits from the git history, and caches them in build-release/."""
 
 import fcntl
 import subprocess
 
 import cluster as c
 
-COMMIT = "3438131946b10cf85a19d0e570b04ff6479c8ea1"
+FIRST = "3438131946b10cf85a19d0e570b04ff6479c8ea1"  # has neither consumer groups nor transactions
+SECOND = "45a997c61b135800c4e0e32f275ff1986cfe635e"
+COMMITS = (FIRST, SECOND)
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 
@@ -22,22 +24,22 @@ def run(*command, data=b""):
     return r.stdout
 
 
-def archive():
+def archive(commit):
     try:
-        return run("git", "-C", c.ROOT, "archive", COMMIT)
+        return run("git", "-C", c.ROOT, "archive", commit)
     except (c.ClusterError, FileNotFoundError) as e:
-        raise NoHistoryError(f"cannot read commit {COMMIT[:7]}; use a full git clone ({str(e).strip()})") from e
+        raise NoHistoryError(f"cannot read commit {commit[:7]}; use a full git clone ({str(e).strip()})") from e
 
 
-def build():
+def build(commit):
     """Returns the build directory. Raises NoHistoryError in a shallow clone or an unpacked archive."""
-    source = c.ROOT / "build-release" / COMMIT[:7]
+    source = c.ROOT / "build-release" / commit[:7]
     directory = source / "build"
     source.mkdir(parents=True, exist_ok=True)
     with open(source / ".lock", "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (directory / "build.ninja").exists():
-            run("tar", "-x", "-C", source, data=archive())
+            run("tar", "-x", "-C", source, data=archive(commit))
             run(*CCACHE, "meson", "setup", directory, source, "--prefix=/usr", "-Dtests=false", "-Dwerror=false",
                 "-Doptimization=0", "-Ddebug=false")
         run(*CCACHE, "ninja", "-C", directory, *PROGRAMS)

@@ -1,4 +1,4 @@
-"""A loaded cluster of the last release is upgraded one broker at a time, and one broker is rolled back."""
+"""A loaded cluster of each release is upgraded one broker at a time, and one broker is rolled back."""
 
 import os
 import signal
@@ -17,27 +17,30 @@ from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import ClusterCase
 from kafka import KafkaConsumer, TopicPartition
 from loaded_cluster import LoadedCluster
-from workloads import Idle, Stream
+from transactions import Transactions
+from workloads import Commits, Idle, Stream
 from zk_client import ZooKeeperClient
 
 
-class ReleasedBroker(c.Broker):
-    def __init__(self, cluster, number):
-        super().__init__(cluster, number)
-        self.build = release.build()
-
-
-class ReleasedCluster(c.Cluster):
-    broker_class = ReleasedBroker
-
-
 class UpgradeCase(ClusterCase):
-    cluster_class = ReleasedCluster
+    commit = release.FIRST
+
+    @classmethod
+    def cluster_class(cls, directory):
+        class ReleasedBroker(c.Broker):
+            def __init__(self, cluster, number):
+                super().__init__(cluster, number)
+                self.build = cls.old
+
+        class ReleasedCluster(c.Cluster):
+            broker_class = ReleasedBroker
+
+        return ReleasedCluster(directory)
 
     @classmethod
     def setUpClass(cls):
         try:
-            cls.old = release.build()
+            cls.old = release.build(cls.commit)
         except release.NoHistoryError as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()
@@ -130,8 +133,10 @@ class TransactionsDuringUpgrade(GroupUpgradeCase):
 
 
 class RollingUpgrade(UpgradeCase):
+    workloads: tuple[type, ...] = (Stream, Idle)
+
     def setUp(self):
-        self.loaded = LoadedCluster(self.cluster, (Stream, Idle))
+        self.loaded = LoadedCluster(self.cluster, self.workloads)
         for workload in self.loaded.workloads:
             self.addCleanup(workload.close)
         self.loaded.start_load()
@@ -218,6 +223,11 @@ class RollingUpgrade(UpgradeCase):
             self.assertGreater(workload.acked, 0)
             print(f"upgrade: topic={workload.topic} acked={workload.acked} lost={workload.lost}")
         self.assertEqual(History(self.cluster).wrong, [])
+
+
+class RollingUpgradeFromSecondRelease(RollingUpgrade):
+    commit = release.SECOND
+    workloads = (Stream, Idle, Commits, Transactions)
 
 
 if __name__ == "__main__":
