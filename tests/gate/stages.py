@@ -160,6 +160,8 @@ def build_stages():
               build("build-asan", "-Db_sanitize=address,undefined", "-Dwerror=false", *sanitized)),
         stage("build-tsan", "clang with TSan",
               build("build-tsan", "-Db_sanitize=thread", "-Dwerror=true", *sanitized, cc="clang")),
+        stage("build-coverage", "gcc with gcov",
+              build("build-coverage", "-Db_coverage=true", "--buildtype=plain", "-Dc_args=-fprofile-update=atomic")),
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),
         stage("build-release", "the last release, from git", [Job("build", [*prepare, "release"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),
@@ -180,6 +182,8 @@ def program_stages():
     compute, unit, asan, tsan = Phase.COMPUTE, Phase.UNIT, ("build-asan",), ("build-tsan",)
     lint_needs = ("build-gcc", "fetch-promtool")
     tidy = Job("files", [PYTHON, "tests/lint/tidy.py", "build"])
+    coverage = Job("unit", ["tests/gate/coverage"], slots=2,
+                   parts=Parts(partial(meson_tests, "build-coverage"), lambda _: []))
     fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers, slots=0, timeout_s=3600)
     # Like the fuzzers, these builds use only the CPU time that the long tests leave.
     types = [Job(name, ["sh", "-c", f'nice -n 19 {SETUP} build "$TMPDIR/build" -Dwerror=true {option}'], {"CC": "gcc"},
@@ -197,6 +201,7 @@ def program_stages():
         Stage("unit-quick", "unit tests except the slow ones", unit, QUICK_ONLY, meson("build", "unit", "slow")),
         Stage("unit-asan", "unit tests and fuzz corpora under ASan", unit, DEFAULT, meson("build-asan", "unit"), asan),
         Stage("unit-tsan", "unit tests under TSan", Phase.ALONE, ALL_ONLY, meson("build-tsan", "unit"), tsan),
+        Stage("coverage", "the lines that the unit tests execute", unit, (), [coverage], ("build-coverage",)),
         Stage("fuzz", "exploratory fuzzing", Phase.LONG, ALL_ONLY, [fuzz], ("build-fuzz",)),
         Stage("build-types", "every meson build type", Phase.LONG, ALL_ONLY, types, ()),
     ]
