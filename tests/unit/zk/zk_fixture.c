@@ -19,6 +19,15 @@ const char *__lsan_default_suppressions(void)
         return "leak:libzookeeper_mt";
 }
 
+/* A suppression matches any frame, and the library is on the stack of Stepdown's callbacks. With only the
+ * caller of malloc() recorded, it hides just the library's own leaks. For the full stacks of a report, run
+ * the test again with ASAN_OPTIONS=malloc_context_size=30. */
+const char *__asan_default_options(void);
+const char *__asan_default_options(void)
+{
+        return "malloc_context_size=2";
+}
+
 /* Two handles of one process format addresses for their logs into one static buffer (ZOOKEEPER-4810). Nothing
  * of ours calls vsprintf(). */
 const char *__tsan_default_suppressions(void);
