@@ -24,7 +24,8 @@ def cluster(names):
 COVERAGE = {
     "broker/wire/*": unit("wire/* api/* client/* fuzz/*") + cluster("basics protocol clients groups transactions"),
     "broker/net/* broker/transport/*":
-        unit("net/* client/* fuzz/net_*") + cluster("basics authentication idle waiting") + jobs("hostile", "floods"),
+        unit("net/* client/* fuzz/net_*") + jobs("hostile", "floods")
+        + cluster("basics authentication idle resource_limits waiting"),
     "broker/auth/* broker/security/*":
         unit("broker/security fuzz/security") + cluster("authentication authorization securing"),
     "broker/http/* broker/admin/*":
@@ -33,6 +34,9 @@ COVERAGE = {
     "broker/zk/*":
         unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
     "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics disks logs recovery"),
+    "broker/health/*": unit("*health*") + cluster("disks health"),
+    "broker/*health*.[ch]": cluster("health"),
+    "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),
     "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],
     "broker/txn/*": unit("txn/* fuzz/transactions") + cluster("transactions"),
