@@ -22,7 +22,8 @@
 #include "base/fs.h"
 #include "base/slog.h"
 #include "log/compaction_core.h"
-#include "log/partition_log_internal.h"
+#include "log/log_damage.h"
+#include "log/log_damage_internal.h"
 
 #define CHUNK     (1u << 20) /* bytes read and written at once, unless a batch is larger */
 #define METAS_MAX 64
@@ -135,8 +136,12 @@ static int next_batch(struct batches *b, struct record_batch *ret)
         }
         if (r > 0 && record_batch_check(ret) < 0)
                 r = -EBADMSG;
-        if (r <= 0)
-                return r == 0 || r == -ENODATA || r == -EPROTO ? -EBADMSG : r;
+        if (r == 0 || r == -ENODATA || r == -EPROTO)
+                r = -EBADMSG;
+        if (r == -EBADMSG)
+                log_note_read_error(b->s, b->s->base_offset, r);
+        if (r < 0)
+                return r;
         b->position += (int64_t)ret->size;
         return 1;
 }
@@ -232,6 +237,8 @@ int log_compaction_begin(struct partition_log *l, int64_t hw, int64_t now_ms, si
         int r;
 
         if (!(l->config.cleanup & CLEANUP_COMPACT) || atomic_load(&l->failed) || l->segments.n < 2)
+                return 0;
+        if (partition_log_is_damaged(l)) /* merging segments would hide a hole for good */
                 return 0;
         c = calloc(1, sizeof(*c));
         if (!c)
@@ -556,7 +563,7 @@ int log_compaction_swap(struct log_compaction *c)
         int64_t size = c->cleaned->size;
         int r;
 
-        if (at == SIZE_MAX || atomic_load(&l->failed))
+        if (at == SIZE_MAX || atomic_load(&l->failed) || partition_log_is_damaged(l))
                 return -ESTALE;
         /* Who reads holds a segment by its name. */
         pthread_rwlock_wrlock(&l->content);
@@ -578,6 +585,8 @@ int log_compaction_swap(struct log_compaction *c)
                 pthread_mutex_unlock(&l->lock);
                 atomic_store(&l->dir_dirty, true);
                 c->result.bytes_after += size;
+                if (at == 0 && l->segments.items[0]->base_offset > 0) /* the mark went with the old files */
+                        log_mark_first(l, l->segments.items[0]->base_offset);
         }
         pthread_rwlock_unlock(&l->content);
         return r;

@@ -17,6 +17,8 @@ enum file_kind {
         FILE_TXNINDEX,
         FILE_SNAPSHOT,
         FILE_SWAP,
+        FILE_DAMAGE_MARK,
+        FILE_FIRST_MARK,
         FILE_LEFTOVER
 };
 
@@ -30,6 +32,8 @@ static const struct {
         {SEGMENT_SUFFIX_TXNINDEX, FILE_TXNINDEX},
         {LOG_SUFFIX_SNAPSHOT, FILE_SNAPSHOT},
         {SEGMENT_SUFFIX_LOG SEGMENT_SUFFIX_SWAP, FILE_SWAP},
+        {SEGMENT_SUFFIX_DAMAGED, FILE_DAMAGE_MARK},
+        {SEGMENT_SUFFIX_FIRST, FILE_FIRST_MARK},
 };
 
 static const char *const LEFTOVERS[] = {SEGMENT_SUFFIX_DELETED,
@@ -41,7 +45,8 @@ static const char *const LEFTOVERS[] = {SEGMENT_SUFFIX_DELETED,
 
 static bool is_index(enum file_kind kind)
 {
-        return kind == FILE_INDEX || kind == FILE_TIMEINDEX || kind == FILE_TXNINDEX;
+        return kind == FILE_INDEX || kind == FILE_TIMEINDEX || kind == FILE_TXNINDEX ||
+               kind == FILE_FIRST_MARK;
 }
 
 static bool ends_with(const char *name, const char *suffix)
@@ -141,11 +146,13 @@ static void mark_index(struct log_dir_listing *l, int64_t offset, enum file_kind
         if (l->n_segments > 0)
                 f = bsearch(&key, l->segments, l->n_segments, sizeof(key), by_offset);
         if (!f)
-                l->n_leftovers++;
+                l->n_orphans++;
         else if (kind == FILE_INDEX)
                 f->has_index = true;
         else if (kind == FILE_TIMEINDEX)
                 f->has_timeindex = true;
+        else if (kind == FILE_FIRST_MARK)
+                l->has_first_mark = true;
 }
 
 int log_dir_list(const char *dir, struct log_dir_listing *ret)
@@ -158,7 +165,8 @@ int log_dir_list(const char *dir, struct log_dir_listing *ret)
                 l.segments = calloc(c.n + 1, sizeof(*l.segments));
                 l.snapshots = calloc(c.n + 1, sizeof(*l.snapshots));
                 l.swaps = calloc(c.n + 1, sizeof(*l.swaps));
-                r = l.segments && l.snapshots && l.swaps ? 0 : -ENOMEM;
+                l.damaged = calloc(c.n + 1, sizeof(*l.damaged));
+                r = l.segments && l.snapshots && l.swaps && l.damaged ? 0 : -ENOMEM;
         }
         for (size_t i = 0; r == 0 && i < c.n; i++) {
                 if (c.items[i].kind == FILE_LOG)
@@ -167,6 +175,8 @@ int log_dir_list(const char *dir, struct log_dir_listing *ret)
                         l.snapshots[l.n_snapshots++] = c.items[i].offset;
                 else if (c.items[i].kind == FILE_SWAP)
                         l.swaps[l.n_swaps++] = c.items[i].offset;
+                else if (c.items[i].kind == FILE_DAMAGE_MARK)
+                        l.damaged[l.n_damaged++] = c.items[i].offset;
         }
         if (r == 0) {
                 qsort(l.segments, l.n_segments, sizeof(*l.segments), by_offset);
@@ -175,6 +185,7 @@ int log_dir_list(const char *dir, struct log_dir_listing *ret)
         for (size_t i = 0; r == 0 && i < c.n; i++)
                 if (is_index(c.items[i].kind))
                         mark_index(&l, c.items[i].offset, c.items[i].kind);
+        l.n_leftovers += l.n_orphans;
         free(c.items);
         if (r < 0)
                 return r;
@@ -188,6 +199,7 @@ void log_dir_listing_done(struct log_dir_listing *l)
         free(l->segments);
         free(l->snapshots);
         free(l->swaps);
+        free(l->damaged);
         *l = (struct log_dir_listing){0};
 }
 

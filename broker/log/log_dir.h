@@ -17,9 +17,12 @@ struct log_dir_file { /* one segment */
 struct log_dir_listing { /* all ascending */
         struct log_dir_file *segments;
         int64_t *snapshots, *swaps; /* segments of a compaction that had not taken their places yet */
-        size_t n_segments, n_snapshots, n_swaps;
-        size_t n_leftovers; /* *.deleted, *.cleaned, *.tmp, indexes without a log: what an interrupted
-                               operation left */
+        int64_t *damaged;           /* base offsets that have a damage mark, in no order */
+        size_t n_segments, n_snapshots, n_swaps, n_damaged;
+        bool has_first_mark; /* of a segment that is there */
+        size_t n_orphans;    /* indexes without a log; they are leftovers, too */
+        size_t n_leftovers;  /* *.deleted, *.cleaned, *.tmp, indexes without a log: what an interrupted
+                                operation left */
 };
 
 int log_dir_list(const char *dir, struct log_dir_listing *ret) must_check;

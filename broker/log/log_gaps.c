@@ -6,7 +6,7 @@
  *
  * The cleaner checkpoint outlives recovery. The other evidence does not, so those gaps are closed with an
  * empty batch: a second crash must not turn them into lost data. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <dirent.h>
 #include <endian.h>
@@ -127,6 +127,18 @@ static int check_indexes(const struct partition_log *l, const struct segment *s,
         if (MAX(offsets.offset, times.offset) >= end_offset)
                 return -ENODATA;
         return check_orphans(l, MAX(s->base_offset, end_offset - 1), next);
+}
+
+int log_explain_gap(const struct partition_log *l, struct segment *s, int64_t next)
+{
+        struct extent e = {0};
+        int r = read_extent(s, &e);
+
+        if (r < 0)
+                return r;
+        if (next > atomic_load(&l->clean_offset) && !e.compacted)
+                return -ENODATA;
+        return check_indexes(l, s, e.end_offset, next);
 }
 
 /* The batch takes only the gap's last offset: a follower whose log ends inside the gap can still append it.

@@ -14,34 +14,52 @@
 
 #include "base/fs.h"
 #include "base/slog.h"
+#include "log/log_damage.h"
 
 #define INVENTORY_FILE    ".stepdown_inventory"
 #define INVENTORY_VERSION 1
+
+/* A failure leaves the search to the background verification. */
+static void find_holes(const struct managed_log *l, bool shrank)
+{
+        int r = partition_log_find_holes(l->log, shrank);
+
+        if (r < 0)
+                slog_warning("log-verify-failed", "cannot verify a log; retrying later",
+                             SL_STR("dir", partition_log_dir(l->log)), SL_ERR(r));
+}
 
 static void verify_log(struct managed_log *l, json_t *entry)
 {
         int64_t end = partition_log_end_offset(l->log), bytes = partition_log_size_bytes(l->log);
         json_int_t saved_end, saved_bytes;
         int epochs, damaged;
+        bool shrank;
 
         if (json_unpack(entry, "[IIib]", &saved_end, &saved_bytes, &epochs, &damaged) < 0 || epochs < 0 ||
-            epochs > l->dir->history.n)
+            epochs > l->dir->history.n) {
+                find_holes(l, false);
                 return;
+        }
         if (end == saved_end && bytes == saved_bytes) {
                 l->continuity = (struct log_continuity){.epochs = epochs, .damaged = damaged};
-        } else if (end <= saved_end && bytes < saved_bytes) {
+                return;
+        }
+        shrank = end <= saved_end && bytes < saved_bytes;
+        if (shrank) {
                 l->continuity.damaged = true;
                 slog_warning("log-shrank", "a log is smaller than at the last clean shutdown",
                              SL_STR("log", l->name), SL_INT("end_offset", end),
                              SL_INT("expected_end_offset", saved_end), SL_INT("bytes", bytes),
                              SL_INT("expected_bytes", saved_bytes));
         }
+        find_holes(l, shrank);
 }
 
 void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
 {
         cleanup_with(json_decrefp) json_t *inventory = NULL;
-        json_t *epochs, *logs;
+        json_t *epochs = NULL, *logs = NULL;
         char path[PATH_MAX];
         size_t cursor = 0;
         void *value;
@@ -53,7 +71,7 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
         if (json_unpack(inventory, "{s:i, s:o, s:o}", "version", &version, "broker_epochs", &epochs, "logs",
                         &logs) < 0 ||
             version != INVENTORY_VERSION)
-                return;
+                epochs = logs = NULL; /* it vouches for no log */
         for (size_t i = json_array_size(epochs); i > 0; i--)
                 epoch_history_add(&d->history, json_integer_value(json_array_get(epochs, i - 1)));
         while (map_next(m->logs, &cursor, NULL, NULL, &value)) {

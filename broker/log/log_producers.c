@@ -3,7 +3,7 @@
  * A snapshot `<offset, 20 digits>.snapshot` is the state before the record at that offset. One is taken at
  * every roll and at a clean close. They are not synced: one that a power loss damaged fails its CRC, and an
  * older one and a longer replay do. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -21,7 +21,7 @@
 
 #define SNAPSHOT_MAX (256u << 20)
 
-int log_producers_note(struct partition_log *l, const struct batch_meta *b, int64_t now_ms)
+int log_producers_note_in(struct producer_state **producers, const struct batch_meta *b, int64_t now_ms)
 {
         struct producer_batch pb = {
                 .first_sequence = b->base_sequence,
@@ -34,23 +34,28 @@ int log_producers_note(struct partition_log *l, const struct batch_meta *b, int6
 
         if (b->producer_id < 0 || b->producer_epoch < 0)
                 return 0;
-        if (!l->producers)
-                l->producers = producer_state_new();
-        if (!l->producers)
+        if (!*producers)
+                *producers = producer_state_new();
+        if (!*producers)
                 return -ENOMEM;
         if (control || b->base_sequence < 0) {
                 if (!control && !(b->attributes & RECORD_ATTR_TRANSACTIONAL))
                         return 0;
-                r = producer_state_marker(l->producers, b->producer_id, b->producer_epoch, now_ms);
+                r = producer_state_marker(*producers, b->producer_id, b->producer_epoch, now_ms);
         } else {
                 pb.last_sequence = producer_sequence_add(pb.first_sequence, pb.offset_delta);
-                r = producer_state_update(l->producers, b->producer_id, b->producer_epoch, &pb);
+                r = producer_state_update(*producers, b->producer_id, b->producer_epoch, &pb);
         }
         if (r == 0 && b->marker != MARKER_NONE)
-                producer_state_end_txn(l->producers, b->producer_id, b->coordinator_epoch, b->last_offset);
+                producer_state_end_txn(*producers, b->producer_id, b->coordinator_epoch, b->last_offset);
         else if (r == 0 && !control && b->attributes & RECORD_ATTR_TRANSACTIONAL)
-                producer_state_begin_txn(l->producers, b->producer_id, b->base_offset);
+                producer_state_begin_txn(*producers, b->producer_id, b->base_offset);
         return r;
+}
+
+int log_producers_note(struct partition_log *l, const struct batch_meta *b, int64_t now_ms)
+{
+        return log_producers_note_in(&l->producers, b, now_ms);
 }
 
 int log_producers_reserve(struct partition_log *l, const struct batch_meta *b)
@@ -197,9 +202,16 @@ int log_producers_replay(struct partition_log *l, int64_t from, int64_t to)
         int64_t now_ms = clock_real_ms();
         int r = 0;
 
-        for (size_t i = segment_list_floor(&l->segments, from); r == 0 && i < l->segments.n; i++)
-                if (from < to && l->segments.items[i]->base_offset < to)
-                        r = replay_segment(l, l->segments.items[i], from, to, now_ms);
+        for (size_t i = segment_list_floor(&l->segments, from); r == 0 && i < l->segments.n; i++) {
+                struct segment *s = l->segments.items[i];
+
+                if (from < to && s->base_offset < to)
+                        r = replay_segment(l, s, from, to, now_ms);
+                /* Damage must not keep the log, and with it the broker, from opening. */
+                log_note_read_error(s, MAX(from, s->base_offset), r);
+                if (log_error_is_damage(r))
+                        r = 0;
+        }
         return r;
 }
 

@@ -1,6 +1,6 @@
 /* Reading runs beside appends: what is below the bound does not change, segments are referenced, and the
  * content lock keeps truncation away. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <errno.h>
 
@@ -16,39 +16,64 @@ struct reading {
         struct segment_loan *loan; /* NULL: copy */
         size_t n;                  /* the result */
         int64_t end_offset;        /* of what was copied */
+        int64_t segment_end; /* no batch of the segment in hand reaches it, as of the start of the read */
 };
 
-/* Keep the whole batches of @out from @start on that end below @bound. */
-static int trim(struct buf *out, size_t start, int64_t bound, int64_t *ret_end_offset)
+/* The CRC does not cover a batch's base offset, and a flipped bit that has raised it looks like a gap. But @b
+ * then collides with what follows: the batch at @position, or the end of the segment. */
+static int check_after(struct segment *s, const struct record_batch *b, int64_t position,
+                       const struct reading *rd)
 {
-        struct record_batch_iter it = record_batch_iter(out->data + start, out->len - start);
-        const uint8_t *keep = it.pos;
-        struct record_batch b;
-        int64_t next = 0;
+        int64_t following = rd->segment_end;
+        uint8_t window[RECORD_BATCH_HEADER_BYTES];
+        struct segment_walk w;
+        struct batch_meta meta;
+        int r = segment_walk_init(&w, s, position, window, sizeof(window));
+
+        if (r < 0)
+                return r;
+        if (batch_cursor_next(&w.cursor, &meta) > 0)
+                following = MIN(following, meta.base_offset);
+        segment_walk_done(&w);
+        return record_batch_last_offset(b) < following ? 0 : -EBADMSG;
+}
+
+/* Keep the whole batches of rd->out from @start on that end below the bound. They were read at @position, for
+ * @offset. */
+static int trim(struct segment *s, int64_t position, int64_t offset, size_t start, struct reading *rd)
+{
+        const uint8_t *first = rd->out->data + start, *keep = first;
+        struct record_batch_iter it = record_batch_iter(first, rd->out->len - start);
+        struct record_batch b, after;
+        int64_t next = offset;
         int r;
 
-        while ((r = record_batch_iter_next(&it, &b)) > 0 && record_batch_last_offset(&b) < bound) {
-                if (b.base_offset < next || b.last_offset_delta < 0) {
+        while ((r = record_batch_iter_next(&it, &b)) > 0 && record_batch_last_offset(&b) < rd->bound) {
+                if ((keep > first && b.base_offset < next) || b.last_offset_delta < 0)
                         r = -EBADMSG;
+                else if ((keep == first || b.base_offset > next) &&
+                         (record_batch_parse(it.pos, (size_t)(it.end - it.pos), &after) < 0 ||
+                          after.base_offset <= record_batch_last_offset(&b)))
+                        r = check_after(s, &b, position + (it.pos - first), rd);
+                if (r < 0)
                         break;
-                }
                 next = record_batch_last_offset(&b) + 1;
                 keep = it.pos;
         }
-        if (r < 0 && keep == out->data + start)
+        if (r < 0 && keep == first)
                 return -EBADMSG; /* bytes rotted on the disk */
-        out->len = (size_t)(keep - out->data);
-        *ret_end_offset = next;
+        rd->out->len = (size_t)(keep - rd->out->data);
+        rd->end_offset = next;
         return 0;
 }
 
-static int copy(struct segment *s, int64_t position, size_t want, struct reading *rd)
+static int copy(struct segment *s, int64_t position, int64_t offset, size_t want, struct reading *rd)
 {
         size_t start = rd->out->len;
         int r = segment_read(s, position, want, rd->out);
 
         if (r == 0)
-                r = trim(rd->out, start, rd->bound, &rd->end_offset);
+                r = trim(s, position, offset, start, rd);
         if (r < 0) {
                 rd->out->len = start;
                 return r;
@@ -83,13 +108,33 @@ static int lend(struct segment *s, int64_t position, size_t want, int64_t next, 
         return r;
 }
 
+/* @b was found for @offset but does not begin there. Unless a flipped bit has lowered a base offset, no other
+ * batch holds the first offset of @b, and none lies in the gap before it. */
+static int check_before(struct segment *s, int64_t offset, const struct batch_meta *b)
+{
+        int64_t probe = MIN(offset - 1, b->base_offset);
+        struct batch_meta found = {0};
+        int r = probe >= s->base_offset ? segment_locate(s, probe, &found) : 0;
+
+        if (r < 0 || found.position == b->position)
+                return r;
+        return b->base_offset > offset && found.position + found.size == b->position ? 0 : -EBADMSG;
+}
+
 /* 0: done. -ENXIO: this segment has nothing at @offset or behind. */
 static int read_segment(struct segment *s, int64_t offset, int64_t next, struct reading *rd)
 {
         size_t want = rd->max_bytes;
+        bool damaged = atomic_load(&s->condition) == SEGMENT_DAMAGED;
         struct batch_meta b;
         int r = segment_locate(s, offset, &b);
 
+        if (r == -ENXIO && (damaged || next == INT64_MAX))
+                return -EBADMSG; /* no reader may skip lost records */
+        if (r == 0 && b.base_offset != offset)
+                r = check_before(s, offset, &b);
+        if (r == 0 && b.last_offset >= rd->segment_end)
+                r = -EBADMSG;
         if (r < 0 || b.last_offset >= rd->bound)
                 return r;
         if ((uint64_t)b.size > want) {
@@ -98,9 +143,12 @@ static int read_segment(struct segment *s, int64_t offset, int64_t next, struct 
                 want = (size_t)b.size; /* KIP-74: progress even when a batch is larger than the limit */
         }
         want = (size_t)MIN((int64_t)MIN(want, (size_t)INT32_MAX), s->size - b.position);
-        if (rd->loan && want >= MIN_LOAN_BYTES && lend(s, b.position, want, next, rd) == 0)
+        if (rd->loan && !damaged && want >= MIN_LOAN_BYTES && lend(s, b.position, want, next, rd) == 0)
                 return 0;
-        return copy(s, b.position, want, rd); /* which says what is wrong, if anything is */
+        r = copy(s, b.position, offset, want, rd);  /* which says what is wrong, if anything is */
+        if (r == -ENODATA && want > (size_t)b.size) /* the file may be truncated behind this batch */
+                r = copy(s, b.position, offset, (size_t)b.size, rd);
+        return r;
 }
 
 static int read_locked(struct partition_log *l, int64_t offset, struct reading *rd)
@@ -114,11 +162,15 @@ static int read_locked(struct partition_log *l, int64_t offset, struct reading *
         while (r == -ENXIO && offset < rd->bound) {
                 struct segment *s = log_segment_for(l, offset, &next);
 
+                rd->segment_end = MIN(next, end);
                 /* Retention may have moved the start since: what comes next is not what was asked for. */
                 r = s->base_offset > offset ? -ERANGE : read_segment(s, offset, next, rd);
+                if (log_error_is_damage(r) && offset < atomic_load(&l->start_offset))
+                        r = -ERANGE;
+                log_note_read_error(s, offset, r);
                 segment_unref(s);
-                if (r == -ENOENT)
-                        return offset < atomic_load(&l->start_offset) ? -ERANGE : -EIO;
+                if (log_error_is_damage(r))
+                        return -EBADMSG;
                 offset = next; /* behind a gap at the segment's end, if at all */
         }
         return r == -ENXIO ? 0 : r;
@@ -196,7 +248,7 @@ static int64_t sizes_between(struct partition_log *l, int64_t from_base, int64_t
 
 static int64_t bytes_between(struct partition_log *l, int64_t from, int64_t to)
 {
-        int64_t next, end = atomic_load_explicit(&l->end_offset, memory_order_acquire), sum;
+        int64_t next, end = atomic_load_explicit(&l->end_offset, memory_order_acquire), sum, at;
         struct segment *first, *last;
 
         from = MAX(from, atomic_load(&l->start_offset));
@@ -206,12 +258,15 @@ static int64_t bytes_between(struct partition_log *l, int64_t from, int64_t to)
         first = log_segment_for(l, from, &next);
         last = log_segment_for(l, to, &next);
         sum = to == end ? last->size : position_of(last, to);
-        sum -= position_of(first, from);
+        at = position_of(first, from);
+        sum -= at;
         if (first != last)
                 sum += first->size + sizes_between(l, first->base_offset, last->base_offset);
+        /* Where no batch is found there may be damage, which only a read reports. */
+        sum = MAX(sum, at == first->size);
         segment_unref(first);
         segment_unref(last);
-        return MAX(sum, 0);
+        return sum;
 }
 
 int64_t partition_log_bytes_between(const struct partition_log *l, int64_t from, int64_t to)

@@ -4,7 +4,7 @@
  * point on is read: each batch must have its checksum, follow the one before, and not have a smaller leader
  * epoch. At the first that does not the file is cut, and all later segments go: what stands behind a hole
  * cannot be served. The recovery point does not move (KAFKA-10101): nothing was synced here. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -413,15 +413,20 @@ static int rebuild_epochs(struct partition_log *l, int64_t to)
         return r;
 }
 
-static int load_epochs(struct partition_log *l)
+/* The first epoch begins where the log began when it was last used: *ret_start. Without the file, whatever
+ * removed it may have removed segments, too. */
+static int load_epochs(struct partition_log *l, int64_t *ret_start)
 {
         char path[PATH_MAX];
         int r = log_path(l, EPOCH_CHECKPOINT, path);
 
         if (r == 0)
                 r = checkpoint_read_epochs(path, &l->epochs);
+        *ret_start = r == 0 && l->epochs.n > 0 ? l->epochs.entries[0].start_offset : INT64_MAX;
         if (r != -ENOENT && r != -EBADMSG && r != -EFBIG)
                 return r;
+        if (l->segments.items[0]->size > 0)
+                *ret_start = 0;
         if (r != -ENOENT)
                 slog_warning("epochs-rebuilt",
                              "leader-epoch-checkpoint is corrupt; rebuilding it from the log",
@@ -502,7 +507,7 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
 {
         cleanup_with(log_dir_listing_donep) struct log_dir_listing files = {0};
         cleanup_with(epoch_cache_donep) struct epoch_cache stored = {0};
-        int64_t swapped = -1, gaps_end = 0;
+        int64_t swapped = -1, gaps_end = 0, known_start = INT64_MAX;
         int r = log_dir_list(l->dir, &files);
 
         if (r == 0 && files.n_swaps > 0) {
@@ -519,7 +524,7 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
         if (r < 0)
                 return r;
         atomic_store(&l->start_offset, l->segments.items[0]->base_offset);
-        r = load_epochs(l);
+        r = load_epochs(l, &known_start);
         if (r == 0 && !clean)
                 r = log_accept_gaps(l, recovery_point, swapped, &gaps_end);
         if (r == 0 && files.n_leftovers > 0)
@@ -528,6 +533,8 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
                 r = epoch_cache_copy(&l->epochs, &stored);
         if (r == 0 && files.n_segments > 0)
                 r = load_segments(l, &files, recovery_point, gaps_end, clean);
+        if (r == 0)
+                r = log_load_damage(l, &files, known_start, clean);
         if (r == 0 && files.n_segments == 0 && files.n_snapshots > 0)
                 log_producers_reset(l);
         if (r == 0 && files.n_snapshots > l->segments.n + 1)

@@ -1,31 +1,24 @@
 /* Deleting old segments. Whole ones from the start, only below the high watermark: a leader must keep what a
  * follower may still have to fetch (KAFKA-5634). Files are renamed first and unlinked later, outside the
  * partition's lock, for to unlink a gigabyte takes a file system long. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <sys/stat.h>
 
+#include "base/slog.h"
 #include "log/checkpoint.h"
 #include "log/log_dir.h"
 
-/* The largest timestamp, or when the file was written last if its batches have none, or cannot be read: the
- * log is not to fail as a whole for what has rotted in an old part of it, nor keep that for ever. */
-static int newest_timestamp(struct segment *s, bool active, int64_t *ret)
+#define FUTURE_MS (INT64_C(3600) * 1000) /* Kafka 4's default for message.timestamp.after.max.ms */
+
+static int written_ms(struct segment *s, int64_t *ret)
 {
         char path[PATH_MAX];
         struct stat st;
-        int r = 0;
+        int r = segment_own_path(s, SEGMENT_SUFFIX_LOG, path);
 
-        *ret = active ? s->max_timestamp : -1;
-        if (!active)
-                r = segment_read_max_timestamp(s, ret);
-        if (r == -EBADMSG || r == -ENODATA)
-                r = 0;
-        if (r < 0 || *ret >= 0)
-                return r;
-        r = segment_own_path(s, SEGMENT_SUFFIX_LOG, path);
         if (r < 0)
                 return r;
         if (stat(path, &st) < 0)
@@ -34,16 +27,61 @@ static int newest_timestamp(struct segment *s, bool active, int64_t *ret)
         return 0;
 }
 
-/* 1: its time is over. */
-static int expired(const struct partition_log *l, struct segment *s, bool active, int64_t now_ms)
+/* The largest timestamp, or when the file was written last if its batches have none. */
+static int newest_timestamp(struct segment *s, bool active, int64_t *ret)
 {
-        int64_t newest = -1;
-        int r;
+        int r = 0;
 
-        if (l->config.retention_ms < 0)
-                return 0;
-        r = newest_timestamp(s, active, &newest);
-        return r < 0 ? r : newest < now_ms - l->config.retention_ms;
+        *ret = active ? s->max_timestamp : -1;
+        if (!active)
+                r = segment_read_max_timestamp(s, ret);
+        return r < 0 || *ret >= 0 ? r : written_ms(s, ret);
+}
+
+/* As in Kafka, a record stays until retention.ms after its own timestamp, and so do all later ones. */
+static void note_future(const struct partition_log *l, struct segment *s, int64_t newest, int64_t now_ms)
+{
+        int64_t written = 0;
+        bool blocks = newest > now_ms + FUTURE_MS && written_ms(s, &written) == 0 &&
+                      written < now_ms - l->config.retention_ms;
+
+        if (blocks && !s->blocks_retention)
+                slog_warning(
+                        "retention-blocked",
+                        "a timestamp in the future keeps this and all later segments; use DeleteRecords or "
+                        "retention.bytes, and set message.timestamp.after.max.ms",
+                        SL_STR("dir", l->dir), SL_INT("segment", s->base_offset),
+                        SL_INT("timestamp", newest));
+        s->blocks_retention = blocks;
+}
+
+/* 1: the first segment's time is over. The newest records of a damaged segment may be the missing ones, so
+ * the next sound segment, which is newer, decides for it. */
+static int first_expired(const struct partition_log *l, int64_t now_ms)
+{
+        for (size_t i = 0; l->config.retention_ms >= 0 && i < l->segments.n; i++) {
+                struct segment *s = l->segments.items[i];
+                int64_t newest = -1;
+                int r;
+
+                if (atomic_load(&s->condition) == SEGMENT_DAMAGED)
+                        continue;
+                r = newest_timestamp(s, i + 1 == l->segments.n, &newest);
+                log_note_read_error(s, s->base_offset, r);
+                if (log_error_is_damage(r))
+                        continue;
+                if (r < 0)
+                        return r;
+                note_future(l, s, newest, now_ms);
+                return newest < now_ms - l->config.retention_ms;
+        }
+        return 0;
+}
+
+bool partition_log_retention_is_blocked(const struct partition_log *l)
+{
+        return l->config.retention_ms >= 0 && l->config.cleanup & CLEANUP_DELETE &&
+               l->segments.items[0]->blocks_retention;
 }
 
 /* Take the first segment from the list, then rename its files: whoever misses a file finds its segment gone.
@@ -53,6 +91,7 @@ static int retire_first(struct partition_log *l)
         struct segment *s = segment_ref(l->segments.items[0]);
         int r, listed;
 
+        log_mark_first(l, l->segments.items[1]->base_offset);
         pthread_mutex_lock(&l->lock);
         listed = segment_list_push(&l->retired, s);
         l->segments.n--;
@@ -102,7 +141,7 @@ static int retain_by_time(struct partition_log *l, int64_t now_ms, int64_t hw, i
 {
         int r = 0;
 
-        while (below(l, hw) && (r = expired(l, l->segments.items[0], false, now_ms)) > 0) {
+        while (below(l, hw) && (r = first_expired(l, now_ms)) > 0) {
                 r = retire_first(l);
                 if (r < 0)
                         return r;
@@ -113,7 +152,7 @@ static int retain_by_time(struct partition_log *l, int64_t now_ms, int64_t hw, i
         /* Only the active one is left. If its time is over too, an empty one takes its place. */
         if (log_active(l)->size == 0 || atomic_load(&l->end_offset) > hw)
                 return 0;
-        r = expired(l, log_active(l), true, now_ms);
+        r = first_expired(l, now_ms);
         if (r <= 0)
                 return r;
         r = log_begin_segment(l);

@@ -1,5 +1,5 @@
 /* What markers mean for a log: the last stable offset and the index of aborted transactions. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <errno.h>
 
@@ -13,20 +13,26 @@ static const struct aborted_txn *ending_at(const struct partition_log *l, size_t
         return (const struct aborted_txn *)l->ending.data + i;
 }
 
-bool log_txn_ended_by(const struct partition_log *l, const struct batch_meta *b, struct aborted_txn *ret)
+bool log_txn_ended_in(const struct producer_state *producers, const struct batch_meta *b,
+                      struct aborted_txn *ret)
 {
         struct producer_summary p;
 
-        if (b->marker == MARKER_NONE || !producer_state_find(l->producers, b->producer_id, &p) ||
+        if (b->marker == MARKER_NONE || !producer_state_find(producers, b->producer_id, &p) ||
             p.txn_first_offset < 0 || p.txn_first_offset >= b->last_offset)
                 return false;
         *ret = (struct aborted_txn){
                 .producer_id = p.id,
                 .first_offset = p.txn_first_offset,
                 .last_offset = b->last_offset,
-                .stable_offset = MIN(producer_state_oldest_txn(l->producers, p.id), b->last_offset + 1),
+                .stable_offset = MIN(producer_state_oldest_txn(producers, p.id), b->last_offset + 1),
         };
         return true;
+}
+
+bool log_txn_ended_by(const struct partition_log *l, const struct batch_meta *b, struct aborted_txn *ret)
+{
+        return log_txn_ended_in(l->producers, b, ret);
 }
 
 static void publish(struct partition_log *l, struct segment *s, const struct aborted_txn *t)
@@ -103,6 +109,8 @@ int log_collect_aborted(struct partition_log *l, int64_t from, int64_t to, struc
                 struct segment *s = log_segment_for(l, offset, &offset);
 
                 r = txn_index_read(s, from, to, out);
+                if (log_error_is_damage(r))
+                        log_note_damage(s, s->base_offset, "the transaction index is corrupt or missing");
                 segment_unref(s);
         }
         return MIN(r, 0);

@@ -6,7 +6,7 @@
  *
  * Nothing is synced unless the cut is below the recovery point: what is above it is scanned after a crash,
  * and resurrected bytes betray themselves by an epoch or offset that goes back. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -273,6 +273,7 @@ static int move_active(struct partition_log *l, int64_t offset)
         if (log_active(l)->base_offset == offset)
                 return leave_lent_file(l);
         segment_unlink(log_active(l));
+        log_mark_first(l, offset);
         r = segment_create(l->dir, &l->gone, offset, l->config.index_interval_bytes, &s);
         if (r == 0)
                 replace_active(l, s);

@@ -3,7 +3,7 @@
  * A segment without a trusted index is scanned for transactional batches. If it has any, the producer
  * snapshots may lack open transactions as well, so the whole log is replayed. All indexes are removed first:
  * after a crash, the next start finds the rest missing and begins again. */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <errno.h>
 
@@ -40,13 +40,19 @@ static int is_transactional(struct partition_log *l, const struct batch_meta *b,
         return !!(b->attributes & RECORD_ATTR_TRANSACTIONAL);
 }
 
-static int replay(struct partition_log *l, const struct batch_meta *b, void *entries)
+int log_replay_batch(struct producer_state **producers, const struct batch_meta *b, struct buf *entries)
 {
         struct aborted_txn t;
 
-        if (b->marker == MARKER_ABORT && log_txn_ended_by(l, b, &t) && buf_append(entries, &t, sizeof(t)) < 0)
+        if (b->marker == MARKER_ABORT && log_txn_ended_in(*producers, b, &t) &&
+            buf_append(entries, &t, sizeof(t)) < 0)
                 return -ENOMEM;
-        return log_producers_note(l, b, clock_real_ms());
+        return log_producers_note_in(producers, b, clock_real_ms());
+}
+
+static int replay(struct partition_log *l, const struct batch_meta *b, void *entries)
+{
+        return log_replay_batch(&l->producers, b, entries);
 }
 
 static int rebuild_segment(struct partition_log *l, struct segment *s)

@@ -13,7 +13,7 @@
 #include "base/uuid.h"
 #include "log/checkpoint.h"
 #include "log/log_dir.h"
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #define DAY_MS (INT64_C(24) * 3600 * 1000)
 
@@ -572,8 +572,10 @@ static int flush_sync(struct partition_log *l, const struct flush *f)
                         r = 0; /* a start reads more, then; what has been appended is not to wait for room */
                 if (r == 0)
                         r = segment_sync(s);
-                if (r == -ENOENT && !is_listed(l, s))
-                        r = 0; /* retention or a truncation took it meanwhile */
+                if (r == -ENOENT && is_listed(l, s)) /* else retention or a truncation took it meanwhile */
+                        log_note_read_error(s, s->base_offset, r);
+                if (r == -ENOENT && (sealed || !is_listed(l, s)))
+                        r = 0;
         }
         return r < 0 ? r : log_sync_names(l);
 }

@@ -122,8 +122,8 @@ int partition_log_append_follower(struct partition_log *l, const uint8_t *data, 
 
 /* Whole batches from the one containing @offset up to @bound (exclusive: HW or LEO), at most @max_bytes, but
  * at least one batch when @min_one. Appends to @out. *ret_n: bytes. -ERANGE: @offset outside [start, LEO].
- * -EBADMSG: damaged on disk. Reads from one segment, so it may give less than @max_bytes although there is
- * more. Any thread. */
+ * -EBADMSG: damaged on disk, which is recorded (log_damage.h). Reads from one segment, so it may give less
+ * than @max_bytes although there is more. Any thread. */
 int partition_log_read(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes, bool min_one,
                        struct buf *out, size_t *ret_n) must_check;
 /* The same, but when there are many they are not appended to @out: *ret_loan, which the caller has emptied,
@@ -183,6 +183,8 @@ bool partition_log_flush_due(const struct partition_log *l, int64_t now_ms);
 /* Delete whole old segments below @hw by time and size (KAFKA-5634), forget expired producers; returns the
  * number deleted or -errno. The files are only renamed: */
 int partition_log_retain(struct partition_log *l, int64_t now_ms, int64_t hw) must_check;
+/* Did the last call keep the oldest segment only because one of its timestamps lies in the future? */
+bool partition_log_retention_is_blocked(const struct partition_log *l);
 /* Delete what is before @offset (DeleteRecords, or because the leader did): it can be read no more, and goes
  * from the disk with the last record of its segment. 0 also when the log begins there or later. -ERANGE:
  * @offset is above @hw. The log manager remembers it: after opening, */

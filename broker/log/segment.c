@@ -429,6 +429,20 @@ int segment_locate(struct segment *s, int64_t offset, struct batch_meta *ret)
         return r == -ENODATA ? -EBADMSG : r;
 }
 
+int64_t segment_indexed_after(struct segment *s, int64_t offset, int64_t position)
+{
+        char path[PATH_MAX];
+        int32_t found = 0;
+        int r = segment_own_path(s, SEGMENT_SUFFIX_INDEX, path);
+
+        pthread_mutex_lock(&s->lock);
+        if (r == 0)
+                r = offset_index_after(&s->offsets, path, (int32_t)MIN(offset - s->base_offset, INT32_MAX),
+                                       (int32_t)position, &found);
+        pthread_mutex_unlock(&s->lock);
+        return r == 0 && found > position ? found : 0;
+}
+
 static int walk_end(struct segment *s, int64_t from, int64_t position, int64_t *ret)
 {
         uint8_t window[SEGMENT_WINDOW];

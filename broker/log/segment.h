@@ -18,11 +18,14 @@
 #define SEGMENT_SUFFIX_INDEX     ".index"
 #define SEGMENT_SUFFIX_TIMEINDEX ".timeindex"
 #define SEGMENT_SUFFIX_TXNINDEX  ".txnindex"
+#define SEGMENT_SUFFIX_DAMAGED   ".damaged" /* empty; see log/log_damage.h */
+#define SEGMENT_SUFFIX_FIRST     ".first"   /* empty: the segments before this one were deleted on purpose */
 /* After the other suffix: */
-#define SEGMENT_SUFFIX_DELETED ".deleted" /* unlinked at the next occasion */
-#define SEGMENT_SUFFIX_CLEANED ".cleaned" /* being written by a compaction */
-#define SEGMENT_SUFFIX_SWAP    ".swap"    /* complete: takes the place of those whose offsets it covers */
-#define SEGMENT_WINDOW         4096       /* read at once while looking for a batch: one index interval */
+#define SEGMENT_SUFFIX_REPAIRED ".repair.tmp" /* being written by a repair */
+#define SEGMENT_SUFFIX_DELETED  ".deleted"    /* unlinked at the next occasion */
+#define SEGMENT_SUFFIX_CLEANED  ".cleaned"    /* being written by a compaction */
+#define SEGMENT_SUFFIX_SWAP     ".swap"       /* complete: takes the place of those whose offsets it covers */
+#define SEGMENT_WINDOW          4096          /* read at once while looking for a batch: one index interval */
 
 #define SEGMENT_UNKNOWN INT64_MIN
 #define SEGMENT_HINTS   4 /* readers that go on where they stopped without searching */
@@ -35,6 +38,12 @@ struct txn_index {                   /* see log/txn_index.h */
         atomic_bool transactional; /* a transactional batch was noted */
 };
 
+enum segment_condition {
+        SEGMENT_SOUND,     /* as far as is known */
+        SEGMENT_DAMAGED,   /* records between its base offset and the next segment's are missing or corrupt */
+        SEGMENT_UNINDEXED, /* repaired, but its transaction index is still missing */
+};
+
 struct segment {
         atomic_int refs;
         const char *dir; /* the log's, which outlives its segments */
@@ -44,6 +53,8 @@ struct segment {
         _Atomic int64_t lent_end;   /* bytes before it were lent, and may be on their way for long */
         _Atomic int64_t
                 sealed_max_timestamp; /* what segment_read_max_timestamp() found, or SEGMENT_UNKNOWN */
+        _Atomic enum segment_condition condition;
+        bool blocks_retention; /* by a timestamp in the future; the partition's lock */
         struct cached_file file;
         struct txn_index txns;
         pthread_mutex_t lock; /* guards what follows; the partition's lock is enough to read it */
@@ -99,6 +110,8 @@ int segment_reset_indexes(struct segment *s) must_check;
 /* The first batch whose last offset is >= @offset. -ENXIO: all are smaller. -EBADMSG: the log is damaged
  * there. -ENOENT: the file is gone. */
 int segment_locate(struct segment *s, int64_t offset, struct batch_meta *ret) must_check;
+/* The position of the first index entry that lies behind both @offset and @position; 0: none. */
+int64_t segment_indexed_after(struct segment *s, int64_t offset, int64_t position);
 /* The offset behind the last batch that begins before @position; @offset: one behind which none of them ends.
  * The segment's base offset when there is none. */
 int segment_end_before(struct segment *s, int64_t position, int64_t offset, int64_t *ret) must_check;

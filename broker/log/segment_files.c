@@ -13,8 +13,9 @@
 
 #define DIRECT_BLOCK 4096 /* a direct write begins and ends with one */
 
-static const char *const SUFFIXES[] = {SEGMENT_SUFFIX_LOG, SEGMENT_SUFFIX_INDEX, SEGMENT_SUFFIX_TIMEINDEX,
-                                       SEGMENT_SUFFIX_TXNINDEX};
+static const char *const SUFFIXES[] = {SEGMENT_SUFFIX_LOG,       SEGMENT_SUFFIX_INDEX,
+                                       SEGMENT_SUFFIX_TIMEINDEX, SEGMENT_SUFFIX_TXNINDEX,
+                                       SEGMENT_SUFFIX_DAMAGED,   SEGMENT_SUFFIX_FIRST};
 #define N_SPARSE_INDEXES 2
 
 /* Note the batches from @position on; *ret_end_offset: behind the last, or unchanged when there is none. */

@@ -280,6 +280,24 @@ int offset_index_floor_position(struct sparse_index *x, const char *path, int32_
         return r;
 }
 
+int offset_index_after(struct sparse_index *x, const char *path, int32_t offset, int32_t position,
+                       int32_t *ret_position)
+{
+        cleanup_with(closep) int fd = -1;
+        uint32_t by_offset = 0, by_position = 0;
+        struct entry e = {0};
+        int r = count_upto(x, path, BY_OFFSET, offset, &by_offset, &e);
+
+        if (r == 0)
+                r = count_upto(x, path, BY_POSITION, position, &by_position, &e);
+        e.position = 0;
+        if (r == 0 && MAX(by_offset, by_position) < x->n)
+                r = entry_at(x, path, &fd, MAX(by_offset, by_position), &e);
+        if (r == 0)
+                *ret_position = e.position;
+        return r;
+}
+
 int time_index_floor(struct sparse_index *x, const char *path, int64_t timestamp, int64_t *ret_timestamp,
                      int32_t *ret_offset)
 {

@@ -54,6 +54,10 @@ int offset_index_floor(struct sparse_index *x, const char *path, int32_t offset,
 /* The largest position of an entry that is <= @position; 0 when there is none. */
 int offset_index_floor_position(struct sparse_index *x, const char *path, int32_t position,
                                 int32_t *ret_position) must_check;
+/* Position of the first entry whose offset is > @offset and whose position is > @position; 0 when there is
+ * none. */
+int offset_index_after(struct sparse_index *x, const char *path, int32_t offset, int32_t position,
+                       int32_t *ret_position) must_check;
 /* The entry with the largest timestamp <= @timestamp; -ENOENT when there is none. */
 int time_index_floor(struct sparse_index *x, const char *path, int64_t timestamp, int64_t *ret_timestamp,
                      int32_t *ret_offset) must_check;

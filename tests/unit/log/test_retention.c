@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "log/partition_log_internal.h"
 
 static struct partition_log *log_of(void **state, int64_t retention_ms, int64_t retention_bytes)
@@ -83,9 +84,30 @@ static void a_damaged_segment_does_not_fail_the_log(void **state)
         assert_int_equal(truncate(path, 0), 0);
         l = open_log(tmpdir_path(state, "t-0"), NULL, 0, true);
         partition_log_set_config(l, &c);
-        assert_int_equal(partition_log_retain(l, 1700, 50), 0); /* its file is younger */
+        assert_int_equal(partition_log_retain(l, 1550, 50), 0); /* the next segment is too young */
         assert_false(partition_log_failed(l));
         assert_true(partition_log_retain(l, INT64_MAX / 2, 50) > 0);
+        partition_log_free(l);
+}
+
+static void a_future_timestamp_is_kept_and_reported(void **state)
+{
+        struct log_config c = small_config();
+        int64_t now_ms = clock_real_ms() + 1000;
+        struct partition_log *l;
+
+        c.segment_bytes = 1000;
+        c.retention_ms = 500;
+        l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
+        append_many(l, 1, (struct made){.timestamp_ms = now_ms * 1000}, 1);
+        append_many(l, 40, (struct made){.value_bytes = 100}, 1);
+        assert_int_equal(partition_log_retain(l, now_ms - 2000, 41), 0);
+        assert_false(partition_log_retention_is_blocked(l)); /* its file is too young in any case */
+        assert_int_equal(partition_log_retain(l, clock_real_ms() + 1000, 41), 0);
+        assert_true(partition_log_retention_is_blocked(l));
+        assert_int_equal(partition_log_advance_start(l, 20, 41), 0);
+        assert_true(partition_log_retain(l, now_ms, 41) > 0);
+        assert_false(partition_log_retention_is_blocked(l));
         partition_log_free(l);
 }
 
@@ -181,6 +203,7 @@ int main(void)
                 T(segments_whose_time_is_over_go),
                 T(a_time_index_that_lost_its_end_costs_no_record),
                 T(a_damaged_segment_does_not_fail_the_log),
+                T(a_future_timestamp_is_kept_and_reported),
                 T(nothing_above_the_high_watermark_goes),
                 T(the_active_segment_goes_by_time_once_an_empty_one_stands_behind_it),
                 T(the_oldest_segments_go_when_the_log_is_too_large),

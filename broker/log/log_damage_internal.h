@@ -1,0 +1,38 @@
+/* What the files of the partition log share about damage; see log_damage.h. No other module includes it. */
+#pragma once
+
+#include "log/partition_log_internal.h"
+#include "wire/record_batch.h"
+
+/* --- log_damage.c --- */
+/* Whether @error, from reading a segment that the log lists, means that stored bytes are wrong or gone. */
+bool log_error_is_damage(int error);
+/* Marks @s as damaged, and logs @cause unless it is NULL or the damage is known. Any thread. */
+void log_note_damage(struct segment *s, int64_t offset, const char *cause);
+/* The same if log_error_is_damage(@error). */
+void log_note_read_error(struct segment *s, int64_t offset, int error);
+void log_remove_damage_mark(const struct partition_log *l, int64_t base_offset);
+/* Call before deleting the segments below @base_offset, so that the next start does not take them for lost.
+ */
+void log_mark_first(const struct partition_log *l, int64_t base_offset);
+/* Inserts a damaged segment without a file at index @at. -ENOMEM. */
+int log_insert_placeholder(struct partition_log *l, size_t at, int64_t base_offset, const char *cause)
+        must_check;
+/* Whether @b has the right CRC, and the leader epoch that @epochs have for its offsets. */
+bool log_batch_is_sound(const struct record_batch *b, const struct epoch_cache *epochs);
+/* After recovery: finds what is missing. The log began at @known_start or later when it was last used. */
+int log_load_damage(struct partition_log *l, const struct log_dir_listing *files, int64_t known_start,
+                    bool clean) must_check;
+
+/* --- log_gaps.c --- */
+/* @s ends before @next. 0: Apache Kafka's compaction explains that. -ENODATA: records are lost. */
+int log_explain_gap(const struct partition_log *l, struct segment *s, int64_t next) must_check;
+
+/* --- replaying into a producer state other than the log's own, which may be NULL at first --- */
+int log_producers_note_in(struct producer_state **producers, const struct batch_meta *b, int64_t now_ms)
+        must_check;
+bool log_txn_ended_in(const struct producer_state *producers, const struct batch_meta *b,
+                      struct aborted_txn *ret);
+/* Notes @b, and appends a struct aborted_txn to @entries if it aborts a transaction. -ENOMEM. */
+int log_replay_batch(struct producer_state **producers, const struct batch_meta *b, struct buf *entries)
+        must_check;

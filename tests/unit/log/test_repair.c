@@ -1,0 +1,440 @@
+/* Damage is found, never served or skipped, and repaired from a second log with the same history. */
+#include "log_testing.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/slog.h"
+#include "log/log_compaction.h"
+#include "log/log_damage.h"
+#include "log/log_reindex.h"
+#include "log/log_repair.h"
+#include "log/partition_log_internal.h"
+#include "wire/txn_marker.h"
+
+#define BATCHES   60
+#define PRODUCERS 3
+
+enum moment { RUNNING, STOPPED, CRASHED, N_MOMENTS };
+
+struct pair {
+        char dir[PATH_MAX];
+        struct log_config config;
+        struct partition_log *log, *peer;
+        int64_t bases[32]; /* of the segments, as they were written */
+        size_t n;
+};
+
+/* Transactions of three producers that overlap and cross segments; every other one is aborted. */
+static void fill(struct partition_log *l, bool transactional)
+{
+        for (int i = 0; i < BATCHES; i++) {
+                struct made m = {.n_records = 2, .value_bytes = 40, .timestamp_ms = i};
+                cleanup_with(buf_donep) struct buf b = {0};
+                struct log_append_info info;
+                int64_t producer = 1 + i % PRODUCERS;
+
+                if (transactional) {
+                        m.producer_id = producer;
+                        m.attributes = RECORD_ATTR_TRANSACTIONAL;
+                }
+                if (transactional && i % 4 == 3)
+                        assert_int_equal(
+                                txn_marker_build(&(struct txn_marker){producer, 0, 0, i % 8 == 3}, i, &b), 0);
+                else
+                        make_batch(&b, &m);
+                assert_int_equal(partition_log_append_coordinator(l, b.data, b.len, 2 + i / 25, i, &info), 0);
+        }
+        assert_int_equal(partition_log_flush(l), 0);
+}
+
+static void pair_open(struct pair *p, void **state, bool transactional)
+{
+        static int number;
+        char name[32];
+
+        slog_set_level((enum slog_level)0);
+        *p = (struct pair){.config = small_config()};
+        p->config.segment_bytes = 1200;
+        (void)snprintf(name, sizeof(name), "peer-%d", number);
+        p->peer = open_log(tmpdir_path(state, name), &p->config, 0, false);
+        (void)snprintf(p->dir, sizeof(p->dir), "%s/t-%d", (const char *)*state, number++);
+        p->log = open_log(p->dir, &p->config, 0, false);
+        fill(p->peer, transactional);
+        fill(p->log, transactional);
+        for (; p->n < p->log->segments.n; p->n++)
+                p->bases[p->n] = p->log->segments.items[p->n]->base_offset;
+        assert_true(p->n >= 6);
+}
+
+static void pair_close(struct pair *p)
+{
+        partition_log_free(p->log);
+        partition_log_free(p->peer);
+}
+
+static const char *file_of(const struct pair *p, size_t segment, const char *suffix)
+{
+        static char path[PATH_MAX];
+
+        assert_int_equal(segment_path(p->dir, p->bases[segment], suffix, path), 0);
+        return path;
+}
+
+static void remove_segment(const struct pair *p, size_t segment)
+{
+        static const char *const suffixes[] = {".log", ".index", ".timeindex", ".txnindex", ".snapshot"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(suffixes); i++)
+                (void)unlink(file_of(p, segment, suffixes[i]));
+}
+
+static void flip(const char *path, int64_t bit)
+{
+        cleanup_with(closep) int fd = open(path, O_RDWR | O_CLOEXEC);
+        uint8_t byte = 0;
+
+        assert_int_equal(pread(fd, &byte, 1, bit / 8), 1);
+        byte ^= (uint8_t)(1U << bit % 8);
+        assert_int_equal(pwrite(fd, &byte, 1, bit / 8), 1);
+}
+
+static void stop(struct pair *p, enum moment when)
+{
+        if (when == STOPPED)
+                p->log = partition_log_free(p->log);
+        else if (when == CRASHED)
+                p->log = partition_log_unref(p->log);
+}
+
+/* As the log manager does when the inventory does not match. */
+static void start(struct pair *p, enum moment when)
+{
+        if (when != RUNNING)
+                p->log = open_log(p->dir, &p->config, partition_log_end_offset(p->peer), when == STOPPED);
+        if (when == STOPPED)
+                assert_int_equal(partition_log_find_holes(p->log, false), 0);
+}
+
+/* The checked batch at @offset, or nothing. */
+static int read_batch(struct partition_log *l, int64_t offset, struct buf *out)
+{
+        size_t n = 0;
+        int r;
+
+        out->len = 0;
+        r = partition_log_read(l, offset, INT64_MAX, 1, true, out, &n);
+        return r == 0 && partition_log_check_batches(l, offset, out->data, n) < n ? -EBADMSG : r;
+}
+
+/* Every offset gives the peer's bytes or an error. Returns how many give an error. */
+static int count_unreadable(const struct pair *p)
+{
+        cleanup_with(buf_donep) struct buf own = {0}, right = {0};
+        int unreadable = 0;
+
+        for (int64_t offset = partition_log_start_offset(p->log); offset < partition_log_end_offset(p->peer);
+             offset++) {
+                int64_t next;
+                int r = read_batch(p->log, offset, &own);
+
+                assert_int_equal(partition_log_check_segment(p->log, offset, &next), 0);
+                assert_true(partition_log_bytes_between(p->log, offset, INT64_MAX) > 0);
+                if (r == -EBADMSG) {
+                        unreadable++;
+                        continue;
+                }
+                assert_int_equal(r, 0);
+                assert_int_equal(read_batch(p->peer, offset, &right), 0);
+                assert_int_equal(own.len, right.len);
+                assert_memory_equal(own.data, right.data, own.len);
+        }
+        return unreadable;
+}
+
+/* Repairs the first damaged segment. Returns the bytes taken from @peer; NULL gives missing records up. */
+static size_t repair_segment(struct log_repair *job, struct partition_log *peer)
+{
+        cleanup_with(buf_donep) struct buf data = {0};
+        struct log_missing missing;
+        size_t taken = 0;
+        int r;
+
+        while ((r = log_repair_step(job, &missing)) != LOG_REPAIR_WRITTEN) {
+                assert_true(r >= 0);
+                if (r == LOG_REPAIR_MISSING && !peer)
+                        log_repair_skip(job);
+                if (r != LOG_REPAIR_MISSING || !peer)
+                        continue;
+                assert_int_equal(read_batch(peer, missing.from, &data), 0);
+                assert_int_equal(log_repair_supply(job, data.data, data.len), 1);
+                taken += data.len;
+        }
+        assert_int_equal(log_repair_swap(job), 0);
+        return taken;
+}
+
+static void reindex(struct partition_log *l)
+{
+        cleanup_with(log_reindex_freep) struct log_reindex *x = NULL;
+        int r = log_reindex_begin(l, &x) > 0 ? 0 : 1;
+
+        while (r == 0) {
+                r = log_reindex_step(x);
+                if (r > 0)
+                        r = log_reindex_commit(x);
+        }
+        assert_int_equal(r, 1);
+}
+
+static size_t repair(struct partition_log *l, struct partition_log *peer)
+{
+        struct log_repair *job = NULL;
+        size_t taken = 0;
+
+        while (log_repair_begin(l, 0, &job) > 0) {
+                taken += repair_segment(job, peer);
+                job = log_repair_free(job);
+        }
+        reindex(l);
+        assert_false(partition_log_is_damaged(l));
+        return taken;
+}
+
+static void assert_same(const struct pair *p)
+{
+        cleanup_with(buf_donep) struct buf own = {0}, right = {0};
+        int64_t start = partition_log_start_offset(p->peer), end = partition_log_end_offset(p->peer);
+
+        assert_int_equal(partition_log_start_offset(p->log), start);
+        assert_int_equal(partition_log_end_offset(p->log), end);
+        assert_int_equal(count_unreadable(p), 0);
+        assert_false(partition_log_is_damaged(p->log));
+        assert_int_equal(log_collect_aborted(p->log, start, end, &own), 0);
+        assert_int_equal(log_collect_aborted(p->peer, start, end, &right), 0);
+        assert_int_equal(own.len, right.len);
+        if (own.len > 0)
+                assert_memory_equal(own.data, right.data, own.len);
+        assert_int_equal(partition_log_stable_offset(p->log, end), partition_log_stable_offset(p->peer, end));
+        assert_int_equal(count_files(p->dir, ".damaged") + count_files(p->dir, ".tmp"), 0);
+}
+
+static size_t repair_and_compare(struct pair *p)
+{
+        size_t taken;
+
+        assert_true(partition_log_is_damaged(p->log));
+        taken = repair(p->log, p->peer);
+        assert_same(p);
+        stop(p, CRASHED);
+        start(p, CRASHED);
+        assert_same(p);
+        pair_close(p);
+        return taken;
+}
+
+enum loss { LOG_FILE, ALL_FILES, THREE_SEGMENTS, HALF, LAST_BATCH, EMPTIED, N_LOSSES };
+
+static void lose(const struct pair *p, size_t segment, enum loss loss)
+{
+        const char *path = file_of(p, segment, ".log");
+        struct batch_meta last;
+
+        assert_int_equal(segment_locate(p->peer->segments.items[segment], p->bases[segment + 1] - 1, &last),
+                         0);
+        if (loss == LOG_FILE)
+                assert_int_equal(unlink(path), 0);
+        else if (loss == ALL_FILES || loss == THREE_SEGMENTS)
+                for (size_t i = 0; i < (loss == ALL_FILES ? 1 : 3); i++)
+                        remove_segment(p, segment + i);
+        else
+                assert_int_equal(truncate(path, loss == HALF      ? last.position / 2 + 7
+                                                : loss == EMPTIED ? 0
+                                                                  : last.position),
+                                 0);
+}
+
+static void lost_and_truncated_segments_are_restored(void **state)
+{
+        for (int variant = 0; variant < 4; variant++)
+                for (enum moment when = RUNNING; when < N_MOMENTS; when++)
+                        for (enum loss loss = LOG_FILE; loss < N_LOSSES; loss++) {
+                                struct pair p;
+
+                                pair_open(&p, state, variant & 1);
+                                stop(&p, when);
+                                lose(&p, variant & 2, loss);
+                                start(&p, when);
+                                assert_int_equal(partition_log_is_damaged(p.log), when != RUNNING);
+                                assert_int_equal(partition_log_start_offset(p.log), 0);
+                                assert_true(count_unreadable(&p) > 0 || when == RUNNING);
+                                (void)repair_and_compare(&p);
+                        }
+}
+
+/* The offset, length, leader epoch and magic lie outside the CRC. The victims are in the middle of a sealed
+ * segment, and the last batch of the active one. */
+static void a_flipped_bit_anywhere_in_a_batch_is_repaired(void **state)
+{
+        for (int64_t bit = 0; bit < INT64_C(8) * 70; bit += bit < INT64_C(8) * 17 ? 1 : 13) {
+                struct batch_meta b;
+                size_t segment;
+                struct pair p;
+                int64_t offset;
+
+                pair_open(&p, state, false);
+                segment = bit % 3 ? 2 : p.n - 1;
+                offset = bit % 3 ? p.bases[2] + 4 : partition_log_end_offset(p.log) - 1;
+                assert_int_equal(segment_locate(p.log->segments.items[segment], offset, &b), 0);
+                flip(file_of(&p, segment, ".log"), b.position * 8 + bit);
+                assert_true(count_unreadable(&p) > 0);
+                assert_in_range(repair_and_compare(&p), b.size, 4 * b.size); /* the rest is copied locally */
+        }
+}
+
+static void damage_is_remembered_across_restarts(void **state)
+{
+        struct pair p;
+
+        pair_open(&p, state, true);
+        flip(file_of(&p, 1, ".log"), INT64_C(8) * 70);
+        assert_true(count_unreadable(&p) > 0);
+        for (enum moment when = STOPPED; when < N_MOMENTS; when++) {
+                stop(&p, when);
+                start(&p, when);
+                assert_true(partition_log_is_damaged(p.log));
+        }
+        (void)repair_and_compare(&p);
+}
+
+static void a_lost_start_is_found_without_the_epoch_checkpoint(void **state)
+{
+        char path[PATH_MAX];
+        struct pair p;
+
+        pair_open(&p, state, false);
+        assert_int_equal(log_path(p.log, EPOCH_CHECKPOINT, path), 0);
+        stop(&p, STOPPED);
+        remove_segment(&p, 0);
+        assert_int_equal(unlink(path), 0);
+        start(&p, STOPPED);
+        (void)repair_and_compare(&p);
+}
+
+static void a_lost_start_inside_a_batch_is_restored(void **state)
+{
+        struct pair p;
+
+        pair_open(&p, state, false);
+        assert_int_equal(partition_log_advance_start(p.log, p.bases[1] + 3, INT64_MAX), 0);
+        assert_int_equal(partition_log_advance_start(p.peer, p.bases[1] + 3, INT64_MAX), 0);
+        stop(&p, STOPPED);
+        assert_int_equal(unlink(file_of(&p, 1, ".log")), 0);
+        start(&p, STOPPED);
+        assert_true(repair(p.log, p.peer) > 0);
+        assert_same(&p);
+        pair_close(&p);
+}
+
+static struct log_repair *begin_until_missing(struct partition_log *l, struct log_missing *ret)
+{
+        struct log_repair *job = NULL;
+
+        assert_int_equal(log_repair_begin(l, 0, &job), 1);
+        while (log_repair_step(job, ret) == LOG_REPAIR_COPYING)
+                ;
+        return job;
+}
+
+static void another_history_a_gap_or_a_corrupt_copy_is_no_repair(void **state)
+{
+        cleanup_with(buf_donep) struct buf data = {0};
+        struct log_missing missing;
+        struct log_repair *job;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        lose(&p, 2, HALF);
+        assert_true(count_unreadable(&p) > 0);
+        job = begin_until_missing(p.log, &missing);
+        assert_int_equal(read_batch(p.peer, missing.from + 2, &data), 0);
+        assert_int_equal(log_repair_supply(job, data.data, data.len), 0);
+        assert_int_equal(read_batch(p.peer, missing.from, &data), 0);
+        data.data[70] ^= 1;
+        assert_int_equal(log_repair_supply(job, data.data, data.len), 0);
+        data.data[70] ^= 1;
+        record_batch_set_leader_epoch(data.data, 1);
+        assert_int_equal(log_repair_supply(job, data.data, data.len), 0);
+        log_repair_free(job);
+        (void)repair_and_compare(&p);
+}
+
+static void a_truncation_voids_a_repair(void **state)
+{
+        struct log_missing missing;
+        struct log_repair *job;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        lose(&p, 2, LOG_FILE); /* its descriptor is open, so nothing is missing */
+        (void)count_unreadable(&p);
+        job = begin_until_missing(p.log, &missing);
+        assert_int_equal(partition_log_truncate_to(p.log, p.bases[4]), 0);
+        assert_int_equal(log_repair_swap(job), -ESTALE);
+        log_repair_free(job);
+        pair_close(&p);
+}
+
+static void giving_up_loses_only_the_corrupt_batch(void **state)
+{
+        struct pair p;
+        int64_t first, last;
+
+        pair_open(&p, state, false);
+        flip(file_of(&p, 1, ".log"), INT64_C(8) * 70);
+        assert_int_equal(count_unreadable(&p), 2);
+        (void)repair(p.log, NULL);
+        read_range(p.log, p.bases[1], INT64_MAX, 1 << 20, true, &first, &last);
+        assert_int_equal(first, p.bases[1] + 2);
+        assert_int_equal(last, p.bases[2] - 1);
+        pair_close(&p);
+}
+
+static void a_damaged_log_is_not_compacted_and_ages_with_its_next_segment(void **state)
+{
+        struct log_compaction *compaction = NULL;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        stop(&p, STOPPED);
+        remove_segment(&p, 0);
+        p.config.cleanup = CLEANUP_COMPACT | CLEANUP_DELETE;
+        p.config.retention_ms = 1000;
+        start(&p, STOPPED);
+        assert_int_equal(log_compaction_begin(p.log, INT64_MAX, 0, 1 << 20, &compaction), 0);
+        assert_int_equal(partition_log_retain(p.log, 1000, INT64_MAX), 0);
+        assert_int_equal(partition_log_retain(p.log, 1001 + p.bases[2] / 2, INT64_MAX), 2);
+        assert_false(partition_log_is_damaged(p.log));
+        pair_close(&p);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+#define TEST(name) cmocka_unit_test_setup_teardown(name, memdir_setup, tmpdir_teardown)
+                TEST(lost_and_truncated_segments_are_restored),
+                TEST(a_flipped_bit_anywhere_in_a_batch_is_repaired),
+                TEST(damage_is_remembered_across_restarts),
+                TEST(a_lost_start_is_found_without_the_epoch_checkpoint),
+                TEST(a_lost_start_inside_a_batch_is_restored),
+                TEST(another_history_a_gap_or_a_corrupt_copy_is_no_repair),
+                TEST(a_truncation_voids_a_repair),
+                TEST(giving_up_loses_only_the_corrupt_batch),
+                TEST(a_damaged_log_is_not_compacted_and_ages_with_its_next_segment),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
