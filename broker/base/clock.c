@@ -1,6 +1,7 @@
 /* clock_gettime() with these ids cannot fail on a kernel that runs this program. */
 #include "base/clock.h"
 
+#include <stdatomic.h>
 #include <time.h>
 
 static int64_t read_us(clockid_t id)
@@ -29,4 +30,21 @@ int64_t clock_boot_ms(void)
 int64_t clock_real_ms(void)
 {
         return read_us(CLOCK_REALTIME) / 1000;
+}
+
+static _Atomic int64_t expiry_origin_ms = INT64_MAX / 2;
+
+int64_t clock_expiry_ms(void)
+{
+        int64_t origin_ms = atomic_load(&expiry_origin_ms), real_ms = clock_real_ms(), limit_ms;
+
+        if (origin_ms == CLOCK_ORIGIN_UNKNOWN)
+                return 0;
+        limit_ms = origin_ms + clock_boot_ms();
+        return real_ms < limit_ms ? real_ms : limit_ms;
+}
+
+void clock_limit_expiry(int64_t origin_ms)
+{
+        atomic_store(&expiry_origin_ms, origin_ms);
 }

@@ -103,8 +103,9 @@ static bool is_expired(const struct group *g, struct wire_str topic, const struc
 {
         const struct group_env *env = group_env(g);
         int64_t since_ms = group_size(g) > 0 ? c->commit_real_ms : MAX(c->commit_real_ms, g->changed_real_ms);
-        bool old = c->expire_real_ms >= 0 ? c->expire_real_ms <= env->real_ms
-                                          : since_ms <= env->real_ms - env->options.retention_minutes * 60000;
+        int64_t now_ms = env->real_ms - env->doubt_ms;
+        bool old = c->expire_real_ms >= 0 ? c->expire_real_ms <= now_ms
+                                          : since_ms <= now_ms - env->options.retention_minutes * 60000;
 
         return old && !find_named(subscribed, topic) && !pending_has(g->shard, g->id, topic, c->partition);
 }

@@ -16,6 +16,7 @@
 struct group_env {
         struct group_options options;
         int64_t now_ms, real_ms;
+        int64_t doubt_ms; /* real_ms may be ahead by this much, which must not make anything expire */
         struct catalog *catalog;
         struct uuid next_member_id; /* random at first */
         struct timer_wheel timers;

@@ -34,6 +34,7 @@ static void begin_event(struct txn_coordinator *c)
 {
         c->env.now_ms = c->hosts.now_ms = clock_mono_ms();
         c->env.real_ms = clock_real_ms();
+        c->env.doubt_ms = MAX(c->env.real_ms - clock_expiry_ms(), INT64_C(0));
 }
 
 static void end_event(struct txn_coordinator *c)

@@ -28,6 +28,7 @@ enum txn_state { /* Kafka's numbers */
 struct txn_env {
         struct txn_options options;
         int64_t now_ms, real_ms;
+        int64_t doubt_ms; /* real_ms may be ahead by this much, which must not make anything expire */
         struct timer_wheel timers;
         int64_t n_ids, n_open, commits, aborts, timeouts;
 };

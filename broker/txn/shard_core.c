@@ -118,7 +118,8 @@ static void write_state(struct txn *t)
 static void arm_timer(struct txn *t, int64_t since_real_ms, int64_t period_ms)
 {
         struct txn_env *env = t->shard->env;
-        int64_t passed_ms = env->real_ms - MIN(MAX(since_real_ms, INT64_C(0)), env->real_ms);
+        int64_t now_ms = env->real_ms - env->doubt_ms;
+        int64_t passed_ms = now_ms - MIN(MAX(since_real_ms, INT64_C(0)), now_ms);
 
         timer_wheel_arm(&env->timers, &t->timer, env->now_ms + MAX(period_ms - passed_ms, INT64_C(0)));
 }
