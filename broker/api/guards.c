@@ -65,6 +65,11 @@ bool api_authorize_creation(struct api_request *r, struct wire_str topic)
         return api_may(r, ACL_CREATE, THE_CLUSTER) || api_authorize(r, ACL_CREATE, ACL_TOPIC, topic);
 }
 
+static bool is_broker(struct api_request *r)
+{
+        return !r->listener->clients_only && api_may(r, ACL_CLUSTER_ACTION, THE_CLUSTER);
+}
+
 static bool authorize_broker(struct api_request *r)
 {
         if (r->listener->clients_only)
@@ -226,7 +231,9 @@ bool guard_fetch(struct api_request *r)
                 return authorize_broker(r) ||
                        (split(r, judge_all_alike, &(int16_t){KAFKA_TOPIC_AUTHORIZATION_FAILED}) &&
                         api_deny(r, KAFKA_NONE));
-        if (r->session->unrestricted)
+        /* A broker that repairs its log reads as a debugging consumer. It could fetch the same as a follower.
+         */
+        if (r->session->unrestricted || (req->replica_id == -2 && req->session_epoch == -1 && is_broker(r)))
                 return true;
         r->acl_version = security_store_acl_version(r->api->env.security);
         granted = r->session->fetch_grant == fetch_grant(r, req->session_id);

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "log/decompress.h"
+#include "log/log_damage.h"
 #include "replica/partition_internal.h"
 #include "replica/replica_internal.h"
 
@@ -113,6 +114,7 @@ int internal_log_replay(struct internal_log *l, int64_t *offset, internal_replay
 {
         cleanup_with(buf_donep) struct buf data = {0};
         struct partition *p = l->partition;
+        int64_t first_offset = *offset;
         int r = read_batches(l, *offset, &data);
         struct record_batch_iter batches = record_batch_iter(data.data, data.len);
         struct record_batch b;
@@ -123,7 +125,13 @@ int internal_log_replay(struct internal_log *l, int64_t *offset, internal_replay
         }
         /* Another in-sync replica may have an intact copy. */
         pthread_mutex_lock(&p->lock);
-        if ((r == -EIO || r == -EBADMSG) && leads(l) && leader_isr_size(&p->leader) > 1)
+        if (r == -EBADMSG && p->log && data.len > 0)
+                (void)partition_log_check_batches(p->log, first_offset, data.data, data.len);
+        if (r == -EBADMSG)
+                partition_update_damage(p);
+        /* The repair does not help with records that pass their CRC and still cannot be decoded. */
+        if ((r == -EIO || (r == -EBADMSG && !atomic_load(&p->damaged))) && leads(l) &&
+            leader_isr_size(&p->leader) > 1)
                 partition_go_offline(p, r);
         pthread_mutex_unlock(&p->lock);
         return r < 0 ? r : data.len > 0;

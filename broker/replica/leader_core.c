@@ -177,6 +177,7 @@ static struct leader_replica *add_replica(struct leader_replica *replicas, int32
         replicas[*n] = (struct leader_replica){.id = id,
                                                .leo = LEO_UNKNOWN,
                                                .log_start = LEO_UNKNOWN,
+                                               .sent_from = LEO_UNKNOWN,
                                                .last_fetch_leader_leo = LEO_UNKNOWN,
                                                .last_fetch_ms = INT64_MIN / 2,
                                                .confirmed_ms = INT64_MIN / 2,
@@ -375,6 +376,16 @@ int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leade
         maybe_expand(l, r, f->now_ms, ret);
         maybe_advance_hw(l, f->now_ms, ret);
         return 0;
+}
+
+bool leader_on_send(struct leader *l, int32_t follower_id, int64_t offset)
+{
+        struct leader_replica *r = find(l, follower_id);
+        bool suspect = !r || !r->in_isr || r->sent_from == offset;
+
+        if (r)
+                r->sent_from = offset;
+        return suspect;
 }
 
 int64_t leader_low_watermark(const struct leader *l, int64_t own, int64_t now_ms)

@@ -27,6 +27,7 @@ struct leader_replica { /* the leader itself has one, too */
         int64_t leo, last_fetch_leader_leo, last_fetch_ms, last_caught_up_ms;
         int64_t confirmed_ms;   /* when it last fetched in this leader epoch */
         int64_t log_start;      /* where its log begins, as it said last */
+        int64_t sent_from;      /* offset of the latest records that it was sent */
         int64_t broker_epoch;   /* from its latest fetch, -1 unknown (KIP-903) */
         int64_t proposed_epoch; /* what that was when the proposal in flight was made */
         int64_t propose_at_ms;  /* refused by the controller, and not proposed again before */
@@ -85,6 +86,10 @@ struct leader_fetch {
  * KAFKA-13141). -ENOENT: not a replica of this partition. -ESTALE: sent in an earlier registration of the
  * follower than one that has fetched already. */
 int leader_on_fetch(struct leader *l, const struct leader_fetch *f, struct leader_effects *ret) must_check;
+
+/* Records from @offset on are about to be sent to @follower_id. Returns whether they should be verified
+ * first: they are old, or it has been sent them before, which is how a follower reports a corrupt batch. */
+bool leader_on_send(struct leader *l, int32_t follower_id, int64_t offset);
 
 /* A fetch session of @follower_id still includes the partition, in this leader epoch. */
 void leader_on_confirmation(struct leader *l, int32_t follower_id, int64_t now_ms);

@@ -170,6 +170,8 @@ int partition_new(const struct partition_env *env, const char *topic, int32_t in
         list_init(&p->flush_node);
         list_init(&p->want_node);
         p->want_leader = p->want_epoch = -1;
+        atomic_init(&p->consumed_offset, -1);
+        partition_update_damage(p);
         *ret = TAKE_PTR(p);
         return 0;
 }
@@ -200,6 +202,7 @@ void partition_detach_log(struct partition *p)
         pthread_rwlock_wrlock(&p->reading);
         partition_set_role(p, REPLICA_NONE);
         p->log = NULL;
+        partition_update_damage(p);
         pthread_rwlock_unlock(&p->reading);
         pthread_mutex_unlock(&p->lock);
 }
@@ -678,6 +681,7 @@ bool partition_check_log(struct partition *p)
         pthread_mutex_lock(&p->lock);
         if (p->log && p->role != REPLICA_OFFLINE && partition_log_failed(p->log))
                 partition_go_offline(p, -EIO);
+        partition_update_damage(p);
         offline = p->role == REPLICA_OFFLINE;
         pthread_mutex_unlock(&p->lock);
         return offline;

@@ -29,8 +29,19 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         void (*went_offline)(void *userdata);
         /* See replica_ops. Under the partition's lock. NULL allowed. */
         void (*internal_changed)(void *userdata, enum internal_topic topic, int32_t partition);
+        /* A replica has become damaged, or sound. Under its lock: only to post. NULL allowed. */
+        void (*damage_changed)(void *userdata, bool damaged);
+        atomic_bool *consumed;      /* set with any partition's consumed_offset. NULL allowed */
         _Atomic int32_t *n_loading; /* partitions with `loading` set */
         void *userdata;
+};
+
+#define DEBUGGING_CONSUMER_ID (-2) /* a replica ID with which followers can be read, too */
+
+struct partition_repair {    /* see repairer.c */
+        int64_t from_offset; /* earlier segments have had their attempt in this round */
+        int64_t due_ms, pause_ms, work_ms;
+        bool no_copy; /* no replica has what is missing */
 };
 
 struct partition {
@@ -82,7 +93,10 @@ struct partition {
         int32_t want_leader, want_epoch;
         struct fetch_entry *fetch;                /* replication thread */
         int64_t stalled_offset, stalled_since_ms; /* housekeeping thread: see replica_stalled_ms() */
-        int64_t compact_at_ms;                    /* cleaner thread: not before */
+        atomic_bool damaged;                      /* its log, as last noticed; written under the lock */
+        _Atomic int64_t consumed_offset; /* of the latest consumer fetch that is not yet verified; -1: none */
+        struct partition_repair repair;  /* verifier thread */
+        int64_t compact_at_ms;           /* cleaner thread: not before */
 };
 
 /* What the caller has to do after the lock is released. */
@@ -170,7 +184,7 @@ int partition_flush(struct partition *p, struct partition_effects *ret) must_che
 bool partition_flush_due(struct partition *p, int64_t now_real_ms);
 
 /* Is the replica offline? It goes offline now if its log has failed while nobody used it. True: who waits is
- * to be answered. */
+ * to be answered. Also notices damage that a read without this partition's lock has recorded. */
 bool partition_check_log(struct partition *p);
 
 /* --- leader: DeleteRecords --- */
@@ -275,7 +289,12 @@ int16_t partition_list_offset(struct partition *p, int64_t timestamp, int32_t cu
 int16_t partition_end_offset_for_epoch(struct partition *p, int32_t current_leader_epoch, int32_t epoch,
                                        int32_t *ret_epoch, int64_t *ret_end_offset);
 int64_t partition_high_watermark(struct partition *p);
-int partition_retain(struct partition *p, int64_t now_real_ms) must_check;
+/* Returns the number of segments deleted. *ret_blocked: a timestamp in the future keeps the next one. */
+int partition_retain(struct partition *p, int64_t now_real_ms, bool *ret_blocked) must_check;
+/* Reads batches at *offset into @out with every check, and moves *offset behind them. 1, 0 at the log's end,
+ * or -errno; after -EBADMSG and -EIO the replica is damaged. */
+int partition_read_verified(struct partition *p, int64_t *offset, size_t max_bytes, struct buf *out)
+        must_check;
 /* Who leads as far as LeaderAndIsr said, maybe ourselves, -1 unknown. */
 void partition_leader_hint(struct partition *p, int32_t *ret_leader_id, int32_t *ret_leader_epoch);
 /* Fills @ret; its arrays are in @a. -ENOMEM. */

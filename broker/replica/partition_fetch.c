@@ -5,10 +5,9 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "log/log_damage.h"
 #include "replica/stale.h"
 #include "wire/error.h"
-
-#define DEBUGGING_CONSUMER_ID (-2)
 
 #define TIMESTAMP_LATEST         (-1)
 #define TIMESTAMP_EARLIEST       (-2)
@@ -198,7 +197,36 @@ static void on_read_error(struct partition *p, int r)
         pthread_mutex_lock(&p->lock);
         if (r == -EIO && p->role == REPLICA_LEADER && leader_isr_size(&p->leader) > 1)
                 partition_go_offline(p, r);
+        partition_update_damage(p);
         pthread_mutex_unlock(&p->lock);
+}
+
+/* Checking every read would double its cost. Followers check what they append, and the verifier checks what
+ * consumers were sent. */
+static bool must_check_read(struct partition *p, const struct partition_fetch *f)
+{
+        if (f->replica_id >= 0 && leader_on_send(&p->leader, f->replica_id, f->offset))
+                return true;
+        return f->replica_id == DEBUGGING_CONSUMER_ID || atomic_load(&p->damaged);
+}
+
+static void note_consumed(struct partition *p, int64_t offset)
+{
+        atomic_store_explicit(&p->consumed_offset, offset, memory_order_relaxed);
+        if (p->env->consumed && !atomic_load_explicit(p->env->consumed, memory_order_relaxed))
+                atomic_store(p->env->consumed, true);
+}
+
+static int16_t read_error(const struct partition_fetch *f, int r)
+{
+        if (r == -ERANGE)
+                return KAFKA_OFFSET_OUT_OF_RANGE; /* retention was faster */
+        if (r == -ESTALE)
+                return KAFKA_NOT_LEADER_OR_FOLLOWER;
+        /* A repair must tell damage from an offline replica. Clients retry only after the latter's error. */
+        if (r == -EBADMSG && f->replica_id == DEBUGGING_CONSUMER_ID)
+                return KAFKA_CORRUPT_MESSAGE;
+        return r == -ENOMEM || r == -EMSGSIZE ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_STORAGE_ERROR;
 }
 
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,
@@ -206,6 +234,8 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
                           struct buf *aborted, struct partition_fetch_state *ret)
 {
         int64_t bound;
+        int32_t leader_epoch;
+        bool check;
         int r;
 
         *ret_n = 0;
@@ -215,19 +245,31 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
                 pthread_mutex_unlock(&p->lock);
                 return;
         }
+        /* Until a repair has indexed the aborted transactions, their records would pass as committed. */
+        if (f->read_committed && atomic_load(&p->damaged) && partition_log_is_unindexed(p->log)) {
+                ret->error = KAFKA_STORAGE_ERROR;
+                pthread_mutex_unlock(&p->lock);
+                return;
+        }
         bound = read_bound(p, f);
+        leader_epoch = p->leader_epoch;
+        check = must_check_read(p, f);
         /* Appends may go on while we read below the bound; truncation and deletion wait. */
         pthread_rwlock_rdlock(&p->reading);
         pthread_mutex_unlock(&p->lock);
         r = partition_log_read_or_lend(p->log, f->offset, bound, max_bytes, min_one, out, ret_n,
-                                       f->replica_id < 0 ? ret_loan : NULL,
+                                       f->replica_id < 0 && !check ? ret_loan : NULL,
                                        f->read_committed ? aborted : NULL);
         pthread_rwlock_unlock(&p->reading);
-        if (r == -ERANGE)
-                ret->error = KAFKA_OFFSET_OUT_OF_RANGE; /* retention was faster */
-        else if (r < 0)
-                ret->error =
-                        r == -ENOMEM || r == -EMSGSIZE ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_STORAGE_ERROR;
+        if (r == 0 && *ret_n > 0 && check) {
+                pthread_mutex_lock(&p->lock);
+                r = partition_check_read(p, leader_epoch, f->offset, out, ret_n);
+                pthread_mutex_unlock(&p->lock);
+        } else if (r == 0 && f->replica_id < 0) {
+                note_consumed(p, f->offset);
+        }
+        if (r < 0)
+                ret->error = read_error(f, r);
         if (r < 0 && r != -ERANGE)
                 on_read_error(p, r);
 }

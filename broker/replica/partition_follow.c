@@ -181,8 +181,11 @@ static int append_locked(struct partition *p, const struct partition_answer *a)
 {
         struct follower_log log;
         int r = a->records.len > 0 ? append_records(p, &a->records) : 0;
+        int deleted = 0;
 
-        if (r < 0)
+        /* A full follower still takes the high watermark and the log start offset: it can free space only
+         * below them. */
+        if (r < 0 && r != -ENOSPC)
                 return r;
         log = log_state(p);
         p->truncation_refused = false;
@@ -191,9 +194,9 @@ static int append_locked(struct partition *p, const struct partition_answer *a)
         if (log.end_offset >= a->leader_hw)
                 p->caught_up = true;
         /* What the leader deleted goes here, too. */
-        return a->leader_log_start > log.start_offset
-                       ? partition_log_advance_start(p->log, MIN(a->leader_log_start, p->hw), p->hw)
-                       : 0;
+        if (a->leader_log_start > log.start_offset)
+                deleted = partition_log_advance_start(p->log, MIN(a->leader_log_start, p->hw), p->hw);
+        return deleted < 0 ? deleted : r;
 }
 
 static int answer_locked(struct partition *p, const struct partition_answer *a,

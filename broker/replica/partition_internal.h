@@ -13,6 +13,12 @@ typedef __typeof__(partition_log_append_leader) log_append_fn;
 void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t *data, size_t len,
                              struct partition_append *ret, struct partition_effects *effects);
 void partition_go_offline(struct partition *p, int r);
+/* Takes over whether the log is damaged, and reports a change. */
+void partition_update_damage(struct partition *p);
+/* Checks the last *n bytes of @out, which were read at @offset in @leader_epoch, and drops them from the
+ * first bad batch on. -EBADMSG: that is the first. -ESTALE: the log may have changed. */
+int partition_check_read(struct partition *p, int32_t leader_epoch, int64_t offset, struct buf *out,
+                         size_t *n) must_check;
 bool partition_lease_valid(const struct partition *p); /* without the lock: calls out */
 void partition_take_effects(struct partition *p, const struct leader_effects *e,
                             struct partition_effects *ret);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/slog.h"
 #include "wire/error.h"
 
 static int copy_proposal(const struct partition *p, int64_t own_broker_epoch, struct arena *a,
@@ -87,15 +88,20 @@ int64_t partition_high_watermark(struct partition *p)
         return hw;
 }
 
-int partition_retain(struct partition *p, int64_t now_real_ms)
+int partition_retain(struct partition *p, int64_t now_real_ms, bool *ret_blocked)
 {
         int r = 0;
 
         pthread_mutex_lock(&p->lock);
         if (p->log && (p->role == REPLICA_LEADER || p->role == REPLICA_FOLLOWER))
                 r = partition_log_retain(p->log, now_real_ms, p->hw);
-        if (r > 0)
+        *ret_blocked = p->log && partition_log_retention_is_blocked(p->log);
+        if (r > 0) {
                 partition_changed(p);
+                slog_info("segments-deleted", "retention deleted the oldest segments",
+                          SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_INT("segments", r),
+                          SL_INT("log_start_offset", partition_log_start_offset(p->log)));
+        }
         pthread_mutex_unlock(&p->lock);
         return r;
 }

@@ -25,11 +25,14 @@ static bool has_unsynced_segment(struct partition *p)
 
 static int begin(struct partition *p, size_t map_bytes, struct log_compaction **ret)
 {
+        int64_t now_ms = clock_expiry_ms();
         int r = 0;
 
+        if (now_ms == 0) /* the expiry of tombstones would be dated from 1970 */
+                return 0;
         pthread_mutex_lock(&p->lock);
         if (p->log && (p->role == REPLICA_LEADER || p->role == REPLICA_FOLLOWER))
-                r = log_compaction_begin(p->log, p->hw, clock_real_ms(), map_bytes, ret);
+                r = log_compaction_begin(p->log, p->hw, now_ms, map_bytes, ret);
         pthread_mutex_unlock(&p->lock);
         return r;
 }

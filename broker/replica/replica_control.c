@@ -243,6 +243,7 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         metadata_cache_lead(m->metadata, o->topic, o->index, o->assignment.leader,
                             o->assignment.leader_epoch);
         error = partition_apply(p, &o->assignment, clock_mono_ms(), &outcome, &old, &e);
+        o->response->damaged = atomic_load(&p->damaged);
         if (error == KAFKA_NONE && o->state->report_log)
                 report_log(m, p, o);
         if (outcome == PARTITION_REFUSED || outcome == PARTITION_UNCHANGED)

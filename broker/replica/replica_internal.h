@@ -6,6 +6,7 @@
 #include "base/map.h"
 #include "base/slog.h"
 #include "log/log_compaction.h"
+#include "replica/damage.h"
 #include "replica/fetcher.h"
 #include "replica/partition.h"
 #include "replica/purgatory.h"
@@ -37,7 +38,12 @@ struct replica_manager {
         struct metadata_cache *metadata;
         struct partition_env env;
 
-        struct loop *replication, *housekeeping, *cleaner, *flusher;
+        struct loop *replication, *housekeeping, *cleaner, *flusher, *verification;
+        struct verifier *verifier; /* on that loop, as is the next */
+        struct repairer *repairer;
+        struct replica_damage_options damage;
+        _Atomic int32_t n_damaged;
+        atomic_bool consumed;                /* some partition has a consumed_offset */
         struct compaction_pace cleaner_pace; /* the cleaner thread's */
         bool threads_started, shut_down;     /* the owner's thread */
         struct loop_task offline_task;       /* [replication thread] */

@@ -6,6 +6,11 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "replica/repairer.h"
+#include "replica/verifier.h"
+
+METRIC_GAUGE(retention_blocked, "stepdown_retention_blocked_replicas",
+             "Local replicas whose retention waits for a timestamp in the future");
 
 void replica_options_default(struct replica_options *ret)
 {
@@ -188,6 +193,17 @@ static void went_offline(void *userdata)
                 m->ops.replica_offline(m->ops.userdata);
 }
 
+static void damage_changed(void *userdata, bool damaged)
+{
+        struct replica_manager *m = userdata;
+
+        atomic_fetch_add(&m->n_damaged, damaged ? 1 : -1);
+        repairer_wake(m->repairer);
+        /* Before the registration there is no need: the first LeaderAndIsr response reports it. */
+        if (atomic_load(&m->broker_epoch) >= 0 && m->damage.changed)
+                m->damage.changed(m->damage.userdata);
+}
+
 static void internal_changed(void *userdata, enum internal_topic topic, int32_t partition)
 {
         const struct replica_manager *m = userdata;
@@ -213,14 +229,16 @@ static int on_retention(struct loop *l, void *userdata)
 {
         struct replica_manager *m = userdata;
         struct replica_snapshot s;
-        int64_t now_ms = clock_real_ms();
+        int64_t now_ms = clock_expiry_ms(), n_blocked = 0;
 
         (void)l;
         if (replica_snapshot(m, &s) < 0)
                 return 0;
         for (size_t i = 0; i < s.n; i++) {
-                int r = partition_retain(s.items[i], now_ms);
+                bool blocked;
+                int r = partition_retain(s.items[i], now_ms, &blocked);
 
+                n_blocked += blocked;
                 if (r > 0) /* followers are to hear where the log begins now */
                         (void)purgatory_check(&s.items[i]->fetch_key);
                 if (r < 0)
@@ -228,6 +246,7 @@ static int on_retention(struct loop *l, void *userdata)
                                      SL_STR("topic", s.items[i]->topic),
                                      SL_INT("partition", s.items[i]->index), SL_ERR(r));
         }
+        metric_set(&retention_blocked, n_blocked);
         replica_snapshot_free(&s);
         return 0;
 }
@@ -318,6 +337,12 @@ static int new_parts(struct replica_manager *m)
         if (r == 0)
                 r = loop_new("flusher", &m->flusher);
         if (r == 0)
+                r = loop_new("verifier", &m->verification);
+        if (r == 0)
+                r = verifier_new(m, m->verification, &m->verifier);
+        if (r == 0)
+                r = repairer_new(m, m->verification, &m->repairer);
+        if (r == 0)
                 r = purgatory_new(m->replication, "produce", &m->produce);
         if (r == 0)
                 r = purgatory_new(m->replication, "delete-records", &m->deletions);
@@ -341,7 +366,8 @@ static int new_parts(struct replica_manager *m)
 
 static int start_threads(struct replica_manager *m)
 {
-        struct loop *const loops[] = {m->replication, m->housekeeping, m->cleaner, m->flusher};
+        struct loop *const loops[] = {m->replication, m->housekeeping, m->cleaner, m->flusher,
+                                      m->verification};
 
         for (size_t i = 0; i < ARRAY_SIZE(loops); i++) {
                 int r = loop_thread_start(loops[i]);
@@ -377,6 +403,8 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
                                         .lease_valid = lease_valid,
                                         .went_offline = went_offline,
                                         .internal_changed = ops->internal_changed ? internal_changed : NULL,
+                                        .damage_changed = damage_changed,
+                                        .consumed = &m->consumed,
                                         .n_loading = &m->n_loading,
                                         .userdata = m};
         m->offline_task = (struct loop_task){.fn = on_offline, .userdata = m};
@@ -398,6 +426,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
         throttle_init(&m->throttles[THROTTLE_FOLLOWER], THROTTLE_FOLLOWER);
         replica_isr_register_metrics();
         stale_register_metrics();
+        metrics_register(&retention_blocked);
         throttle_register_metrics();
         r = new_parts(m);
         if (r == 0)
@@ -446,12 +475,29 @@ static void stop_fetchers(void *userdata)
         replica_isr_drop(m);
 }
 
-static void run_on_replication(struct replica_manager *m, loop_task_fn fn)
+static void stop_repairs(void *userdata)
 {
-        int r = loop_call(m->replication, fn, m);
+        repairer_stop(((struct replica_manager *)userdata)->repairer);
+}
+
+static void run_on(struct loop *l, loop_task_fn fn, struct replica_manager *m)
+{
+        int r = loop_call(l, fn, m);
 
         assert(r == 0); /* it has no way to fail while the thread runs */
         (void)r;
+}
+
+static void start_verifier(void *userdata)
+{
+        verifier_start(((struct replica_manager *)userdata)->verifier);
+}
+
+void replica_manager_watch_damage(struct replica_manager *m, const struct replica_damage_options *o)
+{
+        m->damage = *o;
+        if (o->verify_bytes_per_s > 0)
+                run_on(m->verification, start_verifier, m);
 }
 
 static void nothing(void *userdata)
@@ -515,12 +561,15 @@ void replica_manager_shutdown(struct replica_manager *m)
         m->shut_down = true;
         atomic_store(&m->shutting_down, true);
         atomic_store(&m->closed, true);
-        run_on_replication(m, stop_fetchers);
+        run_on(m->replication, stop_fetchers, m);
         step_down_all(m, &n);
         purgatory_close(m->produce);
         purgatory_close(m->deletions);
         purgatory_close(m->fetch);
-        run_on_replication(m, nothing); /* behind every task that was posted before */
+        run_on(m->replication, nothing, m); /* behind every task that was posted before */
+        run_on(m->verification, stop_repairs, m);
+        loop_stop(m->verification);
+        loop_thread_join(m->verification);
         loop_stop(m->cleaner);
         loop_thread_join(m->cleaner);
         loop_stop(m->flusher);
@@ -565,6 +614,9 @@ struct replica_manager *replica_manager_free(struct replica_manager *m)
         (void)loop_free(m->housekeeping);
         (void)loop_free(m->cleaner);
         (void)loop_free(m->flusher);
+        (void)verifier_free(m->verifier);
+        (void)loop_free(m->verification);
+        (void)repairer_free(m->repairer);
         (void)replica_metrics_free(m->metrics);
         (void)map_free(m->by_id);
         free_values(m->partitions, true);
