@@ -10,6 +10,8 @@ broker_lib = static_library('broker', files(
         'server/ask_controller.c',
         'server/blocking.c',
         'server/census.c',
+        'server/clock_check.c',
+        'server/clock_check_core.c',
         'server/config_describe.c',
         'server/controller_link.c',
         'server/coordinator_topic.c',

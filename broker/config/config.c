@@ -311,6 +311,10 @@ static const struct config_row rows[] = {
         {"log.cleanup.policy", CONFIG_ENUM, AT(log_cleanup_policy), "delete", .choices = cleanup_policies,
          .help = "Default cleanup policy: delete (by log.retention.*), compact (keep the latest record per "
                  "key), or both."},
+        {"log.verify.bytes.per.second", CONFIG_INT64, AT(log_verify_bytes_per_s), "8388608", 0, INT32_MAX,
+         .help = "Read rate of the background verification of logs; 0 turns it off."},
+        {"log.verify.interval.ms", CONFIG_DURATION_MS, AT(log_verify_interval_ms), "21600000", 1,
+         365 * DAY_MS, .help = "Least time between the starts of two verifications of all logs."},
         {"log.cleaner.backoff.ms", CONFIG_DURATION_MS, AT(log_cleaner_backoff_ms), "15000", 1, DAY_MS,
          .help = "How often to check for logs to compact."},
         {"log.cleaner.dedupe.buffer.size", CONFIG_INT64, AT(log_cleaner_dedupe_buffer_size), "134217728",

@@ -77,6 +77,7 @@ struct broker_config {
         int64_t log_retention_check_interval_ms, log_flush_checkpoint_interval_ms;
         int64_t log_flush_interval_messages, log_flush_interval_ms;
         int log_cleanup_policy; /* 1 +: CLEANUP_… */
+        int64_t log_verify_bytes_per_s, log_verify_interval_ms;
         int64_t log_cleaner_backoff_ms, log_cleaner_dedupe_buffer_size, log_cleaner_io_max,
                 log_cleaner_delete_retention_ms, log_cleaner_min_compaction_lag_ms,
                 log_cleaner_max_compaction_lag_ms;

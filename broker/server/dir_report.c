@@ -16,6 +16,8 @@ struct dir_report {
         _Atomic bool wanted, posted;
         struct loop_task task;
         bool writing;
+        atomic_bool
+                any_offline; /* since the start, which is the only cure; otherwise reports are of damage */
 };
 
 static void write_report(struct dir_report *d);
@@ -37,7 +39,8 @@ static void on_written(const struct zk_result *res, void *userdata)
 
         d->writing = false;
         if (res->r == 0) {
-                slog_warning("log-dir-reported", "notifying the controller of offline replicas");
+                if (atomic_load(&d->any_offline))
+                        slog_warning("log-dir-reported", "notifying the controller of offline replicas");
                 write_report(d); /* of those that went offline meanwhile */
                 return;
         }
@@ -55,7 +58,10 @@ static void write_report(struct dir_report *d)
 
         if (d->writing || !atomic_exchange(&d->wanted, false))
                 return;
-        (void)znode_log_dir_event_encode(d->broker_id, data);
+        if (atomic_load(&d->any_offline))
+                (void)znode_log_dir_event_encode(d->broker_id, data);
+        else
+                (void)znode_damage_event_encode(d->broker_id, data);
         if (zk_create(d->zk, d->loop, ZNODE_LOG_DIR_PREFIX, data, false, true, on_written, d) == 0)
                 d->writing = true;
         else
@@ -71,6 +77,12 @@ static void on_task(void *userdata)
 }
 
 void dir_report_wanted(struct dir_report *d)
+{
+        atomic_store(&d->any_offline, true);
+        dir_report_damage(d);
+}
+
+void dir_report_damage(struct dir_report *d)
 {
         atomic_store(&d->wanted, true);
         if (!atomic_exchange(&d->posted, true))

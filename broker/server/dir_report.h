@@ -15,5 +15,7 @@ DEFINE_FREEP(struct dir_report, dir_report_free)
 /* One report for any number of replicas that go offline while it is under way. It is repeated until ZooKeeper
  * has it. [any thread, also with locks held] */
 void dir_report_wanted(struct dir_report *d);
+/* The same when a replica has become damaged or has been repaired. */
+void dir_report_damage(struct dir_report *d);
 /* In a new session: what could not be told in the old one. */
 void dir_report_on_session(struct dir_report *d);

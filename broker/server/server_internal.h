@@ -13,6 +13,7 @@
 #include "config/broker_configs.h"
 #include "controller/controller.h"
 #include "server/census.h"
+#include "server/clock_check.h"
 #include "server/controller_link.h"
 #include "server/coordinator_topic.h"
 #include "server/deposal.h"
@@ -22,6 +23,7 @@
 #include "log/log_manager.h"
 #include "net/net.h"
 #include "replica/internal_host.h"
+#include "replica/damage.h"
 #include "replica/replica_manager.h"
 #include "server/listening.h"
 #include "server/restore_probe.h"
@@ -95,6 +97,7 @@ struct server {
         bool awaits_settings;               /* the registration follows their read */
         struct producer_ids *producer_ids;
         struct dir_report *dir_report;
+        struct clock_checker *clock_checker;
         struct loop_task disks_task; /* posted once, when none of log.dirs is in service */
         struct controller *controller;
         struct controller_link *link;

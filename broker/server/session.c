@@ -112,6 +112,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         topic_configs_on_session(s->topic_configs);
         producer_ids_reserve(s->producer_ids);
         dir_report_on_session(s->dir_report);
+        clock_checker_on_session(s->clock_checker);
         health_monitor_on_registered(s->health.monitor);
         controller_on_registered(s->controller, res->broker_epoch);
         slog_info("broker-registered", "the broker is registered", SL_INT("broker", s->config->broker_id),

@@ -68,11 +68,22 @@ static void expect_topic(const char *topic, int32_t partition, struct partition_
         metadata_cache_expect_topics(metadata);
 }
 
+static void on_damage_changed(void *userdata)
+{
+        const struct server *s = userdata;
+
+        dir_report_damage(s->dir_report);
+}
+
 static int start_replicas(struct server *s)
 {
         const struct broker_config *c = s->config;
         struct replica_options o;
         struct replica_ops ops;
+        const struct replica_damage_options damage = {.verify_bytes_per_s = c->log_verify_bytes_per_s,
+                                                      .verify_interval_ms = c->log_verify_interval_ms,
+                                                      .changed = on_damage_changed,
+                                                      .userdata = s};
         int r;
 
         r = metadata_cache_new("", broker_config_inter_broker(c)->name, &s->metadata);
@@ -101,7 +112,10 @@ static int start_replicas(struct server *s)
         o.log_cleaner_io_max_bytes_per_s = c->log_cleaner_io_max;
         server_log_defaults(c, &o.log_defaults);
         server_fill_replica_ops(s, &ops);
-        return replica_manager_new(&o, &ops, s->logs, s->metadata, &s->replicas);
+        r = replica_manager_new(&o, &ops, s->logs, s->metadata, &s->replicas);
+        if (r == 0)
+                replica_manager_watch_damage(s->replicas, &damage);
+        return r;
 }
 
 static int start_groups(struct server *s)
@@ -198,6 +212,8 @@ static int start_helpers(struct server *s)
                 r = producer_ids_new(s->zk, s->control_loop, s->config->broker_id, &s->producer_ids);
         if (r == 0)
                 r = dir_report_new(s->zk, s->control_loop, s->config->broker_id, &s->dir_report);
+        if (r == 0)
+                r = clock_checker_new(s->zk, s->control_loop, &s->clock_checker);
         if (r == 0)
                 r = controller_link_new(s->control_loop, s->controller, &s->link);
         return r;

@@ -182,4 +182,8 @@ int znode_producer_ids_decode(const char *s, size_t len, struct znode_producer_i
 
 /* --- log_dir_event_ notification: log directory failure of a broker --- */
 size_t znode_log_dir_event_encode(int32_t broker_id, char out[ZNODE_SMALL_SIZE]);
+/* The same event, with a mark that other controllers ignore: no directory has failed, but a replica has
+ * become damaged or has been repaired. */
+size_t znode_damage_event_encode(int32_t broker_id, char out[ZNODE_SMALL_SIZE]);
+bool znode_log_dir_event_is_damage(const char *s, size_t len);
 int znode_log_dir_event_decode(const char *s, size_t len, int32_t *ret_broker_id) must_check;

@@ -255,6 +255,19 @@ size_t znode_log_dir_event_encode(int32_t broker_id, char out[ZNODE_SMALL_SIZE])
                                 broker_id);
 }
 
+size_t znode_damage_event_encode(int32_t broker_id, char out[ZNODE_SMALL_SIZE])
+{
+        return (size_t)snprintf(out, ZNODE_SMALL_SIZE,
+                                "{\"version\":1,\"broker\":%d,\"event\":1,\"damage\":true}", broker_id);
+}
+
+bool znode_log_dir_event_is_damage(const char *s, size_t len)
+{
+        cleanup_with(json_decrefp) json_t *j = NULL;
+
+        return znode_parse(s, len, false, false, &j) >= 0 && json_is_true(json_object_get(j, "damage"));
+}
+
 int znode_log_dir_event_decode(const char *s, size_t len, int32_t *ret_broker_id)
 {
         cleanup_with(json_decrefp) json_t *j = NULL;

@@ -50,14 +50,15 @@ static void read_done(struct controller *c)
 }
 
 /* Replicas already known to be offline, or bounced and told everything anyway, answer the same again. */
-static void ask_broker(struct controller *c, int32_t id)
+static void ask_broker(struct controller *c, int32_t id, bool only_damage)
 {
         struct ctx_broker *b = ctx_broker(&c->ctx, id);
 
         if (!b || !b->alive || !b->sender)
                 return; /* when it is back it is told everything */
-        slog_warning("log-directory-failed", "a broker reported a failed log directory", SL_INT("broker", id),
-                     SL_INT("replicas", (int64_t)b->n_hosted));
+        if (!only_damage)
+                slog_warning("log-directory-failed", "a broker reported a failed log directory",
+                             SL_INT("broker", id), SL_INT("replicas", (int64_t)b->n_hosted));
         for (size_t i = 0; i < b->n_hosted; i++) {
                 struct ctx_partition *p = c->ctx.partitions[b->hosted[i].partition];
 
@@ -85,7 +86,7 @@ static void on_event(struct controller *c, const struct zk_result *res, void *ar
                 c->dir_events.again = true;
         if (res->r == 0) {
                 if (znode_log_dir_event_decode(res->data ? res->data : "", res->data_len, &id) == 0)
-                        ask_broker(c, id);
+                        ask_broker(c, id, znode_log_dir_event_is_damage(res->data, res->data_len));
                 else
                         slog_error("log-dir-event-malformed",
                                    "deleting an unreadable log directory failure notification",
