@@ -9,3 +9,6 @@ test('sim', exe, suite: 'sim', protocol: 'exitcode', timeout: 120,
 
 exe = executable('test_sim_groups', 'test_groups.c', dependencies: [group_rig_dep, cmocka_dep])
 test('sim/groups', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: sanitized ? ['STEPDOWN_SIM_RUNS=200'] : [])
+
+exe = executable('test_sim_damage', 'test_damage.c', dependencies: [broker_dep, cmocka_dep])
+test('sim/damage', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])

@@ -1,0 +1,273 @@
+"""One broker's lost segments, flipped bits and wrong clock cost no record, and its logs are repaired."""
+
+import contextlib
+import json
+import os
+import shutil
+import signal
+import subprocess
+import time
+import unittest
+from email.utils import parsedate_to_datetime
+from pathlib import Path
+
+import cluster as c
+import txn_link as t
+from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
+from harness import PATIENT, ClusterCase
+from kafka_link import Link
+
+RECORDS = [f"{i:0200}" for i in range(400)]
+STORAGE_ERROR = 56
+
+
+def segments(broker, topic):
+    return sorted((broker.dir / "data" / f"{topic}-0").glob("*.log"))
+
+
+def flip(path, position):
+    with path.open("r+b") as f:
+        byte = os.pread(f.fileno(), 1, position)[0]
+        os.pwrite(f.fileno(), bytes([byte ^ 1]), position)
+
+
+def remove(path):
+    for file in path.parent.glob(f"{path.stem}.*"):
+        file.unlink()
+
+
+DAMAGE = {
+    "first": lambda files: remove(files[0]),
+    "middle": lambda files: remove(files[2]),
+    "all-old": lambda files: [remove(path) for path in files[:-1]],
+    "truncated": lambda files: os.truncate(files[1], files[1].stat().st_size // 2),
+}
+FLIPS = {"offset": 7, "length": 10, "epoch": 15, "value": 500}  # positions in a batch
+
+
+class DamageCase(ClusterCase):
+    sidecars = False
+    config = {**PATIENT, "log.segment.bytes": 16384, "offsets.topic.num.partitions": 1,
+              "transaction.state.log.num.partitions": 1, "log.retention.check.interval.ms": 200,
+              "log.flush.offset.checkpoint.interval.ms": 200, "replica.fetch.backoff.ms": 100}
+
+    def setUp(self):
+        self.start_stopped()
+
+    def kcat(self, topic, *args, text=""):
+        bootstrap = ",".join(b.address for b in self.cluster.brokers if b.running())
+        r = subprocess.run(["kcat", "-b", bootstrap, "-t", topic, *args], input=text, text=True,
+                           capture_output=True, timeout=90, check=False)
+        self.assertEqual(r.returncode, 0, r.stderr)
+        return r.stdout.split()
+
+    def fill(self, topic, replicas=(1, 2, 3)):
+        self.place(topic, [replicas], min(len(replicas), 2))
+        self.kcat(topic, "-P", "-X", "enable.idempotence=true", "-X", "batch.num.messages=10",
+                  text="\n".join(RECORDS) + "\n")
+
+    def read(self, topic):
+        return self.kcat(topic, "-Ceq", "-X", "check.crcs=true", "-X", "fetch.wait.max.ms=10")
+
+    def stored(self, broker, topic):
+        with contextlib.suppress(FileNotFoundError):
+            return b"".join(path.read_bytes() for path in segments(broker, topic))
+        return None
+
+    def wait_repaired(self, topic, expected):
+        c.wait_for(f"every replica of {topic} is as it was",
+                   lambda: all(self.stored(b, topic) == expected for b in self.cluster.brokers), interval=0.1)
+        c.wait_for("no replica is damaged",
+                   lambda: not any(b.metric("stepdown_damaged_replicas") for b in self.cluster.brokers))
+        self.cluster.wait_in_sync()
+
+    def events(self, broker, name, **fields):
+        lines = [json.loads(line) for line in broker.log.splitlines() if f'"event":"{name}"' in line]
+        return [line for line in lines if fields.items() <= line.items()]
+
+    def configure(self, topic, setting):
+        r = self.cluster.client("configs", "alter", "--topic", topic, "--add-config", setting,
+                                "--bootstrap", self.cluster.bootstrap)
+        self.assertEqual(r.returncode, 0, r.stderr)
+
+
+class FoundAtStartOrByReads(DamageCase):
+    def test_segments_lost_during_a_stop_or_a_crash_are_restored(self):
+        victim = self.cluster[1]
+        for how in ("stop", "kill"):
+            topics = {f"{how}-{name}": damage for name, damage in DAMAGE.items()}
+            for topic in topics:
+                self.fill(topic)
+            before = {topic: self.stored(victim, topic) for topic in topics}
+            if how == "stop":
+                self.assertEqual(victim.stop(), 0)
+            else:
+                victim.kill(missed=True)
+            for topic, damage in topics.items():
+                damage(segments(victim, topic))
+            victim.start()
+            self.elect_preferred()
+            for topic in topics:
+                self.assertEqual(self.read(topic), RECORDS, topic)
+                self.wait_repaired(topic, before[topic])
+
+    def test_a_new_follower_reveals_corruption_on_the_leader(self):
+        leader, follower = self.cluster[1], self.cluster[3]
+        for name in FLIPS:
+            self.fill(f"flip-{name}")
+        before = {name: self.stored(leader, f"flip-{name}") for name in FLIPS}
+        self.assertEqual(follower.stop(), 0)
+        for name, position in FLIPS.items():
+            flip(segments(leader, f"flip-{name}")[1], position)
+            shutil.rmtree(follower.dir / "data" / f"flip-{name}-0")
+        follower.start()
+        for name in FLIPS:
+            self.wait_repaired(f"flip-{name}", before[name])
+
+    def test_a_consumer_that_stops_at_a_corrupt_batch_gets_it_repaired(self):
+        self.fill("stuck")
+        leader = self.cluster[1]
+        before, victim = self.stored(leader, "stuck"), segments(leader, "stuck")[1]
+        flip(victim, FLIPS["value"])
+        with Link(leader, 60) as link:
+            link.fetch("stuck", int(victim.stem))
+        c.wait_for("the leader notices", lambda: self.events(leader, "log-damaged", dir=str(victim.parent)), 40)
+        self.wait_repaired("stuck", before)
+
+    def test_a_replica_that_cannot_repair_itself_neither_leads_nor_is_in_sync(self):
+        self.fill("blocked")
+        victim = self.cluster[1]
+        before, path = self.stored(victim, "blocked"), segments(victim, "blocked")[1]
+        obstacle = path.with_suffix(".log.repair.tmp")
+        obstacle.mkdir()
+        os.truncate(path, 100)
+        self.assertEqual(self.read("blocked"), RECORDS)
+        (state,) = self.cluster.partitions("blocked")
+        self.assertEqual(sorted(state["isr"]), [2, 3])
+        self.assertNotEqual(self.cluster.client("check", 2, "--endpoints", self.cluster.endpoints()).returncode, 0)
+        obstacle.rmdir()
+        self.wait_repaired("blocked", before)
+
+    def test_aborted_records_stay_hidden_after_a_repair(self):
+        self.place("txn", [(1, 2, 3)])
+        producer, victim, committed = t.Producer(self.cluster, "txn"), self.cluster[1], []
+        self.assertEqual(producer.init(), 0)
+        for number in range(8):
+            values = [b"%d-%d" % (number, i) + b"." * 3000 for i in range(3)]
+            producer.transact("txn", values, commit=number % 2 == 0)
+            committed += values if number % 2 == 0 else []
+        t.wait_committed(self.cluster, "txn", committed)
+        self.assertEqual(victim.stop(), 0)
+        remove(segments(victim, "txn")[1])
+        victim.start()
+        c.wait_for("it is repaired", lambda: self.events(victim, "log-repaired", topic="txn"))
+        self.elect_preferred()
+        t.wait_committed(self.cluster, "txn", committed)
+
+    def test_a_coordinator_does_not_load_from_a_corrupt_log(self):
+        self.fill("consumed")
+        old = serving_coordinator(self.cluster, "g")
+        with GroupLink(old, "g") as link:
+            self.assertEqual(link.commit("consumed", {0: 123}), 0)
+        before = self.stored(old, OFFSETS_TOPIC)
+        others = [b for b in self.cluster.brokers if b is not old]
+        for b in others:  # whichever takes over has to fetch the commit back from the old coordinator
+            flip(segments(b, OFFSETS_TOPIC)[0], 70)
+        self.assertEqual(old.stop(), 0)
+        old.start()
+        with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
+            self.assertEqual(link.committed("consumed"), (0, 123))
+        self.assertTrue(any(self.stored(b, OFFSETS_TOPIC) == before for b in others))
+
+
+class FoundInTheBackground(DamageCase):
+    config = {**DamageCase.config, "log.verify.interval.ms": 300}
+
+    def test_every_replica_is_repaired_when_each_is_damaged_elsewhere(self):
+        self.fill("all")
+        before = self.stored(self.cluster[1], "all")
+        files = {b.id: segments(b, "all") for b in self.cluster.brokers}
+        flip(files[1][-1], FLIPS["value"])
+        files[2][0].unlink()
+        DAMAGE["truncated"](files[3])
+        self.wait_repaired("all", before)
+        self.assertEqual(self.read("all"), RECORDS)
+
+    def test_without_a_sound_copy_everything_stays_until_the_operator_decides(self):
+        self.fill("shared")
+        for b in self.cluster.brokers:
+            b.freeze()
+        for b in self.cluster.brokers:
+            flip(segments(b, "shared")[0], FLIPS["value"])
+        damaged = self.stored(self.cluster[1], "shared")
+        for b in self.cluster.brokers:
+            b.signal(signal.SIGCONT)
+        c.wait_for("all alert", lambda: all(b.metric("stepdown_unrepairable_replicas") for b in self.cluster.brokers))
+        self.cluster.wait_in_sync()
+        self.assertEqual([self.stored(b, "shared") for b in self.cluster.brokers], [damaged] * 3)
+        lost = self.events(self.cluster[1], "log-unrepairable", topic="shared")[0]["to"]
+        self.assertEqual(self.kcat("shared", "-Ceq", "-o", str(lost)), RECORDS[lost:])
+        with Link(t.leader(self.cluster, "shared"), 60) as link:
+            self.assertEqual(link.fetch("shared", 0, version=12)["error"], STORAGE_ERROR)
+        self.configure("shared", "unclean.leader.election.enable=true")
+        self.assertEqual(self.read("shared"), RECORDS[lost:])
+        c.wait_for("none is damaged", lambda: all(self.events(b, "log-repaired", topic="shared")
+                                                  for b in self.cluster.brokers))
+
+    def test_a_single_replica_reports_its_lost_start_and_serves_the_rest(self):
+        self.fill("alone", [2])
+        broker = self.cluster[2]
+        self.assertEqual(broker.stop(), 0)
+        first, second, *_ = segments(broker, "alone")
+        remove(first)
+        broker.start()
+        (event,) = c.wait_for("the loss is reported", lambda: self.events(broker, "records-lost", topic="alone"))
+        self.assertEqual((event["from"], event["to"]), (0, int(second.stem)))
+        self.assertEqual(self.read("alone"), RECORDS[int(second.stem):])
+
+
+class WrongClock(DamageCase):
+    config = {**DamageCase.config, "offsets.retention.check.interval.ms": 200}
+
+    def test_a_clock_ahead_deletes_nothing_and_retention_still_works(self):
+        victim, clock = self.cluster[1], self.dir / "clock"
+        clock.write_text("+0\n")
+        self.assertEqual(victim.stop(), 0)
+        victim.env = {"LD_PRELOAD": str(next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))),
+                      "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_CACHE_DURATION": "1",
+                      "DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
+        victim.start()
+        topics = {"led": (1, 2, 3), "followed": (2, 1, 3), "single": (1,)}
+        for topic, replicas in topics.items():
+            self.fill(topic, replicas)
+        self.place(OFFSETS_TOPIC, [(1, 2, 3)])
+        with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
+            self.assertEqual(link.commit("led", {0: 7}), 0)
+        for step, offset in enumerate(("+8d", "restart")):
+            if offset == "restart":
+                self.assertEqual(victim.stop(), 0)
+                victim.start()
+                self.elect_preferred()
+                c.wait_for("it warns", lambda: self.events(victim, "clock-differs"))
+            else:
+                clock.write_text(f"{offset}\n")
+                c.wait_for("its clock is ahead", lambda: self.clock_of(victim) > time.time() + 86400)
+            # A whole retention check lies between these two deletions.
+            for witness in (f"expires-{step}a", f"expires-{step}b"):
+                self.fill(witness, [1])
+                self.configure(witness, "retention.ms=1")
+                c.wait_for("retention deletes", lambda w=witness: self.stored(victim, w) == b"")
+            for topic in topics:
+                self.assertEqual(self.stored(victim, topic).count(RECORDS[1].encode()), 1, topic)
+            with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
+                self.assertEqual(link.committed("led"), (0, 7))
+
+    def clock_of(self, broker):
+        """The admin listener's Date header, in seconds."""
+        with contextlib.closing(broker.connect_admin(broker.admin_port, 60)) as connection:
+            connection.request("GET", "/livez")
+            return parsedate_to_datetime(connection.getresponse().getheader("Date")).timestamp()
+
+
+if __name__ == "__main__":
+    unittest.main()
