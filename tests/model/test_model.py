@@ -39,6 +39,9 @@ RECOVERY = MODEL.with_name("recovery.pml")
 RECOVERY_SHORT = ["RECORDS=1", "EPOCHS=3", "FAULTS=3"]
 RECOVERY_GUARDS = re.findall(r"#ifn?def (NO_\w+)", RECOVERY.read_text())
 
+DAMAGE = MODEL.with_name("damage.pml")
+DAMAGE_GUARDS = re.findall(r"#ifdef (NO_\w+)", DAMAGE.read_text())
+
 
 def check(name, defines, breadth_first=False, model=MODEL):
     """(errors, states, the checker's words) of one run."""
@@ -96,6 +99,14 @@ class Model(unittest.TestCase):
                 self.assertEqual(errors, int(name in RECOVERY_GUARDS), output)
                 self.assertEqual("assertion violated" in output, name in RECOVERY_GUARDS, output)
 
+    def test_damage_does_not_spread_and_needs_every_guard(self):
+        for name in ["WHOLE", *DAMAGE_GUARDS]:
+            with self.subTest(name):
+                errors, states, output = check(name, ["FAULTS=5", name], model=DAMAGE)
+                print(f"damage model: {name}: {states} states, {errors} errors", flush=True)
+                self.assertEqual(errors, int(name in DAMAGE_GUARDS), output)
+                self.assertEqual("assertion violated" in output, name in DAMAGE_GUARDS, output)
+
     def test_the_model_and_this_file_know_the_same_guards(self):
         self.assertEqual(set(re.findall(r"#\s*(?:ifdef|if defined\() ?\(?(NO_\w+)", MODEL.read_text())), set(BREAKS))
 
@@ -103,7 +114,7 @@ class Model(unittest.TestCase):
 class Document(unittest.TestCase):
     def test_what_the_document_names_exists(self):
         text = DOCUMENT.read_text()
-        for guard in [*BREAKS, *RECOVERY_GUARDS]:
+        for guard in [*BREAKS, *RECOVERY_GUARDS, *DAMAGE_GUARDS]:
             self.assertIn(f"`{guard}`", text)
         named = re.findall(r"`([\w./]+\.(?:c|h|py|pml|md))`((?: `\w+(?:\(\))?`)*)", text)
         self.assertGreater(len(named), 30)
