@@ -19,7 +19,7 @@ METRIC_GAUGE(offset, "stepdown_clock_offset_seconds", "How far this broker's clo
 struct clock_checker {
         struct zk *zk;
         struct loop *loop;
-        struct clock_check check;
+        struct reference_clock check;
         bool running; /* an operation of the chain is outstanding */
         bool warned;
         struct slog_gate failures;
@@ -67,7 +67,7 @@ static void take_reading(struct clock_checker *c, int64_t zookeeper_ms)
         int64_t offset_ms;
         bool wrong;
 
-        clock_check_on_reading(&c->check, zookeeper_ms, clock_boot_ms());
+        reference_clock_on_reading(&c->check, zookeeper_ms, clock_boot_ms());
         clock_limit_expiry(c->check.origin_ms);
         offset_ms = clock_real_ms() - clock_boot_ms() - c->check.origin_ms;
         metric_set(&offset, offset_ms / 1000);

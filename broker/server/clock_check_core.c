@@ -1,7 +1,7 @@
 /* See clock_check_core.h. Pure. */
 #include "server/clock_check_core.h"
 
-void clock_check_on_reading(struct clock_check *c, int64_t zookeeper_ms, int64_t boot_ms)
+void reference_clock_on_reading(struct reference_clock *c, int64_t zookeeper_ms, int64_t boot_ms)
 {
         int64_t origin_ms = zookeeper_ms - boot_ms;
         bool ahead = c->known && origin_ms - c->origin_ms > CLOCK_TOLERANCE_MS;

@@ -11,7 +11,7 @@
 #define CLOCK_TOLERANCE_MS INT64_C(60000)
 #define CLOCK_HOLD_MS      INT64_C(3600000) /* how long a step forward must last before it is believed */
 
-struct clock_check { /* all zero at first */
+struct reference_clock { /* all zero at first */
         bool known;
         int64_t origin_ms; /* the reference time at CLOCK_BOOTTIME 0 */
         bool ahead;        /* every reading since @ahead_since_ms was too far ahead of it */
@@ -19,4 +19,4 @@ struct clock_check { /* all zero at first */
 };
 
 /* ZooKeeper's clock showed @zookeeper_ms at or before @boot_ms. */
-void clock_check_on_reading(struct clock_check *c, int64_t zookeeper_ms, int64_t boot_ms);
+void reference_clock_on_reading(struct reference_clock *c, int64_t zookeeper_ms, int64_t boot_ms);

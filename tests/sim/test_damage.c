@@ -43,7 +43,7 @@ struct replica {
         unsigned has, hit;      /* sets of offsets: readable; lost by its own storage */
         int start, end;
         int64_t clock_ahead_ms; /* of its host; broker 0 shares it with ZooKeeper */
-        struct clock_check clock;
+        struct reference_clock clock;
 };
 
 struct world {
@@ -139,7 +139,7 @@ static void retain(struct world *w, struct replica *r)
 
         if (w->without == HOLD)
                 r->clock.known = false;
-        clock_check_on_reading(&r->clock, w->now_ms + w->replicas[0].clock_ahead_ms, w->now_ms);
+        reference_clock_on_reading(&r->clock, w->now_ms + w->replicas[0].clock_ahead_ms, w->now_ms);
         advance(r, expired_by(w->without == SECOND_CLOCK ? own_ms
                                                          : MIN(own_ms, r->clock.origin_ms + w->now_ms)));
 }
@@ -306,7 +306,7 @@ static const char *run(struct world *w, unsigned seed)
                             .handovers = w->handovers};
         for (int i = 0; i < BROKERS; i++) {
                 w->replicas[i] = (struct replica){.up = true, .has = BELOW(RECORDS), .end = RECORDS};
-                clock_check_on_reading(&w->replicas[i].clock, 0, 0);
+                reference_clock_on_reading(&w->replicas[i].clock, 0, 0);
         }
         for (int step = 0; step < STEPS && !w->violation; step++, w->now_ms += STEP_MS) {
                 int id = pick(w, BROKERS);
