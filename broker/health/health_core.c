@@ -12,7 +12,8 @@
 
 static void count_ticks(struct health *h, const struct health_facts *f)
 {
-        h->cut_off_ticks = f->cut_off ? MIN(h->cut_off_ticks + 1, CUT_OFF_TICKS) : 0;
+        h->cut_off_ticks = f->isolation != ISOLATION_NONE ? MIN(h->cut_off_ticks + 1, CUT_OFF_TICKS) : 0;
+        h->blamed_ticks = f->isolation == ISOLATION_BLAMED ? MIN(h->blamed_ticks + 1, CUT_OFF_TICKS) : 0;
         h->slowness = f->disk_slow ? MIN(h->slowness + SLOW_WEIGHT, SLOW_ENTER) : MAX(h->slowness - 1, 0);
         if (!h->stepped_down && h->relapses > 0 && ++h->sound_ticks >= STABLE_TICKS)
                 h->relapses = 0;
@@ -22,7 +23,7 @@ static enum health_state observe(const struct health *h, const struct health_fac
 {
         if (f->disk_wait_ticks >= HEALTH_TIMEOUT_TICKS)
                 return HEALTH_DISK_HUNG;
-        if (f->cut_off && h->cut_off_ticks >= CUT_OFF_TICKS)
+        if (f->isolation != ISOLATION_NONE && h->cut_off_ticks >= CUT_OFF_TICKS)
                 return HEALTH_ISOLATED;
         if (f->disk_full)
                 return HEALTH_DISK_FULL;
@@ -42,8 +43,8 @@ static void consider_stepping_down(struct health *h, const struct health_facts *
 {
         bool alone = health_is_sick(h->state) && !health_is_sick(f->best_peer);
 
-        h->alone_ticks = alone ? h->alone_ticks + tick : 0;
-        if (h->state != HEALTH_ISOLATED && h->alone_ticks < ALONE_TICKS)
+        h->alone_ticks = alone ? MIN(h->alone_ticks + tick, ALONE_TICKS) : 0;
+        if (h->state == HEALTH_ISOLATED ? h->blamed_ticks < CUT_OFF_TICKS : h->alone_ticks < ALONE_TICKS)
                 return;
         h->stepped_down = true;
         h->alone_ticks = h->clear_ticks = h->sound_ticks = 0;

@@ -10,7 +10,7 @@
  * in docs/internals/decisions/0022-one-health-state-per-broker.md. */
 #pragma once
 
-#include "zk/znode_health.h"
+#include "health/isolation_core.h"
 
 #define HEALTH_TIMEOUT_TICKS 4 /* a probe without a result for so long has failed */
 
@@ -18,7 +18,7 @@ struct health_facts {
         int32_t disk_wait_ticks; /* of the longest outstanding disk probe */
         bool disk_slow;          /* the last probe of a directory was slow */
         bool disk_full, disk_failed;
-        bool cut_off; /* see isolation_judge() */
+        enum isolation isolation;
         int32_t damaged_replicas;
         /* The best state among the other registered brokers that respond; N_HEALTH_STATES: there is none. */
         enum health_state best_peer;
@@ -29,7 +29,7 @@ struct health { /* zeroed at the start */
         bool stepped_down;
         bool recovering;        /* stepped down, but the fault is gone */
         bool yields_controller; /* another broker should be the controller */
-        int32_t cut_off_ticks, slowness, alone_ticks, clear_ticks;
+        int32_t cut_off_ticks, blamed_ticks, slowness, alone_ticks, clear_ticks;
         int32_t relapses, sound_ticks;
 };
 

@@ -47,23 +47,29 @@ static bool blame_worst(struct node *nodes, size_t n)
         return true;
 }
 
-static bool must_step_down(const struct node *nodes, size_t n, const struct node *self)
+/* A dead broker is unreachable too, until its session expires. Only one that has written about the link is
+ * known to be alive, and able to take over. */
+static bool is_confirmed(const struct health_member *a, const struct health_member *b)
+{
+        return is_broken(a, b) && mentions(a, b) && mentions(b, a);
+}
+
+static enum isolation verdict_on(const struct node *nodes, size_t n, const struct node *self)
 {
         size_t remaining = 0, blamed = 0;
-        bool witnessed = false;
+        bool from_remaining = false, from_blamed = false;
 
         for (size_t i = 0; i < n; i++) {
-                const struct health_member *other = nodes[i].member;
+                bool cut_off = is_confirmed(self->member, nodes[i].member);
 
                 remaining += nodes[i].remains;
                 blamed += nodes[i].blamed;
-                /* A dead broker is unreachable too, until its session expires. Only one that has written
-                 * about this link is known to be alive and able to take over. */
-                witnessed |= nodes[i].remains && is_broken(self->member, other) &&
-                             mentions(other, self->member) && mentions(self->member, other);
+                from_remaining |= cut_off && nodes[i].remains;
+                from_blamed |= cut_off && nodes[i].blamed;
         }
-        /* If most brokers are to blame, the network has failed for all of them, and no move helps. */
-        return self->blamed && witnessed && remaining >= blamed;
+        if (remaining < blamed)
+                return from_remaining || from_blamed ? ISOLATION_SHARED : ISOLATION_NONE;
+        return self->blamed && from_remaining ? ISOLATION_BLAMED : ISOLATION_NONE;
 }
 
 int isolation_judge(const struct health_member *members, size_t n, int32_t self)
@@ -84,6 +90,6 @@ int isolation_judge(const struct health_member *members, size_t n, int32_t self)
                 continue;
         for (size_t i = 0; i < n; i++)
                 if (members[i].id == self)
-                        return must_step_down(nodes, n, &nodes[i]);
-        return 0;
+                        return (int)verdict_on(nodes, n, &nodes[i]);
+        return ISOLATION_NONE;
 }

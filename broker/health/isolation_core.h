@@ -7,7 +7,13 @@
 
 #include "zk/znode_health.h"
 
-/* 1 if @self is cut off and should step down, 0 if not, or -ENOMEM. @members are all registered brokers. */
+enum isolation {
+        ISOLATION_NONE,   /* its links work, or other brokers are to blame */
+        ISOLATION_SHARED, /* its links are broken, but so are most others, and no move would help */
+        ISOLATION_BLAMED, /* the cluster works without it */
+};
+
+/* The enum isolation of @self, or -ENOMEM. @members are all registered brokers. */
 int isolation_judge(const struct health_member *members, size_t n, int32_t self) must_check;
 
 static inline bool health_peers_contain(const struct health_peers *p, int32_t id)

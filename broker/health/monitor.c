@@ -115,7 +115,7 @@ static void examine_peers(struct health_monitor *m, struct findings *f, bool tic
                         health_peers_add(&m->report.unreachable, members[i].id);
                 else if (members[i].id != m->o.broker_id)
                         f->facts.best_peer = MIN(f->facts.best_peer, members[i].report.status.state);
-        f->facts.cut_off = isolation_judge(members, n, m->o.broker_id) > 0;
+        f->facts.isolation = (enum isolation)MAX(isolation_judge(members, n, m->o.broker_id), 0);
 }
 
 /* --- the cause --- */

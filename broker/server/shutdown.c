@@ -268,6 +268,14 @@ static bool all_moved_meanwhile(struct server *s)
         return s->left_at_failure > 0 && leaders_left(s) == 0;
 }
 
+/* The controller has already moved its leadership, and every attempt to reach it would time out. */
+static bool is_isolated_and_idle(struct server *s)
+{
+        const struct health_status health = health_monitor_status(s->health.monitor);
+
+        return health.state == HEALTH_ISOLATED && health.stepped_down && leaders_left(s) == 0;
+}
+
 static int on_handover_timer(struct loop *l, void *userdata)
 {
         struct server *s = userdata;
@@ -281,6 +289,10 @@ static int on_handover_timer(struct loop *l, void *userdata)
         if (no_quorum(s)) {
                 slog_warning("handover-no-quorum", "ZooKeeper is unreachable: cannot transfer leadership");
                 finish_handover(s, false);
+                return 0;
+        }
+        if (is_isolated_and_idle(s)) {
+                finish_handover(s, true);
                 return 0;
         }
         if (!s->attempt_in_flight && (loop_now_ms(l) >= s->retry_at_ms || all_moved_meanwhile(s)))

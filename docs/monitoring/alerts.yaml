@@ -202,7 +202,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} is cut off from other brokers and has stepped down"
+          summary: "{{ $labels.instance }} is cut off from other brokers"
           description: "`stepdown cluster` lists the brokers concerned."
           runbook: docs/operating/health.md#a-broker-is-isolated
 

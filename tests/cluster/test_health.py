@@ -39,7 +39,7 @@ class HealthCase(ClusterCase):
         def moved():
             view = self.cluster.get("/v1/partitions")
             return view and view["controller"] != victim.id and all(
-                victim.id not in p["isr"] and len(p["isr"]) == 2 for p in view["partition_list"])
+                set(p["isr"]) == set(p["replicas"]) - {victim.id} for p in view["partition_list"])
 
         c.wait_for("the others have taken over", moved)
         self.assertEqual(self.health(victim), (state, True))
@@ -86,6 +86,9 @@ class Disks(HealthCase):
         self.addCleanup(self.fault.unlink, missing_ok=True)
         self.cluster.wait_in_sync()
 
+    def pings(self, broker):
+        return self.systemd[broker.id].lines.count("WATCHDOG=1")
+
     def test_a_controller_and_coordinator_with_a_hung_disk(self):
         victim = self.cluster.controller()
         others = self.place_around("hung", victim)
@@ -115,6 +118,11 @@ class Disks(HealthCase):
         producer.source = lambda: others[0]
         self.assertEqual(producer.init(), 0)
 
+        self.cluster.create_topic("meanwhile", 3, 2)
+        self.assertFalse([p for p in self.cluster.partitions("meanwhile") if victim.id in p["replicas"]])
+        pings = [self.pings(b) for b in (victim, others[0])]
+        c.wait_for("a healthy broker notifies its watchdog", lambda: self.pings(others[0]) > pings[1] + 5)
+        self.assertLessEqual(self.pings(victim), pings[0] + 1)
         self.assertTrue(self.systemd[victim.id].has(r"STATUS=Unhealthy \(disk_hung\)"))
         drain = self.cluster.client("drain", "--wait", "--socket", "", "--config", victim.dir / "sidecar.yaml")
         self.assertEqual(drain.returncode, 0, drain.stdout + drain.stderr)

@@ -250,6 +250,8 @@ bool sender_marks_passed(const struct controller *c, const struct sender_mark *m
 
                 if (!b || !b->sender || b->epoch != marks[i].epoch)
                         continue; /* gone: its next life is told everything anyway */
+                if (ctx_broker_is_unresponsive(b))
+                        continue; /* it leads nothing new, and must not make every request time out */
                 if (b->sender->acked[KIND_LAI] < marks[i].lai || b->sender->acked[KIND_UM] < marks[i].um)
                         return false;
         }

@@ -132,7 +132,7 @@ int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n)
         while (map_next(c->brokers, &cursor, NULL, NULL, &v)) {
                 struct ctx_broker *b = v;
 
-                if (b->alive && (with_draining || !b->drain))
+                if (b->alive && (with_draining || (!b->drain && !b->health.stepped_down)))
                         ids[n++] = b->id;
         }
         qsort(ids, (size_t)n, sizeof(*ids), compare_int32);

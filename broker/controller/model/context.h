@@ -179,7 +179,8 @@ static inline bool ctx_broker_is_unresponsive(const struct ctx_broker *b)
 {
         return b->health.stepped_down && health_is_unresponsive(b->health.state);
 }
-/* Ascending ids of live brokers; @with_draining false leaves those out. Caller frees. NULL: no memory. */
+/* Ascending ids of live brokers; @with_draining false leaves out those that drain or have stepped down.
+ * Caller frees. NULL: no memory. */
 int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n) must_check;
 
 /* --- topics and partitions --- */

@@ -9,7 +9,8 @@
 #define PEER .best_peer = HEALTH_HEALTHY
 
 static const struct health_facts sound = {PEER}, hung = {PEER, .disk_wait_ticks = HEALTH_TIMEOUT_TICKS},
-                                 full = {PEER, .disk_full = true}, cut_off = {PEER, .cut_off = true},
+                                 full = {PEER, .disk_full = true},
+                                 cut_off = {PEER, .isolation = ISOLATION_BLAMED},
                                  slow = {PEER, .disk_slow = true};
 
 static void ticks(struct health *h, struct health_facts f, int n)
@@ -48,7 +49,7 @@ static void the_worst_fault_names_the_state(void **state)
         f.disk_full = true;
         ticks(&h, f, 2);
         assert_int_equal(h.state, HEALTH_DISK_FULL);
-        f.cut_off = true;
+        f.isolation = ISOLATION_BLAMED;
         ticks(&h, f, 2);
         assert_int_equal(h.state, HEALTH_ISOLATED);
         f.disk_wait_ticks = HEALTH_TIMEOUT_TICKS;
@@ -145,7 +146,7 @@ static void a_broker_that_reports_no_health_can_take_over(void **state)
 
 static void isolation_must_last_for_two_ticks_in_a_row(void **state)
 {
-        struct health_facts alone = {.cut_off = true, .best_peer = N_HEALTH_STATES};
+        struct health_facts alone = {.isolation = ISOLATION_BLAMED, .best_peer = N_HEALTH_STATES};
         struct health h = {0};
 
         (void)state;
@@ -156,6 +157,19 @@ static void isolation_must_last_for_two_ticks_in_a_row(void **state)
         ticks(&h, alone, 1);
         assert_int_equal(h.state, HEALTH_ISOLATED);
         assert_true(h.stepped_down);
+}
+
+static void shared_isolation_is_reported_without_stepping_down(void **state)
+{
+        struct health h = {0};
+
+        (void)state;
+        ticks(&h, (struct health_facts){PEER, .isolation = ISOLATION_SHARED}, 100);
+        ticks(&h, cut_off, 1); /* the links return one by one */
+        assert_int_equal(h.state, HEALTH_ISOLATED);
+        assert_false(h.stepped_down);
+        health_step(&h, &sound, false);
+        assert_int_equal(h.state, HEALTH_HEALTHY);
 }
 
 static void a_failed_directory_gives_up_only_the_controller_role(void **state)
@@ -212,6 +226,7 @@ int main(void)
                 cmocka_unit_test(no_broker_steps_down_without_a_peer_that_can_serve),
                 cmocka_unit_test(a_broker_that_reports_no_health_can_take_over),
                 cmocka_unit_test(isolation_must_last_for_two_ticks_in_a_row),
+                cmocka_unit_test(shared_isolation_is_reported_without_stepping_down),
                 cmocka_unit_test(a_failed_directory_gives_up_only_the_controller_role),
                 cmocka_unit_test(a_fault_during_the_recovery_period_restarts_it),
                 cmocka_unit_test(each_relapse_doubles_the_recovery_period_until_the_broker_has_been_stable),

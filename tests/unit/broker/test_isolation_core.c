@@ -9,7 +9,9 @@
 #include "health/isolation_core.h"
 
 /* Brokers are 1 to n. A word of `reports` is "a-b" if a and b cannot reach each other, "a>b" if only a
- * reports b as unreachable, "a+b" if a acknowledges b's report, and "aH", "aI" or "aF" for a's state. */
+ * reports b as unreachable, "a+b" if a acknowledges b's report, and "aH", "aI" or "aF" for a's state.
+ * `isolated` lists the brokers that are blamed, and as letters those that share the fault: 'a' is broker 1.
+ */
 static const struct row {
         const char *name;
         size_t n;
@@ -24,7 +26,9 @@ static const struct row {
         {"more broken links outweigh an earlier verdict", 3, "1-2 1-3 2I", "1"},
         {"the second witness has not reported yet", 3, "1-2 1>3", "1"},
         {"two brokers", 2, "1-2", "2"},
-        {"no broker reaches another", 3, "1-2 1-3 2-3", ""},
+        {"no broker reaches another", 3, "1-2 1-3 2-3", "abc"},
+        {"all others are dead", 4, "1>2 1>3 1>4 2>3 2>4 3>4", ""},
+        {"a paused broker has not acknowledged yet", 3, "2>1 3>1", ""},
         {"the smaller side gives way", 5, "1-3 1-4 1-5 2-3 2-4 2-5", "12"},
         {"equal sides", 4, "1-3 1-4 2-3 2-4", "34"},
         {"a dead or paused broker is unreachable", 3, "1>3 2>3", ""},
@@ -65,9 +69,13 @@ static void exactly_the_brokers_of_the_table_judge_themselves_isolated(void **st
                 char isolated[8] = "";
 
                 parse(rows[i].reports, members);
-                for (int32_t id = 1; id <= 5; id++)
-                        if (isolation_judge(members, rows[i].n, id) > 0)
-                                isolated[strlen(isolated)] = (char)('0' + id);
+                for (int32_t id = 1; id <= 5; id++) {
+                        int verdict = isolation_judge(members, rows[i].n, id);
+
+                        if (verdict != ISOLATION_NONE)
+                                isolated[strlen(isolated)] =
+                                        (char)(verdict == ISOLATION_BLAMED ? '0' + id : 'a' + id - 1);
+                }
                 if (strcmp(isolated, rows[i].isolated) != 0)
                         fail_msg("%s: isolated are \"%s\"", rows[i].name, isolated);
         }
@@ -87,7 +95,7 @@ static void the_brokers_that_stay_are_a_majority_and_reach_each_other(void **sta
                                 if (rest & 1)
                                         parse((char[]){(char)('1' + a), '-', (char)('1' + b), '\0'}, m);
                 for (int a = 0; a < 5; a++)
-                        n_out += out[a] = isolation_judge(m, 5, a + 1);
+                        n_out += out[a] = isolation_judge(m, 5, a + 1) == ISOLATION_BLAMED;
                 assert_true(n_out <= 2);
                 for (int a = 0; n_out > 0 && a < 5; a++)
                         for (int b = 0; b < a; b++)
