@@ -1,6 +1,7 @@
 /* stepdown-broker: arguments, signals, and the control loop on the main thread. */
 #include <errno.h>
 #include <getopt.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -110,8 +111,7 @@ static void on_signal(int signo, void *userdata)
                 server_stop(p->server, strsignal(signo));
 }
 
-/* Half of it is for connections, half for segments (log/file_cache.h): the soft limit of 1,024 would end a
- * broker of any size. */
+/* The usual soft limit of 1,024 would leave room for few clients (server/descriptors_core.h). */
 static void raise_file_limit(void)
 {
         struct rlimit l;
@@ -122,12 +122,26 @@ static void raise_file_limit(void)
         }
 }
 
+/* After a large request, glibc raises its thresholds until each thread may keep 64 MiB of freed memory.
+ * Within a small memory limit, several threads cannot afford that. */
+static void bound_free_memory(int64_t memory_limit_bytes)
+{
+        int64_t bytes = memory_limit_bytes / 32;
+
+        if (bytes == 0 || bytes >= 32 * 1024 * 1024)
+                return;
+        /* A failure leaves the defaults. */
+        (void)mallopt(M_MMAP_THRESHOLD, (int)bytes);
+        (void)mallopt(M_TRIM_THRESHOLD, (int)bytes);
+}
+
 static int run(const struct broker_config *c)
 {
         struct process p = {0};
         int r;
 
         (void)signal(SIGPIPE, SIG_IGN);
+        bound_free_memory(c->memory_limit_bytes);
         process_metrics_register();
         r = loop_new("control", &p.loop);
         if (r == 0)

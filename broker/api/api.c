@@ -1,7 +1,6 @@
 /* The path of a frame to its handler, and of the response back. */
 #include "api/request.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 
@@ -289,9 +288,11 @@ static void dispatch_on_bulk_thread(struct net_request *net, void *userdata)
 {
         struct wire_request_header h = {0};
         size_t header_len = 0;
-        int e = wire_decode_request_header(net->frame.data, net->frame.len, &h, &header_len);
 
-        assert(e == 0); /* route() has decoded it before */
+        if (wire_decode_request_header(net->frame.data, net->frame.len, &h, &header_len) < 0) {
+                net_request_abort(net); /* cannot be: route() has decoded it before */
+                return;
+        }
         dispatch(userdata, net, &h, header_len, wire_api_find(h.api_key), find_handler(h.api_key), true);
 }
 

@@ -427,6 +427,7 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .controller = s->controller,
                 .broker_id = s->config->broker_id,
                 .auto_create_topics = s->config->auto_create_topics,
+                .memory_limit_bytes = s->config->memory_limit_bytes,
                 .slow_request_ms = s->config->slow_request_ms,
                 .auto_create = server_auto_create,
                 .want_topic = want_topic,

@@ -8,9 +8,10 @@ import unittest
 
 import cluster as c
 import kafka_wire as k
+from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase, connect
 from kafka_link import Link
-from txn_link import TRANSACTIONAL, Producer
+from txn_link import TRANSACTIONAL, Producer, only_error, topic_list
 
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, API_VERSIONS = 0, 2, 3, 8, 9, 18
 GZIP = 1
@@ -147,6 +148,37 @@ class NetworkThread(OneBroker):
         self.assertEqual((self.results()[-1], self.results()), ((0, 0), [(0, 1)]))
         self.assertEqual(len(self.link.metadata([f"{i:x}" for i in range(20000)])["topics"]), 20000)
         self.assertEqual(self.broker.metric("stepdown_net_bulk_requests_total") - before, 2)
+
+
+class Memory(OneBroker):
+    """One request may use a quarter of the limit: 16 MiB, or 65,536 entries."""
+
+    config = {**ALONE, "memory.limit.bytes": 64 << 20}
+
+    def assert_rejected(self, key, version, body):
+        def reported():
+            with connect(self.broker, 120) as s:
+                s.sendall(k.frame(key, version, body))
+                self.assertEqual(s.recv(4), b"")
+            return any(e["api_key"] == key and "memory.limit.bytes" in e["message"]
+                       for e in events(self.broker, "request-refused"))
+
+        c.wait_for("the rejection is logged, which happens at most once per second", reported, interval=0.5)
+
+    def test_too_many_entries_are_rejected(self):
+        names = [f"{i:x}" for i in range(65537)]
+        self.assert_rejected(METADATA, 9, k.metadata_body(9, names))
+        self.assert_rejected(PRODUCE, 9, k.produce_body(9, [("t", [(0, None)] * 65536)]))
+        self.assertEqual(len(self.link.metadata(names[1:])["topics"]), 65536)
+
+    def test_a_small_request_for_a_huge_response_is_rejected(self):
+        t = self.topic("committed", 1)
+        serving_coordinator(self.cluster, "g")
+        head = k.string("g") + k.i32(-1) + k.string("") + k.i64(-1)
+        r = self.link.ask(OFFSET_COMMIT, 2, head + topic_list(t, [k.i32(0) + k.i64(1) + k.string("m" * 4000)]))
+        self.assertEqual(only_error(r), 0)
+        self.link.ask(OFFSET_FETCH, 2, k.string("g") + topic_list(t, [k.i32(0)] * 1000))
+        self.assert_rejected(OFFSET_FETCH, 2, k.string("g") + topic_list(t, [k.i32(0)] * 5000))
 
 
 if __name__ == "__main__":
