@@ -357,7 +357,7 @@ static const struct config_row rows[] = {
                  "help: one serves a few hundred thousand requests per second."},
         {"memory.limit.bytes", CONFIG_INT64, AT(memory_limit_bytes), "0", 0, INT64_MAX,
          .help = "Memory that the broker's container or unit grants, at least 64 MiB; 0: unknown. Lowers the "
-                 "defaults of the memory budgets to fit."},
+                 "defaults of the memory budgets to fit, and limits one request to a quarter of it."},
         {"socket.request.max.bytes", CONFIG_INT32, AT(socket_request_max_bytes), "104857600", 1024, INT32_MAX,
          .help = "Maximum request size; a larger request closes its connection."},
         {"queued.max.request.bytes", CONFIG_INT64, AT(queued_max_request_bytes), "536870912", 1048576,
