@@ -33,7 +33,7 @@ COVERAGE = {
     "broker/client/*": unit("client/* replica/fetcher cli/topics") + cluster("basics replication securing tools"),
     "broker/zk/*":
         unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
-    "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics disks logs recovery"),
+    "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics damage disks logs recovery"),
     "broker/health/*": unit("*health*") + cluster("disks health"),
     "broker/*health*.[ch]": cluster("health"),
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),

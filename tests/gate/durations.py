@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 FILE = Path(__file__).with_name("durations.txt")
-HEADER = "# Stage, job, elapsed seconds and CPU seconds on two cores. `./check --record` updates this file.\n"
+HEADER = "# Stage, job, elapsed and CPU seconds on two cores: an estimate until `./check --record` has measured it.\n"
 
 
 class Duration(NamedTuple):
