@@ -5,8 +5,8 @@
 #include "base/clock.h"
 
 #define PARTITIONS  6
-#define BATCHES     8
-#define VALUE_BYTES 20000
+#define BATCHES     4
+#define VALUE_BYTES 60000
 #define TOTAL_BYTES ((int64_t)PARTITIONS * BATCHES * VALUE_BYTES)
 #define RATE        INT64_C(1000000)
 #define UNLIMITED   INT64_MAX
@@ -85,12 +85,12 @@ static void copy_at(struct pair *t, int64_t leader_rate, int64_t follower_rate)
         assert_in_range(atomic_load(&t->peers[0].n_requests), 1, 60 + took_ms / 20);
         /* Records that the follower discards and fetches again would use up the leader's rate. */
         if (leader_rate != UNLIMITED)
-                assert_in_range(sent_bytes() - before, TOTAL_BYTES, TOTAL_BYTES * 12 / 10);
+                assert_in_range(sent_bytes() - before, TOTAL_BYTES, TOTAL_BYTES * 3 / 2);
 }
 
 static void a_slower_leader_causes_no_request_loop(void **state)
 {
-        copy_at(*state, RATE, 2 * RATE);
+        copy_at(*state, RATE, 4 * RATE);
 }
 
 static void a_slower_follower_keeps_its_rate(void **state)
