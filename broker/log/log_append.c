@@ -4,7 +4,7 @@
  * (KAFKA-7415) bytes          one write; a failed one is cut off again producers      after the bytes: a
  * resend of a batch that was not stored must not look like a duplicate end offset     last: a reader bounded
  * by it sees whole batches only (KAFKA-698) */
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -348,8 +348,9 @@ int partition_log_append_coordinator(struct partition_log *l, uint8_t *data, siz
 
 /* --- follower --- */
 
-/* Check all whole batches before any is written. *ret_len: their bytes. */
-static int check_fetched(const struct partition_log *l, const uint8_t *data, size_t len, size_t *ret_len)
+/* Check all whole batches before any is written. *ret_len: their bytes. *ret_has_gap is only ever set. */
+static int check_fetched(const struct partition_log *l, const uint8_t *data, size_t len, size_t *ret_len,
+                         bool *ret_has_gap)
 {
         int64_t end = atomic_load_explicit(&l->end_offset, memory_order_relaxed), next = end;
         int32_t epoch = partition_log_epoch_for_offset(l, end);
@@ -367,6 +368,7 @@ static int check_fetched(const struct partition_log *l, const uint8_t *data, siz
                 r = record_batch_check(&b);
                 if (r < 0)
                         return r;
+                *ret_has_gap |= b.base_offset > next;
                 epoch = MAX(epoch, b.leader_epoch);
                 next = record_batch_last_offset(&b) + 1;
         }
@@ -416,12 +418,15 @@ int partition_log_append_follower(struct partition_log *l, const uint8_t *data, 
         int64_t now_ms = clock_real_ms(), base = atomic_load_explicit(&l->end_offset, memory_order_relaxed);
         struct log_append_info info = {.first_offset = base, .last_offset = base - 1, .max_timestamp = -1};
         struct group g = {.data = data, .len = 0, .n = 0};
+        bool has_gap = false;
         size_t whole = 0;
         int r;
 
         if (atomic_load(&l->failed))
                 return -EIO;
-        r = check_fetched(l, data, len, &whole);
+        r = check_fetched(l, data, len, &whole, &has_gap);
+        if (r == 0 && has_gap)
+                log_mark_gaps(l);
         /* What was deleted may have been of another history (an unclean election), and of later epochs: a
          * start would take what follows for leftovers. */
         if (r == 0 && whole > 0 && base == atomic_load(&l->start_offset) && log_active(l)->size > 0)

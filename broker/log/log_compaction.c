@@ -565,6 +565,7 @@ int log_compaction_swap(struct log_compaction *c)
 
         if (at == SIZE_MAX || atomic_load(&l->failed) || partition_log_is_damaged(l))
                 return -ESTALE;
+        log_mark_gaps(l);
         /* Who reads holds a segment by its name. */
         pthread_rwlock_wrlock(&l->content);
         pthread_mutex_lock(&l->lock);

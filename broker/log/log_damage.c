@@ -11,6 +11,8 @@
 #include "log/log_damage_internal.h"
 #include "wire/record_batch.h"
 
+#define GAPS_MARK "has-offset-gaps"
+
 /* --- recording --- */
 
 bool log_error_is_damage(int error)
@@ -19,14 +21,27 @@ bool log_error_is_damage(int error)
 }
 
 /* A mark takes no disk space. If it fails all the same, the cost is a late or a needless repair. */
+static void create_file(const char *path)
+{
+        int fd = file_cache_open(path, O_WRONLY | O_CREAT);
+
+        closep(&fd);
+}
+
 static void create_mark(const char *dir, int64_t base_offset, const char *suffix)
 {
         char path[PATH_MAX];
-        int fd = segment_path(dir, base_offset, suffix, path);
 
-        if (fd == 0)
-                fd = file_cache_open(path, O_WRONLY | O_CREAT);
-        closep(&fd);
+        if (segment_path(dir, base_offset, suffix, path) == 0)
+                create_file(path);
+}
+
+void log_mark_gaps(const struct partition_log *l)
+{
+        char path[PATH_MAX];
+
+        if (log_path(l, GAPS_MARK, path) == 0)
+                create_file(path);
 }
 
 void log_mark_first(const struct partition_log *l, int64_t base_offset)
@@ -214,6 +229,44 @@ int partition_log_find_holes(struct partition_log *l, bool shrank)
 }
 
 /* --- opening --- */
+
+static bool differ_in_one_bit(int64_t a, int64_t b)
+{
+        return __builtin_popcountll((uint64_t)(a ^ b)) == 1;
+}
+
+static bool may_have_gaps(const struct partition_log *l)
+{
+        char path[PATH_MAX];
+
+        return atomic_load(&l->clean_offset) > 0 ||
+               (log_path(l, GAPS_MARK, path) == 0 && access(path, F_OK) == 0);
+}
+
+/* The CRC covers neither field, and recovery stops only at the batch after the wrong one, if there is any.
+ * The replica would then continue from a wrong offset or epoch, and silently differ from its leader. */
+int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored)
+{
+        struct segment *s = log_active(l);
+        struct batch_meta last;
+        int64_t expected = 0;
+        int32_t epoch;
+        bool flipped;
+
+        if (s->size == 0 || segment_locate(s, atomic_load(&l->end_offset) - 1, &last) < 0 ||
+            segment_end_before(s, last.position, last.base_offset, &expected) < 0)
+                return 0;
+        epoch = epoch_cache_at(stored, last.last_offset);
+        /* The checkpoint is written before an epoch's first batch. A gap is normal only after compaction. */
+        flipped = (epoch >= 0 && last.leader_epoch > epoch && differ_in_one_bit(last.leader_epoch, epoch)) ||
+                  (differ_in_one_bit(last.base_offset, expected) && !may_have_gaps(l));
+        if (!flipped)
+                return 0;
+        slog_warning("log-cut", "truncated the log at a batch with a wrong offset or leader epoch",
+                     SL_STR("dir", l->dir), SL_INT("end_offset", expected), SL_INT("bytes_cut", last.size),
+                     SL_INT("segments_deleted", 0));
+        return partition_log_truncate_to(l, expected);
+}
 
 static int restore_start(struct partition_log *l, int64_t known_start)
 {

@@ -15,11 +15,17 @@ void log_remove_damage_mark(const struct partition_log *l, int64_t base_offset);
 /* Call before deleting the segments below @base_offset, so that the next start does not take them for lost.
  */
 void log_mark_first(const struct partition_log *l, int64_t base_offset);
+/* Call before storing a batch behind an offset gap, so that recovery does not take the gap for a flipped bit.
+ */
+void log_mark_gaps(const struct partition_log *l);
 /* Inserts a damaged segment without a file at index @at. -ENOMEM. */
 int log_insert_placeholder(struct partition_log *l, size_t at, int64_t base_offset, const char *cause)
         must_check;
 /* Whether @b has the right CRC, and the leader epoch that @epochs have for its offsets. */
 bool log_batch_is_sound(const struct record_batch *b, const struct epoch_cache *epochs);
+/* After recovery: truncates the last batch if one bit of its base offset or leader epoch has flipped.
+ * @stored: the epoch checkpoint. */
+int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored) must_check;
 /* After recovery: finds what is missing. The log began at @known_start or later when it was last used. */
 int log_load_damage(struct partition_log *l, const struct log_dir_listing *files, int64_t known_start,
                     bool clean) must_check;

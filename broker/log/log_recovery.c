@@ -533,6 +533,10 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
                 r = epoch_cache_copy(&l->epochs, &stored);
         if (r == 0 && files.n_segments > 0)
                 r = load_segments(l, &files, recovery_point, gaps_end, clean);
+        /* A clean shutdown's snapshot vouches for the end offset, and its epochs were not taken from the
+         * batches. */
+        if (r == 0 && files.n_segments > 0 && !(clean && l->snapshot_offset == atomic_load(&l->end_offset)))
+                r = log_drop_flipped_tail(l, &stored);
         if (r == 0)
                 r = log_load_damage(l, &files, known_start, clean);
         if (r == 0 && files.n_segments == 0 && files.n_snapshots > 0)

@@ -301,6 +301,7 @@ int log_repair_supply(struct log_repair *p, const uint8_t *data, size_t len)
 void log_repair_skip(struct log_repair *p)
 {
         assert(p->next < p->missing_end);
+        log_mark_gaps(p->log);
         p->next = p->missing_end;
 }
 

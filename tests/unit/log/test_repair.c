@@ -295,6 +295,34 @@ static void a_flipped_bit_anywhere_in_a_batch_is_repaired(void **state)
         }
 }
 
+/* Recovery scans from the start. What it keeps is right, or known to be damaged; replication restores the
+ * rest. */
+static void recovery_keeps_no_batch_with_a_flipped_offset_or_epoch(void **state)
+{
+        for (int64_t bit = 0; bit < INT64_C(8) * 16; bit++)
+                for (int variant = 0; variant < 3; variant++) {
+                        size_t segment;
+                        struct batch_meta b;
+                        struct pair p;
+                        int64_t end;
+
+                        pair_open(&p, state, false);
+                        end = partition_log_end_offset(p.peer);
+                        segment = variant == 0 ? 2 : p.n - 1;
+                        assert_int_equal(segment_locate(p.log->segments.items[segment],
+                                                        variant == 0 ? p.bases[2] + 4 : end - 1, &b),
+                                         0);
+                        stop(&p, variant == 2 ? STOPPED : CRASHED);
+                        flip(file_of(&p, segment, ".log"), b.position * 8 + bit);
+                        p.log = open_log(p.dir, &p.config, 0, variant == 2);
+                        assert_in_range(partition_log_end_offset(p.log), b.base_offset, end);
+                        assert_int_equal(partition_log_truncate_to(p.peer, partition_log_end_offset(p.log)),
+                                         0);
+                        assert_true(count_unreadable(&p) == 0 || partition_log_is_damaged(p.log));
+                        pair_close(&p);
+                }
+}
+
 static void damage_is_remembered_across_restarts(void **state)
 {
         struct pair p;
@@ -427,6 +455,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, memdir_setup, tmpdir_teardown)
                 TEST(lost_and_truncated_segments_are_restored),
                 TEST(a_flipped_bit_anywhere_in_a_batch_is_repaired),
+                TEST(recovery_keeps_no_batch_with_a_flipped_offset_or_epoch),
                 TEST(damage_is_remembered_across_restarts),
                 TEST(a_lost_start_is_found_without_the_epoch_checkpoint),
                 TEST(a_lost_start_inside_a_batch_is_restored),
