@@ -31,8 +31,9 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         void (*internal_changed)(void *userdata, enum internal_topic topic, int32_t partition);
         /* A replica has become damaged, or sound. Under its lock: only to post. NULL allowed. */
         void (*damage_changed)(void *userdata, bool damaged);
-        atomic_bool *consumed;      /* set with any partition's consumed_offset. NULL allowed */
-        _Atomic int32_t *n_loading; /* partitions with `loading` set */
+        atomic_bool leadership_doubtful; /* see replica_manager_doubt_leadership() */
+        atomic_bool *consumed;           /* set with any partition's consumed_offset. NULL allowed */
+        _Atomic int32_t *n_loading;      /* partitions with `loading` set */
         void *userdata;
 };
 

@@ -124,6 +124,13 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         ret->error = check_history(p, f, ret);
         if (ret->error != KAFKA_NONE || ret->diverging_epoch >= 0)
                 return;
+        /* The consumer may have read further at a successor. OFFSET_OUT_OF_RANGE would make it reset its
+         * position, and so repeat or skip records. */
+        if (f->replica_id == -1 && f->offset > partition_log_end_offset(p->log) &&
+            atomic_load(&p->env->leadership_doubtful)) {
+                ret->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+                return;
+        }
         if (f->offset < ret->log_start_offset || f->offset > partition_log_end_offset(p->log)) {
                 ret->error = KAFKA_OFFSET_OUT_OF_RANGE;
                 return;

@@ -530,6 +530,11 @@ int32_t replica_manager_step_down(struct replica_manager *m, const char *reason)
         return n;
 }
 
+void replica_manager_doubt_leadership(struct replica_manager *m, bool doubtful)
+{
+        atomic_store(&m->env.leadership_doubtful, doubtful);
+}
+
 void replica_manager_depose(struct replica_manager *m, const char *topic, int32_t partition, int32_t leader,
                             int32_t leader_epoch)
 {

@@ -123,6 +123,9 @@ int32_t replica_manager_step_down(struct replica_manager *m, const char *reason)
  * later epoch, stop leading the partition and direct clients there. Control thread. */
 void replica_manager_depose(struct replica_manager *m, const char *topic, int32_t partition, int32_t leader,
                             int32_t leader_epoch);
+/* While @doubtful, other brokers may lead this broker's partitions although no LeaderAndIsr has said so. [any
+ * thread] */
+void replica_manager_doubt_leadership(struct replica_manager *m, bool doubtful);
 /* A log directory returned an I/O error: write the checkpoints soon, which takes a failed directory out of
  * service even if no client writes to it. [any thread] */
 void replica_manager_check_dirs(struct replica_manager *m);

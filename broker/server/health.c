@@ -13,9 +13,9 @@ static struct health_replicas count_replicas(void *userdata)
         struct server *s = userdata;
 
         /* An idle broker is not woken to count what has never happened. */
-        return (struct health_replicas){.offline = atomic_load(&s->health.replica_failed)
-                                                           ? census_peek(s->census).counts.offline
-                                                           : 0};
+        return (struct health_replicas){
+                .offline = atomic_load(&s->health.replica_failed) ? census_peek(s->census).counts.offline : 0,
+                .damaged = replica_manager_n_damaged(s->replicas)};
 }
 
 static void on_disk_error(void *userdata)
@@ -66,6 +66,7 @@ static void on_decided(const struct health *h, const struct health_status *statu
 {
         struct server *s = userdata;
 
+        replica_manager_doubt_leadership(s->replicas, h->stepped_down);
         turn_clients_away(s, health_is_hung(h) && h->stepped_down);
         /* The control loop may be blocked too. If no broker can take over, being killed would only add a
          * crash recovery to a stall that all brokers may share. */

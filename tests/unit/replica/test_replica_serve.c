@@ -60,6 +60,18 @@ static void other_epochs_are_fenced(void **state)
                          -KAFKA_UNKNOWN_LEADER_EPOCH);
 }
 
+static void a_leader_in_doubt_does_not_make_a_consumer_reset_its_position(void **state)
+{
+        const struct ask ahead = {.replica_id = -1, .epoch = -1, .offset = 7};
+        struct node *n = *state;
+
+        lead(n, 5);
+        replica_manager_doubt_leadership(n->rm, true);
+        assert_int_equal(fetch_now(n, &ahead, NULL), -KAFKA_NOT_LEADER_OR_FOLLOWER);
+        replica_manager_doubt_leadership(n->rm, false);
+        assert_int_equal(fetch_now(n, &ahead, NULL), -KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
 static void a_waiting_follower_is_woken_by_an_append(void **state)
 {
         struct node *n = *state;
@@ -321,6 +333,7 @@ int main(void)
                 TEST(consumers_see_what_is_committed),
                 TEST(names_and_ids_both_find_a_partition),
                 TEST(other_epochs_are_fenced),
+                TEST(a_leader_in_doubt_does_not_make_a_consumer_reset_its_position),
                 TEST(a_waiting_follower_is_woken_by_an_append),
                 TEST(a_waiting_consumer_is_woken_by_the_hw),
                 TEST(traffic_on_other_partitions_does_not_count),
