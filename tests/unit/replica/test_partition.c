@@ -435,6 +435,33 @@ static void an_answer_of_another_epoch_changes_nothing(void **state)
         assert_int_equal(pos.last_epoch, 5);
 }
 
+/* It learns that its last batch is committed only together with the next one, for which it has no space. */
+static void a_full_follower_takes_the_high_watermark_so_that_retention_frees_space(void **state)
+{
+        struct fixture *f = *state;
+        cleanup_with(buf_donep) struct buf data = {0};
+        struct partition_answer a = {.answer = {.diverging_epoch = -1}};
+        enum follower_action action;
+        struct rlimit before;
+        bool blocked;
+        int r;
+
+        make_batch(&data, &(struct batch){.epoch = 5});
+        a.records = (struct wire_bytes){.data = data.data, .len = (int32_t)data.len};
+        apply(f->p, 2, 5);
+        assert_int_equal(partition_follow_answer(f->p, 5, &a, &action), 0);
+        assert_int_equal(partition_retain(f->p, INT64_MAX / 2, &blocked), 0);
+        record_batch_set_base_offset(data.data, 1);
+        a.answer.fetch_offset = a.leader_hw = 1;
+        (void)signal(SIGXFSZ, SIG_IGN);
+        assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+        assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){data.len, before.rlim_max}), 0);
+        r = partition_follow_answer(f->p, 5, &a, &action);
+        assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+        assert_int_equal(r, -ENOSPC);
+        assert_int_equal(partition_retain(f->p, INT64_MAX / 2, &blocked), 1);
+}
+
 static void an_empty_replica_that_nobody_claims_belongs_to_no_topic(void **state)
 {
         struct fixture *f = *state;
@@ -701,6 +728,7 @@ int main(void)
                 TEST(orders_are_told_apart_by_both_epochs),
                 TEST(a_leader_that_was_stopped_does_not_return_to_an_older_isr),
                 TEST(an_answer_of_another_epoch_changes_nothing),
+                TEST(a_full_follower_takes_the_high_watermark_so_that_retention_frees_space),
                 TEST(an_empty_replica_that_nobody_claims_belongs_to_no_topic),
                 TEST(what_the_leader_deleted_goes_here_too),
                 TEST(the_leaders_hw_is_not_taken_from_a_divergence),
