@@ -32,7 +32,9 @@ int64_t clock_real_ms(void)
         return read_us(CLOCK_REALTIME) / 1000;
 }
 
-static _Atomic int64_t expiry_origin_ms = INT64_MAX / 2;
+#define NO_LIMIT (INT64_MAX / 2)
+
+static _Atomic int64_t expiry_origin_ms = NO_LIMIT;
 
 int64_t clock_expiry_ms(void)
 {
@@ -42,6 +44,16 @@ int64_t clock_expiry_ms(void)
                 return 0;
         limit_ms = origin_ms + clock_boot_ms();
         return real_ms < limit_ms ? real_ms : limit_ms;
+}
+
+int64_t clock_retention_start_ms(void)
+{
+        int64_t origin_ms = atomic_load(&expiry_origin_ms), real_ms = clock_real_ms(), second_ms;
+
+        if (origin_ms == CLOCK_ORIGIN_UNKNOWN || origin_ms == NO_LIMIT)
+                return real_ms;
+        second_ms = origin_ms + clock_boot_ms();
+        return real_ms > second_ms ? real_ms : second_ms;
 }
 
 void clock_limit_expiry(int64_t origin_ms)

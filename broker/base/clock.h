@@ -12,5 +12,7 @@ int64_t clock_real_ms(void); /* CLOCK_REALTIME: record timestamps */
 /* The time by which data may expire: CLOCK_REALTIME, but no later than the limit below; 0 while that is
  * unknown. */
 int64_t clock_expiry_ms(void);
+/* The time to store with what expires by it: the later of CLOCK_REALTIME and that second clock. */
+int64_t clock_retention_start_ms(void);
 /* A second clock showed @origin_ms at CLOCK_BOOTTIME 0. Before the first call there is no limit. */
 void clock_limit_expiry(int64_t origin_ms);

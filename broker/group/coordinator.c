@@ -70,7 +70,7 @@ static void update_catalog(struct group_coordinator *c)
 static void begin_event(struct group_coordinator *c)
 {
         c->env.now_ms = c->hosts.now_ms = clock_mono_ms();
-        c->env.real_ms = clock_real_ms();
+        c->env.real_ms = clock_retention_start_ms();
         c->env.doubt_ms = MAX(c->env.real_ms - clock_expiry_ms(), INT64_C(0));
         update_catalog(c);
 }

@@ -33,7 +33,7 @@ static struct txn_coordinator *coordinator_of(const struct internal_host *h)
 static void begin_event(struct txn_coordinator *c)
 {
         c->env.now_ms = c->hosts.now_ms = clock_mono_ms();
-        c->env.real_ms = clock_real_ms();
+        c->env.real_ms = clock_retention_start_ms();
         c->env.doubt_ms = MAX(c->env.real_ms - clock_expiry_ms(), INT64_C(0));
 }
 
