@@ -47,6 +47,50 @@ groups:
           description: They have stopped replicating to keep those records. The log event truncation-refused names the partitions.
           runbook: docs/operating/recovery.md#a-follower-refuses-to-truncate
 
+      - alert: StepdownReplicaDamaged
+        expr: stepdown_damaged_replicas > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} are still damaged"
+          description: They lack records or hold corrupt ones, and are not in sync. The log event log-damaged names them.
+          runbook: docs/operating/damage.md#a-replica-is-damaged
+
+      - alert: StepdownReplicaUnrepairable
+        expr: stepdown_unrepairable_replicas > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} replicas on {{ $labels.instance }} lack records that no other replica has"
+          description: Consumers stop at those offsets. The log event log-unrepairable names them.
+          runbook: docs/operating/damage.md#no-replica-has-a-sound-copy
+
+      - alert: StepdownRecordsLost
+        expr: stepdown_log_lost_offsets_total > 0 unless stepdown_log_lost_offsets_total == stepdown_log_lost_offsets_total offset 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} gave up records that no replica has"
+          description: The log event records-lost names the partition and the offsets.
+          runbook: docs/operating/damage.md#no-replica-has-a-sound-copy
+
+      - alert: StepdownClockDiffers
+        expr: abs(stepdown_clock_offset_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from ZooKeeper's by {{ $value }} s"
+          description: Data expires by the earlier clock, so retention may be delayed.
+          runbook: docs/operating/damage.md#a-clock-is-wrong
+
+      - alert: StepdownRetentionBlocked
+        expr: stepdown_retention_blocked_replicas > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Future timestamps block the retention of {{ $value }} replicas on {{ $labels.instance }}"
+          description: These logs grow without limit. The log event retention-blocked names them.
+          runbook: docs/operating/damage.md#retention-is-blocked-by-a-timestamp
+
       - alert: StepdownZooKeeperRestored
         expr: max by (job) (stepdown_zookeeper_restored) > 0
         for: 1m
