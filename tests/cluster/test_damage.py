@@ -9,10 +9,10 @@ import subprocess
 import time
 import unittest
 from email.utils import parsedate_to_datetime
-from pathlib import Path
 
 import cluster as c
 import txn_link as t
+import wrong_clock
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
@@ -231,11 +231,9 @@ class WrongClock(DamageCase):
 
     def test_a_clock_ahead_deletes_nothing_and_retention_still_works(self):
         victim, clock = self.cluster[1], self.dir / "clock"
-        clock.write_text("+0\n")
+        wrong_clock.set_offset(clock, 0)
         self.assertEqual(victim.stop(), 0)
-        victim.env = {"LD_PRELOAD": str(next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))),
-                      "FAKETIME_TIMESTAMP_FILE": str(clock), "FAKETIME_CACHE_DURATION": "1",
-                      "DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
+        victim.env = wrong_clock.environment(clock)
         victim.start()
         topics = {"led": (1, 2, 3), "followed": (2, 1, 3), "single": (1,)}
         for topic, replicas in topics.items():
@@ -243,17 +241,17 @@ class WrongClock(DamageCase):
         self.place(OFFSETS_TOPIC, [(1, 2, 3)])
         with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
             self.assertEqual(link.commit("led", {0: 7}), 0)
-        for step, offset in enumerate(("+8d", "restart")):
-            if offset == "restart":
+        for step in ("jump", "restart"):
+            if step == "restart":
                 self.assertEqual(victim.stop(), 0)
                 victim.start()
                 self.elect_preferred()
                 c.wait_for("it warns", lambda: self.events(victim, "clock-differs"))
             else:
-                clock.write_text(f"{offset}\n")
+                wrong_clock.set_offset(clock, 8 * 86400)
                 c.wait_for("its clock is ahead", lambda: self.clock_of(victim) > time.time() + 86400)
             # A whole retention check lies between these two deletions.
-            for witness in (f"expires-{step}a", f"expires-{step}b"):
+            for witness in (f"expires-{step}-1", f"expires-{step}-2"):
                 self.fill(witness, [1])
                 self.configure(witness, "retention.ms=1")
                 c.wait_for("retention deletes", lambda w=witness: self.stored(victim, w) == b"")

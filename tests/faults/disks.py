@@ -1,6 +1,10 @@
-"""The ways in which a stopped broker's log directory loses data. Each takes the broker and a random generator."""
+"""The ways in which a broker's log directory loses data, fills up or hangs."""
 
+import contextlib
+import errno
+import os
 import shutil
+import subprocess
 
 import kafka_wire
 
@@ -46,12 +50,13 @@ def lose_unsynced_tail(broker, rng):
     """A power failure: each segment ends at a random byte above the checkpointed recovery point."""
     points = recovery_points(broker)
     for directory in partition_dirs(broker):
-        for file in sorted(directory.glob("*.log")):
+        for file in segments(directory):
             data = file.read_bytes()
             synced = synced_bytes(data, points.get(directory.name, 0))
             file.write_bytes(data[: rng.randint(synced, len(data))])
 
 
+# Of a stopped broker. Each takes the broker and a random generator.
 DAMAGE = {
     "intact": lambda _broker, _rng: None,
     "empty": empty,
@@ -60,3 +65,77 @@ DAMAGE = {
     "old-backup": restore,  # copied after a clean stop, with the clean-shutdown marker
     "lost-tail": lose_unsynced_tail,
 }
+
+
+def segments(directory):
+    return sorted(directory.glob("*.log"))
+
+
+def remove_segment(file, rng):
+    for victim in rng.choice(([file], list(file.parent.glob(f"{file.stem}.*")))):
+        victim.unlink(missing_ok=True)
+
+
+def flip_bit(file, rng):
+    """Half of the flips hit the first batch's offset, length, leader epoch or magic, which its CRC leaves out."""
+    with file.open("r+b") as f:
+        position = rng.randrange(rng.choice((17, file.stat().st_size)))
+        byte = os.pread(f.fileno(), 1, position)[0]
+        os.pwrite(f.fileno(), bytes([byte ^ 1 << rng.randrange(8)]), position)
+
+
+def truncate(file, rng):
+    os.truncate(file, rng.randrange(file.stat().st_size))
+
+
+ROT_SEGMENTS = 3
+# Of any broker: (the function, the slice of a log's segments from which its victim is chosen)
+ROT = {
+    "first-segment": (remove_segment, slice(0, 1)),
+    "middle-segment": (remove_segment, slice(1, -1)),
+    "truncation": (truncate, slice(0, -1)),
+    "bit-flip": (flip_bit, slice(None)),
+}
+
+
+def rot(broker, kind, rng):
+    """Damages one segment of each log that has ROT_SEGMENTS, and returns their names."""
+    damage, candidates = ROT[kind]
+    logs = [[f for f in segments(d) if f.stat().st_size] for d in partition_dirs(broker)]
+    victims = [rng.choice(files[candidates]) for files in logs if len(files) >= ROT_SEGMENTS]
+    for file in victims:
+        damage(file, rng)
+    return [f"{file.parent.name}/{int(file.stem)}" for file in victims]
+
+
+def mount(broker):
+    """Puts the broker's log directory on an ext4 file system in a file."""
+    image, data = broker.dir / "disk.img", broker.dir / "data"
+    data.mkdir()
+    subprocess.run(["mkfs.ext4", "-q", "-m0", "-N", "40000", image, "96M"], check=True, stdout=subprocess.DEVNULL)
+    subprocess.run(["mount", "-o", "loop", image, data], check=True)
+
+
+@contextlib.contextmanager
+def filled(broker):
+    ballast = broker.dir / "data" / ".ballast"
+    with ballast.open("wb") as f:
+        try:
+            os.posix_fallocate(f.fileno(), 0, shutil.disk_usage(ballast).total)  # keeps what it could get
+        except OSError as e:
+            if e.errno != errno.ENOSPC:
+                raise
+    try:
+        yield
+    finally:
+        ballast.unlink()
+
+
+@contextlib.contextmanager
+def frozen(broker):
+    """A process that waits for a frozen file system cannot be killed, so this must always thaw it."""
+    try:
+        subprocess.run(["fsfreeze", "--freeze", broker.dir / "data"], check=True)
+        yield
+    finally:
+        subprocess.run(["fsfreeze", "--unfreeze", broker.dir / "data"], check=False)

@@ -39,11 +39,11 @@ FAULTS = {
 }
 
 
-def plan(seed, length):
+def plan(seed, length, table=FAULTS):
     """The number of brokers, and the steps as (fault, parameters)."""
     rng = random.Random(seed)
-    names = rng.choices(list(FAULTS), [weight for weight, _ in FAULTS.values()], k=length)
-    steps = [(name, {key: rng.choice(values) for key, values in FAULTS[name][1].items()}) for name in names]
+    names = rng.choices(list(table), [weight for weight, _ in table.values()], k=length)
+    steps = [(name, {key: rng.choice(values) for key, values in table[name][1].items()}) for name in names]
     return REPLICAS + ("reassign" in names or rng.random() < 0.25), steps
 
 

@@ -76,6 +76,7 @@ class LoadedCluster:
         c.wait_for("the drain slot is free", self.slot_is_free, 60, POLL_S)
         self.expect_progress()
         self.expect_identical_replicas()
+        c.wait_for("no broker is sick or damaged", self.none_is_sick, 60, POLL_S)
         self.cluster.wait_in_sync(interval=POLL_S)
         for workload in self.workloads:
             workload.on_healthy()
@@ -83,6 +84,11 @@ class LoadedCluster:
     def leases_are_valid(self):
         """Without ZooKeeper, brokers keep serving and report the last known state, which may look healthy."""
         return all((b.try_get("/v1/broker") or {}).get("lease_valid") for b in self.cluster.brokers)
+
+    def none_is_sick(self):
+        """Released brokers report no health."""
+        reports = [b.try_get("/v1/broker") for b in self.cluster.brokers]
+        return all(r and r.get("health", {}).get("state") in (None, "healthy", "disk_slow") for r in reports)
 
     def slot_is_free(self):
         status = self.cluster.get("/v1/brokers/1/drain")
@@ -95,11 +101,19 @@ class LoadedCluster:
             if p["topic"] in topics:
                 name = f"{p['topic']}-{p['partition']}"
                 dirs = [self.cluster[i].dir / "data" / name for i in p["replicas"]]
-                c.wait_for(f"the replicas of {name} are identical", lambda dirs=dirs: same_logs(dirs), 30)
+                size = max(map(len, c.wait_for(f"{name} is read", lambda dirs=dirs: read_logs(dirs))))
+                c.wait_for(f"the replicas of {name} are identical", lambda d=dirs, s=size: same_logs(d, s), 30, POLL_S)
 
 
-def same_logs(directories):
+def read_logs(directories):
     try:
-        return len({b"".join(f.read_bytes() for f in sorted(d.glob("*.log"))) for d in directories}) == 1
-    except FileNotFoundError:  # a truncation removed the segment
-        return False
+        return [b"".join(f.read_bytes() for f in sorted(d.glob("*.log"))) for d in directories]
+    except FileNotFoundError:  # a truncation or a repair removed the segment
+        return None
+
+
+def same_logs(directories, size):
+    """The logs grow while they are read. Each must reach @size, and they must agree as far as all of them go."""
+    logs = read_logs(directories)
+    shortest = min(map(len, logs)) if logs else -1
+    return shortest >= size and len({log[:shortest] for log in logs}) == 1

@@ -10,7 +10,7 @@ import subprocess
 
 import cluster as c
 
-ISOLATE = ["unshare", "--net", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+ISOLATE = ["unshare", "--net", "--mount", *([] if os.geteuid() == 0 else ["--map-root-user"])]
 SUBNET = "192.0.2"  # reserved for documentation (RFC 5737)
 CLIENTS, ZOOKEEPER = f"{SUBNET}.100", f"{SUBNET}.101"
 UNUSED_MAC = "02:00:00:00:00:ff"
@@ -61,3 +61,20 @@ def dropping(routes):
     finally:
         for broker, address in routes:
             ip(f"neighbour delete {address} dev eth0", launcher=broker.launcher)
+
+
+@contextlib.contextmanager
+def blocking(links):
+    """For each (broker, other), a firewall drops the connections that the broker opens to the other."""
+
+    def nft(broker, script):
+        subprocess.run([*broker.launcher, "nft", "-f", "-"], input=script, text=True, check=True)
+
+    for broker, other in links:
+        nft(broker, "table ip faults { chain out { type filter hook output priority 0; "
+                    f"ip daddr {other.host} tcp dport {other.settings['kafka']} drop; }}; }}\n")
+    try:
+        yield
+    finally:
+        for broker in {broker for broker, _ in links}:
+            nft(broker, "delete table ip faults\n")

@@ -1,10 +1,11 @@
-"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS
+"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS [--sick]
 
 Prints each step and writes DIRECTORY/result.json.
 """
 
 import contextlib
 import json
+import signal
 import subprocess
 import sys
 from datetime import UTC, datetime
@@ -12,10 +13,11 @@ from pathlib import Path
 
 import cluster as c
 from controller_history import History
-from faults import SESSION_S, Faults, describe, plan
+from faults import FAULTS, SESSION_S, Faults, describe, plan
 from life import Elections
 from loaded_cluster import LoadedCluster, require
 from network import NamespacedCluster
+from sickness import SICKNESS, Sickness, VulnerableCluster
 from transactions import Transactions
 from workloads import MIN_ISR, Commits, Idle, Stream
 
@@ -40,8 +42,9 @@ def note(text):
 
 
 class Schedule:
-    def __init__(self, directory):
-        self.cluster = NamespacedCluster(directory)
+    def __init__(self, directory, sick):
+        self.table, self.faults_class = (SICKNESS, Sickness) if sick else (FAULTS, Faults)
+        self.cluster = (VulnerableCluster if sick else NamespacedCluster)(directory)
         self.loaded = LoadedCluster(self.cluster, WORKLOADS)
         self.failures, self.steps, self.leader_changes = [], 0, 0
 
@@ -68,10 +71,10 @@ class Schedule:
         require(not wrong, f"invalid leadership history: {wrong[:3]}")
 
     def run(self, seed, length):
-        brokers, steps = plan(seed, length)
+        brokers, steps = plan(seed, length, self.table)
         self.cluster.up(brokers, config=broker_config)
         self.loaded.start_load()
-        faults = Faults(self.loaded, seed, lambda text: note("  " + text))
+        faults = self.faults_class(self.loaded, seed, lambda text: note("  " + text))
         with self.recording_failure():
             for name, parameters in steps:
                 note(describe(name, parameters))
@@ -95,10 +98,11 @@ class Schedule:
         }
 
 
-def main(directory, seed, length):
+def main(directory, seed, length, *flags):
     if len(Path("/proc/net/route").read_text().splitlines()) > 1:
         sys.exit("schedule.py needs an empty network namespace: use tests/faults/run")
-    schedule = Schedule(Path(directory))
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that a frozen disk is thawed
+    schedule = Schedule(Path(directory), "--sick" in flags)
     with contextlib.closing(schedule.loaded):
         schedule.run(int(seed), int(length))
     (Path(directory) / "result.json").write_text(json.dumps(schedule.figures()))

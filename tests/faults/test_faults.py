@@ -1,5 +1,6 @@
 """Fixed schedules that cover every fault, and proof that the runner's checks detect lost data."""
 
+import os
 import subprocess
 import sys
 import unittest
@@ -13,21 +14,24 @@ import txn_link
 from faults import FAULTS, plan
 from harness import ClusterCase
 from loaded_cluster import LoadedCluster
+from sickness import SICKNESS
 from transactions import Transactions
 from workloads import Commits, Idle, Stream, Workload
 
 SEEDS = (1, 11, 14, 3, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
+SICK_SEEDS = (16, 17, 53, 74, 147, 196)
 STEPS = 3
 QUICK = 3  # ./check runs only the first schedules, and ./check --all also the others
 
 
 class FixedSchedules(unittest.TestCase):
     def test_seeds_cover_every_choice_of_every_fault(self):
-        wanted = {(name, key, value) for name, (_, choices) in FAULTS.items() for key in choices
-                  for value in choices[key]}
-        covered = {(name, *choice) for seed in SEEDS for name, chosen in plan(seed, STEPS)[1]
-                   for choice in chosen.items()}
-        self.assertEqual(wanted - covered, set(), "find seeds for these with tests/faults/run --list")
+        for table, seeds in ((FAULTS, SEEDS), (SICKNESS, SICK_SEEDS)):
+            wanted = {(name, key, value) for name, (_, choices) in table.items() for key in choices
+                      for value in choices[key]}
+            covered = {(name, *choice) for seed in seeds for name, chosen in plan(seed, STEPS, table)[1]
+                       for choice in chosen.items()}
+            self.assertEqual(wanted - covered, set(), "find seeds for these with tests/faults/run --list")
 
     def test_no_acknowledged_record_is_lost_and_the_cluster_heals(self):
         self.run_schedules(SEEDS[:QUICK])
@@ -35,10 +39,14 @@ class FixedSchedules(unittest.TestCase):
     def test_the_other_schedules(self):
         self.run_schedules(SEEDS[QUICK:])
 
-    def run_schedules(self, seeds):
+    @unittest.skipUnless(os.geteuid() == 0, "mounting a file system needs root")
+    def test_one_sick_broker_costs_no_record_and_the_cluster_heals(self):
+        self.run_schedules(SICK_SEEDS, "--sick")
+
+    def run_schedules(self, seeds, *flags):
         if why := network.unavailable():
             self.skipTest(why)
-        command = [c.ROOT / "tests/faults/run", "--jobs", "4", "--steps", str(STEPS), *map(str, seeds)]
+        command = [c.ROOT / "tests/faults/run", *flags, "--jobs", "4", "--steps", str(STEPS), *map(str, seeds)]
         r = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
         print(r.stdout, flush=True)
         self.assertEqual(r.returncode, 0, "the failed schedules are listed above")

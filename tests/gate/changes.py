@@ -34,6 +34,8 @@ COVERAGE = {
     "broker/zk/*":
         unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
     "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics damage disks logs recovery"),
+    "broker/replica/*damage* broker/replica/repair* broker/replica/verifier* broker/server/clock_check*":
+        ["sim", *cluster("damage")],
     "broker/health/*": unit("*health*") + cluster("disks health"),
     "broker/*health*.[ch]": cluster("health"),
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),

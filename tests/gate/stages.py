@@ -63,7 +63,10 @@ REAL_KUBERNETES = ("test_real", "test_real_helm", "test_real_kafka", "test_roll"
 DEFERRED = {
     "cluster/test_decommission": ["Interrupted", "OfflineBrokers"],
     "cluster/test_sessions": ["History"],
-    "faults/test_faults": ["FixedSchedules.test_the_other_schedules"],
+    "faults/test_faults": [
+        "FixedSchedules.test_the_other_schedules",
+        "FixedSchedules.test_one_sick_broker_costs_no_record_and_the_cluster_heals",
+    ],
     "peers/test_kafka_peer": [
         "BetweenApacheKafkas",
         "UnderApacheKafka.test_z_ours_is_controller_while_apache_kafka_restarts",
@@ -162,7 +165,7 @@ def build_stages():
         stage("build-coverage", "gcc with gcov",
               build("build-coverage", "-Db_coverage=true", "--buildtype=plain", "-Dc_args=-fprofile-update=atomic")),
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),
-        stage("build-release", "the last release, from git", [Job("build", [*prepare, "release"], support)]),
+        stage("build-release", "the released commits, from git", [Job("build", [*prepare, "release"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),
         stage("fetch-kafka", "Apache Kafka's jars", [Job("fetch", [SETUP, "kafka"])]),
         stage("fetch-kafka-4", "the same for Kafka 4.4", [Job("fetch", [SETUP, "kafka", "--4.4"])]),
@@ -226,7 +229,7 @@ def end_to_end_stages(seed):
               python("kubernetes", without=[*REAL_KUBERNETES, "test_chart"], env=seed), "fetch-schemas"),
         stage("hostile", "client floods and malformed znodes", python("hostile", env=seed)),
         stage("faults", "fixed fault schedules", python("faults")),
-        stage("upgrade", "a rolling upgrade from the last release", python("upgrade", env=seed), "build-release"),
+        stage("upgrade", "a rolling upgrade from the released commits", python("upgrade", env=seed), "build-release"),
         stage("soak-short", "a soak of a few seconds", python("soak", env=seed)),
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               may_skip=False),
@@ -293,6 +296,8 @@ def long_stages():
               python("packages", in_memory=False), "build-packages", may_skip=False, phase=Phase.ALONE),
         stage("faults-long", "100 random fault schedules",
               [Job(f"run-{i + 1}", faults, in_memory=True) for i in range(4)], phase=Phase.ALONE),
+        stage("faults-sick", "50 random schedules with a sick broker",
+              [Job(f"run-{i + 1}", [*faults, "--sick"], in_memory=True) for i in range(2)], phase=Phase.ALONE),
         stage("soak", "a ten-minute soak", soak("build", {})),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
         stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),

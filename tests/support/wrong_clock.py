@@ -1,0 +1,18 @@
+"""Gives a process a real-time clock of its own, with Debian's libfaketime. Its monotonic clocks stay right."""
+
+from pathlib import Path
+
+
+def environment(file):
+    """The variables for a process that reads its clock's offset from @file every second."""
+    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"), None)
+    if not library:
+        raise FileNotFoundError("libfaketime is missing: run tests/support/setup packages")
+    return {"LD_PRELOAD": str(library), "FAKETIME_TIMESTAMP_FILE": str(file), "FAKETIME_CACHE_DURATION": "1",
+            "DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1"}
+
+
+def set_offset(file, seconds):
+    draft = file.with_suffix(".new")
+    draft.write_text(f"{seconds:+}\n")
+    draft.replace(file)
