@@ -21,8 +21,8 @@ struct admin_broker_status { /* of this broker, for GET /v1/broker */
         int32_t leaders, leaders_rf1, replicas, under_replicated, offline;
         bool in_sync; /* every replica here is in its ISR */
         bool zookeeper_connected, lease_valid;
-        bool caught_up;    /* as in_sync, but without replicas that a reassignment is adding */
-        bool fenced;       /* there is no lease, and no ISR confirms this broker as its leader */
+        bool caught_up; /* as in_sync, but without damaged replicas and those that a reassignment is adding */
+        bool fenced;    /* there is no lease, and no ISR confirms this broker as its leader */
         bool counts_stale; /* the replicas could not be counted in time; the numbers are the last known */
         struct health_status health;
 };

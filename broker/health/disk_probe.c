@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/slog.h"
 #include "health/reserve_core.h"
 
 #define RESERVE_FILE ".stepdown_reserve"
@@ -102,7 +103,7 @@ static void on_probe(void *userdata)
         struct disk_probe *p = userdata;
         int64_t began_ms = clock_mono_ms();
         struct disk_state now = {.probed = true, .error = probe(p)};
-        bool post;
+        bool post, new_error;
 
         now.full = atomic_load(&p->space->full);
         now.slow = clock_mono_ms() - began_ms >= SLOW_MS;
@@ -110,11 +111,17 @@ static void on_probe(void *userdata)
         post = !p->change_posted && (!p->state.probed || p->state.wait_ticks > 0 ||
                                      p->state.full != now.full || p->state.error != now.error);
         p->change_posted |= post;
+        new_error = now.error < 0 && now.error != p->state.error;
         p->state = now;
         p->outstanding = false;
         pthread_mutex_unlock(&p->lock);
         if (post)
                 loop_post_task(p->owner, &p->change_task);
+        if (new_error)
+                slog_warning("disk-probe-failed",
+                             "cannot write the reserve file of a log directory; check the disk and the "
+                             "file's owner",
+                             SL_STR("path", p->path), SL_ERR(now.error));
 }
 
 static void on_changed(void *userdata)

@@ -2,6 +2,7 @@
  * "verifier" thread finds and repairs them; docs/internals/repair.md follows one repair. */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct replica_manager;
@@ -20,3 +21,5 @@ void replica_manager_watch_damage(struct replica_manager *m, const struct replic
 
 /* How many replicas of this broker are damaged. Takes no lock. [any thread] */
 int32_t replica_manager_n_damaged(const struct replica_manager *m);
+/* Whether this broker has a damaged replica of the partition. [any thread] */
+bool replica_manager_is_damaged(struct replica_manager *m, const char *topic, int32_t partition);

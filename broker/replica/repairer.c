@@ -59,6 +59,13 @@ int32_t replica_manager_n_damaged(const struct replica_manager *m)
         return atomic_load(&m->n_damaged);
 }
 
+bool replica_manager_is_damaged(struct replica_manager *m, const char *topic, int32_t partition)
+{
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(m, wire_str(topic), partition);
+
+        return p && atomic_load(&p->damaged);
+}
+
 /* --- ending an attempt --- */
 
 static void disconnect(struct repairer *r)

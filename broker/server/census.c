@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "base/loop.h"
+#include "replica/damage.h"
 
 /* The wait is sliced, so that a pause of the whole process uses up only one slice. */
 #define WAIT_SLICES 10
@@ -39,8 +40,10 @@ static void check_partition(const struct metadata_partition *p, void *userdata)
             ids_contain(p->isr, p->n_isr, c->broker_id))
                 return;
         check->out_of_sync = true;
-        check->catching_up =
-                check->catching_up || !replica_manager_is_adding(c->replicas, p->topic, p->partition);
+        /* A copy or a repair can take hours, in which the broker serves its other partitions. */
+        if (!replica_manager_is_adding(c->replicas, p->topic, p->partition) &&
+            !replica_manager_is_damaged(c->replicas, p->topic, p->partition))
+                check->catching_up = true;
 }
 
 static void count(const struct census *c, struct census_result *ret)

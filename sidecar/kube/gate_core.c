@@ -146,9 +146,8 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
                 (void)snprintf(v->message, sizeof(v->message),
                                "without broker %" PRId32 ", %" PRId32
                                " partitions would be unavailable or below min.insync.replicas; waiting for "
-                               "other replicas%s%.300s",
-                               h->broker, r->blocked_total, r->has_cause ? "; " : "",
-                               r->has_cause ? r->message : "");
+                               "other replicas",
+                               h->broker, r->blocked_total);
         } else if (r->http_status >= 400 && r->http_status < 500 && r->http_status != 409 &&
                    r->http_status != 410 && r->http_status != TOO_MANY_REQUESTS) {
                 v->code = r->http_status; /* waiting does not change it (L3) */

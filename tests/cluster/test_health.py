@@ -15,7 +15,7 @@ from kafka_link import Link
 from tcp_proxy import PASS, SILENT, Proxy
 
 CONFIG = {**PATIENT, "broker.health.timeout.ms": 1000, "offsets.topic.num.partitions": 3,
-          "transaction.state.log.num.partitions": 3}
+          "transaction.state.log.num.partitions": 3, "log.segment.bytes": 16384}
 GROUP, TRANSACTION = 0, 1
 
 
@@ -52,10 +52,10 @@ class HealthCase(ClusterCase):
         self.assertEqual(self.health(victim), ("healthy", False))
         c.wait_for("it is ready", lambda: victim.try_get("/readyz"))
 
-    def write(self, topic, partition):
+    def write(self, topic, partition, value=b"x"):
         def accepted():
             with Link(self.cluster[self.cluster.partitions(topic)[partition]["leader"]]) as link:
-                return link.produce(topic, k.batch([b"x"]), partition=partition)["error"] == 0
+                return link.produce(topic, k.batch([value]), partition=partition)["error"] == 0
 
         c.wait_for("a write is acknowledged", accepted)
 
@@ -152,15 +152,31 @@ class Disks(HealthCase):
         self.wait_returned(victim, "full")
         self.assertGreaterEqual(reserve.stat().st_size, 1 << 20)
 
+    def test_a_broker_with_a_damaged_replica_names_it_and_stays_ready(self):
+        victim = self.cluster[1]
+        self.place("damaged", [[2, 3, 1]])
+        for _ in range(3):
+            self.write("damaged", 0, b"x" * 10_000)
+        victim.stop()
+        min((victim.dir / "data" / "damaged-0").glob("*.log")).unlink()
+        self.fault.write_text("full:.repair.tmp")
+        victim.start()
+        c.wait_for("the controller knows", lambda: self.health(victim) == ("replicas_damaged", False))
+        c.wait_for("it is ready", lambda: victim.try_get("/readyz"))
+        c.wait_for("it is no successor", lambda: self.stepdown("check", 2).returncode == 75)
+        self.assertIn("broker 1 is unhealthy (replicas_damaged)", self.stepdown("check", 2).stdout)
+        self.fault.unlink()
+        c.wait_for("it is repaired", lambda: self.health(victim) == ("healthy", False))
+
     def test_a_paused_process_is_not_judged_sick(self):
         def unreachable(*ids):
             return sum(self.cluster[i].metric("stepdown_unreachable_brokers") for i in ids)
 
-        victim = self.cluster[2]
+        victim = self.cluster[1]  # a single broken link is never blamed on the lowest ID
         before = victim.log.count("steps down")
         victim.freeze()
         self.addCleanup(victim.signal, signal.SIGCONT)
-        c.wait_for("the others miss it", lambda: unreachable(1, 3) == 2)
+        c.wait_for("the others miss it", lambda: unreachable(2, 3) == 2)
         victim.signal(signal.SIGCONT)
         c.wait_for("it responds again", lambda: unreachable(1, 2, 3) == 0)
         self.assertEqual(victim.log.count("steps down"), before)

@@ -170,7 +170,9 @@ static const struct election_replica *self(const struct stop_check_partition *p)
                 const struct election_replica *r = &p->state.replicas[i];
 
                 if (stops(p, r->id) &&
-                    (!found || (serves(p, r) && (!serves(p, found) || r->id == p->state.leader))))
+                    (!found || (serves(p, r) &&
+                                (!serves(p, found) || impairment_of(r) < impairment_of(found) ||
+                                 (impairment_of(r) == impairment_of(found) && r->id == p->state.leader)))))
                         found = r;
         }
         return found;
@@ -201,7 +203,7 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
         factor = 1 + o.in_sync + o.catching_up + o.draining + o.offline + o.stopping;
         counts = serves(p, me);
         ret->left = o.in_sync;
-        ret->leads = p->state.leader == me->id && factor > 1;
+        ret->leads = stops(p, p->state.leader) && factor > 1;
         ret->never_safe = factor <= min_isr;
         /* A drain takes it out of the ISR, unless it is needed there. */
         ret->before =

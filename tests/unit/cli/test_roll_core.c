@@ -15,7 +15,7 @@
 
 /* A broker that restarts is away for two looks and out of sync for two more. */
 struct model_broker {
-        bool up, drained;
+        bool up, drained, stepped_down; /* the last until it restarts */
         int64_t epoch, life;
         int32_t behind;
 };
@@ -52,12 +52,13 @@ static void look(struct rig *g)
                 const struct model_broker *b = &g->b[id];
 
                 down += !b->up;
-                behind += !b->up || b->behind > 0 || b->drained;
+                behind += !b->up || b->behind > 0 || b->drained || b->stepped_down;
                 if (b->up)
                         g->look.brokers[g->look.n++] = (struct roll_sight){.id = id,
                                                                            .registered = true,
                                                                            .controller = id == g->controller,
                                                                            .draining = b->drained,
+                                                                           .stepped_down = b->stepped_down,
                                                                            .caught_up = b->behind == 0,
                                                                            .behind = b->behind,
                                                                            .epoch = b->epoch,
@@ -644,6 +645,19 @@ static void whatever_moment_it_is_killed_at_it_ends_and_never_are_two_down(void 
         }
 }
 
+static void a_broker_that_has_stepped_down_is_restarted_first_without_a_wait_for_its_replicas(void **state)
+{
+        struct rig g;
+
+        (void)state;
+        set_up(&g, &params);
+        g.b[3].stepped_down = true;
+        run_until_over(&g);
+        assert_int_equal(g.r.state, ROLL_COMPLETE);
+        assert_string_equal(g.log, "check 3, drain 3, restart 3, check 2, drain 2, restart 2, "
+                                   "check 1, drain 1, restart 1");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -671,6 +685,8 @@ int main(void)
                 cmocka_unit_test(an_unclean_stop_ends_the_roll_once_the_broker_is_back),
                 cmocka_unit_test(an_interruption_undoes_a_drain_and_leaves_nobody_down),
                 cmocka_unit_test(the_only_broker_is_started_although_no_controller_answers),
+                cmocka_unit_test(
+                        a_broker_that_has_stepped_down_is_restarted_first_without_a_wait_for_its_replicas),
                 cmocka_unit_test(two_may_be_away_at_once_where_that_is_asked_for),
                 cmocka_unit_test(taken_up_with_fewer_at_once_it_waits_for_those_that_are_away),
                 cmocka_unit_test(whatever_moment_it_is_killed_at_it_ends_and_never_are_two_down),

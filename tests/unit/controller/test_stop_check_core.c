@@ -191,6 +191,7 @@ static void a_replica_that_catches_up_is_told_when_it_is_needed(void **state)
         (void)state;
         assert_true(judge(&needed, &p).delays);
         assert_false(judge(&not_needed, &p).delays);
+        assert_false(judge(&(struct row){.replicas = "f1 i2 o3", .leader = 2, .min_isr = 2}, &p).delays);
 }
 
 static void an_unclean_election_is_named_where_it_would_happen(void **state)
@@ -288,6 +289,8 @@ static void brokers_that_stop_together_are_judged_together(void **state)
                 {"o1 i2 i3 o4", 2, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_CATCH_UP, STOP_SAFE, 1, false},
                 {"i2 i3 i4", 2, 2, STOP_SAFE, STOP_WAIT_NOTHING, STOP_SAFE, 2, false},
                 {"o1 o2 i3", 3, 1, STOP_SAFE, STOP_WAIT_NOTHING, STOP_ONE_COPY, 1, false},
+                {"H1 i2 i3", 1, 2, STOP_BELOW_MIN_ISR, STOP_WAIT_NEVER, STOP_SAFE, 1, false},
+                {"i1 F2 o3", 2, 2, STOP_UNAVAILABLE, STOP_WAIT_CATCH_UP, STOP_BELOW_MIN_ISR, 0, false},
         };
 
         (void)state;

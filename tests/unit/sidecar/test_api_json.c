@@ -129,7 +129,8 @@ static void a_broker_tells_its_own_view(void **state)
 {
         static const char body[] =
                 "{\"broker\":3,\"epoch\":9,\"state\":\"running\",\"leaders\":12,\"leaders_rf1\":1,"
-                "\"in_sync\":true,\"controller\":2,\"pid\":77,\"zookeeper\":\"disconnected\"}";
+                "\"in_sync\":true,\"controller\":2,\"pid\":77,\"zookeeper\":\"disconnected\","
+                "\"health\":{\"state\":\"disk_slow\",\"cause\":\"log directory /d is slow\"}}";
         struct broker_answer a;
 
         (void)state;
@@ -137,6 +138,7 @@ static void a_broker_tells_its_own_view(void **state)
         assert_int_equal(a.broker, 3);
         assert_int_equal(a.leaders, 12);
         assert_true(a.in_sync);
+        assert_string_equal(a.fault, "disk_slow: log directory /d is slow");
         assert_true(a.zookeeper_down);
         assert_int_equal(api_parse_broker("{\"broker\":3}", 12, &a), -EBADMSG);
 }

@@ -128,6 +128,12 @@ static void another_broker_or_an_unsafe_moment_is_waited_for(void **state)
                         .http_status = 429, .unsafe = true, .blocked_total = 4, .message = ""},
                 false);
         assert_waits(&v, "4 partitions would be unavailable");
+        v = decide(&(struct controller_result){.http_status = 429,
+                                               .unsafe = true,
+                                               .has_cause = true,
+                                               .message = "broker 3 is unhealthy"},
+                   false);
+        assert_waits(&v, "cannot stop yet: broker 3 is unhealthy");
         assert_true(decide(&(struct controller_result){.http_status = 404, .message = ""}, false).allow);
 }
 
