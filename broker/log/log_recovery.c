@@ -18,6 +18,7 @@
 #include "base/slog.h"
 #include "log/checkpoint.h"
 #include "log/log_dir.h"
+#include "log/log_repair.h"
 #include "wire/record_batch.h"
 
 #define SCAN_WINDOW 262144
@@ -411,6 +412,29 @@ static int rebuild_epochs(struct partition_log *l, int64_t to)
                         r = 0; /* recovery of this part finds it and cuts */
         }
         return r;
+}
+
+int partition_log_rebuild_epochs(struct partition_log *l)
+{
+        cleanup_with(epoch_cache_donep) struct epoch_cache old = l->epochs;
+        int64_t end = atomic_load(&l->end_offset);
+        int r;
+
+        slog_warning("epochs-rebuilt", "leader-epoch-checkpoint contradicts the log; rebuilding it",
+                     SL_STR("dir", l->dir));
+        l->epochs = (struct epoch_cache){0};
+        r = rebuild_epochs(l, INT64_MAX);
+        /* A leader's epoch has no batch at first. */
+        if (r == 0 && old.n > 0 && old.entries[old.n - 1].start_offset == end)
+                r = MIN(epoch_cache_assign(&l->epochs, epoch_cache_latest(&old), end), 0);
+        if (r < 0) {
+                epoch_cache_done(&l->epochs);
+                l->epochs = old;
+                old = (struct epoch_cache){0};
+                return r;
+        }
+        (void)epoch_cache_truncate_from_start(&l->epochs, atomic_load(&l->start_offset));
+        return log_write_fewer_epochs(l);
 }
 
 /* The first epoch begins where the log began when it was last used: *ret_start. Without the file, whatever

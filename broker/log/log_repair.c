@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <string.h>
 
 #include "log/log_damage_internal.h"
 #include "wire/record_batch.h"
@@ -16,7 +17,7 @@ struct log_repair {
         struct epoch_cache epochs; /* a copy */
         uint64_t generation;
         int64_t segment_bytes;
-        bool compacted;
+        bool compacted, has_foreign_batches;
         /* Offsets, in this order: stored <= next <= missing_end <= end while records are missing. */
         int64_t stored;      /* after the last batch of @new */
         int64_t next;        /* to be copied */
@@ -72,7 +73,8 @@ int log_repair_begin(struct partition_log *l, int64_t from, struct log_repair **
         p->old = segment_ref(l->segments.items[at]);
         p->generation = l->generation;
         p->segment_bytes = l->config.segment_bytes;
-        p->compacted = l->config.cleanup & CLEANUP_COMPACT;
+        p->compacted =
+                l->config.cleanup & CLEANUP_COMPACT || p->old->base_offset < atomic_load(&l->clean_offset);
         p->stored = p->next = p->old->base_offset;
         p->end = l->segments.items[at + 1]->base_offset;
         r = epoch_cache_copy(&l->epochs, &p->epochs);
@@ -282,6 +284,15 @@ int log_repair_step(struct log_repair *p, struct log_missing *ret_missing)
         return LOG_REPAIR_MISSING;
 }
 
+static bool equals_local(struct log_repair *p, const struct record_batch *b)
+{
+        size_t n = 0;
+
+        p->data.len = 0;
+        return partition_log_read(p->log, p->next, p->end, 1, true, &p->data, &n) == 0 && n == b->size &&
+               memcmp(p->data.data, b->data, n) == 0;
+}
+
 int log_repair_supply(struct log_repair *p, const uint8_t *data, size_t len)
 {
         int64_t before = p->next;
@@ -289,12 +300,17 @@ int log_repair_supply(struct log_repair *p, const uint8_t *data, size_t len)
         int r;
 
         assert(p->next < p->missing_end);
-        if (p->compacted && record_batch_parse(data, len, &first) == 0 && record_batch_check(&first) == 0 &&
-            first.base_offset >= p->missing_end) {
+        if (record_batch_parse(data, len, &first) < 0 || record_batch_check(&first) < 0)
+                return 0;
+        if (p->compacted && first.base_offset >= p->missing_end) {
                 log_repair_skip(p); /* compaction has removed all of them there */
                 return 1;
         }
+        /* Two replicas outvote a checkpoint, which has no checksum. */
+        if (!log_batch_is_sound(&first, &p->epochs) && equals_local(p, &first))
+                return -EILSEQ;
         r = append(p, data, len, false);
+        p->has_foreign_batches |= p->next > before;
         return r < 0 ? r : p->next > before || p->full;
 }
 
@@ -338,6 +354,11 @@ static int swap_locked(struct log_repair *p, size_t at)
         else
                 txn_index_stamp(p->new);
         pthread_mutex_lock(&l->lock);
+        /* The other replica may have had values that were compacted away here. Unless they are compacted
+         * again, they outlive their tombstones. A compaction in progress must not undo this. */
+        if (p->has_foreign_batches)
+                atomic_store(&l->clean_offset, MIN(atomic_load(&l->clean_offset), p->new->base_offset));
+        l->generation++;
         l->segments.items[at] = TAKE_PTR(p->new);
         pthread_mutex_unlock(&l->lock);
         segment_unref(p->old); /* the list's reference */

@@ -38,10 +38,15 @@ int64_t log_repair_end_offset(const struct log_repair *p);
 int log_repair_step(struct log_repair *p, struct log_missing *ret_missing) must_check;
 /* Takes what another replica returned for a read at the first missing offset. Only batches of this log's own
  * history are accepted, and a gap only if the topic is compacted. Returns 1 if that was progress, 0 if the
- * replica has no sound copy either, or -errno. */
+ * replica has no sound copy either, or -errno. -EILSEQ: its batch equals the local one, so it is the leader
+ * epoch checkpoint that is wrong. */
 int log_repair_supply(struct log_repair *p, const uint8_t *data, size_t len) must_check;
 /* Gives the missing records up: readers will continue behind them. */
 void log_repair_skip(struct log_repair *p);
 /* The segment's range may still be damaged afterwards, because a long hole is filled one segment at a time.
  * If the segment has transactions, log_reindex.h completes the repair. -ESTALE as above. */
 int log_repair_swap(struct log_repair *p) must_check;
+
+/* Replaces the leader epochs with what the batches say. Reads all batch headers under the partition's lock.
+ */
+int partition_log_rebuild_epochs(struct partition_log *l) must_check;

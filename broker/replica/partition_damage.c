@@ -44,6 +44,7 @@ int partition_read_verified(struct partition *p, int64_t *offset, size_t max_byt
         struct record_batch_iter it;
         struct record_batch b;
         int32_t leader_epoch;
+        int64_t bound;
         size_t n = 0;
         int r;
 
@@ -53,9 +54,10 @@ int partition_read_verified(struct partition *p, int64_t *offset, size_t max_byt
                 return 0;
         }
         leader_epoch = p->leader_epoch;
+        bound = p->hw; /* what lies above may be truncated before it is checked */
         pthread_rwlock_rdlock(&p->reading);
         pthread_mutex_unlock(&p->lock);
-        r = partition_log_read(p->log, *offset, INT64_MAX, max_bytes, true, out, &n);
+        r = partition_log_read(p->log, *offset, bound, max_bytes, true, out, &n);
         if (r == -EIO)
                 partition_log_note_unreadable(p->log, *offset);
         pthread_rwlock_unlock(&p->reading);

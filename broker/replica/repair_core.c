@@ -16,7 +16,7 @@ void repair_survey_add(struct repair_survey *s, int64_t offset, int16_t error, i
                 s->n_deleted++;
         } else if (error == KAFKA_CORRUPT_MESSAGE) {
                 s->n_damaged++;
-        } else if (error != KAFKA_NONE && !out_of_range) { /* those two: it never committed the record */
+        } else if (!out_of_range) { /* only that proves that its log ends before the record */
                 s->n_unknown++;
         }
 }

@@ -12,8 +12,9 @@ struct repair_survey { /* the responses to a read of the first missing offset; a
         int64_t lowest_start; /* log start offset of those that have deleted it */
 };
 
-/* Adds a response without a usable batch. @error: a Kafka error, also for a request that failed. @log_start:
- * the replica's log start offset, or -1. */
+/* Adds a response without a usable batch. One without an error proves nothing: the replica may have the
+ * record above its high watermark, or lack the memory to send it. @error: a Kafka error, also for a request
+ * that failed. @log_start: the replica's log start offset, or -1. */
 void repair_survey_add(struct repair_survey *s, int64_t offset, int16_t error, int64_t log_start);
 
 struct repair_case {

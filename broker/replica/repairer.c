@@ -52,6 +52,8 @@ struct repairer {
         struct log_missing missing;
         struct repair_survey survey;
         int n_asked;
+        bool probing; /* the replica returned nothing; a read of the next offset tells whether its log ends
+                         there */
 };
 
 int32_t replica_manager_n_damaged(const struct replica_manager *m)
@@ -213,7 +215,7 @@ static int send_fetch(struct repairer *r)
         wire_init(&fetch_request_wire, &req);
         wire_init_struct(&fetch_request_partition_wire, &partition);
         partition.partition = r->p->index;
-        partition.fetch_offset = r->missing.from;
+        partition.fetch_offset = r->missing.from + r->probing;
         partition.partition_max_bytes = FETCH_BYTES;
         req.replica_id = DEBUGGING_CONSUMER_ID;
         req.topics.items = &topic;
@@ -229,6 +231,7 @@ static void note_no_copy(struct repairer *r, int16_t error, int64_t log_start)
         repair_survey_add(&r->survey, r->missing.from, error, log_start);
         disconnect(r);
         r->peer = (r->peer + 1) % r->n_peers;
+        r->probing = false;
         r->n_asked++;
 }
 
@@ -250,18 +253,31 @@ static const struct fetch_response_partition *only_partition(const struct fetch_
         return &response->responses.items[0].partitions.items[0];
 }
 
+static void rebuild_epochs(struct repairer *r)
+{
+        int result = -ESTALE;
+
+        pthread_mutex_lock(&r->p->lock);
+        if (r->p->log)
+                result = partition_log_rebuild_epochs(r->p->log);
+        pthread_mutex_unlock(&r->p->lock);
+        fail(r, result < 0 ? result : -ESTALE); /* the next attempt has the right epochs */
+}
+
 static void on_fetched(int error, const void *response, struct arena *arena, void *userdata)
 {
         struct repairer *r = userdata;
         const struct fetch_response_partition *a = only_partition(error == 0 ? response : NULL);
-        bool has_records = a && a->error_code == KAFKA_NONE && a->records.len > 0;
+        bool has_records = !r->probing && a && a->error_code == KAFKA_NONE && a->records.len > 0;
         int supplied;
 
         (void)arena;
         if (r->stopped)
                 return;
         supplied = has_records ? log_repair_supply(r->job, a->records.data, (size_t)a->records.len) : 0;
-        if (supplied < 0) {
+        if (supplied == -EILSEQ) {
+                rebuild_epochs(r);
+        } else if (supplied < 0) {
                 fail(r, supplied);
         } else if (supplied > 0) {
                 metric_add(&repaired_bytes, a->records.len);
@@ -269,6 +285,8 @@ static void on_fetched(int error, const void *response, struct arena *arena, voi
         } else {
                 if (has_records) /* corrupt, of another history, or with a gap of its own */
                         note_no_copy(r, KAFKA_CORRUPT_MESSAGE, -1);
+                else if (a && a->error_code == KAFKA_NONE && !r->probing)
+                        r->probing = true;
                 else if (a)
                         note_no_copy(r, a->error_code, a->log_start_offset);
                 else
@@ -306,6 +324,7 @@ static void step(struct repairer *r)
         if (r->job && result == LOG_REPAIR_MISSING) {
                 r->survey = (struct repair_survey){0};
                 r->n_asked = 0;
+                r->probing = false;
                 ask_next_peer(r);
                 return;
         }

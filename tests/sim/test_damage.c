@@ -53,6 +53,7 @@ struct world {
         struct replica replicas[BROKERS];
         int32_t leader, leader_epoch, isr[BROKERS];
         int n_isr;
+        bool healing; /* the faults have ended */
         const char *violation;
         uint64_t repaired, handovers;
 };
@@ -156,10 +157,10 @@ static void follow(const struct world *w, struct replica *r)
 static int16_t read_error(const struct world *w, const struct replica *peer, int offset)
 {
         if (!peer->up)
-                return w->without == SURVEY ? KAFKA_NONE : KAFKA_NETWORK_EXCEPTION;
-        if (offset < peer->start || offset > peer->end)
+                return w->without == SURVEY ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NETWORK_EXCEPTION;
+        if (offset < peer->start || offset >= peer->end || w->without == DAMAGED_PEER)
                 return KAFKA_OFFSET_OUT_OF_RANGE;
-        return offset == peer->end || w->without == DAMAGED_PEER ? KAFKA_NONE : KAFKA_CORRUPT_MESSAGE;
+        return KAFKA_CORRUPT_MESSAGE;
 }
 
 static void repair(struct world *w, int id)
@@ -175,6 +176,10 @@ static void repair(struct world *w, int id)
         for (int i = 1; i < BROKERS; i++) {
                 const struct replica *peer = &w->replicas[(id + i) % BROKERS];
 
+                if (peer->up && peer->has & 1U << from && !w->healing && pick(w, 3) == 0) {
+                        repair_survey_add(&survey, from, KAFKA_NONE, peer->start); /* it is short of memory */
+                        continue;
+                }
                 if (peer->up && peer->has & 1U << from) {
                         r->has |= 1U << from;
                         r->hit &= ~(1U << from);
@@ -284,6 +289,7 @@ static void check_safety(struct world *w)
 /* The faults end, but one disk stays full if its broker can be replaced. */
 static void check_healing(struct world *w)
 {
+        w->healing = true;
         for (int i = 0; i < BROKERS; i++) {
                 w->replicas[i].up = true;
                 w->replicas[i].unwritable &= i == 0 && (is_complete(w, 1) || is_complete(w, 2));
