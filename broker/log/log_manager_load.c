@@ -163,6 +163,18 @@ struct loading {
         struct managed_log *_Atomic failed;
 };
 
+/* A checkpoint has no checksum, and followers obey a log start offset that is too high. After a clean
+ * shutdown the first leader epoch begins at the same offset, so no record before it has an epoch. */
+static bool is_start_credible(const struct managed_log *l, int64_t offset)
+{
+        if (!l->dir->clean || partition_log_epoch_for_offset(l->log, offset) < 0)
+                return true;
+        slog_warning("log-start-ignored",
+                     "log-start-offset-checkpoint contradicts the log; deleted records may reappear",
+                     SL_STR("dir", partition_log_dir(l->log)), SL_INT("offset", offset));
+        return false;
+}
+
 static int load_one(const struct log_manager *m, struct managed_log *l)
 {
         const struct saved_offsets *saved = map_get_str(l->dir->saved, l->name);
@@ -176,7 +188,7 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
         if (r < 0)
                 return r;
         l->log->space = &l->dir->space;
-        if (saved && saved->at[CHECKPOINT_START] > 0)
+        if (saved && saved->at[CHECKPOINT_START] > 0 && is_start_credible(l, saved->at[CHECKPOINT_START]))
                 r = partition_log_restore_start(l->log, saved->at[CHECKPOINT_START]);
         if (r < 0)
                 return r;

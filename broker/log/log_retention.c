@@ -56,7 +56,7 @@ static void note_future(const struct partition_log *l, struct segment *s, int64_
 }
 
 /* 1: the first segment's time is over. The newest records of a damaged segment may be the missing ones, so
- * the next sound segment, which is newer, decides for it. */
+ * the next sound segment, which is normally newer, decides for it, and its file must be as old. */
 static int first_expired(const struct partition_log *l, int64_t now_ms)
 {
         for (size_t i = 0; l->config.retention_ms >= 0 && i < l->segments.n; i++) {
@@ -64,10 +64,13 @@ static int first_expired(const struct partition_log *l, int64_t now_ms)
                 int64_t newest = -1;
                 int r;
 
-                if (atomic_load(&s->condition) == SEGMENT_DAMAGED)
-                        continue;
-                r = newest_timestamp(s, i + 1 == l->segments.n, &newest);
+                r = atomic_load(&s->condition) == SEGMENT_DAMAGED
+                            ? -EBADMSG
+                            : newest_timestamp(s, i + 1 == l->segments.n, &newest);
                 log_note_read_error(s, s->base_offset, r);
+                if (log_error_is_damage(r) && written_ms(s, &newest) == 0 &&
+                    newest >= now_ms - l->config.retention_ms)
+                        return 0;
                 if (log_error_is_damage(r))
                         continue;
                 if (r < 0)

@@ -140,6 +140,28 @@ struct cut {
         int64_t end;      /* the log's new end */
 };
 
+/* The cut lies in damage, perhaps of records that no other replica has. Keeps the batches before it;
+ * replication restores the rest. */
+static int cut_before_damage(struct segment *s, int64_t offset, struct cut *cut)
+{
+        uint8_t window[RECORD_BATCH_HEADER_BYTES]; /* a larger one could reach past a truncated file's end */
+        struct segment_walk w;
+        struct batch_meta b;
+        int r = segment_walk_init(&w, s, 0, window, sizeof(window));
+
+        if (r < 0)
+                return r;
+        cut->position = 0;
+        cut->end = s->base_offset;
+        while ((r = batch_cursor_next(&w.cursor, &b)) > 0 && b.base_offset >= cut->end &&
+               b.last_offset < offset) {
+                cut->position = b.position + b.size;
+                cut->end = b.last_offset + 1;
+        }
+        segment_walk_done(&w);
+        return r > 0 || log_error_is_damage(r) ? 0 : r;
+}
+
 /* Before the batch that holds @offset. The log ends where the last batch does that stays, also where
  * compaction left a gap behind it: a start would find no other end, and a hole if there was another segment
  * by then. */
@@ -154,10 +176,14 @@ static int find_cut(const struct partition_log *l, int64_t offset, struct cut *r
                 cut.keep--;
         s = l->segments.items[cut.keep - 1];
         r = segment_locate(s, offset, &b);
-        if (r < 0 && r != -ENXIO)
-                return r;
-        cut.position = r == 0 ? b.position : s->size;
-        r = segment_end_before(s, cut.position, r == 0 ? b.base_offset : offset, &cut.end);
+        if (r == 0 || r == -ENXIO) {
+                cut.position = r == 0 ? b.position : s->size;
+                r = segment_end_before(s, cut.position, r == 0 ? b.base_offset : offset, &cut.end);
+        }
+        if (log_error_is_damage(r)) {
+                log_note_read_error(s, offset, r);
+                r = cut_before_damage(s, offset, &cut);
+        }
         if (r < 0)
                 return r;
         *ret = cut;

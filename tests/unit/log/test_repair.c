@@ -10,6 +10,7 @@
 #include "base/slog.h"
 #include "log/log_compaction.h"
 #include "log/log_damage.h"
+#include "log/log_manager.h"
 #include "log/log_reindex.h"
 #include "log/log_repair.h"
 #include "log/partition_log_internal.h"
@@ -416,6 +417,69 @@ static void a_truncation_voids_a_repair(void **state)
         pair_close(&p);
 }
 
+static void a_truncation_into_damage_keeps_what_lies_before_it(void **state)
+{
+        struct pair p;
+
+        pair_open(&p, state, false);
+        lose(&p, 2, HALF);
+        assert_int_equal(partition_log_truncate_to(p.log, p.bases[3] - 2), 0);
+        assert_in_range(partition_log_end_offset(p.log), p.bases[2] + 2, p.bases[3] - 4);
+        assert_int_equal(partition_log_truncate_to(p.peer, partition_log_end_offset(p.log)), 0);
+        (void)repair_and_compare(&p);
+}
+
+static void a_wrong_epoch_checkpoint_is_outvoted(void **state)
+{
+        cleanup_with(buf_donep) struct buf data = {0};
+        struct log_missing missing;
+        struct log_repair *job;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        p.log->epochs.entries[1].start_offset += 4;
+        assert_int_equal(count_unreadable(&p), 4);
+        job = begin_until_missing(p.log, &missing);
+        assert_int_equal(read_batch(p.peer, missing.from, &data), 0);
+        assert_int_equal(log_repair_supply(job, data.data, data.len), -EILSEQ);
+        log_repair_free(job);
+        assert_int_equal(partition_log_rebuild_epochs(p.log), 0);
+        assert_int_equal(repair_and_compare(&p), 0);
+}
+
+static void records_from_another_replica_are_compacted_again(void **state)
+{
+        struct pair p;
+
+        pair_open(&p, state, false);
+        partition_log_restore_clean(p.log, p.bases[4]);
+        lose(&p, 2, HALF);
+        assert_true(count_unreadable(&p) > 0);
+        assert_true(repair(p.log, p.peer) > 0);
+        assert_int_equal(partition_log_clean_offset(p.log), p.bases[2]);
+        pair_close(&p);
+}
+
+static void a_corrupt_log_start_checkpoint_deletes_nothing(void **state)
+{
+        struct log_manager_options o = {.log_dirs = *state, .broker_id = 1, .recovery_threads = 1};
+        static const char wrong[] = "0\n1\nt 0 90\n";
+        struct log_manager *m;
+        struct partition_log *l;
+
+        log_config_default(&o.defaults);
+        assert_int_equal(log_manager_open(&o, "c", &m, NULL), 0);
+        assert_int_equal(log_manager_get(m, "t", 0, true, &l), 0);
+        fill(l, false);
+        assert_int_equal(partition_log_advance_start(l, 10, INT64_MAX), 0);
+        assert_int_equal(log_manager_close_clean(m), 0);
+        file_write(tmpdir_path(state, "log-start-offset-checkpoint"), wrong, strlen(wrong));
+        assert_int_equal(log_manager_open(&o, "c", &m, NULL), 0);
+        assert_int_equal(log_manager_get(m, "t", 0, false, &l), 0);
+        assert_in_range(partition_log_start_offset(l), 0, 10);
+        log_manager_free(m);
+}
+
 static void giving_up_loses_only_the_corrupt_batch(void **state)
 {
         struct pair p;
@@ -461,6 +525,10 @@ int main(void)
                 TEST(a_lost_start_inside_a_batch_is_restored),
                 TEST(another_history_a_gap_or_a_corrupt_copy_is_no_repair),
                 TEST(a_truncation_voids_a_repair),
+                TEST(a_truncation_into_damage_keeps_what_lies_before_it),
+                TEST(a_wrong_epoch_checkpoint_is_outvoted),
+                TEST(records_from_another_replica_are_compacted_again),
+                TEST(a_corrupt_log_start_checkpoint_deletes_nothing),
                 TEST(giving_up_loses_only_the_corrupt_batch),
                 TEST(a_damaged_log_is_not_compacted_and_ages_with_its_next_segment),
         };

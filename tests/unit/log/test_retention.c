@@ -84,7 +84,7 @@ static void a_damaged_segment_does_not_fail_the_log(void **state)
         assert_int_equal(truncate(path, 0), 0);
         l = open_log(tmpdir_path(state, "t-0"), NULL, 0, true);
         partition_log_set_config(l, &c);
-        assert_int_equal(partition_log_retain(l, 1550, 50), 0); /* the next segment is too young */
+        assert_int_equal(partition_log_retain(l, 1700, 50), 0); /* its file is younger */
         assert_false(partition_log_failed(l));
         assert_true(partition_log_retain(l, INT64_MAX / 2, 50) > 0);
         partition_log_free(l);
