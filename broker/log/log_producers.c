@@ -7,6 +7,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -67,7 +68,17 @@ int log_producers_reserve(struct partition_log *l, const struct batch_meta *b)
         return l->producers ? producer_state_reserve(l->producers, b->producer_id) : -ENOMEM;
 }
 
-int log_producers_snapshot(struct partition_log *l, int64_t offset)
+/* A torn snapshot fails its CRC. */
+static int overwrite(const char *path, const void *data, size_t len)
+{
+        cleanup_with(closep) int fd = file_cache_open(path, O_WRONLY | O_CREAT);
+        int r = fd < 0 ? fd : fs_pwrite_full(fd, data, len, 0);
+
+        return r == 0 && ftruncate(fd, (off_t)len) < 0 ? -errno : r;
+}
+
+static int write_snapshot(struct partition_log *l, int64_t offset,
+                          int (*store)(const char *path, const void *data, size_t len))
 {
         cleanup_with(producer_state_freep) struct producer_state *none = NULL;
         cleanup_with(buf_donep) struct buf bytes = {0};
@@ -84,13 +95,26 @@ int log_producers_snapshot(struct partition_log *l, int64_t offset)
         if (r == 0)
                 r = segment_path(l->dir, offset, LOG_SUFFIX_SNAPSHOT, path);
         if (r == 0)
-                r = checkpoint_replace_unsynced(path, bytes.data, bytes.len);
+                r = store(path, bytes.data, bytes.len);
         if (r < 0)
                 return r;
         l->snapshot_offset = offset;
         l->snapshot_unsynced = true;
         atomic_store(&l->dir_dirty, true);
         return 0;
+}
+
+int log_producers_snapshot(struct partition_log *l, int64_t offset)
+{
+        return write_snapshot(l, offset, checkpoint_replace_unsynced);
+}
+
+/* In place, because some file systems take ever longer to allocate inodes while thousands have just been
+ * freed. */
+void log_producers_renew_snapshot(struct partition_log *l, int64_t offset)
+{
+        if (write_snapshot(l, offset, overwrite) < 0)
+                log_producers_drop_snapshot(l, offset);
 }
 
 void log_producers_try_snapshot(struct partition_log *l, int64_t offset)
@@ -138,7 +162,12 @@ static int load_snapshot(struct partition_log *l, int64_t offset)
         return 0;
 }
 
-int log_producers_load(struct partition_log *l, int64_t offset, int64_t *ret_offset)
+static bool is_segment_base(const struct partition_log *l, int64_t offset)
+{
+        return l->segments.items[segment_list_floor(&l->segments, offset)]->base_offset == offset;
+}
+
+static int load_newest(struct partition_log *l, int64_t offset, bool keep_at_segments, int64_t *ret_offset)
 {
         cleanup_with(log_dir_listing_donep) struct log_dir_listing files = {0};
         int64_t first = l->segments.items[0]->base_offset; /* deleted records count: they may be sent again */
@@ -151,6 +180,8 @@ int log_producers_load(struct partition_log *l, int64_t offset, int64_t *ret_off
         for (size_t i = files.n_snapshots; i > 0; i--) {
                 int64_t at = files.snapshots[i - 1];
 
+                if (keep_at_segments && at > offset && is_segment_base(l, at))
+                        continue;
                 r = at > offset || at < first ? -ESTALE : load_snapshot(l, at);
                 if (r == 0) {
                         *ret_offset = at;
@@ -166,6 +197,16 @@ int log_producers_load(struct partition_log *l, int64_t offset, int64_t *ret_off
         }
         *ret_offset = first;
         return 0;
+}
+
+int log_producers_load(struct partition_log *l, int64_t offset, int64_t *ret_offset)
+{
+        return load_newest(l, offset, false, ret_offset);
+}
+
+int log_producers_load_for_scan(struct partition_log *l, int64_t offset, int64_t *ret_offset)
+{
+        return load_newest(l, offset, true, ret_offset);
 }
 
 static int replay_segment(struct partition_log *l, struct segment *s, int64_t from, int64_t to,
@@ -235,9 +276,8 @@ void log_producers_sweep(struct partition_log *l)
                 return; /* too many snapshots do no harm */
         for (size_t i = 0; i + 1 < files.n_snapshots; i++) {
                 int64_t at = files.snapshots[i];
-                size_t floor = segment_list_floor(&l->segments, at);
 
-                if (l->segments.items[floor]->base_offset != at)
+                if (!is_segment_base(l, at))
                         log_producers_drop_snapshot(l, at);
         }
 }

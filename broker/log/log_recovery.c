@@ -200,6 +200,7 @@ static int64_t drop_from(struct partition_log *l, size_t keep)
                 struct segment *s = l->segments.items[--l->segments.n];
 
                 bytes += s->size;
+                log_producers_drop_snapshot(l, s->base_offset);
                 segment_unlink(s);
                 segment_unref(s);
         }
@@ -245,7 +246,7 @@ static int scan_segments(struct scan *sc, size_t first)
                 if (i > first && s->base_offset != sc->end)
                         break; /* what stood between is lost */
                 if (i > first)
-                        log_producers_try_snapshot(l, s->base_offset);
+                        log_producers_renew_snapshot(l, s->base_offset);
                 r = scan_segment(sc, s, i == first ? sc->position : 0);
                 if (r == 0 && i + 1 < l->segments.n && !sc->cut)
                         r = seal(l, s);
@@ -265,7 +266,7 @@ static int scan_segments(struct scan *sc, size_t first)
 static int load_producers_before(struct partition_log *l, int64_t offset)
 {
         int64_t from;
-        int r = log_producers_load(l, offset, &from);
+        int r = log_producers_load_for_scan(l, offset, &from);
 
         return r < 0 ? r : log_producers_replay(l, from, offset);
 }

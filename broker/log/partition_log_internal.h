@@ -128,6 +128,9 @@ void log_producers_drop_snapshot(struct partition_log *l, int64_t offset); /* if
 /* Load the newest good snapshot at or below @offset; *ret_offset: where replaying has to begin (the log's
  * start when there is none). Snapshots above @offset are removed. */
 int log_producers_load(struct partition_log *l, int64_t offset, int64_t *ret_offset) must_check;
+/* The same for recovery, which renews or drops the snapshots at the base offsets of later segments itself. */
+int log_producers_load_for_scan(struct partition_log *l, int64_t offset, int64_t *ret_offset) must_check;
+void log_producers_renew_snapshot(struct partition_log *l, int64_t offset); /* or drops it */
 /* Note all batches of [@from, @to). */
 int log_producers_replay(struct partition_log *l, int64_t from, int64_t to) must_check;
 /* Forget all, in memory and on disk. */
