@@ -34,6 +34,16 @@ class EveryApi(SecureCase):
         self.assertGreater(self.cluster[1].metric("stepdown_authorization_denials_total"), len(rows))
         self.assertRegex(self.cluster[1].log, "authorization-denied.*User:nobody.*ClusterAction")
 
+    def test_repairs_may_read_with_the_right_of_a_broker_and_consumers_may_not(self):
+        def error(user, replica):
+            body = k.fetch_body(12, [("repaired", [(0, 0, 9999)])], replica=replica)
+            return k.fetch_answer(12, self.session(user).ask(1, 12, body))[1][0][2]["error"]
+
+        self.cluster.create_topic("repaired", 1, 1)
+        self.cluster.allow("alice", "ClusterAction", "--cluster")
+        c.wait_for("the ACL applies", lambda: error("alice", -2) == 0)
+        self.assertEqual([error("alice", -1), error("nobody", -2)], [NO_TOPIC, NO_TOPIC])
+
 
 class Acls(SecureCase):
     def topic(self, name):

@@ -16,6 +16,7 @@ import wrong_clock
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
+from secure_cluster import SecureCluster
 
 RECORDS = [f"{i:0200}" for i in range(400)]
 STORAGE_ERROR = 56
@@ -224,6 +225,21 @@ class FoundInTheBackground(DamageCase):
         (event,) = c.wait_for("the loss is reported", lambda: self.events(broker, "records-lost", topic="alone"))
         self.assertEqual((event["from"], event["to"]), (0, int(second.stem)))
         self.assertEqual(self.read("alone"), RECORDS[int(second.stem):])
+
+
+class OverTls(DamageCase):
+    cluster_class = SecureCluster
+    config = FoundInTheBackground.config
+
+    def kcat(self, topic, *args, text=""):
+        return super().kcat(topic, "-F", self.cluster.admin_config, *args, text=text)
+
+    def test_a_repair_logs_in_as_replication_does(self):
+        self.fill("secure")
+        before = self.stored(self.cluster[1], "secure")
+        DAMAGE["truncated"](segments(self.cluster[1], "secure"))
+        self.wait_repaired("secure", before)
+        self.assertEqual(self.read("secure"), RECORDS)
 
 
 class WrongClock(DamageCase):
