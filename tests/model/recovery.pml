@@ -19,6 +19,7 @@
  *   NO_HISTORY         an older copy of a cleanly stopped log directory is trusted
  *   NO_WAIT            logs are compared before every eligible replica is online
  *   NO_COMPARE         any eligible replica wins the comparison
+ *   NO_SAME_PROCESS    an eligible replica replaces an unresponsive leader although it has restarted
  *   NO_KEEP            a follower truncates below its high watermark (needs OLD_CONTROLLER to show)
  *   NO_CONFIRM         a leader without a lease serves although its ISR does not confirm its epoch
  *   NO_REPLICATED_ACK  a leader without a lease acknowledges acks=1 immediately
@@ -86,6 +87,11 @@ byte written_in[3], produced, acked, faults;
 #define BEST(b) true
 #else
 #define BEST(b) (BEATS(b, 0) && BEATS(b, 1) && BEATS(b, 2))
+#endif
+#ifdef NO_SAME_PROCESS
+#define STANDBY (z_eligible & ~z_isr & registered)
+#else
+#define STANDBY (z_eligible & ~z_isr & registered & unbroken)
 #endif
 #ifdef OLD_CONTROLLER
 #define RECOVERS(b) IN(z_isr & registered, b)
@@ -231,6 +237,9 @@ end:    do
         /* The controller. */
         :: d_step { z_epoch < EPOCHS && !IN(IN_SYNC, z_leader) && IN(IN_SYNC, b) -> elect(b, IN_SYNC) }
         :: d_step { z_epoch < EPOCHS && IN_SYNC == 0 && RECOVERS(b) -> elect(b, ONLY(b)) }
+        :: d_step { /* the leader is unresponsive, and has removed its followers from the ISR */
+                z_epoch < EPOCHS && IN(IN_SYNC, z_leader) && IN(STANDBY, b) -> elect(b, ONLY(b))
+           }
         :: d_step {
                 b == 0 && IN_SYNC == 0 && (registered == 7 || SIZE(registered & clean) >= 2) ->
                 CHECK(RECOVERS(0) || RECOVERS(1) || RECOVERS(2)) /* I8 */

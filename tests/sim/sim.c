@@ -40,6 +40,7 @@ const struct sim_guard_info sim_guards[N_SIM_GUARDS] = {
         [GUARD_HISTORY] = {"history", "an older copy of a log directory is trusted"},
         [GUARD_WAIT] = {"wait", "logs are compared before every eligible replica is online"},
         [GUARD_COMPARE] = {"compare", "all reported logs count as equally complete"},
+        [GUARD_SAME_PROCESS] = {"same_process", "a restarted replica replaces an unresponsive leader"},
         [GUARD_KEEP] = {"keep", "a follower truncates below its high watermark"},
         [GUARD_CONFIRM] = {"confirm", "a leader without a lease serves although its ISR does not fetch"},
         [GUARD_REPLICATED_ACK] = {"replicated_ack",
@@ -155,6 +156,7 @@ enum trouble {
         TROUBLE_DAMAGE,
         TROUBLE_CLUSTER_STOP,
         TROUBLE_OUTAGE,
+        TROUBLE_SICK,
         N_TROUBLES,
 };
 
@@ -214,6 +216,9 @@ static void trouble(struct sim *s, struct sim_broker *b)
                 return;
         case TROUBLE_OUTAGE:
                 s->zk.unreachable_until_ms = s->now_ms + sim_random(s, 2 * SIM_SESSION_MS);
+                return;
+        case TROUBLE_SICK: /* any report must be safe, even a wrong one */
+                c->brokers[b->id].sick = !c->brokers[b->id].sick;
                 return;
         default:
                 s->now_ms += sim_random(s, sim_one_in(s, 4) ? 2 * SIM_SESSION_MS

@@ -57,6 +57,7 @@ enum sim_guard {
         GUARD_HISTORY,
         GUARD_WAIT,
         GUARD_COMPARE,
+        GUARD_SAME_PROCESS,
         GUARD_KEEP,
         GUARD_CONFIRM,
         GUARD_REPLICATED_ACK,
@@ -159,7 +160,7 @@ struct sim_controller {
         uint32_t isr;
         struct znode_eligibility eligibility;
         struct {
-                bool alive, bounced, drains, stop_sent, stopped;
+                bool alive, bounced, drains, stop_sent, stopped, sick;
                 int64_t epoch;
                 struct log_report report;
         } brokers[SIM_BROKERS];

@@ -110,6 +110,10 @@ static void add_recovery_input(const struct sim *s, const struct sim_controller 
         r->broker_epoch = c->brokers[r->id].epoch;
         r->in_sync_epoch = in_sync_epoch(c, r->id);
         r->report = c->brokers[r->id].report;
+        r->sick = c->brokers[r->id].sick;
+        r->health = r->sick ? HEALTH_ISOLATED : HEALTH_HEALTHY;
+        if (!sim_guarded(s, GUARD_SAME_PROCESS) && c->leader >= 0 && !(c->isr & SIM_ID(r->id)))
+                r->in_sync_epoch = r->broker_epoch;
         if (!sim_guarded(s, GUARD_ELIGIBLE_RESET))
                 r->min_isr = s->n;
         if (!sim_guarded(s, GUARD_WAIT) && c->leader < 0)
@@ -194,7 +198,8 @@ static int16_t check_alter(const struct sim *s, const struct sim_controller *c, 
                                                  .epoch = c->brokers[i].epoch,
                                                  .assigned = true,
                                                  .alive = c->brokers[i].alive,
-                                                 .draining = c->brokers[i].drains};
+                                                 .draining = c->brokers[i].drains,
+                                                 .sick = c->brokers[i].sick};
                 if (!(m->isr & SIM_ID(i)))
                         continue;
                 epochs[ret->n_isr] = m->isr_epochs[i];
