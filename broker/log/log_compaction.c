@@ -472,6 +472,7 @@ static int finish(struct log_compaction *c)
         }
         pthread_mutex_unlock(&l->lock);
         c->result.records_dropped = c->sum.dropped;
+        log_note_contiguous(l);
         return same ? fs_sync_dir(l->dir) : -ESTALE;
 }
 

@@ -20,8 +20,7 @@ bool log_error_is_damage(int error)
         return error == -EBADMSG || error == -ENODATA || error == -ENOENT;
 }
 
-/* A mark takes no disk space. If it fails all the same, the cost is a late or a needless repair. */
-static void create_file(const char *path)
+void log_create_empty_file(const char *path)
 {
         int fd = file_cache_open(path, O_WRONLY | O_CREAT);
 
@@ -33,7 +32,7 @@ static void create_mark(const char *dir, int64_t base_offset, const char *suffix
         char path[PATH_MAX];
 
         if (segment_path(dir, base_offset, suffix, path) == 0)
-                create_file(path);
+                log_create_empty_file(path);
 }
 
 void log_mark_gaps(const struct partition_log *l)
@@ -41,7 +40,7 @@ void log_mark_gaps(const struct partition_log *l)
         char path[PATH_MAX];
 
         if (log_path(l, GAPS_MARK, path) == 0)
-                create_file(path);
+                log_create_empty_file(path);
 }
 
 void log_mark_first(const struct partition_log *l, int64_t base_offset)
@@ -294,7 +293,8 @@ int log_load_damage(struct partition_log *l, const struct log_dir_listing *files
         }
         /* After a clean shutdown the inventory tells whether anything is missing. */
         if (r == 0 && (!clean || files->n_damaged > 0))
-                r = partition_log_find_holes(l, files->n_damaged > 0 || files->n_orphans > 0);
+                r = partition_log_find_holes(l, files->n_damaged > 0 || files->n_orphans > 0 ||
+                                                        log_is_contiguous(l));
         for (size_t i = 0; r == 0 && i < files->n_damaged; i++) {
                 struct segment *s = l->segments.items[segment_list_floor(&l->segments, files->damaged[i])];
 

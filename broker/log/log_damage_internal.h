@@ -11,6 +11,8 @@ bool log_error_is_damage(int error);
 void log_note_damage(struct segment *s, int64_t offset, const char *cause);
 /* The same if log_error_is_damage(@error). */
 void log_note_read_error(struct segment *s, int64_t offset, int error);
+/* For marks, which take no disk space. If it fails all the same, the cost is a late or a needless repair. */
+void log_create_empty_file(const char *path);
 void log_remove_damage_mark(const struct partition_log *l, int64_t base_offset);
 /* Call before deleting the segments below @base_offset, so that the next start does not take them for lost.
  */
@@ -31,6 +33,11 @@ int log_load_damage(struct partition_log *l, const struct log_dir_listing *files
                     bool clean) must_check;
 
 /* --- log_gaps.c --- */
+/* Call after a compaction, without locks: records on disk that each segment ends where the next one begins,
+ * if that is so. */
+void log_note_contiguous(struct partition_log *l);
+/* Whether that is recorded. */
+bool log_is_contiguous(const struct partition_log *l);
 /* @s ends before @next. 0: Apache Kafka's compaction explains that. -ENODATA: records are lost. */
 int log_explain_gap(const struct partition_log *l, struct segment *s, int64_t next) must_check;
 

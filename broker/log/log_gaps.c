@@ -5,7 +5,10 @@
  * with evidence of one of the two, and only if no index shows that the missing offsets were stored.
  *
  * The cleaner checkpoint outlives recovery. The other evidence does not, so those gaps are closed with an
- * empty batch: a second crash must not turn them into lost data. */
+ * empty batch: a second crash must not turn them into lost data.
+ *
+ * Once Stepdown's cleaner has found no such gap in a log, it leaves a mark. After a crash, any gap in a log
+ * with that mark is lost data. Kafka ignores the mark, so it is removed when Kafka turns out to have run. */
 #include "log/log_damage_internal.h"
 
 #include <dirent.h>
@@ -21,6 +24,8 @@
 
 /* Kafka preallocates 10 MiB for the active segment's index and trims it at a clean shutdown. */
 #define PREALLOCATED_MIN_BYTES (INT64_C(4) << 20)
+
+#define CONTIGUOUS_MARK "no-segment-gaps"
 
 struct index_tail {
         int64_t file_bytes;
@@ -129,6 +134,42 @@ static int check_indexes(const struct partition_log *l, const struct segment *s,
         return check_orphans(l, MAX(s->base_offset, end_offset - 1), next);
 }
 
+bool log_is_contiguous(const struct partition_log *l)
+{
+        char path[PATH_MAX];
+
+        return log_path(l, CONTIGUOUS_MARK, path) == 0 && access(path, F_OK) == 0;
+}
+
+static void forget_contiguous(const struct partition_log *l)
+{
+        char path[PATH_MAX];
+
+        if (log_path(l, CONTIGUOUS_MARK, path) == 0)
+                (void)unlink(path);
+}
+
+void log_note_contiguous(struct partition_log *l)
+{
+        char path[PATH_MAX];
+        bool contiguous = true;
+
+        if (log_is_contiguous(l) || log_path(l, CONTIGUOUS_MARK, path) < 0)
+                return;
+        pthread_rwlock_rdlock(&l->content);
+        for (int64_t next = atomic_load(&l->start_offset); contiguous && next < INT64_MAX;) {
+                struct segment *s = log_segment_for(l, next, &next);
+                struct batch_meta last;
+
+                contiguous = next == INT64_MAX ||
+                             (segment_locate(s, next - 1, &last) == 0 && last.last_offset == next - 1);
+                segment_unref(s);
+        }
+        pthread_rwlock_unlock(&l->content);
+        if (contiguous)
+                log_create_empty_file(path);
+}
+
 int log_explain_gap(const struct partition_log *l, struct segment *s, int64_t next)
 {
         struct extent e = {0};
@@ -138,7 +179,10 @@ int log_explain_gap(const struct partition_log *l, struct segment *s, int64_t ne
                 return r;
         if (next > atomic_load(&l->clean_offset) && !e.compacted)
                 return -ENODATA;
-        return check_indexes(l, s, e.end_offset, next);
+        r = check_indexes(l, s, e.end_offset, next);
+        if (r == 0)
+                forget_contiguous(l);
+        return r;
 }
 
 /* The batch takes only the gap's last offset: a follower whose log ends inside the gap can still append it.
@@ -182,9 +226,11 @@ int log_accept_gaps(struct partition_log *l, int64_t recovery_point, int64_t swa
         size_t first = segment_list_floor(&l->segments, recovery_point);
         int64_t replaced = last_replaced(l, first, swapped), accepted = 0;
         struct index_tail active = {0};
-        int r = first + 1 < l->segments.n ? read_index_tail(l, log_active(l), false, &active) : 0;
+        int r = l->segments.n > 1 ? read_index_tail(l, log_active(l), false, &active) : 0;
         bool kafka_crashed = active.file_bytes >= PREALLOCATED_MIN_BYTES && active.offset < 0;
 
+        if (kafka_crashed)
+                forget_contiguous(l);
         for (size_t i = first; r == 0 && i + 1 < l->segments.n; i++) {
                 struct segment *s = l->segments.items[i];
                 int64_t next = l->segments.items[i + 1]->base_offset;

@@ -163,11 +163,11 @@ struct loading {
         struct managed_log *_Atomic failed;
 };
 
-/* A checkpoint has no checksum, and followers obey a log start offset that is too high. After a clean
- * shutdown the first leader epoch begins at the same offset, so no record before it has an epoch. */
+/* A checkpoint has no checksum, and followers obey a log start offset that is too high. Whatever
+ * advances that offset first rewrites the epoch checkpoint to begin there, so the two must agree. */
 static bool is_start_credible(const struct managed_log *l, int64_t offset)
 {
-        if (!l->dir->clean || partition_log_epoch_for_offset(l->log, offset) < 0)
+        if (offset <= l->log->stored_epochs_start)
                 return true;
         slog_warning("log-start-ignored",
                      "log-start-offset-checkpoint contradicts the log; deleted records may reappear",

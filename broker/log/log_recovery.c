@@ -448,6 +448,7 @@ static int load_epochs(struct partition_log *l, int64_t *ret_start)
         if (r == 0)
                 r = checkpoint_read_epochs(path, &l->epochs);
         *ret_start = r == 0 && l->epochs.n > 0 ? l->epochs.entries[0].start_offset : INT64_MAX;
+        l->stored_epochs_start = *ret_start;
         if (r != -ENOENT && r != -EBADMSG && r != -EFBIG)
                 return r;
         if (l->segments.items[0]->size > 0)

@@ -51,6 +51,7 @@ struct partition_log {
         bool epoch_unwritten;     /* it lacks the last entry, of which there is no data yet */
         atomic_bool rolled;       /* a segment was sealed since the last flush */
         struct epoch_cache epochs;
+        int64_t stored_epochs_start; /* where the epoch checkpoint began at the load; INT64_MAX: unknown */
         struct producer_state *producers; /* NULL: never saw an idempotent producer */
         int64_t snapshot_offset;          /* of the newest producer snapshot on disk; -1: none */
         bool snapshot_unsynced;

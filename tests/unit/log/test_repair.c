@@ -460,7 +460,7 @@ static void records_from_another_replica_are_compacted_again(void **state)
         pair_close(&p);
 }
 
-static void a_corrupt_log_start_checkpoint_deletes_nothing(void **state)
+static void load_with_a_wrong_start(void **state, bool clean)
 {
         struct log_manager_options o = {.log_dirs = *state, .broker_id = 1, .recovery_threads = 1};
         static const char wrong[] = "0\n1\nt 0 90\n";
@@ -472,12 +472,74 @@ static void a_corrupt_log_start_checkpoint_deletes_nothing(void **state)
         assert_int_equal(log_manager_get(m, "t", 0, true, &l), 0);
         fill(l, false);
         assert_int_equal(partition_log_advance_start(l, 10, INT64_MAX), 0);
-        assert_int_equal(log_manager_close_clean(m), 0);
+        if (clean)
+                assert_int_equal(log_manager_close_clean(m), 0);
+        else
+                log_manager_free(m);
         file_write(tmpdir_path(state, "log-start-offset-checkpoint"), wrong, strlen(wrong));
         assert_int_equal(log_manager_open(&o, "c", &m, NULL), 0);
         assert_int_equal(log_manager_get(m, "t", 0, false, &l), 0);
         assert_in_range(partition_log_start_offset(l), 0, 10);
         log_manager_free(m);
+}
+
+static void a_corrupt_log_start_checkpoint_deletes_nothing(void **state)
+{
+        load_with_a_wrong_start(state, true);
+}
+
+static void a_corrupt_log_start_checkpoint_deletes_nothing_after_a_crash(void **state)
+{
+        load_with_a_wrong_start(state, false);
+}
+
+/* Loses a whole segment of a log that Stepdown has compacted, and reopens the log. */
+static void lose_a_compacted_segment(struct pair *p, void **state, bool clean, bool kafka_crashed)
+{
+        struct log_compaction *compaction = NULL;
+
+        pair_open(p, state, false);
+        p->config.cleanup = CLEANUP_COMPACT;
+        stop(p, STOPPED);
+        start(p, STOPPED);
+        assert_int_equal(log_compaction_begin(p->log, INT64_MAX, 0, 1 << 20, &compaction), 1);
+        while (log_compaction_step(compaction) > 0)
+                assert_int_equal(log_compaction_swap(compaction), 0);
+        log_compaction_free(compaction);
+        assert_int_equal(partition_log_flush(p->log), 0);
+        assert_true(p->log->segments.n >= 3);
+        p->bases[1] = p->log->segments.items[1]->base_offset;
+        stop(p, clean ? STOPPED : CRASHED);
+        remove_segment(p, 1);
+        if (kafka_crashed)
+                assert_int_equal(truncate(file_of(p, p->n - 1, ".index"), 10 << 20), 0);
+        assert_int_equal(partition_log_open_compacted(p->dir, &p->config, partition_log_end_offset(p->peer),
+                                                      p->bases[p->n - 1], clean, &p->log),
+                         0);
+}
+
+static void a_compacted_segment_that_is_lost_after_a_crash_is_restored(void **state)
+{
+        struct pair p;
+
+        lose_a_compacted_segment(&p, state, false, false);
+        assert_true(partition_log_is_damaged(p.log));
+        assert_true(repair(p.log, p.peer) > 0);
+        assert_false(partition_log_is_damaged(p.log));
+        pair_close(&p);
+}
+
+static void gaps_are_normal_again_after_apache_kafka_has_run(void **state)
+{
+        for (int clean = 0; clean < 2; clean++) {
+                struct pair p;
+
+                lose_a_compacted_segment(&p, state, clean, !clean);
+                assert_int_equal(partition_log_find_holes(p.log, false), 0);
+                assert_false(partition_log_is_damaged(p.log));
+                assert_int_equal(count_files(p.dir, "no-segment-gaps"), 0);
+                pair_close(&p);
+        }
 }
 
 static void giving_up_loses_only_the_corrupt_batch(void **state)
@@ -529,6 +591,9 @@ int main(void)
                 TEST(a_wrong_epoch_checkpoint_is_outvoted),
                 TEST(records_from_another_replica_are_compacted_again),
                 TEST(a_corrupt_log_start_checkpoint_deletes_nothing),
+                TEST(a_corrupt_log_start_checkpoint_deletes_nothing_after_a_crash),
+                TEST(a_compacted_segment_that_is_lost_after_a_crash_is_restored),
+                TEST(gaps_are_normal_again_after_apache_kafka_has_run),
                 TEST(giving_up_loses_only_the_corrupt_batch),
                 TEST(a_damaged_log_is_not_compacted_and_ages_with_its_next_segment),
         };
