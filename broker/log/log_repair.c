@@ -185,7 +185,7 @@ static int append(struct log_repair *p, const uint8_t *data, size_t len, bool is
 static int close_gap(struct log_repair *p)
 {
         int64_t last = p->next - 1;
-        struct batch_meta meta;
+        struct batch_meta meta = {0};
         int r;
 
         p->data.len = 0;
