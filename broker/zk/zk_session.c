@@ -375,11 +375,22 @@ static int on_retry(struct loop *l, void *userdata)
         return 0;
 }
 
+/* Whether a delay ends before the longest rest would. */
+static bool has_delay_due_soon(const struct zk *z)
+{
+        int64_t soon_ms = clock_mono_ms() + INT64_C(2) * BEAT_MAX_MS;
+
+        for (const struct list *it = z->delayed.next; it != &z->delayed; it = it->next)
+                if (list_entry(it, struct zk_req, node)->deadline_ms <= soon_ms)
+                        return true;
+        return false;
+}
+
 /* Only the next heartbeat is to be thought of. */
 static bool is_resting(const struct zk *z)
 {
         return z->state == ZKS_CONNECTED && list_empty(&z->queue) && list_empty(&z->sent) &&
-               list_empty(&z->delayed) && z->h->n_reqs == 0;
+               !has_delay_due_soon(z) && z->h->n_reqs == 0;
 }
 
 /* min(T/12, 1 s): fresh enough for a lease of 2/3 T (zk-fencing §2.3), and soon enough to wake a library that
