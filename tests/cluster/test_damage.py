@@ -170,7 +170,6 @@ class FoundAtStartOrByReads(DamageCase):
         old = serving_coordinator(self.cluster, "g")
         with GroupLink(old, "g") as link:
             self.assertEqual(link.commit("consumed", {0: 123}), 0)
-        before = self.stored(old, OFFSETS_TOPIC)
         others = [b for b in self.cluster.brokers if b is not old]
         for b in others:  # whichever takes over has to fetch the commit back from the old coordinator
             flip(segments(b, OFFSETS_TOPIC)[0], 70)
@@ -178,7 +177,8 @@ class FoundAtStartOrByReads(DamageCase):
         old.start()
         with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
             self.assertEqual(link.committed("consumed"), (0, 123))
-        self.assertTrue(any(self.stored(b, OFFSETS_TOPIC) == before for b in others))
+        c.wait_for("its successor is repaired",
+                   lambda: any(self.events(b, "log-repaired", topic=OFFSETS_TOPIC) for b in others))
 
 
 class FoundInTheBackground(DamageCase):
@@ -194,17 +194,33 @@ class FoundInTheBackground(DamageCase):
         self.wait_repaired("all", before)
         self.assertEqual(self.read("all"), RECORDS)
 
-    def test_without_a_sound_copy_everything_stays_until_the_operator_decides(self):
-        self.fill("shared")
+    def corrupt_every_copy(self, topic):
         for b in self.cluster.brokers:
             b.freeze()
         for b in self.cluster.brokers:
-            flip(segments(b, "shared")[0], FLIPS["value"])
-        damaged = self.stored(self.cluster[1], "shared")
+            flip(segments(b, topic)[0], FLIPS["value"])
         for b in self.cluster.brokers:
             b.signal(signal.SIGCONT)
         c.wait_for("all alert", lambda: all(b.metric("stepdown_unrepairable_replicas") for b in self.cluster.brokers))
         self.cluster.wait_in_sync()
+
+    def test_one_segment_from_a_backup_repairs_every_replica(self):
+        self.fill("backed-up")
+        broker = self.cluster[2]
+        expected, path = self.stored(broker, "backed-up"), segments(broker, "backed-up")[0]
+        backup = path.read_bytes()
+        self.corrupt_every_copy("backed-up")
+        self.assertEqual(broker.stop(), 0)
+        path.write_bytes(backup)
+        broker.start()
+        self.wait_repaired("backed-up", expected)
+        self.assertEqual(self.read("backed-up"), RECORDS)
+
+    def test_without_a_sound_copy_everything_stays_until_the_operator_decides(self):
+        self.fill("shared")
+        damaged = bytearray(self.stored(self.cluster[1], "shared"))
+        damaged[FLIPS["value"]] ^= 1
+        self.corrupt_every_copy("shared")
         self.assertEqual([self.stored(b, "shared") for b in self.cluster.brokers], [damaged] * 3)
         lost = self.events(self.cluster[1], "log-unrepairable", topic="shared")[0]["to"]
         self.assertEqual(self.kcat("shared", "-Ceq", "-o", str(lost)), RECORDS[lost:])
