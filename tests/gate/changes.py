@@ -82,7 +82,7 @@ COVERAGE = {
     "tests/sim/*": ["sim", "sim-asan"],
     "tests/fuzz/*": unit("fuzz/*"),
     "tests/faults/*": ["faults"],
-    "tests/soak/*": ["soak-short"],
+    "tests/soak/*": ["soak-short", "end-to-end-rest/soak-short-test_soak"],
     "tests/docs/*": ["docs"],
     "tests/upgrade/*": ["upgrade"],
 }

@@ -59,26 +59,34 @@ BUILD_TYPES = {
 REAL_KUBERNETES = ("test_real", "test_real_helm", "test_real_kafka", "test_roll")
 
 # Tests that only --all runs, in the stage end-to-end-rest, because ./check has no time for them. Each area keeps
-# tests in ./check.
+# tests in ./check. An empty list stands for the whole file.
 DEFERRED = {
+    "cluster/test_controller_faults": [],
     "cluster/test_decommission": ["Interrupted", "OfflineBrokers"],
-    "cluster/test_sessions": ["History"],
+    "cluster/test_kills": [],
+    "cluster/test_outage": ["Restore"],
+    "cluster/test_roll": ["Roll.test_killed_at_any_moment_it_goes_on_where_it_was_and_never_are_two_down"],
+    "cluster/test_sessions": ["History", "GivesUp"],
     "faults/test_faults": [
         "FixedSchedules.test_the_other_schedules",
         "FixedSchedules.test_one_sick_broker_costs_no_record_and_the_cluster_heals",
     ],
     "peers/test_kafka_peer": [
         "BetweenApacheKafkas",
-        "UnderApacheKafka.test_z_ours_is_controller_while_apache_kafka_restarts",
+        "UnderApacheKafka",
         "UnderStepdown.test_a_live_group_moves_between_both_kinds_of_coordinator",
         "UnderStepdown.test_apache_kafka_hands_over_at_sigterm_and_comes_back",
         "UnderStepdown.test_z_apache_kafka_becomes_controller_when_ours_ends_and_hands_back",
     ],
+    "soak/test_soak": [],
     "systemd/test_faults": ["Client", "Broker.test_a_broker_that_hangs_is_restarted_by_its_watchdog"],
+    "systemd/test_installed": ["ShellUnit"],
     "systemd/test_restart_all": [
+        "RestartAll.test_concurrent_reboots_with_delay_locks_drain_one_at_a_time",
         "RestartAll.test_concurrent_reboots_drain_one_at_a_time",
         "RestartAll.test_concurrent_restarts_without_execstop_are_no_cluster_shutdown",
     ],
+    "systemd/test_roll": ["Roll.test_three_hosts_are_upgraded_under_load_by_a_roll_that_is_killed_on_the_way"],
     "systemd/test_stop": ["NobodyElse.test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five"],
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
@@ -230,7 +238,7 @@ def end_to_end_stages(seed):
         stage("hostile", "client floods and malformed znodes", python("hostile", env=seed)),
         stage("faults", "fixed fault schedules", python("faults")),
         stage("upgrade", "a rolling upgrade from the released commits", python("upgrade", env=seed), "build-release"),
-        stage("soak-short", "a soak of a few seconds", python("soak", env=seed)),
+        stage("soak-short", "the soak's measurements", python("soak", env=seed)),
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               may_skip=False),
         stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", ["test_restart"]), "fetch-kafka-4",
@@ -245,12 +253,15 @@ def defer(stages):
     """Moves the DEFERRED tests of @stages to a stage of their own."""
     rest = Stage("end-to-end-rest", "the end-to-end tests that ./check has no time for", Phase.END_TO_END, ALL_ONLY, [])
     for stage in stages:
-        for i, job in enumerate(stage.jobs):
-            file = job.command[2].removeprefix("tests/").removesuffix(".py")
-            if file in DEFERRED:
-                stage.jobs[i] = without_tests(job, DEFERRED[file])
-                rest.jobs.append(with_arguments(job, DEFERRED[file], name=f"{stage.name}-{job.name}"))
+        kept = []
+        for job in stage.jobs:
+            names = DEFERRED.get(job.command[2].removeprefix("tests/").removesuffix(".py"))
+            if names != []:
+                kept.append(without_tests(job, names or []))
+            if names is not None:
+                rest.jobs.append(with_arguments(job, names, name=f"{stage.name}-{job.name}"))
                 rest.needs = tuple(sorted({*rest.needs, *stage.needs}))
+        stage.jobs = kept
     return [*stages, rest]
 
 
