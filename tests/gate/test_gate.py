@@ -41,8 +41,9 @@ class Selection(unittest.TestCase):
     def test_all_runs_every_test_file(self):
         self.assertEqual(self.files_left_out("all"), set(), "add a stage to stages.py or a test to meson.build")
 
-    def test_the_default_leaves_out_only_kafka_clients_packages_and_real_kubernetes(self):
-        left_out = {path.parent.name for path in self.files_left_out("default")}
+    def test_the_default_leaves_out_only_deferred_files_and_those_with_heavy_dependencies(self):
+        deferred = {ROOT / f"tests/{file}.py" for file, names in stages.DEFERRED.items() if not names}
+        left_out = {path.parent.name for path in self.files_left_out("default") - deferred}
         self.assertEqual(left_out, {"peers", "kafka", "clients", "packages", "kubernetes"})
         self.assertIn("tests/clients/test_debian.py", arguments("default"))
         self.assertIn("tests/peers/test_kafka_peer.py", arguments("default"))
