@@ -180,6 +180,19 @@ static int make_empty_index(const struct segment *s, const char *path)
         return 0;
 }
 
+/* After a bit flip in a batch or in the time index, the largest timestamp may lie before the last entry. The
+ * index would then reject it forever, and the segment could be neither rolled nor repaired. */
+static int drop_contradicted_times(struct segment *s, const char *path)
+{
+        int32_t offset, largest_at = (int32_t)(s->max_timestamp_last_offset - s->base_offset);
+        int64_t last;
+
+        if (time_index_last(&s->times, path, &last, &offset) < 0 || last >= s->max_timestamp ||
+            offset < largest_at)
+                return 0;
+        return sparse_index_truncate(&s->times, path, largest_at);
+}
+
 static int write_indexes_locked(struct segment *s)
 {
         struct index_paths p;
@@ -189,6 +202,9 @@ static int write_indexes_locked(struct segment *s)
 
         /* A log that was deleted may still be flushed, and another one have its name. */
         if (r < 0 || s->nameless || atomic_load(s->file.gone))
+                return r;
+        r = drop_contradicted_times(s, p.times);
+        if (r < 0)
                 return r;
         note_time_locked(s, &p);
         r = sparse_index_write(&s->offsets, p.offsets);

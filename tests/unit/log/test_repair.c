@@ -296,6 +296,30 @@ static void a_flipped_bit_anywhere_in_a_batch_is_repaired(void **state)
         }
 }
 
+/* A clean start reads only headers, so it takes the wrong timestamp for the segment's largest. */
+static void a_flipped_timestamp_does_not_keep_the_active_segment_from_rolling(void **state)
+{
+        struct pair p;
+
+        pair_open(&p, state, false);
+        p.config.index_interval_bytes = 4096;
+        stop(&p, STOPPED);
+        start(&p, STOPPED);
+        for (int i = 0; i < 2; i++) {
+                struct partition_log *l = i ? p.log : p.peer;
+
+                assert_int_equal(log_roll(l), 0);
+                append_many(l, 3, (struct made){.timestamp_ms = 1000}, 4);
+        }
+        p.bases[0] = log_active(p.log)->base_offset;
+        stop(&p, STOPPED);
+        flip(file_of(&p, 0, ".log"), 40 * 8); /* the first batch's maximum timestamp */
+        start(&p, STOPPED);
+        assert_int_equal(log_roll(p.log), 0);
+        assert_true(count_unreadable(&p) > 0);
+        (void)repair_and_compare(&p);
+}
+
 /* Recovery scans from the start. What it keeps is right, or known to be damaged; replication restores the
  * rest. */
 static void recovery_keeps_no_batch_with_a_flipped_offset_or_epoch(void **state)
@@ -581,6 +605,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, memdir_setup, tmpdir_teardown)
                 TEST(lost_and_truncated_segments_are_restored),
                 TEST(a_flipped_bit_anywhere_in_a_batch_is_repaired),
+                TEST(a_flipped_timestamp_does_not_keep_the_active_segment_from_rolling),
                 TEST(recovery_keeps_no_batch_with_a_flipped_offset_or_epoch),
                 TEST(damage_is_remembered_across_restarts),
                 TEST(a_lost_start_is_found_without_the_epoch_checkpoint),
