@@ -90,7 +90,8 @@ int security_settings_check(const struct security_settings *s, struct reason *wh
 
         if ((is_set(s->keystore_type) && find_name(types, wire_str(s->keystore_type)) < 0) ||
             (is_set(s->truststore_type) && find_name(types, wire_str(s->truststore_type)) < 0))
-                return reason_set(why, "ssl.keystore.type and ssl.truststore.type must be PEM or PKCS12");
+                return reason_set(why,
+                                  "ssl.keystore.type and ssl.truststore.type must be JKS, PKCS12 or PEM");
         for (enum sasl_mechanism m = 0; m < N_SASL_MECHANISMS; m++)
                 if (jaas_option(security_jaas(s, m), "", "username", value) < 0)
                         return reason_set(why, "sasl.jaas.config is malformed; write: LoginModule required "

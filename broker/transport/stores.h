@@ -1,4 +1,4 @@
-/* Reads key stores and trust stores in PEM or PKCS#12 format. Any thread. -EINVAL with a reason. */
+/* Reads key stores and trust stores in JKS, PKCS#12 or PEM format. Any thread. -EINVAL with a reason. */
 #pragma once
 
 #include "transport/tls.h"

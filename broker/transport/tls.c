@@ -41,6 +41,9 @@ static int load(const struct tls_context *c, gnutls_certificate_credentials_t x5
 {
         int r = stores_load_identity(&c->settings, x509, why);
 
+        if (r == 0 && c->server && is_set(c->settings.keystore_location))
+                return reason_set(why, "%.200s holds no private key; check ssl.keystore.location",
+                                  c->settings.keystore_location);
         if (r == 0 && c->server)
                 return reason_set(
                         why,

@@ -77,7 +77,7 @@ class Logins(ClusterCase):
             self.cluster.must("users", "delete", user)
             self.assertIn("wrong user name or password", self.attempt(self.cluster.login(user, "SCRAM-SHA-256")))
 
-    def test_stores_from_keytool_and_openssl_work_and_jks_names_the_conversion(self):
+    def test_stores_from_keytool_and_openssl_work(self):
         cl = self.cluster
         cert, key = cl.ca.issue("stored")
         subprocess.run(["openssl", "pkcs12", "-export", "-in", cert, "-inkey", key, "-passout", "pass:secret",
@@ -92,7 +92,11 @@ class Logins(ClusterCase):
         self.assertEqual(self.attempt(java | {"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN",
                                               "sasl.jaas.config": jaas("alice").replace(" ", " \\\n  ")}), "")
         self.assertIn("password", self.attempt(java | {"ssl.keystore.password": "wrong"}))
-        self.assertIn("keytool -importkeystore", self.attempt(java | {"ssl.truststore.location": cl.dir / "JKS"}))
+        subprocess.run(["keytool", "-importkeystore", "-srckeystore", cl.dir / "key.p12", "-srcstorepass", "secret",
+                        "-destkeystore", cl.dir / "key.jks", "-deststoretype", "JKS", "-deststorepass", "secret"],
+                       check=True, capture_output=True)
+        jks = {"ssl.keystore.location": cl.dir / "key.jks", "ssl.truststore.location": cl.dir / "JKS"}
+        self.assertEqual(self.attempt(java | jks, "MUTUAL"), "")
 
     def test_each_failure_names_its_cause(self):
         cl, stranger = self.cluster, Authority(self.dir, "stranger")

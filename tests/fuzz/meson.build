@@ -22,6 +22,7 @@ fuzz_targets = {
     'roll': cli_dep,
     'security': security_dep,
     'settings': broker_dep,
+    'stores': transport_dep,
     'transactions': txn_dep,
     'wire_request': wire_dep,
     'wire_response': wire_dep,

@@ -24,7 +24,7 @@ def cluster(names):
 COVERAGE = {
     "broker/wire/*": unit("wire/* api/* client/* fuzz/*") + cluster("basics protocol clients groups transactions"),
     "broker/net/* broker/transport/*":
-        unit("net/* client/* fuzz/net_*") + jobs("hostile", "floods")
+        unit("net/* client/* fuzz/net_* fuzz/stores") + jobs("hostile", "floods")
         + cluster("basics authentication idle resource_limits waiting"),
     "broker/auth/* broker/security/*":
         unit("broker/security fuzz/security") + cluster("authentication authorization securing"),

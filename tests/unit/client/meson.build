@@ -9,3 +9,7 @@ endforeach
 exe = executable('client_test_torture', 'test_client_torture.c', link_args: alloc_torture, include_directories: tree,
     dependencies: client_fixture_dep)
 test('client/test_client_torture', exe, suite: 'unit', protocol: 'exitcode', timeout: 60)
+
+exe = executable('client_test_stores', 'test_stores.c', dependencies: [transport_dep, cmocka_dep])
+test('client/test_stores', exe, suite: 'unit', protocol: 'exitcode', timeout: 60,
+    workdir: meson.project_source_root() / 'tests/fuzz/corpus/stores')
