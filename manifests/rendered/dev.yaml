@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/dev: change it there.
-# sources: 529bcdaa32b0ffe2
+# sources: 46642cc2fe944c61
 ---
 apiVersion: v1
 automountServiceAccountToken: false

@@ -16,6 +16,7 @@ import jsonschema
 import yaml
 
 import cluster as c
+from existing_unit import commands
 from kubelet_runner import find, load_manifests
 
 RENDERED = c.ROOT / "manifests" / "rendered"
@@ -204,6 +205,47 @@ class Contents(unittest.TestCase):
             patch = (Path(directory) / "kubectl.patch").read_text()
         bundle = base64.b64decode(re.search(r'"value":"([^"]+)"', patch)[1])
         self.assertEqual(bundle, base64.b64decode(secret["data"]["ca.crt"]) + b"-- the CA before --\n")
+
+
+@unittest.skipUnless(shutil.which("kubectl"), "needs kubectl")
+class KafkaComponent(unittest.TestCase):
+    def render(self, metadata=None, container=None, **pod):
+        """The manual's commands, printing instead of applying. Returns the StatefulSet and the ConfigMap."""
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (directory / "stepdown").symlink_to(c.ROOT)
+        spec = pod | {"containers": [{"name": "kafka", "image": "kafka"} | (container or {})]}
+        (directory / "kafka.yaml").write_text(yaml.safe_dump({
+            "apiVersion": "apps/v1", "kind": "StatefulSet", "spec": {"template": {"spec": spec}},
+            "metadata": {"name": "kafka", "labels": {"stepdown/kafka": "true"}} | (metadata or {})}))
+        script = "".join(commands("An existing StatefulSet")).replace("kubectl apply -k", "kubectl kustomize")
+        text = subprocess.run(["sh", "-ec", script], cwd=directory, capture_output=True, text=True, check=True).stdout
+        documents = {d["kind"]: d for d in yaml.safe_load_all(text)}
+        return documents["StatefulSet"], documents["ConfigMap"]
+
+    def test_the_pod_mounts_the_generated_config_map_in_any_namespace(self):
+        for metadata in ({}, {"namespace": "streams"}):
+            stateful_set, config = self.render(metadata)
+            volume = stateful_set["spec"]["template"]["spec"]["volumes"][0]
+            self.assertEqual(volume["projected"]["sources"][0]["configMap"]["name"], config["metadata"]["name"])
+            self.assertEqual(config["metadata"].get("namespace"), metadata.get("namespace"))
+
+    def test_the_grace_period_is_raised_but_never_lowered(self):
+        key = "terminationGracePeriodSeconds"
+        for own, expected in (({}, 960), ({key: 30}, 960), ({key: 1800}, 1800)):
+            stateful_set, _ = self.render(**own)
+            self.assertEqual(stateful_set["spec"]["template"]["spec"][key], expected)
+            self.assertEqual(list(stateful_set["spec"]), ["template"])
+            self.assertEqual(stateful_set["metadata"]["labels"], {"stepdown/kafka": "true"})
+
+    def test_hooks_of_another_type_are_replaced(self):
+        hooks = {"preStop": {"httpGet": {"port": 80}}, "postStart": {"sleep": {"seconds": 1}}}
+        pod = self.render(container={"lifecycle": hooks})[0]["spec"]["template"]["spec"]
+        self.assertEqual([list(hook) for hook in pod["containers"][0]["lifecycle"].values()], [["exec"], ["exec"]])
+
+    def test_the_added_containers_meet_restricted_pod_security_and_quotas(self):
+        added = self.render()[0]["spec"]["template"]["spec"]["initContainers"]
+        self.assertEqual([(x["securityContext"]["runAsNonRoot"], x["securityContext"]["seccompProfile"]["type"],
+                           list(x["resources"])) for x in added], [(True, "RuntimeDefault", ["limits", "requests"])] * 2)
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
 # Keep comments out of the body: kustomize garbles them when it patches JSON or flow-style YAML.
-# - A drain deadline of 0 is the whole grace period except drain.reserve. Change the grace period in both places.
+# - A drain deadline of 0 is the whole grace period except drain.reserve. To change the grace period, set
+#   TERMINATION_GRACE_PERIOD_SECONDS too. Time beyond that value is left to Kafka's own shutdown.
 # - runAsUser is Kafka's user, because the control socket accepts only root and the sidecar's own.
 # - The ConfigMap holds sidecar.yaml; the Secret holds client.properties and its certificates.
 apiVersion: apps/v1
@@ -15,10 +16,20 @@ spec:
           image: stepdown
           command: [/usr/libexec/stepdown/stepdown-hook, install, /run/stepdown-sidecar/hook]
           securityContext:
+            runAsUser: 1000
             allowPrivilegeEscalation: false
+            runAsNonRoot: true
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+            seccompProfile:
+              type: RuntimeDefault
+          resources:
+            requests:
+              cpu: 10m
+              memory: 24Mi
+            limits:
+              memory: 64Mi
           volumeMounts:
             - name: stepdown-control
               mountPath: /run/stepdown-sidecar
@@ -45,9 +56,12 @@ spec:
           securityContext:
             runAsUser: 1000
             allowPrivilegeEscalation: false
+            runAsNonRoot: true
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
+            seccompProfile:
+              type: RuntimeDefault
           resources:
             requests:
               cpu: 10m
@@ -66,9 +80,11 @@ spec:
         - name: kafka
           lifecycle:
             postStart:
+              $patch: replace
               exec:
                 command: [/run/stepdown-sidecar/hook, poststart]
             preStop:
+              $patch: replace
               exec:
                 command: [/run/stepdown-sidecar/hook, prestop]
           volumeMounts:
