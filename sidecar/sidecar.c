@@ -283,6 +283,7 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
                 .force = json_is_true(json_object_get(request, "force")),
                 .cluster_stop = json_is_true(json_object_get(request, "cluster_shutdown")),
                 .before_stop = json_is_true(json_object_get(request, "before_stop")),
+                .local_stop = json_is_true(json_object_get(request, "local_stop")),
                 .main_pid = int_of(request, "main_pid", 0),
                 .invocation_id = text_of(request, "invocation_id"),
         };
@@ -521,7 +522,7 @@ static int resume(struct sidecar *s)
         };
         slog_notice("drain-resumed", "resuming the previously active drain", SL_STR("drain_id", a.drain_id),
                     SL_INT("broker", a.broker), SL_INT("left_ms", left_ms));
-        if (a.broker >= 0 && s->config->broker_id < 0)
+        if (a.broker >= 0 && (s->config->broker_id < 0 || s->config->id_from_name))
                 drain_run_set_broker(s->run, a.broker);
         return drain_run_start(s->run, &job);
 }

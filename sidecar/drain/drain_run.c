@@ -35,7 +35,10 @@ struct drain_run {
 
         bool replace, cluster_stop, force, before_stop;
         bool has_cause;   /* status.message explains the present wait */
-        int64_t main_pid; /* 0: no service is being stopped */
+        bool local_stop;  /* the broker beside this process is being stopped */
+        bool assumed;     /* `broker` is a pod's ordinal that the local broker has not confirmed */
+        bool identifying; /* this stop waits for the local broker's ID before it requests anything */
+        int64_t main_pid; /* 0: unknown */
         char invocation_id[INVOCATION_ID_SIZE];
         int64_t started_real_ms, ended_real_ms;
         int64_t before_ms; /* how long it had gone on when this process took it up */
@@ -72,8 +75,9 @@ static struct driver_request request_for(const struct drain_run *run, enum drive
 {
         return (struct driver_request){.op = op,
                                        .endpoint = endpoints_get(&run->endpoints, endpoint),
-                                       .broker = run->broker,
-                                       .local_stop = run->main_pid > 0};
+                                       .broker =
+                                               run->identifying && op == DRIVER_OWN_STATUS ? -1 : run->broker,
+                                       .local_stop = run->local_stop};
 }
 
 static int send_request(struct drain_run *run, enum driver_op op, int endpoint, const struct drain_ask *ask,
@@ -115,6 +119,8 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                 ask.reason = reason;
         }
 
+        if (run->identifying)
+                return -EAGAIN;
         if (run->broker < 0) {
                 (void)snprintf(run->status.message, sizeof(run->status.message),
                                "cannot determine the broker ID: set broker.id; %s", run->broker_message);
@@ -288,6 +294,7 @@ static bool acknowledged_zero(const struct drain_run *run)
 static void set_service(struct drain_run *run, const struct drain_job *job)
 {
         run->main_pid = job->main_pid;
+        run->local_stop = job->local_stop || job->main_pid > 0;
         text_copy(run->invocation_id, sizeof(run->invocation_id),
                   job->invocation_id ? job->invocation_id : "");
 }
@@ -302,9 +309,23 @@ static bool is_wrong_host(const struct drain_run *run, const struct broker_answe
         if (run->main_pid > 0 && run->invocation_id[0] && a->invocation_id[0])
                 whose = strcmp(run->invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
                                                                           : MAIN_PROCESS_OTHER;
-        if (run->main_pid > 0 && a->on_this_host)
+        if (run->local_stop && a->on_this_host)
                 whose = MAIN_PROCESS_OWN;
         return whose == (a->broker == run->broker ? MAIN_PROCESS_OTHER : MAIN_PROCESS_OWN);
+}
+
+/* The broker that SIGTERM will reach is the local one, so its ID overrides the pod's ordinal. Without a
+ * response, as from a controller or a broker that hangs, the ordinal is all that is known. */
+static void identify(struct drain_run *run, const struct broker_answer *local)
+{
+        run->identifying = false;
+        if (!local)
+                return;
+        if (local->broker != run->broker)
+                slog_warning("broker-id-corrected",
+                             "the pod's ordinal is not the local broker's ID; set broker.id.offset",
+                             SL_INT("assumed", run->broker), SL_INT("broker", local->broker));
+        drain_run_set_broker(run, local->broker);
 }
 
 static void on_broker(const struct controller_result *res, void *userdata)
@@ -314,6 +335,8 @@ static void on_broker(const struct controller_result *res, void *userdata)
         const struct broker_answer *a = res->broker;
 
         run->broker_call = NULL;
+        if (run->identifying)
+                identify(run, a);
         if (a && run->broker < 0)
                 run->broker = a->broker;
         if (a && is_wrong_host(run, a)) {
@@ -529,7 +552,7 @@ static int join(struct drain_run *run, const struct drain_job *job)
         run->before_stop &= job->before_stop; /* a drain that an operator has requested moves the leaders */
         run->status.intent = MAX(run->status.intent, job->intent);
         run->cluster_stop |= job->cluster_stop;
-        if (job->main_pid > 0)
+        if (job->local_stop || job->main_pid > 0)
                 set_service(run, job);
         set_params(run, job->deadline_ms, &params);
         drain_prolong(&run->core, &params, clock_mono_ms());
@@ -560,6 +583,7 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
         run->status.intent = job->intent;
         run->cluster_stop = job->cluster_stop;
         set_service(run, job);
+        run->identifying = run->local_stop && run->assumed;
         run->status.controller = -1;
         run->ended_real_ms = 0;
         run->started_real_ms = job->started_real_ms > 0 ? job->started_real_ms : clock_real_ms();
@@ -612,6 +636,7 @@ int drain_run_identify(struct drain_run *run, const struct http_identity *who)
 void drain_run_set_broker(struct drain_run *run, int32_t broker)
 {
         run->broker = broker;
+        run->assumed = false;
 }
 
 /* --- the snapshot --- */
@@ -690,6 +715,7 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
         run->on_change = on_change;
         run->userdata = userdata;
         run->broker = config->broker_id;
+        run->assumed = config->id_from_name && config->broker_kind == BROKER_KAFKA;
         run->status.controller = -1;
         r = sidecar_config_endpoints(config, &run->endpoints);
         if (r < 0)

@@ -26,6 +26,7 @@ struct drain_job {
         bool force;              /* D4: safe or not; with a reason */
         bool cluster_stop;       /* D8: all of the cluster is being stopped */
         bool before_stop; /* SIGTERM follows, so a broker that moves its own leaders needs only clearance */
+        bool local_stop;  /* the broker on this host or in this pod is being stopped, whatever its ID */
         const char *invocation_id; /* of the unit whose main process is @main_pid; may be NULL */
         int64_t main_pid; /* of the broker's service, which is being stopped: nobody else is drained; 0: none
                              is */

@@ -108,7 +108,7 @@ const struct config_row sidecar_config_rows[] = {
          .help = "The platform's stop timeout: TimeoutStopSec= with extensions (at most 30min during a "
                  "reboot), or terminationGracePeriodSeconds. $TERMINATION_GRACE_PERIOD_SECONDS can shorten "
                  "it."},
-        {"broker.unit", CONFIG_STRING, AT(broker_unit), "stepdown-broker.service",
+        {"broker.unit", CONFIG_STRING, AT(broker_unit), SIDECAR_BROKER_UNIT,
          .help = "The broker's systemd unit. At startup the sidecar rejects a drain.deadline above the "
                  "unit's TimeoutStopSec=, unless NotifyAccess= allows extending it; empty: no check."},
         {"shutdown.delay", CONFIG_BOOL, AT(shutdown_delay), "false",
@@ -227,6 +227,7 @@ static int take_id(struct sidecar_config *c, char **ret_error)
                 return config_problem(ret_error, "broker.name: '%s' does not end in '-' and a number",
                                       c->broker_name);
         c->broker_id += c->broker_id_offset;
+        c->id_from_name = true;
         return 0;
 }
 

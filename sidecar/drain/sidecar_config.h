@@ -10,6 +10,7 @@
 #include "driver/endpoints.h"
 
 #define SIDECAR_CONFIG_DEFAULT "/etc/stepdown/sidecar.yaml"
+#define SIDECAR_BROKER_UNIT    "stepdown-broker.service"
 #define SIDECAR_ENV_PREFIX     "STEPDOWN_SIDECAR_"
 
 enum stop_mode { STOP_MODE_CLEAR, STOP_MODE_DRAIN };
@@ -19,6 +20,7 @@ struct sidecar_config {
         int32_t broker_id; /* -1: ask the broker at the first endpoint */
         char *broker_name; /* "": broker_id was given, or nobody says */
         int32_t broker_id_offset;
+        bool id_from_name; /* broker_id is derived from broker_name, so it is only an assumption */
         char *bootstrap_servers, *client_properties;
         int stop_mode; /* enum stop_mode */
         int64_t slot_lease_ms;

@@ -157,7 +157,7 @@ int main(int argc, char **argv)
         if (argc == 2 && strcmp(argv[1], "prestop") == 0)
                 return request(
                         "{\"op\":\"drain\",\"subscribe\":true,\"before_stop\":true,\"intent\":\"restart\","
-                        "\"reason\":\"pod termination\",\"requested_by\":\"preStop\"}\n",
+                        "\"local_stop\":true,\"reason\":\"pod termination\",\"requested_by\":\"preStop\"}\n",
                         true, ABSENCE_S);
         /* The kubelet kills a container whose postStart hook fails. */
         if (argc == 2 && strcmp(argv[1], "poststart") == 0) {

@@ -79,8 +79,7 @@ static const struct cli_exit_row exits[] = {
         {0, NULL},
 };
 
-/* How systemd runs us. In ExecStop= and ExecStopPost= it sets SERVICE_RESULT; MAINPID is missing once the
- * main process has exited. */
+/* How systemd runs us. In ExecStop= and ExecStopPost= it sets SERVICE_RESULT. */
 static bool under_exec_stop(void)
 {
         return getenv("SERVICE_RESULT") != NULL;
@@ -411,6 +410,33 @@ static void record_no_config(const struct options *o)
                 (void)!drain_record_exit(path); /* a failure was told of just now */
 }
 
+enum main_exit { MAIN_NOT_EXITED, MAIN_SUCCEEDED, MAIN_FAILED };
+
+/* A missing MAINPID proves nothing: the unit of an init script never has a main process. */
+static enum main_exit main_exit(const struct options *o)
+{
+        const char *code = getenv("EXIT_CODE"), *status = getenv("EXIT_STATUS");
+
+        if (o->record_exit || o->status || o->undo || !under_exec_stop() || main_pid() > 0 || !code)
+                return MAIN_NOT_EXITED;
+        return strcmp(code, "exited") == 0 && status && strcmp(status, "0") == 0 ? MAIN_SUCCEEDED
+                                                                                 : MAIN_FAILED;
+}
+
+/* In another project's unit, as with Type=oneshot, the main process may only have launched the broker. */
+static bool main_process_is_the_broker(const struct sidecar_config *config)
+{
+        return config->broker_kind == BROKER_STEPDOWN &&
+               (!config->broker_unit[0] || strcmp(config->broker_unit, SIDECAR_BROKER_UNIT) == 0);
+}
+
+/* Waiting would only delay the restart. */
+static int nothing_to_drain(void)
+{
+        slog_info("drain-nothing", "the main process has already exited: nothing to drain");
+        return CLI_OK;
+}
+
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
@@ -421,16 +447,14 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return r;
         if (check_usage(&o, n_args) < 0)
                 return CLI_USAGE;
-        /* ExecStop= of a service whose main process has exited by itself: there is nothing to drain, and
-         * waiting would only delay the restart. */
-        if (!o.record_exit && !o.status && !o.undo && under_exec_stop() && main_pid() == 0) {
-                slog_info("drain-nothing", "the main process has already exited: nothing to drain");
-                return CLI_OK;
-        }
+        if (main_exit(&o) == MAIN_FAILED)
+                return nothing_to_drain();
         if (admin_load_config(self->name, &o.target, &config) < 0) {
                 record_no_config(&o);
                 return CLI_USAGE;
         }
+        if (main_exit(&o) == MAIN_SUCCEEDED && main_process_is_the_broker(&config))
+                return nothing_to_drain();
         return o.record_exit ? do_record_exit(&o, &config) : run_with_config(&o, &config);
 }
 

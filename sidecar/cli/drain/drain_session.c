@@ -194,6 +194,8 @@ static json_t *request_json(const struct session *s, const char *op)
                 (void)json_object_set_new(o, "main_pid", json_integer(s->o->main_pid));
                 (void)json_object_set_new(o, "invocation_id", json_string(getenv("INVOCATION_ID")));
         }
+        if (o && s->o->under_systemd)
+                (void)json_object_set_new(o, "local_stop", json_true());
         if (o && s->o->before_stop)
                 (void)json_object_set_new(o, "before_stop", json_true());
         if (o && s->o->cluster_stop)
@@ -269,6 +271,7 @@ static int start_direct(struct session *s)
                 .intent = s->o->intent,
                 .cluster_stop = s->o->cluster_stop,
                 .before_stop = s->o->before_stop,
+                .local_stop = s->o->under_systemd,
                 .main_pid = s->o->main_pid,
                 .invocation_id = getenv("INVOCATION_ID"),
         };

@@ -341,10 +341,26 @@ class DrainTest(SidecarCase):
             self.assertEqual(status, 76, err)
             self.assertEqual(self.record()["verdict"], "broker-gone")
 
-    def test_exec_stop_without_a_main_process_has_nothing_to_do(self):
+    def stop_without_main_pid(self, **env):
+        """Returns whether ExecStop= contacted the cluster."""
         self.fake(leaders=12)
-        self.assertEqual(self.finish(self.drain("--wait", env=self.exec_stop(None)))[0], 0)
-        self.assertEqual(self.state()["requests"], [])
+        self.assertEqual(self.finish(self.drain("--wait", env=self.exec_stop(None, **env)))[0], 0)
+        return self.state()["requests"] != []
+
+    def test_exec_stop_after_a_crash_has_nothing_to_do(self):
+        self.set("BROKER_UNIT", "kafka.service")
+        self.assertFalse(self.stop_without_main_pid(EXIT_CODE="killed", EXIT_STATUS="KILL"))
+
+    def test_exec_stop_after_a_clean_exit_of_the_broker_has_nothing_to_do(self):
+        self.assertFalse(self.stop_without_main_pid(EXIT_CODE="exited", EXIT_STATUS="0"))
+
+    def test_exec_stop_drains_in_a_unit_that_has_no_main_process(self):
+        self.assertTrue(self.stop_without_main_pid())
+        self.assertEqual(self.record()["verdict"], "drained")
+
+    def test_exec_stop_drains_after_a_launcher_has_exited(self):
+        self.set("BROKER_UNIT", "kafka.service")
+        self.assertTrue(self.stop_without_main_pid(EXIT_CODE="exited", EXIT_STATUS="0"))
 
     def test_exec_stop_with_a_main_process_that_is_gone_already(self):
         self.fake(leaders=12)
