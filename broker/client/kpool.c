@@ -8,13 +8,17 @@
 #include "client/kclient_internal.h"
 #include "wire/api_versions.h"
 
-#define KEYS 128
+#define KEYS     128
+#define WATCH_MS 600000 /* by default, Kafka closes the connection as idle after this time */
 
 struct connection {
         struct list node;
         struct kclient *client;
         bool negotiated;
         struct api_versions_response_api_key versions[KEYS]; /* max_version -1: not offered */
+        struct exchange *watched;                            /* of kpool_run_and_watch(), until its timeout */
+        const struct wire_api *abandoned; /* afterwards; the connection takes no more requests */
+        int late_result;
 };
 
 struct kpool {
@@ -33,6 +37,7 @@ struct exchange {
         struct connection *connection;
         struct kpool_call *call;
         int16_t version;
+        bool watch;
 };
 
 static void connection_free(struct connection *c)
@@ -42,16 +47,26 @@ static void connection_free(struct connection *c)
         free(c);
 }
 
+static struct connection *connection_find(struct kpool *p, const char *host, uint16_t port,
+                                          const struct wire_api *abandoned)
+{
+        list_for_each (it, &p->connections) {
+                struct connection *c = list_entry(it, struct connection, node);
+
+                if (c->abandoned == abandoned && c->client->port == port &&
+                    strcmp(c->client->host, host) == 0)
+                        return c;
+        }
+        return NULL;
+}
+
 static struct connection *connection_get(struct kpool *p, const char *host, uint16_t port)
 {
         const struct kclient_options options = {.client_id = p->client_id, .fail_fast = true};
-        struct connection *c;
+        struct connection *c = connection_find(p, host, port, NULL);
 
-        list_for_each (it, &p->connections) {
-                c = list_entry(it, struct connection, node);
-                if (c->client->port == port && strcmp(c->client->host, host) == 0)
-                        return c;
-        }
+        if (c)
+                return c;
         c = calloc(1, sizeof(*c));
         if (!c || kclient_new(p->loop, host, port, &options, &c->client) < 0) {
                 free(c);
@@ -67,7 +82,7 @@ static void drop_closed(struct kpool *p)
         list_for_each_safe (it, tmp, &p->connections) {
                 struct connection *c = list_entry(it, struct connection, node);
 
-                if (!kclient_connected(c->client))
+                if (!c->abandoned && !kclient_connected(c->client))
                         connection_free(c);
         }
 }
@@ -135,6 +150,44 @@ static void on_response(int r, const uint8_t *frame, size_t len, void *userdata)
         finish(x, r);
 }
 
+/* The connection outlives the exchange, so it is the callback's argument. */
+static void on_watched(int r, const uint8_t *frame, size_t len, void *userdata)
+{
+        struct connection *c = userdata;
+
+        c->late_result = r == 0 ? 0 : -ECONNRESET;
+        if (c->watched)
+                on_response(r, frame, len, TAKE_PTR(c->watched));
+}
+
+static void submit_watched(struct exchange *x)
+{
+        struct connection *c = x->connection;
+        int r = kclient_request_raw(c->client, x->call->api, x->version, x->call->body, WATCH_MS, on_watched,
+                                    c);
+
+        if (r < 0) {
+                finish(x, r);
+                return;
+        }
+        c->watched = x;
+        loop_timer_arm(x->pool->timer, MAX(x->pool->deadline_ms - clock_mono_ms(), INT64_C(0)), 0);
+}
+
+static void abandon_if_late(struct kpool *p)
+{
+        list_for_each (it, &p->connections) {
+                struct connection *c = list_entry(it, struct connection, node);
+
+                if (c->watched && !loop_timer_armed(p->timer)) {
+                        c->abandoned = c->watched->call->api;
+                        c->late_result = c->watched->call->result = -EINPROGRESS;
+                        c->watched = NULL;
+                        p->pending--;
+                }
+        }
+}
+
 static void send_request(struct exchange *x)
 {
         const struct kpool_call *call = x->call;
@@ -143,6 +196,8 @@ static void send_request(struct exchange *x)
         x->version = (int16_t)MIN(call->max_version, offered->max_version);
         if (x->version < MAX(call->min_version, offered->min_version))
                 finish(x, -EPROTONOSUPPORT);
+        else if (x->watch)
+                submit_watched(x);
         else
                 submit(x, call->api, call->body, on_response);
 }
@@ -167,10 +222,12 @@ static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata)
         send_request(x);
 }
 
-static void begin(struct kpool *p, struct kpool_call *call, struct exchange *x)
+static void begin(struct kpool *p, struct kpool_call *call, bool watch, struct exchange *x)
 {
-        *x = (struct exchange){
-                .pool = p, .call = call, .connection = connection_get(p, call->host, call->port)};
+        *x = (struct exchange){.pool = p,
+                               .watch = watch,
+                               .call = call,
+                               .connection = connection_get(p, call->host, call->port)};
         if (!x->connection)
                 finish(x, -ENOMEM);
         else if (x->connection->negotiated)
@@ -179,7 +236,8 @@ static void begin(struct kpool *p, struct kpool_call *call, struct exchange *x)
                 submit(x, wire_api_find(KEY_API_VERSIONS), &(struct api_versions_request){0}, on_versions);
 }
 
-void kpool_run(struct kpool *p, struct kpool_call *calls, size_t n, int64_t timeout_ms, struct arena *arena)
+static void run(struct kpool *p, struct kpool_call *calls, size_t n, bool watch, int64_t timeout_ms,
+                struct arena *arena)
 {
         struct exchange *exchanges = arena_alloc(arena, n + 1, sizeof(*exchanges));
         /* One iteration notices the connections that brokers have closed since the last call. */
@@ -194,10 +252,36 @@ void kpool_run(struct kpool *p, struct kpool_call *calls, size_t n, int64_t time
         p->deadline_ms = clock_mono_ms() + timeout_ms;
         p->pending = n;
         for (size_t i = 0; i < n; i++)
-                begin(p, &calls[i], &exchanges[i]);
-        while (p->pending > 0)
+                begin(p, &calls[i], watch, &exchanges[i]);
+        while (p->pending > 0) {
                 if (atomic_load(p->cancelled) || loop_run(p->loop) < 0)
                         drop_all(p); /* fails the pending requests */
+                abandon_if_late(p);
+        }
+        loop_timer_disarm(p->timer);
+}
+
+void kpool_run(struct kpool *p, struct kpool_call *calls, size_t n, int64_t timeout_ms, struct arena *arena)
+{
+        run(p, calls, n, false, timeout_ms, arena);
+}
+
+void kpool_run_and_watch(struct kpool *p, struct kpool_call *call, int64_t timeout_ms, struct arena *arena)
+{
+        run(p, call, 1, true, timeout_ms, arena);
+}
+
+int kpool_collect(struct kpool *p, const struct kpool_call *call)
+{
+        struct connection *c = connection_find(p, call->host, call->port, call->api);
+        int r;
+
+        if (!c)
+                return -ENOENT;
+        r = kpool_pause(p, 0) < 0 ? -EINPROGRESS : c->late_result;
+        if (r != -EINPROGRESS)
+                connection_free(c);
+        return r;
 }
 
 int kpool_pause(struct kpool *p, int64_t ms)

@@ -26,5 +26,12 @@ struct kpool *kpool_free(struct kpool *p);
 
 /* Sends the requests concurrently and returns when each has a result. Responses live in @arena. */
 void kpool_run(struct kpool *p, struct kpool_call *calls, size_t n, int64_t timeout_ms, struct arena *arena);
+/* Like kpool_run() for one request that can occupy a thread of the broker. Closing the connection would not
+ * free that thread, so after the timeout the result is -EINPROGRESS, and the connection stays open for
+ * kpool_collect(). Other requests use a new one. */
+void kpool_run_and_watch(struct kpool *p, struct kpool_call *call, int64_t timeout_ms, struct arena *arena);
+/* What became of the last such request with the address and API of @call: -EINPROGRESS while it is pending,
+ * then once 0 for a response or -ECONNRESET for a lost connection, and otherwise -ENOENT. */
+int kpool_collect(struct kpool *p, const struct kpool_call *call) must_check;
 /* Returns 0, or -ECANCELED if interrupted. */
 int kpool_pause(struct kpool *p, int64_t ms) must_check;

@@ -19,6 +19,7 @@ enum driver_cap {
         DRIVER_SURVIVES_RESTART = 1 << 1, /* a drain lasts until DRIVER_RESTARTED */
         DRIVER_NEEDS_UPKEEP = 1 << 2,     /* drains advance only while a client sends requests */
         DRIVER_LISTS_ENDPOINTS = 1 << 3,  /* DRIVER_CLUSTER names every broker's admin listener */
+        DRIVER_EXAMINES = 1 << 4,         /* it implements DRIVER_EXAMINE */
 };
 
 enum driver_op {
@@ -33,6 +34,9 @@ enum driver_op {
         DRIVER_UNDER_REPLICATED,
         DRIVER_RESTARTED, /* the broker's previous process has exited */
         DRIVER_UPKEEP,    /* finish what drains left behind; the reply has "pending": true if more remains */
+        /* Tests what a stop of the broker needs, and changes nothing. The reply is {"broker", "findings":
+         * [{"name", "result": "ok" | "warning" | "failed" | "unknown", "message", "fix"}, …]}. */
+        DRIVER_EXAMINE,
         N_DRIVER_OPS
 };
 
@@ -57,6 +61,7 @@ struct drain_ask {
         bool cluster_stop;       /* the whole cluster is shutting down */
         bool force;              /* skip the safety check; requires a reason */
         bool hurried;            /* only the approaching deadline set `force` */
+        bool strict;             /* also reject a stop that is unsafe for good */
         bool before_stop;        /* SIGTERM follows the verdict */
         bool renew_only;         /* a poll after the verdict, which must not start a drain */
         enum stop_intent intent; /* sent in the query: older controllers reject unknown body members */
@@ -78,9 +83,12 @@ struct driver_config { /* copied by driver_open() */
         struct http_limits limits; /* total_ms limits each request on the wire */
         int64_t call_timeout_ms;   /* limits a whole operation; 0: no limit */
         struct http_identity identity;
-        const char *bootstrap; /* Kafka: "host:port,…" */
-        int64_t slot_lease_ms; /* Kafka */
-        bool drain_on_stop;    /* Kafka: move leaders before a stop too */
+        const char *bootstrap;  /* Kafka: "host:port,…" */
+        int64_t slot_lease_ms;  /* Kafka */
+        bool drain_on_stop;     /* Kafka: move leaders before a stop too */
+        const char *slot_topic; /* Kafka; NULL: the default */
+        const char *state_dir;  /* Kafka: where processes share their unanswered requests; may be NULL */
+        int64_t broker_silent_ms, no_controller_ms; /* Kafka: limits of two waits */
 };
 
 struct driver_ops;
