@@ -5,7 +5,8 @@
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/pidfd.h>
+
+#include "base/process.h"
 
 #define GRACE_MS       30000
 #define LOG_TAIL_BYTES 2000
@@ -94,9 +95,9 @@ static int signal_and_wait(int pidfd, int signo)
 {
         struct pollfd exited = {.fd = pidfd, .events = POLLIN};
 
-        if (pidfd_send_signal(pidfd, signo, NULL, 0) < 0)
+        if (process_signal(pidfd, signo) < 0)
                 return errno == ESRCH ? 0 : -errno;
-        (void)pidfd_send_signal(pidfd, SIGCONT, NULL, 0); /* in case it was paused */
+        (void)process_signal(pidfd, SIGCONT); /* in case it was paused */
         return TEMP_FAILURE_RETRY(poll(&exited, 1, GRACE_MS)) > 0 ? 0 : -ETIMEDOUT;
 }
 
@@ -108,14 +109,14 @@ int dev_process_stop(const struct dev_process *p, bool hurry)
 
         if (pid <= 0)
                 return pid;
-        pidfd = pidfd_open(pid, 0);
+        pidfd = process_open(pid);
         if (pidfd < 0)
                 return errno == ESRCH ? 0 : -errno;
         /* The PID may have been recycled before pidfd_open() pinned it. */
         if (find_holder(p) != pid)
                 return 0;
         if (hurry)
-                (void)pidfd_send_signal(pidfd, SIGINT, NULL, 0); /* SIGTERM would fail likewise */
+                (void)process_signal(pidfd, SIGINT); /* SIGTERM would fail likewise */
         r = signal_and_wait(pidfd, SIGTERM);
         return r == -ETIMEDOUT ? signal_and_wait(pidfd, SIGKILL) : r;
 }

@@ -7,10 +7,10 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/pidfd.h>
 
 #include "base/text.h"
 #include "base/clock.h"
+#include "base/process.h"
 #include "base/signals.h"
 #include "base/slog.h"
 #include "cli/common/terminal.h"
@@ -355,7 +355,7 @@ static int watch_main_process(struct session *s)
 {
         if (s->o->main_pid == 0)
                 return 0;
-        s->pid_fd = pidfd_open((pid_t)s->o->main_pid, 0);
+        s->pid_fd = process_open((pid_t)s->o->main_pid);
         if (s->pid_fd < 0)
                 return -errno;
         return loop_add_fd(s->loop, s->pid_fd, EPOLLIN, on_main_exit, s, &s->main_process);

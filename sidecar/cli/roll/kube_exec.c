@@ -1,16 +1,10 @@
 #include "cli/roll/kube_exec.h"
 
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/pidfd.h>
-#include <sys/wait.h>
 #include <time.h>
 
 #include "base/fs.h"
+#include "base/process.h"
 
 #define GROUP          "client.authentication.k8s.io"
 #define OUTPUT_BYTES   (1 << 20)
@@ -139,79 +133,42 @@ static const char **to_vector(const char *first, const json_t *list)
         return v;
 }
 
-static int spawn(const json_t *exec, const json_t *env, bool interactive, int output_fd, pid_t *ret)
+static int run_command(const json_t *exec, const json_t *env, bool interactive, struct buf *output,
+                       struct reason *why)
 {
-        const char *command = kubeconfig_text(exec, "command");
-        cleanup_with(freep) const char **argv = to_vector(command, json_object_get(exec, "args"));
+        cleanup_with(freep) const char **argv =
+                to_vector(kubeconfig_text(exec, "command"), json_object_get(exec, "args"));
         cleanup_with(freep) const char **envp = to_vector(NULL, env);
-        posix_spawn_file_actions_t files;
-        posix_spawnattr_t attributes;
-        sigset_t none;
-        int r;
+        const struct process_command c = {argv, envp, interactive,
+                                          interactive ? INTERACTIVE_MS : UNATTENDED_MS, OUTPUT_BYTES};
+        int r = argv && envp && env ? process_run(&c, output) : -ENOMEM;
 
-        if (!command || !argv || !envp || !env)
-                return -ENOMEM;
-        /* The roll blocks the signals that it handles, but Ctrl-C must end the plugin. */
-        (void)sigemptyset(&none);
-        (void)posix_spawnattr_init(&attributes);
-        (void)posix_spawnattr_setsigmask(&attributes, &none);
-        (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-        (void)posix_spawn_file_actions_init(&files);
-        r = posix_spawn_file_actions_adddup2(&files, output_fd, STDOUT_FILENO);
-        if (r == 0 && !interactive)
-                r = posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-        if (r == 0)
-                r = posix_spawnp(ret, command, &files, &attributes, (char *const *)argv, (char *const *)envp);
-        (void)posix_spawn_file_actions_destroy(&files);
-        (void)posix_spawnattr_destroy(&attributes);
-        return -r;
-}
-
-static int await_exit(pid_t pid, int timeout_ms, struct reason *why)
-{
-        cleanup_with(closep) int pidfd = pidfd_open(pid, 0);
-        struct pollfd exited = {.fd = pidfd, .events = POLLIN};
-        bool late = pidfd >= 0 && TEMP_FAILURE_RETRY(poll(&exited, 1, timeout_ms)) == 0;
-        int status = 0;
-
-        if (late)
-                (void)kill(pid, SIGKILL);
-        (void)TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)); /* without a status, the output decides */
-        if (late)
-                return reason_set(why, "it did not finish within %d s", timeout_ms / 1000);
-        if (status != 0)
-                return reason_set(why, "it failed with exit status %d; check that kubectl can log in",
-                                  WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+        if (r == -ETIMEDOUT)
+                return reason_set(why, "it did not finish within %d s", c.timeout_ms / 1000);
+        if (r < 0)
+                return reason_set(why, "cannot run it: %s. %.300s", strerror(-r),
+                                  kubeconfig_text(exec, "installHint")
+                                          ?: "Install it or correct the kubeconfig");
+        if (r > 0)
+                return reason_set(why, "it failed with exit status %d; check that kubectl can log in", r);
         return 0;
 }
 
 static int run_plugin(const struct kubeconfig *k, const json_t *exec, const char *ca_base64,
                       struct kube_credential *ret, struct reason *why)
 {
-        cleanup_with(closep) int output_fd = memfd_create("exec-credential", MFD_CLOEXEC);
-        cleanup_with(freep) char *output = malloc(OUTPUT_BYTES);
+        cleanup_with(buf_donep) struct buf output = {0};
         json_auto_t *info = NULL, *env = NULL;
         bool interactive = false;
-        pid_t pid = 0;
-        ssize_t len;
-        int r;
 
-        if (output_fd < 0 || !output)
-                return reason_set(why, "%s", strerror(errno));
         if (check_settings(k, exec, &interactive, why) < 0)
                 return -EINVAL;
         info = exec_info(k, exec, ca_base64, interactive);
         env = environment(exec, info);
-        r = spawn(exec, env, interactive, output_fd, &pid);
-        if (r < 0)
-                return reason_set(why, "cannot run it: %s. %.300s", strerror(-r),
-                                  kubeconfig_text(exec, "installHint")
-                                          ?: "Install it or correct the kubeconfig");
-        if (await_exit(pid, interactive ? INTERACTIVE_MS : UNATTENDED_MS, why) < 0)
+        if (run_command(exec, env, interactive, &output, why) < 0)
                 return -EINVAL;
-        len = pread(output_fd, output, OUTPUT_BYTES, 0);
-        return kube_exec_parse(output, len < 0 ? 0 : (size_t)len, kubeconfig_text(exec, "apiVersion") ?: "",
-                               ret, why);
+        return kube_exec_parse((const char *)output.data, output.len,
+                               kubeconfig_text(exec, "apiVersion") ?: "", ret, why);
 }
 
 int kube_exec_run(const struct kubeconfig *k, const char *ca_base64, struct kube_credential *ret,

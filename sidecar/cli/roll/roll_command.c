@@ -10,12 +10,12 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "base/buf.h"
 #include "base/fs.h"
+#include "base/process.h"
 #include "base/text.h"
 
 #define KILL_AFTER_MS 5000
@@ -173,7 +173,7 @@ int command_process_open(const struct command_process *p)
 
         if (p->pid <= 0)
                 return -ESRCH;
-        fd = pidfd_open((pid_t)p->pid, 0);
+        fd = process_open((pid_t)p->pid);
         if (fd < 0)
                 return -errno;
         if (born_at(p->pid) == p->born)
@@ -286,7 +286,7 @@ int command_new(struct loop *loop, const struct command_words *words, int64_t ti
                 return r;
         (void)setpgid(c->pid, c->pid); /* whoever of the two comes first */
         c->born = born_at(c->pid);
-        c->pidfd = pidfd_open(c->pid, 0);
+        c->pidfd = process_open(c->pid);
         if (c->pidfd < 0)
                 return -errno;
         r = loop_add_fd(loop, c->pidfd, EPOLLIN, on_exit_seen, c, &c->end);
