@@ -44,6 +44,7 @@ curl_dep = dependency('libcurl', version: '>= 7.76')
 microhttpd_dep = dependency('libmicrohttpd')
 gnutls_dep = dependency('gnutls')
 sasl_dep = dependency('libsasl2')
+kerberos_deps = [dependency('krb5-gssapi'), dependency('krb5')]
 zookeeper_dep = cc.find_library('zookeeper_mt', has_headers: 'zookeeper/zookeeper.h')
 zlib_dep = dependency('zlib')
 lz4_dep = dependency('liblz4')

@@ -230,7 +230,6 @@ static int on_refresh(struct loop *l, void *userdata)
         (void)l;
         drain_run_refresh(s->run);
         drain_hold_tick(&s->hold, s->run);
-        sidecar_config_renew_login();
         if (s->probes)
                 probes_renew(s->probes);
         if (s->gate)

@@ -14,7 +14,6 @@ struct sasl_exchange {
         bool started;
         char user[SASL_USER_MAX_BYTES + 1];
         struct sasl_users users;
-        sasl_secret_t *password; /* NULL on a server */
 };
 
 /* The library passes no per-connection context to a credential plugin. */
@@ -112,7 +111,7 @@ static int discard_log(void *context, int level, const char *message)
         return SASL_OK;
 }
 
-int sasl_library_init(struct reason *why)
+int sasl_library_init(unsigned mechanisms, struct reason *why)
 {
         static sasl_callback_t callbacks[4];
 
@@ -120,13 +119,14 @@ int sasl_library_init(struct reason *why)
                 callbacks[0] = CALLBACK(SASL_CB_GETOPT, get_option, NULL);
                 callbacks[1] = CALLBACK(SASL_CB_VERIFYFILE, verify_file, NULL);
                 callbacks[2] = CALLBACK(SASL_CB_LOG, discard_log, NULL);
-                if (sasl_server_init(callbacks, NAME) != SASL_OK || sasl_client_init(callbacks) != SASL_OK ||
+                if (sasl_server_init(callbacks, NAME) != SASL_OK ||
                     sasl_auxprop_add_plugin(NAME, init_plugin) != SASL_OK)
                         return reason_set(why, "cannot initialize Cyrus SASL");
         }
         for (int m = 0; m < N_SASL_MECHANISMS; m++)
-                if (!sasl_global_listmech() ||
-                    find_name(sasl_global_listmech(), wire_str(sasl_mechanism_names[m])) < 0)
+                if (mechanisms & 1U << m &&
+                    (!sasl_global_listmech() ||
+                     find_name(sasl_global_listmech(), wire_str(sasl_mechanism_names[m])) < 0))
                         return reason_set(
                                 why,
                                 "Cyrus SASL has no plugin for %s; install libsasl2-modules 2.1.28 or later",
@@ -149,40 +149,6 @@ struct sasl_exchange *sasl_exchange_serve(enum sasl_mechanism m, const struct sa
                        : sasl_exchange_free(x);
 }
 
-static int get_name(void *context, int id, const char **ret, unsigned *ret_len)
-{
-        *ret = id == SASL_CB_AUTHNAME ? ((struct sasl_exchange *)context)->user : "";
-        if (ret_len)
-                *ret_len = (unsigned)strlen(*ret);
-        return SASL_OK;
-}
-
-static int get_password(sasl_conn_t *conn, void *context, int id, sasl_secret_t **ret)
-{
-        (void)conn, (void)id;
-        *ret = ((struct sasl_exchange *)context)->password;
-        return SASL_OK;
-}
-
-struct sasl_exchange *sasl_exchange_log_in(enum sasl_mechanism m, const char *user, const char *password)
-{
-        struct sasl_exchange *x = calloc(1, sizeof(*x) + sizeof(sasl_secret_t) + strlen(password));
-
-        if (!x || !take_user(x, user, strlen(user)))
-                return sasl_exchange_free(x);
-        x->mechanism = m;
-        x->password = (sasl_secret_t *)(x + 1);
-        x->password->len = strlen(password);
-        memcpy(x->password->data, password, x->password->len);
-        x->callbacks[0] = CALLBACK(SASL_CB_AUTHNAME, get_name, x);
-        x->callbacks[1] = CALLBACK(SASL_CB_USER, get_name, x);
-        x->callbacks[2] = CALLBACK(SASL_CB_PASS, get_password, x);
-        return sasl_client_new("kafka", NAME, NULL, NULL, x->callbacks, SASL_SUCCESS_DATA, &x->conn) ==
-                               SASL_OK
-                       ? x
-                       : sasl_exchange_free(x);
-}
-
 struct sasl_exchange *sasl_exchange_free(struct sasl_exchange *x)
 {
         if (x)
@@ -198,19 +164,14 @@ int sasl_exchange_step(struct sasl_exchange *x, struct wire_bytes token, struct 
         cleanup_with(freep) char *in = calloc(1, in_len + 1); /* the library reads the terminator */
         int r;
 
-        if (!in || (in_len == 0 && (x->started || !x->password)))
+        if (!in || in_len == 0)
                 return -EACCES;
-        if (in_len > 0)
-                memcpy(in, token.data, in_len);
+        memcpy(in, token.data, in_len);
         if (x->mechanism != SASL_PLAIN && strlen(in) != in_len)
                 return -EACCES;
         stepping = x;
-        if (x->password)
-                r = x->started ? sasl_client_step(x->conn, in, in_len, NULL, &out, &out_len)
-                               : sasl_client_start(x->conn, mechanism, NULL, &out, &out_len, NULL);
-        else
-                r = x->started ? sasl_server_step(x->conn, in, in_len, &out, &out_len)
-                               : sasl_server_start(x->conn, mechanism, in, in_len, &out, &out_len);
+        r = x->started ? sasl_server_step(x->conn, in, in_len, &out, &out_len)
+                       : sasl_server_start(x->conn, mechanism, in, in_len, &out, &out_len);
         x->started = true;
         *ret = (struct wire_bytes){(const uint8_t *)out, (int32_t)out_len};
         return r == SASL_CONTINUE ? 0 : r == SASL_OK && x->user[0] ? 1 : -EACCES;

@@ -1,4 +1,4 @@
-/* One SASL authentication, as server or client, carried out by Cyrus SASL. One thread at a time. */
+/* The server side of one SASL authentication, carried out by Cyrus SASL. One thread at a time. */
 #pragma once
 
 #include "auth/scram.h"
@@ -7,8 +7,9 @@
 
 struct sasl_exchange;
 
-/* Loads the library's plugins. Call it once before any exchange. */
-int sasl_library_init(struct reason *why) must_check;
+/* Loads the library's plugins. Call it before any exchange. It fails if one of @mechanisms, a bit for each
+ * enum sasl_mechanism, has no plugin. */
+int sasl_library_init(unsigned mechanisms, struct reason *why) must_check;
 
 /* Where a server finds its users. Everything must outlive the exchange. */
 struct sasl_users {
@@ -18,14 +19,13 @@ struct sasl_users {
         void *userdata;
 };
 
-/* NULL on failure. The library resolves the local host name for a client, which may block. */
+/* NULL on failure. */
 struct sasl_exchange *sasl_exchange_serve(enum sasl_mechanism m, const struct sasl_users *users);
-struct sasl_exchange *sasl_exchange_log_in(enum sasl_mechanism m, const char *user, const char *password);
 struct sasl_exchange *sasl_exchange_free(struct sasl_exchange *x);
 DEFINE_FREEP(struct sasl_exchange, sasl_exchange_free)
 
-/* Takes the peer's token; a client starts with none. *ret is valid until the next call.
- * 0: the peer must send another; 1: complete on this side; -EACCES. */
+/* Takes the client's token. *ret is valid until the next call.
+ * 0: the client must send another; 1: complete; -EACCES. */
 int sasl_exchange_step(struct sasl_exchange *x, struct wire_bytes token, struct wire_bytes *ret) must_check;
 /* The name whose credentials a server checks, authenticated only once the exchange is complete. */
 const char *sasl_exchange_user(const struct sasl_exchange *x);

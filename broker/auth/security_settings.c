@@ -99,45 +99,9 @@ int security_settings_check(const struct security_settings *s, struct reason *wh
         return 0;
 }
 
-/* Reads a bare or quoted word and the white space around it. */
-static bool read_word(const char **text, char out[JAAS_WORD_SIZE])
+const char *without_file_scheme(const char *location)
 {
-        const char *at = *text + strspn(*text, " \t\r\n");
-        char quote = *at == '"' || *at == '\'' ? *at++ : '\0';
-        size_t n = 0;
-
-        for (; *at && (quote ? *at != quote : !strchr(" \t\r\n=;", *at)); at++) {
-                if (n + 1 == JAAS_WORD_SIZE)
-                        return false;
-                at += quote && at[0] == '\\' && at[1];
-                out[n++] = *at;
-        }
-        out[n] = '\0';
-        if (quote ? *at++ != quote : n == 0)
-                return false;
-        *text = at + strspn(at, " \t\r\n");
-        return true;
-}
-
-int jaas_option(const char *jaas, const char *prefix, const char *name, char value[JAAS_WORD_SIZE])
-{
-        char key[JAAS_WORD_SIZE], other[JAAS_WORD_SIZE];
-        bool found = false;
-
-        if (!is_set(jaas))
-                return 0;
-        if (!read_word(&jaas, key) || !read_word(&jaas, other)) /* the login module and its flag */
-                return -EINVAL;
-        while (*jaas && *jaas != ';') {
-                bool matches;
-
-                if (!read_word(&jaas, key) || *jaas++ != '=')
-                        return -EINVAL;
-                matches =
-                        strncmp(key, prefix, strlen(prefix)) == 0 && strcmp(key + strlen(prefix), name) == 0;
-                if (!read_word(&jaas, matches ? value : other))
-                        return -EINVAL;
-                found |= matches;
-        }
-        return jaas[strspn(jaas, "; \t\r\n")] ? -EINVAL : found;
+        if (strncasecmp(location, "file:", 5) != 0)
+                return location;
+        return location + (strncmp(location + 5, "///", 3) == 0 ? 7 : 5);
 }

@@ -2,6 +2,7 @@
  * are borrowed. Any thread. */
 #pragma once
 
+#include "auth/jaas.h"
 #include "transport/tls.h"
 #include "wire/types.h"
 
@@ -31,9 +32,5 @@ struct security_settings {
 char **security_setting(struct security_settings *s, const char *key, bool client);
 const char *security_jaas(const struct security_settings *s, enum sasl_mechanism m);
 int security_settings_check(const struct security_settings *s, struct reason *why) must_check;
-
-/* Finds option @prefix@name in a JAAS login module entry and copies its value. 1: found; 0: absent;
- * -EINVAL: malformed, or a word is too long. */
-#define JAAS_WORD_SIZE 1024
-int jaas_option(const char *jaas, const char *prefix, const char *name, char value[JAAS_WORD_SIZE])
-        must_check;
+/* The path of a file: URL. Any other text is returned as it is. */
+const char *without_file_scheme(const char *location);

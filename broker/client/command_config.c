@@ -1,42 +1,102 @@
 #include "client/command_config.h"
 
-#include "base/fs.h"
-#include "base/properties.h"
-#include "client/login.h"
+#include <pthread.h>
+#include <sys/stat.h>
 
-#define FILE_MAX_BYTES ((size_t)1024 * 1024)
+#include "base/clock.h"
+#include "base/slog.h"
+#include "client/client_settings.h"
+#include "client/identity.h"
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+static struct {
+        char *path; /* NULL: it cannot be read twice */
+        uint8_t digest[sizeof((struct client_settings){0}.digest)];
+} loaded; /* lock */
+
+static int make_sasl(const struct client_settings *s, struct sasl_login **ret, struct reason *why)
+{
+        const char *mechanism = s->security.mechanism;
+
+        /* GSSAPI is Kafka's default, but a password shows that the mechanism was forgotten. */
+        if (!is_set(mechanism) &&
+            (is_set(s->kerberos.service) || strstr(s->security.jaas ?: "", "Krb5LoginModule")))
+                mechanism = "GSSAPI";
+        if (is_set(mechanism) && strcasecmp(mechanism, "GSSAPI") == 0)
+                return sasl_kerberos_new(&s->kerberos, ret, why);
+        if (is_set(mechanism) && strcasecmp(mechanism, "OAUTHBEARER") == 0)
+                return sasl_oauth_new(&s->oauth, ret, why);
+        return sasl_password_new(&s->security, ret, why);
+}
+
+static void refresh(void);
+
+/* With @previous, an unchanged file installs nothing. */
+static int load(const char *path, const struct identity *previous, struct reason *why)
+{
+        cleanup_with(identity_unrefp) struct identity *id = NULL;
+        cleanup_with(arena_donep) struct arena strings = {0};
+        struct property_file file = {.arena = &strings, .read = property_read_text};
+        struct client_settings s;
+
+        if (client_settings_read(&file, path, getenv("KAFKA_OPTS"), &s, why) < 0)
+                return -EINVAL;
+        if (previous && memcmp(s.digest, loaded.digest, sizeof(s.digest)) == 0)
+                return 0;
+        if (identity_new(&s.security, &id, why) < 0)
+                return -EINVAL;
+        /* A file that is being rewritten is empty for a moment, and must not switch TLS or SASL off. */
+        if (previous && id->protocol != previous->protocol)
+                return reason_set(why, "security.protocol in %s changed, which needs a restart", path);
+        /* The Kerberos library takes another configuration file only from the environment. */
+        if (!previous && is_set(s.krb5_conf) && setenv("KRB5_CONFIG", s.krb5_conf, 1) < 0)
+                return reason_set(why, "out of memory");
+        if (PROTOCOL_HAS_SASL(id->protocol) && make_sasl(&s, &id->sasl, why) < 0)
+                return -EINVAL;
+        id->refresh = refresh;
+        id->strings = strings;
+        strings = (struct arena){0};
+        memcpy(loaded.digest, s.digest, sizeof(s.digest));
+        identity_install(TAKE_PTR(id));
+        return 1;
+}
+
+static void refresh(void)
+{
+        static struct slog_gate gate;
+        cleanup_with(identity_unrefp) struct identity *id = NULL;
+        struct reason why = {"out of memory"};
+        int64_t suppressed;
+        int r;
+
+        pthread_mutex_lock(&lock);
+        id = identity_get();
+        r = loaded.path ? load(loaded.path, id, &why) : 0;
+        if (r > 0)
+                slog_notice("client-settings-reloaded", "new connections use the changed client settings");
+        else if (r < 0 && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
+                slog_error("client-settings-reload-failed", "keeping the previous client settings",
+                           SL_STR("why", why.text));
+        if (r <= 0 && id->tls && tls_context_reload(id->tls, false, &why) < 0)
+                slog_error("tls-reload-failed", "keeping the previous certificates",
+                           SL_STR("listener", "outgoing"), SL_STR("why", why.text));
+        pthread_mutex_unlock(&lock);
+}
 
 int command_config_load(const char *path, struct reason *why)
 {
-        static struct buf content; /* the settings point into it */
-        struct security_settings s = {.tls.endpoint_identification = (char *)"https"};
-        char *text, *key, *value;
-        bool any = false;
+        struct stat st;
         int r;
 
         path = path ? path : getenv("STEPDOWN_COMMAND_CONFIG");
         if (!is_set(path))
                 return 0;
-        buf_done(&content);
-        r = fs_read_file(path, FILE_MAX_BYTES, &content);
-        text = (char *)buf_cstr(&content);
-        if (r < 0 || !text)
-                return reason_set(why, "cannot read %s: %s", path, strerror(r < 0 ? -r : ENOMEM));
-        if (strlen(text) != content.len)
-                return reason_set(why, "%s is not a text file; save it as UTF-8", path);
-        while ((r = properties_next(&text, &key, &value)) > 0) {
-                char **member = security_setting(&s, key, true);
-
-                any |= member != NULL;
-                if (member)
-                        *member = value;
+        pthread_mutex_lock(&lock);
+        r = load(path, NULL, why);
+        if (r >= 0) {
+                free(loaded.path);
+                loaded.path = stat(path, &st) == 0 && S_ISREG(st.st_mode) ? strdup(path) : NULL;
         }
-        if (r < 0)
-                return reason_set(why, "%s has a malformed \\u escape; write a backslash as \\\\", path);
-        if (any && !is_set(s.protocol))
-                return reason_set(
-                        why,
-                        "%s has TLS or SASL settings but no security.protocol; add one, such as SASL_SSL",
-                        path);
-        return login_configure(&s, why);
+        pthread_mutex_unlock(&lock);
+        return MIN(r, 0);
 }

@@ -1,9 +1,11 @@
-/* The TLS and SASL settings in a Kafka client.properties. Other client settings are
- * ignored. */
+/* Takes the process's identity from a Kafka client.properties. Client settings other than those of TLS and
+ * SASL are ignored. */
 #pragma once
 
 #include "base/reason.h"
 #include "base/util.h"
 
-/* Applies to all later connections. @path NULL: $STEPDOWN_COMMAND_CONFIG, else plaintext. Main thread. */
+/* Applies to all later connections. Before each of them, the file and what it names are read again; if that
+ * fails, the previous settings stay in use. @path NULL: $STEPDOWN_COMMAND_CONFIG, else plaintext. Call it on
+ * the main thread, before any connection exists: it may set $KRB5_CONFIG. */
 int command_config_load(const char *path, struct reason *why) must_check;

@@ -87,6 +87,8 @@ static bool kclient_expire(struct kclient *c, int64_t now_ms, struct list *finis
                         stuck |= q->stage == KREQ_SENT || q->written > 0 ||
                                  c->tls; /* TLS may hold a part of it */
                 }
+                if (waiting && kclient_login_is_stalled(c))
+                        c->last_error = -EKEYREJECTED;
                 kreq_finish(q, waiting && c->last_error ? c->last_error : -ETIMEDOUT, finished);
         }
         return stuck;

@@ -21,10 +21,22 @@ const char *kclient_login_error(void)
         return login_error.text;
 }
 
+bool kclient_login_is_stalled(struct kclient *c)
+{
+        const char *stall = c->login ? login_stall(c->login) : NULL;
+
+        if (stall)
+                reason_format(&login_error, "%s", stall);
+        return stall != NULL;
+}
+
 static void kclient_close_socket(struct kclient *c)
 {
         c->source = loop_fd_remove(c->source);
-        c->login = login_finish(c->login, NULL);
+        if (c->login) {
+                c->login = login_cancel(c->login);
+                c->fd = -1;
+        }
         c->tls = tls_stream_free(c->tls);
         closep(&c->fd);
         c->fd = -1;
@@ -208,6 +220,8 @@ static void kclient_connect_next(struct kclient *c)
 void kclient_attempt_failed(struct kclient *c, int error)
 {
         assert(c->state == KC_CONNECTING);
+        if (error == -ETIMEDOUT && kclient_login_is_stalled(c))
+                error = -EKEYREJECTED;
         c->last_error = error;
         kclient_close_socket(c);
         c->addr = error == -EKEYREJECTED ? NULL : c->addr->ai_next; /* keep the informative error */

@@ -89,6 +89,8 @@ void kclient_drop(struct kclient *c, struct list *finished); /* drop the connect
 void kclient_attempt_failed(struct kclient *c,
                             int error); /* this address did not work: the next, or back off */
 void kclient_attempt_cancel(struct kclient *c);
+/* Whether a timeout now is not the broker's fault. If so, kclient_login_error() has the cause. */
+bool kclient_login_is_stalled(struct kclient *c);
 
 /* kclient_io.c */
 void kclient_send(struct kclient *c);

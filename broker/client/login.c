@@ -1,11 +1,14 @@
 #include "client/login.h"
 
+#include <assert.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
-#include "auth/sasl.h"
+#include "base/text.h"
+#include "client/identity.h"
+#include "client/resolve.h"
 #include "wire/api_versions.h"
 #include "wire/cursor.h"
 #include "wire/error.h"
@@ -13,65 +16,58 @@
 #include "wire/sasl_handshake.h"
 
 #define RESPONSE_MAX_BYTES 65536
-#define ROUNDS_MAX         3
-
-static struct {
-        int protocol, mechanism;
-        struct tls_context *tls;
-        char user[JAAS_WORD_SIZE], password[JAAS_WORD_SIZE];
-} identity;
+#define EXIT_WAIT_MS       200
 
 struct login {
-        pthread_t thread;
+        _Atomic int refs; /* the owner's and the thread's */
+        atomic_bool ended;
         int fd, done_fd;
-        const char *host, *client_id;
+        const char *client_id, *mechanism;
+        struct sasl_channel channel;
         struct arena arena;
         struct login_result result;
 };
 
-static bool find_credential(const char *direct, const char *jaas, const char *option,
-                            char out[JAAS_WORD_SIZE])
-{
-        return is_set(direct) ? snprintf(out, JAAS_WORD_SIZE, "%s", direct) < JAAS_WORD_SIZE
-                              : jaas_option(jaas, "", option, out) > 0;
-}
-
-static int configure_sasl(const struct security_settings *s, struct reason *why)
-{
-        const char *jaas;
-
-        identity.mechanism = find_name(sasl_mechanism_names, wire_str(s->mechanism));
-        if (identity.mechanism < 0)
-                return reason_set(why, "set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512");
-        jaas = security_jaas(s, identity.mechanism);
-        if (!find_credential(s->username, jaas, "username", identity.user) ||
-            !find_credential(s->password, jaas, "password", identity.password))
-                return reason_set(why, "SASL needs a sasl.jaas.config with a username and a password");
-        return sasl_library_init(why);
-}
+static _Atomic int n_threads;
+static struct tls_context *broker_tls;
 
 int login_configure(const struct security_settings *s, struct reason *why)
 {
-        identity.tls = tls_context_free(identity.tls);
-        identity.protocol = is_set(s->protocol) ? find_name(security_protocol_names, wire_str(s->protocol))
-                                                : PROTOCOL_PLAINTEXT;
-        if (identity.protocol < 0)
-                return reason_set(why, "set security.protocol to PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
-        if (security_settings_check(s, why) < 0 ||
-            (PROTOCOL_HAS_SASL(identity.protocol) && configure_sasl(s, why) < 0))
-                return -EINVAL;
-        return PROTOCOL_HAS_TLS(identity.protocol) ? tls_context_new(&s->tls, false, &identity.tls, why) : 0;
-}
+        cleanup_with(identity_unrefp) struct identity *id = NULL;
 
-bool login_is_needed(void)
-{
-        return identity.protocol != PROTOCOL_PLAINTEXT;
+        if (identity_new(s, &id, why) < 0 ||
+            (PROTOCOL_HAS_SASL(id->protocol) && sasl_password_new(s, &id->sasl, why) < 0))
+                return -EINVAL;
+        broker_tls = id->tls;
+        identity_install(TAKE_PTR(id));
+        return 0;
 }
 
 struct tls_context *login_tls_context(void)
 {
-        return identity.tls;
+        return broker_tls;
 }
+
+bool login_is_needed(void)
+{
+        cleanup_with(identity_unrefp) struct identity *id = identity_get();
+
+        return id && id->protocol != PROTOCOL_PLAINTEXT;
+}
+
+static struct login *login_unref(struct login *l)
+{
+        if (!l || atomic_fetch_sub(&l->refs, 1) > 1)
+                return NULL;
+        tls_stream_free(l->result.tls);
+        if (l->channel.cancelled)
+                closep(&l->fd);
+        closep(&l->done_fd);
+        arena_done(&l->arena);
+        free(l);
+        return NULL;
+}
+DEFINE_FREEP(struct login, login_unref)
 
 /* No timeout: the owner cancels the login. */
 static void await(const struct login *l, int events)
@@ -103,7 +99,7 @@ static int ask(struct login *l, int16_t key, const void *request, void *response
         int32_t correlation_id;
 
         if (wire_encode_request(api->request, 1, 0, l->client_id, request, &out) < 0)
-                return reason_set(&l->result.why, "out of memory");
+                return reason_set(&l->channel.why, "out of memory");
         (void)transfer(l, POLLOUT, out.data, out.len); /* after a failure, the read may find a TLS alert */
         if (transfer(l, POLLIN, prefix, sizeof(prefix)) == 0 && load_be32(prefix) <= RESPONSE_MAX_BYTES)
                 frame = arena_alloc(&l->arena, 1, load_be32(prefix) + 1);
@@ -112,100 +108,145 @@ static int ask(struct login *l, int16_t key, const void *request, void *response
                                  response) == 0)
                 return 0;
         if (!l->result.tls)
-                return reason_set(&l->result.why, "no response to %s; check security.protocol", api->name);
-        tls_stream_explain(l->result.tls, &l->result.why);
+                return reason_set(&l->channel.why, "no response to %s; check security.protocol", api->name);
+        tls_stream_explain(l->result.tls, &l->channel.why);
         return -EINVAL;
 }
 
-static int exchange_tokens(struct login *l, struct sasl_exchange *x)
+static int exchange(struct sasl_channel *ch, struct wire_bytes token, struct wire_bytes *ret)
 {
+        struct login *l = container_of(ch, struct login, channel);
         struct sasl_authenticate_response res = {0};
-        struct sasl_authenticate_request req;
-        int r = 0;
+        char message[400];
 
-        for (int round = 0; r == 0 && round < ROUNDS_MAX; round++) {
-                r = sasl_exchange_step(x, res.auth_bytes, &req.auth_bytes);
-                if (r >= 0 && req.auth_bytes.len > 0 && ask(l, KEY_SASL_AUTHENTICATE, &req, &res) < 0)
-                        return -EINVAL;
-                if (res.error_code != KAFKA_NONE)
-                        return reason_set(&l->result.why,
-                                          "authentication with %s failed: wrong user name or password",
-                                          sasl_mechanism_names[identity.mechanism]);
-        }
+        if (ask(l, KEY_SASL_AUTHENTICATE, &(struct sasl_authenticate_request){token}, &res) < 0)
+                return -EINVAL;
         l->result.lifetime_ms = MIN(res.session_lifetime_ms, (int64_t)INT32_MAX);
-        return r == 1 ? 0
-                      : reason_set(&l->result.why,
-                                   "the broker did not prove that it has the user's credential");
+        *ret = res.auth_bytes;
+        if (res.error_code == KAFKA_NONE)
+                return 0;
+        text_copy(message, sizeof(message),
+                  (res.error_message.len > 0
+                           ? arena_strndup(&l->arena, res.error_message.data, (size_t)res.error_message.len)
+                           : NULL)
+                          ?: "no reason given");
+        reason_format(&ch->why, "the broker rejected the %s login: %s", l->mechanism, message);
+        return -EACCES;
 }
 
-static int authenticate(struct login *l)
+static int authenticate(struct login *l, struct sasl_login *sasl)
 {
-        cleanup_with(sasl_exchange_freep) struct sasl_exchange *x =
-                sasl_exchange_log_in(identity.mechanism, identity.user, identity.password);
-        const char *mechanism = sasl_mechanism_names[identity.mechanism];
         struct sasl_handshake_response res;
 
-        if (!x)
-                return reason_set(&l->result.why,
-                                  "cannot start SASL; the user name must have 1 to 255 bytes");
-        if (ask(l, KEY_SASL_HANDSHAKE, &(struct sasl_handshake_request){wire_str(mechanism)}, &res) < 0)
+        l->mechanism = sasl->mechanism;
+        if (ask(l, KEY_SASL_HANDSHAKE, &(struct sasl_handshake_request){wire_str(l->mechanism)}, &res) < 0)
                 return -EINVAL;
         if (res.error_code != KAFKA_NONE)
-                return reason_set(&l->result.why,
+                return reason_set(&l->channel.why,
                                   "the listener does not offer SASL with %s; check security.protocol and "
                                   "sasl.mechanism",
-                                  mechanism);
-        return exchange_tokens(l, x);
+                                  l->mechanism);
+        return sasl->run(sasl, &l->channel);
+}
+
+static struct identity *fresh_identity(struct sasl_channel *ch)
+{
+        cleanup_with(identity_unrefp) struct identity *id = identity_get();
+
+        ch->stall = "reading client.properties or a file that it names took too long";
+        if (id->refresh)
+                id->refresh();
+        ch->stall = NULL;
+        return identity_get();
+}
+
+static int log_in(struct login *l)
+{
+        cleanup_with(identity_unrefp) struct identity *id = fresh_identity(&l->channel);
+        struct api_versions_response versions;
+        int r = 0;
+
+        if (id->tls && tls_stream_new(id->tls, l->fd, l->channel.host, &l->result.tls) < 0)
+                return reason_set(&l->channel.why, "out of memory");
+        while (l->result.tls && (r = tls_stream_handshake(l->result.tls, &l->channel.why)) > 0)
+                await(l, r);
+        if (r < 0)
+                return r;
+        /* In TLS 1.3, a rejected client certificate shows only at the first read. */
+        return id->sasl ? authenticate(l, id->sasl)
+                        : ask(l, KEY_API_VERSIONS, &(struct api_versions_request){0}, &versions);
 }
 
 static void *run(void *userdata)
 {
         struct login *l = userdata;
-        struct api_versions_response versions;
-        int r = 0;
 
-        if (identity.tls && tls_stream_new(identity.tls, l->fd, l->host, &l->result.tls) < 0)
-                r = reason_set(&l->result.why, "out of memory");
-        while (l->result.tls && (r = tls_stream_handshake(l->result.tls, &l->result.why)) > 0)
-                await(l, r);
-        /* In TLS 1.3, a rejected client certificate shows only at the first read. */
-        if (r == 0)
-                r = PROTOCOL_HAS_SASL(identity.protocol)
-                            ? authenticate(l)
-                            : ask(l, KEY_API_VERSIONS, &(struct api_versions_request){0}, &versions);
-        l->result.error = r < 0 ? -EKEYREJECTED : 0;
+        l->result.error = log_in(l) < 0 ? -EKEYREJECTED : 0;
+        l->result.why = l->channel.why;
+        l->ended = true;
         (void)eventfd_write(l->done_fd, 1);
+        login_unref(l);
+        n_threads--;
         return NULL;
+}
+
+/* Lets cancelled logins leave the libraries before their destructors run. One that is stuck is left behind.
+ */
+static void await_threads(void)
+{
+        for (int ms = 0; ms < EXIT_WAIT_MS && n_threads > 0; ms++)
+                (void)poll(NULL, 0, 1);
 }
 
 int login_start(int fd, const char *host, const char *client_id, struct login **ret, int *ret_done_fd)
 {
-        cleanup_with(closep) int done_fd = eventfd(0, EFD_CLOEXEC);
-        cleanup_with(freep) struct login *l = done_fd < 0 ? NULL : malloc(sizeof(*l));
+        static atomic_flag registered = ATOMIC_FLAG_INIT;
+        cleanup_with(login_unrefp) struct login *l = malloc(sizeof(*l));
+        int r;
 
         if (!l)
-                return -errno;
-        *l = (struct login){.fd = fd, .done_fd = done_fd, .host = host, .client_id = client_id};
-        if (pthread_create(&l->thread, NULL, run, l) != 0)
                 return -ENOMEM;
+        *l = (struct login){
+                .refs = 1, .fd = fd, .done_fd = eventfd(0, EFD_CLOEXEC), .channel.exchange = exchange};
+        if (l->done_fd < 0)
+                return -errno;
+        l->channel.host = arena_strndup(&l->arena, host, strlen(host));
+        l->client_id = client_id ? arena_strndup(&l->arena, client_id, strlen(client_id)) : NULL;
+        if (!l->channel.host || (client_id && !l->client_id))
+                return -ENOMEM;
+        if (!atomic_flag_test_and_set(&registered))
+                (void)atexit(await_threads); /* a precaution only */
+        l->refs++;
+        n_threads++;
+        r = thread_detached(run, l);
+        if (r < 0) {
+                l->refs--;
+                n_threads--;
+                return r;
+        }
+        *ret_done_fd = l->done_fd;
         *ret = TAKE_PTR(l);
-        *ret_done_fd = TAKE_FD(done_fd);
         return 0;
 }
 
 struct login *login_finish(struct login *l, struct login_result *ret)
 {
-        if (!l)
-                return NULL;
-        if (!ret)
-                (void)shutdown(l->fd, SHUT_RDWR);
-        pthread_join(l->thread, NULL);
-        if (ret)
-                *ret = l->result;
-        else
-                tls_stream_free(l->result.tls);
-        closep(&l->done_fd);
-        arena_done(&l->arena);
-        free(l);
-        return NULL;
+        bool ended = l->ended; /* this load also makes the thread's result visible */
+
+        assert(ended);
+        *ret = l->result;
+        l->result.tls = NULL;
+        return login_unref(l);
+}
+
+struct login *login_cancel(struct login *l)
+{
+        l->channel.cancelled = true;
+        (void)shutdown(l->fd, SHUT_RDWR);
+        return login_unref(l);
+}
+
+const char *login_stall(struct login *l)
+{
+        return l->channel.stall;
 }

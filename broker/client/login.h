@@ -1,16 +1,17 @@
-/* TLS and SASL for outgoing Kafka connections. A process talks to one listener under one identity, so the
- * settings are process-wide. */
+/* TLS and SASL for outgoing Kafka connections, under the process's identity (identity.h). */
 #pragma once
 
 #include "auth/security_settings.h"
 #include "transport/stream.h"
 
-/* Before any connection exists. The strings of @s must stay valid until the next call. */
+/* Installs a broker's identity, which has no SASL other than PLAIN and SCRAM. The strings of @s must stay
+ * valid while the TLS context is reloaded. */
 int login_configure(const struct security_settings *s, struct reason *why) must_check;
+struct tls_context *login_tls_context(void); /* of login_configure(), for reloads; NULL without TLS */
 bool login_is_needed(void);
-struct tls_context *login_tls_context(void); /* for reloads; NULL without TLS */
 
-/* The handshakes of one connection, on a thread of their own because they compute and may block. */
+/* The handshakes of one connection. They compute, and may wait for a file, a KDC or a token endpoint, so they
+ * run on a thread of their own. None of these functions waits for that thread. */
 struct login;
 
 struct login_result {
@@ -20,8 +21,13 @@ struct login_result {
         int64_t lifetime_ms;    /* of the SASL session; 0: unlimited */
 };
 
-/* The arguments are borrowed. *ret_done_fd becomes readable when the login has ended. */
+/* The login uses @fd until it is finished or cancelled. *ret_done_fd, which the login owns, becomes readable
+ * when it has ended. */
 int login_start(int fd, const char *host, const char *client_id, struct login **ret, int *ret_done_fd)
         must_check;
-/* Frees the login. With @ret NULL it is cancelled, which shuts the socket down. Accepts and returns NULL. */
+/* Only after the login has ended. Frees it and returns NULL. */
 struct login *login_finish(struct login *l, struct login_result *ret);
+/* Shuts the socket down and takes it over: the thread closes it when it exits. Returns NULL. */
+struct login *login_cancel(struct login *l);
+/* If it now waits for something other than the broker, the message for a timeout; else NULL. */
+const char *login_stall(struct login *l);

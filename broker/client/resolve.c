@@ -86,7 +86,7 @@ static void *resolve_main(void *arg)
         return NULL;
 }
 
-static int thread_detached(void *(*fn)(void *), void *arg)
+int thread_detached(void *(*fn)(void *), void *arg)
 {
         sigset_t all, old;
         pthread_attr_t attr;

@@ -35,7 +35,7 @@ int listening_prepare(struct listening *l, const struct broker_config *c, struct
                                                         .plain_jaas = security_jaas(&n->settings, SASL_PLAIN),
                                                         .max_reauth_ms = n->max_reauth_ms};
                 l->uses_scram |= n->mechanisms > 1U << SASL_PLAIN;
-                if ((n->mechanisms != 0 && sasl_library_init(&cause) < 0) ||
+                if ((n->mechanisms != 0 && sasl_library_init(n->mechanisms, &cause) < 0) ||
                     (PROTOCOL_HAS_TLS(n->protocol) &&
                      tls_context_new(&n->settings.tls, true, &l->items[i].tls, &cause) < 0))
                         return reason_set(why, "listener %s: %.680s", n->name, cause.text);

@@ -298,3 +298,36 @@ int stores_load_trust(const struct tls_settings *s, gnutls_certificate_credentia
                                   name);
         return r;
 }
+
+static bool append_pem(gnutls_x509_crt_t certificate, struct buf *out)
+{
+        gnutls_datum_t pem = {0};
+        bool ok = gnutls_x509_crt_export2(certificate, GNUTLS_X509_FMT_PEM, &pem) == 0 &&
+                  buf_append(out, pem.data, pem.size) == 0;
+
+        gnutls_free(pem.data);
+        return ok;
+}
+
+int stores_export_trust(const struct tls_settings *s, struct buf *out, struct reason *why)
+{
+        gnutls_certificate_credentials_t credentials;
+        gnutls_x509_trust_list_iter_t iterator = NULL;
+        gnutls_x509_trust_list_t list;
+        gnutls_x509_crt_t ca;
+        int r;
+
+        if (gnutls_certificate_allocate_credentials(&credentials) < 0)
+                return reason_set(why, "out of memory");
+        r = stores_load_trust(s, credentials, why);
+        gnutls_certificate_get_trust_list(credentials, &list);
+        while (r > 0 && gnutls_x509_trust_list_iter_get_ca(list, &iterator, &ca) == 0) {
+                if (!append_pem(ca, out))
+                        r = reason_set(why, "out of memory");
+                gnutls_x509_crt_deinit(ca);
+        }
+        gnutls_x509_trust_list_iter_deinit(iterator);
+        gnutls_certificate_free_credentials(credentials);
+        /* Empty output would mean the system's CAs. */
+        return r > 0 && out->len == 0 ? reason_set(why, "out of memory") : MIN(r, 0);
+}

@@ -1,6 +1,7 @@
 /* Reads key stores and trust stores in JKS, PKCS#12 or PEM format. Any thread. -EINVAL with a reason. */
 #pragma once
 
+#include "base/buf.h"
 #include "transport/tls.h"
 
 /* Returns 0 if no certificate is configured, else 1. */
@@ -9,3 +10,5 @@ int stores_load_identity(const struct tls_settings *s, gnutls_certificate_creden
 /* Returns the number of CAs, 0 if no trust store is configured. */
 int stores_load_trust(const struct tls_settings *s, gnutls_certificate_credentials_t to, struct reason *why)
         must_check;
+/* Appends the CAs in PEM, for libcurl; nothing if no trust store is configured. */
+int stores_export_trust(const struct tls_settings *s, struct buf *out, struct reason *why) must_check;

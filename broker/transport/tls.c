@@ -18,7 +18,7 @@ struct credentials {
 
 struct tls_context {
         struct tls_settings settings;
-        bool server;
+        bool server, skips_host;
         gnutls_certificate_request_t client_auth;
         uint64_t files_stamp;
         _Atomic int64_t expiry_s;
@@ -120,6 +120,8 @@ int tls_context_new(const struct tls_settings *s, bool server, struct tls_contex
         if (!c)
                 return -ENOMEM;
         *c = (struct tls_context){.settings = *s, .server = server, .lock = PTHREAD_MUTEX_INITIALIZER};
+        c->skips_host = s->endpoint_identification &&
+                        (!*s->endpoint_identification || strcasecmp(s->endpoint_identification, "none") == 0);
         if (strcasecmp(auth, "required") == 0)
                 c->client_auth = GNUTLS_CERT_REQUIRE;
         else if (strcasecmp(auth, "requested") == 0)
@@ -145,10 +147,9 @@ int64_t tls_context_expiry_s(struct tls_context *c)
         return c->expiry_s;
 }
 
-static int verify_server(gnutls_session_t s, const char *identification, const char *host)
+static int verify_server(gnutls_session_t s, bool skips_host, const char *host)
 {
         struct in6_addr address;
-        bool skips_host = identification && (!*identification || strcasecmp(identification, "none") == 0);
 
         gnutls_session_set_verify_cert(s, skips_host ? NULL : host, 0);
         if (inet_pton(AF_INET, host, &address) > 0 || inet_pton(AF_INET6, host, &address) > 0)
@@ -173,7 +174,7 @@ int tls_session_new(struct tls_context *c, const char *host, gnutls_session_t *r
         gnutls_certificate_server_set_request(s, c->client_auth);
         if (gnutls_priority_set_direct(s, PRIORITY, NULL) < 0 ||
             gnutls_credentials_set(s, GNUTLS_CRD_CERTIFICATE, k->x509) < 0 ||
-            (host && verify_server(s, c->settings.endpoint_identification, host) < 0)) {
+            (host && verify_server(s, c->skips_host, host) < 0)) {
                 tls_session_free(s);
                 return -ENOMEM;
         }

@@ -22,7 +22,7 @@ static inline bool is_set(const char *setting)
 
 struct tls_context;
 
-/* The strings of @s must outlive the context. -EINVAL with a reason; -ENOMEM. */
+/* Each reload reads the strings of @s again. -EINVAL with a reason; -ENOMEM. */
 int tls_context_new(const struct tls_settings *s, bool server, struct tls_context **ret, struct reason *why)
         must_check;
 struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may live on */
@@ -31,7 +31,7 @@ struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may
 int tls_context_reload(struct tls_context *c, bool force, struct reason *why) must_check;
 int64_t tls_context_expiry_s(struct tls_context *c); /* the earliest of its own chain, since 1970 */
 
-/* A session with a reference to the current certificates. @host, which must outlive it, is NULL for a server.
- */
+/* A session with a reference to the current certificates. @host, which must outlive the handshake, is NULL
+ * for a server. */
 int tls_session_new(struct tls_context *c, const char *host, gnutls_session_t *ret) must_check;
 void tls_session_free(gnutls_session_t s);

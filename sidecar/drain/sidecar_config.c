@@ -9,8 +9,6 @@
 #include "base/fs.h"
 #include "base/parse.h"
 #include "client/command_config.h"
-#include "client/login.h"
-#include "base/slog.h"
 
 /* Of an answer: 300 partitions with the longest names take 180 KiB. Read as JSON it may need 90 times its
  * size, and the sidecar of a pod has 64 MiB. */
@@ -418,13 +416,4 @@ int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error)
             command_config_load(c->client_properties[0] ? c->client_properties : NULL, &why) < 0)
                 return config_problem(ret_error, "%s", why.text);
         return 0;
-}
-
-void sidecar_config_renew_login(void)
-{
-        struct reason why = {"out of memory"};
-
-        if (login_tls_context() && tls_context_reload(login_tls_context(), false, &why) < 0)
-                slog_error("tls-reload-failed", "keeping the previous certificates",
-                           SL_STR("listener", "outgoing"), SL_STR("why", why.text));
 }

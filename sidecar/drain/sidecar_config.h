@@ -71,5 +71,3 @@ struct driver_config sidecar_config_driver(const struct sidecar_config *c);
 int sidecar_config_endpoints(const struct sidecar_config *c, struct endpoints *ret) must_check;
 /* Applies client.properties to the whole process. Call it once, before any driver exists. */
 int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error) must_check;
-/* Reloads its certificates if their files have changed. */
-void sidecar_config_renew_login(void);

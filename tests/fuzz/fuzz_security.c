@@ -58,7 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct scram_credential credential;
         struct reason why;
 
-        FUZZ_CHECK(text && sasl_library_init(&why) == 0);
+        FUZZ_CHECK(text && sasl_library_init((1U << N_SASL_MECHANISMS) - 1, &why) == 0);
         for (enum sasl_mechanism m = 0; m < N_SASL_MECHANISMS; m++)
                 log_in(m, data, size);
         read_acls(text);

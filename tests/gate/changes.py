@@ -27,10 +27,13 @@ COVERAGE = {
         unit("net/* client/* fuzz/net_* fuzz/stores") + jobs("hostile", "floods")
         + cluster("basics authentication idle resource_limits waiting"),
     "broker/auth/* broker/security/*":
-        unit("broker/security fuzz/security") + cluster("authentication authorization securing"),
+        unit("broker/security client/* fuzz/security") + cluster("authentication authorization securing"),
     "broker/http/* broker/admin/*":
         unit("sidecar/probes fuzz/drain_body") + cluster("admin_tls check drain drain_output readiness status_page"),
-    "broker/client/*": unit("client/* replica/fetcher cli/topics") + cluster("basics replication securing tools"),
+    "broker/client/*":
+        unit("client/* replica/fetcher cli/topics fuzz/client_settings")
+        + cluster("authentication basics replication securing tools"),
+    "broker/client/sasl_* broker/client/oauth_*": jobs("kafka-all", "logins"),
     "broker/zk/*":
         unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
     "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics damage disks logs recovery"),

@@ -89,7 +89,7 @@ class Node(kafka_peer.KafkaBroker):
 
     def java(self, *args):
         return ["java", *JVM, f"-Xmx{self.cluster.heap}", f"-Dlog4j.configuration=file:{self.dir}/log4j.properties",
-                "-cp", f"{jars(self.cluster.version)}/*", *map(str, args)]
+                *self.cluster.java_options, "-cp", f"{jars(self.cluster.version)}/*", *map(str, args)]
 
     def command(self):
         return self.java("kafka.Kafka", self.config)
@@ -184,6 +184,7 @@ def result_of(process):
 
 class StockKafka(c.Cluster):
     version, heap = "4.4", "512m"
+    java_options = ()
     layout = dict.fromkeys((1, 2, 3), "broker,controller")
 
     def kafka_settings(self, _node):

@@ -1,0 +1,19 @@
+/* Gets an access token from its source. Any thread; it may block for 30 s. -EINVAL with a reason, which never
+ * contains a token or a secret. */
+#pragma once
+
+#include "client/sasl_oauth.h"
+
+struct oauth_token {
+        char *text;          /* the caller frees it */
+        int64_t lifetime_ms; /* from now; 0 if it is unknown or has passed */
+};
+
+/* Checks the settings and initializes libcurl. One thread at a time. */
+int oauth_token_prepare(const struct oauth_settings *s, struct reason *why) must_check;
+/* A token from a file or from the settings gets no lifetime, because it is cheap to read again. */
+int oauth_token_fetch(const struct oauth_settings *s, struct oauth_token *ret, struct reason *why) must_check;
+/* @text is a bare token, or a token response (RFC 6749, section 5.1). The lifetime is the shorter of its
+ * expires_in and a JWT's exp. The token is not verified, which is the broker's job. */
+int oauth_token_parse(const char *text, int64_t now_real_ms, struct oauth_token *ret, struct reason *why)
+        must_check;
