@@ -43,7 +43,8 @@ const struct config_row sidecar_config_rows[] = {
                  "that the sidecar can work while the local broker is down."},
         {"client.properties", CONFIG_STRING, AT(client_properties), "",
          .help = "Kafka only: file with the TLS and SASL settings of a Kafka client; empty: "
-                 "$STEPDOWN_COMMAND_CONFIG, or plaintext. Renewed certificates are reloaded."},
+                 "$STEPDOWN_COMMAND_CONFIG, or plaintext. It and the files that it names are read again for "
+                 "each connection."},
         {"stop.mode", CONFIG_ENUM, AT(stop_mode), "clear", .choices = stop_choices,
          .help = "Kafka only: before a stop, clear (wait until it is safe, and let SIGTERM move the leaders) "
                  "or drain (also move them first, which needs the Alter ACL on the cluster)."},
