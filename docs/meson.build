@@ -20,5 +20,7 @@ if groff.found()
 endif
 
 man_keys = find_program('../tests/lint/man_keys.py')
-test('docs/broker-keys', man_keys, args: [files('man/stepdown-broker.yaml.5'), broker_exe, '--help-config'], suite: 'lint')
+if with_broker
+    test('docs/broker-keys', man_keys, args: [files('man/stepdown-broker.yaml.5'), broker_exe, '--help-config'], suite: 'lint')
+endif
 test('docs/sidecar-keys', man_keys, args: [files('man/stepdown-sidecar.yaml.5'), sidecar_exe, '--help'], suite: 'lint')

@@ -6,7 +6,7 @@ unit_paths = configuration_data({
 })
 
 unit_files = []
-foreach unit : ['stepdown-broker.service', 'stepdown-sidecar.service']
+foreach unit : (with_broker ? ['stepdown-broker.service'] : []) + ['stepdown-sidecar.service']
     unit_files += configure_file(input: unit + '.in', output: unit, configuration: unit_paths,
         install: true, install_dir: unit_dir)
 endforeach

@@ -1,8 +1,3 @@
-# The sidecar's Kafka driver applies the same safety rules, and links only these.
-stop_check_lib = static_library('stop_check', files('model/stop_check_core.c', 'model/stop_check_json.c'),
-    include_directories: inc, dependencies: [base_dep, json_dep])
-stop_check_dep = declare_dependency(link_with: stop_check_lib, dependencies: [base_dep, json_dep])
-
 controller_lib = static_library('controller', files(
         'controller.c',
         'drain/drain.c',

@@ -9,3 +9,4 @@ if get_option('b_sanitize') == 'none'
     test('gate/hardening', system_python, args: [files('hardening.py'), fortified, broker_exe, sidecar_exe, cli_exe],
         suite: 'lint')
 endif
+test('gate/old-glibc', system_python, args: [files('old_glibc.py'), broker_exe, sidecar_exe, cli_exe], suite: 'lint')

@@ -55,6 +55,7 @@ PLAIN_LOADGEN = {"STEPDOWN_LOADGEN": f"{ROOT}/build/tests/support/loadgen"}
 BUILD_TYPES = {
     "plain": "--buildtype=plain", "debug": "--buildtype=debug", "release": "--buildtype=release",
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
+    "no-zookeeper": "-Dzookeeper=disabled",
 }
 REAL_KUBERNETES = ("test_real", "test_real_helm", "test_real_kafka", "test_roll")
 

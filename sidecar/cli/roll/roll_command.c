@@ -201,7 +201,7 @@ static int on_exit_seen(struct loop *l, int fd, uint32_t events, void *userdata)
         (void)l;
         (void)fd;
         (void)events;
-        if (waitid(P_PIDFD, (id_t)c->pidfd, &info, WEXITED) < 0)
+        if (waitid(P_PID, (id_t)c->pid, &info, WEXITED) < 0)
                 return 0;
         take_output(c);
         c->end = loop_fd_remove(c->end);
