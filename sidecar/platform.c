@@ -13,47 +13,10 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
-#include "base/parse.h"
+#include "host/unit_core.h"
 
 #define ASK_MS       2000
 #define ANSWER_BYTES 4096
-
-int platform_parse_span(const char *text, int64_t *ret_ms)
-{
-        cleanup_with(freep) char *copy = strdup(text);
-        char *save = NULL;
-        int64_t sum = 0, ms;
-
-        if (!copy)
-                return -ENOMEM;
-        if (strcmp(text, "infinity") == 0) {
-                *ret_ms = INT64_MAX;
-                return 0;
-        }
-        for (char *t = strtok_r(copy, " ", &save); t; t = strtok_r(NULL, " ", &save)) {
-                const char *unit = t + strspn(t, "0123456789.");
-
-                if (unit == t)
-                        return -EINVAL;
-                if (strcmp(unit, "us") == 0)
-                        continue;
-                if (strcmp(unit, "w") == 0 || strcmp(unit, "month") == 0 || strcmp(unit, "y") == 0) {
-                        *ret_ms = INT64_MAX;
-                        return 0;
-                }
-                if (strchr(t, '.') && strcmp(unit, "s") != 0)
-                        continue;          /* "1.500ms": parts of a millisecond */
-                t[strcspn(t, ".")] = '\0'; /* "1.500s" */
-                if (parse_duration_ms(t, 1000, &ms) < 0)
-                        return -EINVAL;
-                if (__builtin_add_overflow(sum, ms, &sum))
-                        return -ERANGE;
-        }
-        if (sum == 0)
-                return -EINVAL;
-        *ret_ms = sum;
-        return 0;
-}
 
 static int read_answer(int fd, struct buf *out)
 {
@@ -138,7 +101,7 @@ int platform_check(const struct sidecar_config *c, char **ret_error)
         sidecar_config_params(c, 0, &params); /* 0 stands for all that stop.timeout leaves */
         /* Where ExecStop= may speak to systemd it extends the limit itself (L6), up to stop.timeout. */
         if (strcmp(load, "loaded") != 0 || strcmp(access, "exec") == 0 || strcmp(access, "all") == 0 ||
-            platform_parse_span(limit, &limit_ms) < 0 || params.deadline_ms <= limit_ms)
+            unit_parse_span(limit, &limit_ms) < 0 || params.deadline_ms <= limit_ms)
                 return 0;
         if (asprintf(ret_error,
                      "drain.deadline (%" PRId64 " s) is longer than TimeoutStopSec= of %s (%" PRId64

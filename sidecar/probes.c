@@ -17,6 +17,7 @@ struct probes {
         struct http_server *server;
         struct renewal renewal;
         struct drain_run *run;
+        const struct protection *protection;
         struct controller_client *client;
         struct controller_call *call; /* GET /v1/broker, while somebody waits for it */
         struct http_request *waiting[WAIT_MAX];
@@ -116,10 +117,24 @@ static void get_status(struct http_request *r)
         http_reply_text(r, MHD_HTTP_OK, "text/plain; charset=utf-8", &text);
 }
 
+/* It never starts an examination, so that no client of this listener can put load on the cluster. */
+static void get_protection(struct http_request *r)
+{
+        const struct findings *f = protection_findings(((struct probes *)r->owner)->protection);
+
+        if (f)
+                http_reply_json(r, findings_are_protected(f) ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE,
+                                findings_to_json(f));
+        else
+                http_reply_error(r, MHD_HTTP_SERVICE_UNAVAILABLE, "not_examined",
+                                 "the first examination has not finished");
+}
+
 static const struct http_route routes[] = {
         {"GET", "/livez", false, get_livez},
         {"GET", "/readyz", false, get_readyz},
         {"GET", "/status", false, get_status},
+        {"GET", "/protection", false, get_protection},
         {"GET", "/metrics", false, http_reply_metrics},
 };
 
@@ -139,7 +154,7 @@ int probes_check(const struct sidecar_config *config, char **ret_error)
 }
 
 int probes_new(struct loop *loop, const struct sidecar_config *config, struct drain_run *run,
-               struct probes **ret, char **ret_error)
+               const struct protection *protection, struct probes **ret, char **ret_error)
 {
         cleanup_with(probes_freep) struct probes *p = calloc(1, sizeof(*p));
         struct http_server_options o = {
@@ -158,6 +173,7 @@ int probes_new(struct loop *loop, const struct sidecar_config *config, struct dr
                 return -ENOMEM;
         p->config = config;
         p->run = run;
+        p->protection = protection;
         o.host = host;
         r = sidecar_config_listener(config->http_listener, host, &o.port);
         if (r < 0)

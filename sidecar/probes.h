@@ -7,21 +7,24 @@
  * the JSON object `status` of the control socket; ?format=text: lines for people GET /metrics  Prometheus'
  * text format
  *
+ *   GET /protection  the last examination: 200 if stops are protected, otherwise 503
+ *
  * On the loop's thread only. */
 #pragma once
 
 #include "base/loop.h"
 #include "drain/drain_run.h"
 #include "drain/sidecar_config.h"
+#include "protection.h"
 
 struct probes;
 
 /* Are the files of its configuration what they should be? -errno, and a sentence in *ret_error (the
  * caller's). */
 int probes_check(const struct sidecar_config *config, char **ret_error) must_check;
-/* @run must outlive it. -errno, and a sentence in *ret_error (the caller's). */
+/* @run and @protection must outlive it. -errno, and a sentence in *ret_error (the caller's). */
 int probes_new(struct loop *loop, const struct sidecar_config *config, struct drain_run *run,
-               struct probes **ret, char **ret_error) must_check;
+               const struct protection *protection, struct probes **ret, char **ret_error) must_check;
 struct probes *probes_free(struct probes *p); /* answers who waits with 503 */
 DEFINE_FREEP(struct probes, probes_free)
 int probes_identify(struct probes *p, const struct http_identity *who) must_check; /* to the broker */

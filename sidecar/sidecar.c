@@ -24,6 +24,7 @@
 #include "drain/notify.h"
 #include "platform.h"
 #include "probes.h"
+#include "protection.h"
 #include "shutdown_lock.h"
 
 #define LAST_EVENT_MS 1000
@@ -39,6 +40,7 @@ struct sidecar {
         struct control_server *control;
         struct drain_run *run;
         struct upkeep *upkeep;
+        struct protection *protection;
         struct gate *gate;                   /* NULL: no gate.listener */
         struct k8s_events *events;           /* NULL: no kubernetes.pod */
         struct probes *probes;               /* NULL: no http.listener */
@@ -326,7 +328,19 @@ static json_t *do_restarted(struct sidecar *s, const json_t *request)
         drain_run_broker_gone(s->run);
         drain_hold_end(&s->hold);
         upkeep_restarted(s->upkeep);
+        doctor_note_hook(s->config);
         return status_line(drain_run_status(s->run));
+}
+
+/* An examination takes seconds, so the client repeats the request until it is no longer pending. */
+static json_t *do_doctor(struct sidecar *s, const json_t *request)
+{
+        const struct findings *last = protection_findings(s->protection);
+
+        if (json_is_true(json_object_get(request, "refresh")))
+                protection_refresh(s->protection);
+        return json_pack("{s:b, s:b, s:o?}", "ok", 1, "pending", protection_is_pending(s->protection),
+                         "protection", last ? findings_to_json(last) : NULL);
 }
 
 static const struct {
@@ -335,6 +349,7 @@ static const struct {
 } operations[] = {
         {"drain", do_drain},   {"drain-with-intent", do_drain}, {"undo", do_undo},
         {"status", do_status}, {"subscribe", do_status},        {"restarted", do_restarted},
+        {"doctor", do_doctor},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -550,7 +565,7 @@ static int listen_for_probes(struct sidecar *s)
 
         if (s->config->http_listener[0] == '\0')
                 return 0;
-        r = probes_new(s->loop, s->config, s->run, &s->probes, &error);
+        r = probes_new(s->loop, s->config, s->run, s->protection, &s->probes, &error);
         if (r < 0 && error)
                 slog_error("probes-failed", error, SL_STR("http_listener", s->config->http_listener));
         return r;
@@ -601,6 +616,8 @@ static int set_up(struct sidecar *s)
                 r = drain_run_new(s->loop, s->config, on_change, s, &s->run);
         if (r == 0)
                 r = upkeep_new(s->loop, s->run, s->config, &s->upkeep);
+        if (r == 0)
+                r = protection_new(s->loop, s->run, s->config, &s->from, &s->protection);
         if (r == 0 && s->config->shutdown_delay)
                 r = shutdown_lock_new(s->loop, on_shutdown, s, &s->shutdown_lock);
         if (r == 0)
@@ -640,6 +657,7 @@ struct sidecar *sidecar_free(struct sidecar *s)
         (void)probes_free(s->probes);
         (void)control_server_free(s->control);
         s->shutdown_lock = shutdown_lock_free(s->shutdown_lock);
+        (void)protection_free(s->protection);
         (void)upkeep_free(s->upkeep);
         (void)drain_run_free(s->run);
         (void)loop_timer_remove(s->heartbeat);

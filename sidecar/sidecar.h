@@ -6,11 +6,6 @@
 
 struct sidecar;
 
-struct sidecar_source {               /* where the configuration came from, for SIGHUP */
-        const char *path;             /* or NULL */
-        const char *const *overrides; /* NULL-terminated */
-};
-
 /* -EADDRINUSE: another sidecar serves the socket; -errno. @config must outlive it, and changes with SIGHUP.
  */
 int sidecar_new(struct sidecar_config *config, const struct sidecar_source *from, struct sidecar **ret)

@@ -13,9 +13,7 @@
 #define SYSTEMD      "org.freedesktop.systemd1"
 #define SYSTEMD_PATH "/org/freedesktop/systemd1"
 
-/* Completes the handshake and limits the next call to the remaining time. sd-bus would wait 90 s for the
- * handshake, and during a shutdown the bus socket can outlive its daemon. */
-static int prepare_call(sd_bus *bus, int64_t deadline_us)
+int systemd_prepare_call(sd_bus *bus, int64_t deadline_us)
 {
         for (;;) {
                 int64_t left_us = deadline_us - clock_mono_us();
@@ -56,13 +54,13 @@ static int find_restart_job(void)
         int r = sd_bus_open_system(&bus);
 
         if (r >= 0)
-                r = prepare_call(bus, deadline_us);
+                r = systemd_prepare_call(bus, deadline_us);
         /* Not sd_pid_get_unit(): it reads /proc/1, which ProtectProc= hides. */
         if (r >= 0)
                 r = sd_bus_get_property_string(bus, SYSTEMD, SYSTEMD_PATH "/unit/self", SYSTEMD ".Unit", "Id",
                                                NULL, &own_unit);
         if (r >= 0)
-                r = prepare_call(bus, deadline_us);
+                r = systemd_prepare_call(bus, deadline_us);
         if (r >= 0)
                 r = sd_bus_call_method(bus, SYSTEMD, SYSTEMD_PATH, SYSTEMD ".Manager", "ListJobs", NULL,
                                        &jobs, "");

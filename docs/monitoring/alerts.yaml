@@ -128,6 +128,16 @@ groups:
 
   - name: stepdown-drains
     rules:
+      # A check also fails briefly while the broker restarts.
+      - alert: StepdownUnprotected
+        expr: stepdown_protected == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "A stop of the broker on {{ $labels.instance }} would not be protected"
+          description: Run `stepdown doctor` on that host or pod. It names the cause and the fix.
+          runbook: docs/operating/kafka.md#configure-the-sidecar
+
       - alert: StepdownDrainStalled
         expr: stepdown_drain_stalled == 1
         for: 5m

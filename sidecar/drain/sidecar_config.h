@@ -33,7 +33,7 @@ struct sidecar_config {
         int single_policy;   /* enum drain_single */
         int64_t short_deadline_ms, drained_hold_ms;
         bool shutdown_delay; /* hold logind's delay lock */
-        int64_t exit_delay_ms;
+        int64_t exit_delay_ms, doctor_interval_ms;
         char *gate_listener, *gate_statefulset; /* gate_listener "": no eviction gate */
         char *gate_cert_file, *gate_key_file, *gate_client_ca_file;
         int64_t gate_lease_ms;
@@ -42,6 +42,11 @@ struct sidecar_config {
         int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
         char *token; /* read from admin_token_file by sidecar_config_load(), or NULL */
         bool filled; /* every member has a value, even if sidecar_config_load() reported problems */
+};
+
+struct sidecar_source {               /* where a configuration came from, so that it can be read again */
+        const char *path;             /* or NULL */
+        const char *const *overrides; /* NULL-terminated, or NULL */
 };
 
 extern const struct config_row sidecar_config_rows[];

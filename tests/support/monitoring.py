@@ -63,7 +63,7 @@ def is_exported(name, metrics):
 
 
 # These have series only while a fault lasts or a group exists; the tests of those check them.
-TRANSIENT = {"stepdown_controller_partition_waiting", "stepdown_group_lag", "stepdown_group_members"}
+TRANSIENT = {"stepdown_controller_partition_waiting", "stepdown_group_lag", "stepdown_group_members", "stepdown_protected"}
 
 
 def missing(program, text):

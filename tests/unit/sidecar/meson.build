@@ -7,11 +7,13 @@ sidecar_fake_dep = declare_dependency(link_with: sidecar_fake, include_directori
 foreach name, deps : {
     'api_json': [],
     'control_server': [],
+    'doctor': [],
     'drain_core': [],
     'drain_policy': [],
     'drain_record': [],
     'gate_core': [],
     'drain_status': [],
+    'host': [],
     'kafka_view': [],
     'slot_record': [],
     'shutdown_lock': [],

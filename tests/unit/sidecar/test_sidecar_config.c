@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "base/fs.h"
-#include "platform.h"
+#include "host/unit_core.h"
 #include "drain/sidecar_config.h"
 
 static int load(struct sidecar_config *c, char **error, const char *a, const char *b)
@@ -98,7 +98,7 @@ static void spans_are_read_as_systemctl_prints_them(void **state)
         for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
                 int64_t ms = -1;
 
-                assert_int_equal(platform_parse_span(cases[i].text, &ms) < 0, cases[i].ms < 0);
+                assert_int_equal(unit_parse_span(cases[i].text, &ms) < 0, cases[i].ms < 0);
                 assert_int_equal(ms, cases[i].ms);
         }
 }

@@ -1,0 +1,282 @@
+#include "doctor/doctor.h"
+
+#include <limits.h>
+#include <pthread.h>
+#include <string.h>
+#include <sys/eventfd.h>
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "doctor/host_facts.h"
+#include "driver/endpoints.h"
+
+#define UNREACHABLE_FIX "check admin.endpoints, the admin.tls settings and the brokers' logs"
+
+struct doctor {
+        const struct sidecar_config *config;
+        struct sidecar_source from;
+        struct controller_client *client;
+        doctor_fn fn;
+        void *userdata;
+
+        bool running, has_thread;
+        pthread_t thread;
+        int done_fd; /* the thread signals it */
+        struct loop_fd *done;
+        char unit[256];          /* the thread's copy, because a reload replaces the configuration */
+        struct doctor_host host; /* the thread's until it is joined */
+
+        struct endpoints endpoints;
+        int endpoint;
+        struct controller_call *own_call;
+        struct driver_call *call;
+        struct findings findings;
+};
+
+static void finish(struct doctor *d)
+{
+        d->running = false;
+        d->findings.checked_real_ms = clock_real_ms();
+        d->fn(&d->findings, d->userdata);
+}
+
+/* --- the cluster --- */
+
+static void send_request(struct doctor *d, enum driver_op op, const struct drain_ask *ask, http_reply_fn fn)
+{
+        const struct driver_request request = {.op = op,
+                                               .endpoint = endpoints_get(&d->endpoints, d->endpoint),
+                                               .broker = d->findings.broker,
+                                               .ask = ask};
+
+        if (driver_call(controller_client_driver(d->client), &request, fn, d, &d->call) == 0)
+                return;
+        d->call = NULL;
+        findings_add(&d->findings, "controller", FINDING_FAILED, "free some memory", "cannot send a request");
+        finish(d);
+}
+
+static void on_examined(const struct http_reply *reply, void *userdata)
+{
+        json_auto_t *body = reply->error == 0 && reply->status == DRIVER_OK
+                                    ? json_loadb(reply->body, reply->body_len, 0, NULL)
+                                    : NULL;
+        struct doctor *d = userdata;
+        struct reason why;
+
+        d->call = NULL;
+        if (findings_merge(&d->findings, body) < 0) {
+                driver_explain(reply, why.text, sizeof(why.text));
+                findings_add(&d->findings, "controller", FINDING_FAILED,
+                             "check bootstrap.servers and the brokers' logs", "%s", why.text);
+        }
+        finish(d);
+}
+
+static void on_rights(const struct http_reply *reply, void *userdata)
+{
+        struct doctor *d = userdata;
+        struct reason why;
+
+        d->call = NULL;
+        driver_explain(reply, why.text, sizeof(why.text));
+        if (reply->error == 0 && reply->status == 400)
+                findings_add(&d->findings, "rights", FINDING_OK, "",
+                             "the admin API accepts drain requests from this host");
+        else
+                findings_add(&d->findings, "rights", FINDING_FAILED,
+                             "set admin.token.file to the brokers' token, and check the admin.tls settings",
+                             "%s", why.text);
+        finish(d);
+}
+
+/* A broker authorizes a request before it reads the body, and rejects `force` without a reason. So this
+ * request tests the token and starts nothing. */
+static void test_rights(struct doctor *d)
+{
+        static const struct drain_ask invalid = {.drain_id = "",
+                                                 .reason = "",
+                                                 .requested_by = "stepdown doctor",
+                                                 .epoch = DRAIN_UNKNOWN,
+                                                 .force = true};
+
+        if (d->config->broker_kind == BROKER_STEPDOWN)
+                send_request(d, DRIVER_DRAIN_START, &invalid, on_rights);
+        else
+                finish(d);
+}
+
+static void on_checked(const struct http_reply *reply, void *userdata)
+{
+        json_auto_t *body = reply->error == 0 && reply->status == DRIVER_OK
+                                    ? json_loadb(reply->body, reply->body_len, 0, NULL)
+                                    : NULL;
+        struct doctor *d = userdata;
+        struct reason why;
+
+        d->call = NULL;
+        if (json_is_boolean(json_object_get(body, "safe"))) {
+                doctor_judge_check(body, &d->findings);
+                test_rights(d);
+        } else if (reply->status != DRIVER_UNKNOWN_BROKER && ++d->endpoint < d->endpoints.n) {
+                send_request(d, DRIVER_CHECK, NULL, on_checked);
+        } else {
+                driver_explain(reply, why.text, sizeof(why.text));
+                findings_add(&d->findings, "controller", FINDING_FAILED, UNREACHABLE_FIX, "%s", why.text);
+                finish(d);
+        }
+}
+
+static void on_local_broker(const struct controller_result *res, void *userdata)
+{
+        struct doctor *d = userdata;
+
+        d->own_call = NULL;
+        doctor_judge_identity(d->config, &d->host, res->broker, res->message, &d->findings);
+        if (driver_has(d->config->broker_kind, DRIVER_EXAMINES))
+                send_request(d, DRIVER_EXAMINE, NULL, on_examined);
+        else if (d->findings.broker >= 0)
+                send_request(d, DRIVER_CHECK, NULL, on_checked);
+        else
+                finish(d);
+}
+
+/* --- the host --- */
+
+static void marker_path(const struct sidecar_config *config, char out[PATH_MAX])
+{
+        (void)snprintf(out, PATH_MAX, "%s/hook-seen", config->state_dir);
+}
+
+static enum doctor_platform platform_of(const struct sidecar_config *config)
+{
+        if (getenv("KUBERNETES_SERVICE_HOST") && config->broker_name[0])
+                return PLATFORM_POD;
+        return config->broker_unit[0] ? PLATFORM_SYSTEMD : PLATFORM_OTHER;
+}
+
+void doctor_note_hook(const struct sidecar_config *config)
+{
+        char path[PATH_MAX];
+
+        marker_path(config, path);
+        if (platform_of(config) == PLATFORM_POD)
+                (void)!fs_write_atomic(path, "", 0); /* without it the check fails, and names the hook */
+}
+
+static void *inspect_host(void *userdata)
+{
+        struct doctor *d = userdata;
+
+        if (d->host.platform == PLATFORM_SYSTEMD)
+                host_facts_collect(d->unit, d->from.path ? d->from.path : "", &d->host);
+        (void)eventfd_write(d->done_fd, 1); /* it cannot overflow */
+        return NULL;
+}
+
+static void join(struct doctor *d)
+{
+        if (d->has_thread)
+                (void)pthread_join(d->thread, NULL);
+        d->has_thread = false;
+}
+
+static int on_host_inspected(struct loop *l, int fd, uint32_t events, void *userdata)
+{
+        struct doctor *d = userdata;
+        const struct driver_request request = {
+                .op = DRIVER_OWN_STATUS, .endpoint = endpoints_get(&d->endpoints, 0), .broker = -1};
+        eventfd_t count;
+
+        (void)l;
+        (void)events;
+        (void)eventfd_read(fd, &count);
+        join(d);
+        doctor_judge_host(d->config, &d->host, &d->findings);
+        if (controller_call(d->client, &request, on_local_broker, d, &d->own_call) < 0)
+                on_local_broker(&(struct controller_result){.message = "out of memory"}, d);
+        return 0;
+}
+
+/* The stop hook reads the file anew, so a later edit counts although the sidecar has not read it. */
+static void check_configuration(struct doctor *d)
+{
+        cleanup_with(sidecar_config_donep) struct sidecar_config fresh = {0};
+        cleanup_with(freep) char *error = NULL;
+        const char *path = d->from.path ? d->from.path : "the configuration";
+        char was[512], is[512];
+
+        if (sidecar_config_load(d->from.path, d->from.overrides, &fresh, &error) < 0) {
+                findings_add(&d->findings, "configuration", FINDING_FAILED, "correct the file", "%s",
+                             error ? error : "out of memory");
+                return;
+        }
+        findings_add(&d->findings, "configuration", FINDING_OK, "", "%s is valid", path);
+        for (const struct config_row *row = sidecar_config_rows;
+             row < sidecar_config_rows + sidecar_config_n_rows; row++) {
+                (void)config_row_text(row, d->config, was, sizeof(was));
+                (void)config_row_text(row, &fresh, is, sizeof(is));
+                if (strcmp(was, is) != 0)
+                        findings_add(&d->findings, "configuration", FINDING_WARNING, "restart the sidecar",
+                                     "%s has changed since the sidecar read %s", row->key, path);
+        }
+}
+
+int doctor_start(struct doctor *d)
+{
+        const struct http_identity who = sidecar_config_identity(d->config);
+        char marker[PATH_MAX];
+        int r = d->running ? -EBUSY : controller_client_identify(d->client, &who);
+
+        if (r < 0)
+                return r;
+        marker_path(d->config, marker);
+        json_decref(d->host.unit);
+        d->host = (struct doctor_host){
+                .platform = platform_of(d->config), .hook_seen = access(marker, F_OK) == 0, .node_id = -1};
+        (void)snprintf(d->unit, sizeof(d->unit), "%s", d->config->broker_unit);
+        d->findings.n = d->endpoint = 0;
+        check_configuration(d);
+        r = -pthread_create(&d->thread, NULL, inspect_host, d);
+        d->running = d->has_thread = r == 0;
+        return r;
+}
+
+int doctor_new(struct loop *loop, const struct sidecar_config *config, const struct sidecar_source *from,
+               doctor_fn fn, void *userdata, struct doctor **ret)
+{
+        cleanup_with(doctor_freep) struct doctor *d = calloc(1, sizeof(*d));
+        const struct driver_config driver = sidecar_config_driver(config);
+        int r;
+
+        if (!d)
+                return -ENOMEM;
+        d->config = config;
+        d->from = *from;
+        d->fn = fn;
+        d->userdata = userdata;
+        d->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+        r = d->done_fd < 0 ? -errno : sidecar_config_endpoints(config, &d->endpoints);
+        if (r == 0)
+                r = controller_client_new(loop, &driver, &d->client);
+        if (r == 0)
+                r = loop_add_fd(loop, d->done_fd, EPOLLIN, on_host_inspected, d, &d->done);
+        if (r == 0)
+                *ret = TAKE_PTR(d);
+        return r;
+}
+
+struct doctor *doctor_free(struct doctor *d)
+{
+        if (!d)
+                return NULL;
+        join(d);
+        (void)controller_call_cancel(d->own_call);
+        (void)driver_cancel(d->call);
+        (void)controller_client_free(d->client);
+        (void)loop_fd_remove(d->done);
+        closep(&d->done_fd);
+        json_decref(d->host.unit);
+        free(d);
+        return NULL;
+}

@@ -1,0 +1,251 @@
+#include "doctor/doctor_core.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+
+#include "host/unit_core.h"
+
+/* --- the hook --- */
+
+static void protect_fix(const struct sidecar_config *c, struct reason *ret)
+{
+        if (c->broker_kind == BROKER_KAFKA)
+                reason_format(ret, "run: stepdown protect %s", c->broker_unit);
+        else
+                reason_format(ret,
+                              "restore the packaged unit or drop-in of %s, then run: systemctl daemon-reload",
+                              c->broker_unit);
+}
+
+/* After the hook, either a stop command or systemd's SIGTERM must reach the JVM. */
+static bool stop_reaches_kafka(const struct doctor_host *h)
+{
+        const char *mode = unit_text(h->unit, "KillMode");
+
+        if (h->kafka_pid == 0 || json_array_size(json_object_get(h->unit, "ExecStop")) > 1)
+                return true;
+        return strcmp(mode, "control-group") == 0 ||
+               (strcmp(mode, "none") != 0 && h->kafka_pid == unit_number(h->unit, "MainPID"));
+}
+
+static void judge_unit_hook(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
+{
+        const char *name = c->broker_unit;
+        struct reason fix;
+
+        protect_fix(c, &fix);
+        if (unit_find_hook(h->unit) < 0)
+                findings_add(f, "hook", FINDING_FAILED, fix.text,
+                             "ExecStop= of %s does not run the stop hook", name);
+        else if (unit_find_hook(h->unit) > 0)
+                findings_add(f, "hook", FINDING_FAILED, fix.text,
+                             "another ExecStop= command of %s runs before the stop hook", name);
+        else if (!h->hook_is_executable)
+                findings_add(f, "hook", FINDING_FAILED, "reinstall the package stepdown",
+                             "the program in ExecStop= of %s is missing", name);
+        else if (!h->hook_reads_config)
+                findings_add(f, "hook", FINDING_FAILED, fix.text,
+                             "the stop hook of %s reads another configuration file", name);
+        else if (!h->hook_may_connect)
+                findings_add(f, "hook", FINDING_FAILED, fix.text,
+                             "%s runs as %s, but the sidecar accepts only root and its own user", name,
+                             unit_text(h->unit, "User"));
+        else if (!stop_reaches_kafka(h))
+                findings_add(f, "hook", FINDING_FAILED, fix.text,
+                             "with KillMode=%s, SIGTERM does not reach Kafka's process, so it has no "
+                             "controlled shutdown",
+                             unit_text(h->unit, "KillMode"));
+        else if (unit_number(h->unit, "KillSignal") == SIGKILL)
+                findings_add(f, "hook", FINDING_FAILED, "remove KillSignal= from the unit",
+                             "%s stops the broker with SIGKILL, so it has no controlled shutdown", name);
+        else if (unit_number(h->unit, "NeedDaemonReload"))
+                findings_add(f, "hook", FINDING_WARNING, "run: systemctl daemon-reload, and check again",
+                             "the files of %s have changed since systemd read them", name);
+        else
+                findings_add(f, "hook", FINDING_OK, "", "%s runs the stop hook first", name);
+}
+
+static void judge_pod_hook(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
+{
+        if (c->broker_kind != BROKER_KAFKA)
+                findings_add(f, "hook", FINDING_UNKNOWN, "",
+                             "the pod's preStop hook is not visible from inside the pod");
+        else if (h->hook_seen)
+                findings_add(f, "hook", FINDING_OK, "",
+                             "the hook in Kafka's container has reached the sidecar");
+        else
+                findings_add(f, "hook", FINDING_FAILED,
+                             "check that the component patches Kafka's container, and that stepdown-sidecar "
+                             "has the same runAsUser",
+                             "the postStart hook in Kafka's container has not reached the sidecar, so "
+                             "preStop will not either");
+}
+
+/* --- timeouts --- */
+
+static int64_t stop_timeout_ms(const json_t *unit)
+{
+        int64_t us = unit_number(unit, "TimeoutStopUSec");
+
+        return us == INT64_MAX ? INT64_MAX : us / 1000;
+}
+
+/* Earlier releases of the drop-in set TimeoutStopSec=5min. */
+static bool drop_in_shortens_timeout(const json_t *unit)
+{
+        json_auto_t *own = unit_own_values(unit, "TimeoutStopSec"),
+                    *both = unit_own_values(unit, "TimeoutSec"), *set = json_array();
+        const json_t *values = json_array_size(own) > 0 ? own : both;
+        const char *text = json_string_value(json_array_get(values, json_array_size(values) - 1));
+        const char *drop_in = unit_drop_in_text(unit);
+        int64_t own_ms;
+
+        if (!text || !drop_in || unit_file_values(drop_in, "TimeoutStopSec", set) < 0 ||
+            json_array_size(set) == 0)
+                return false;
+        /* 0 means no limit. A spelling that is not understood may be longer too. */
+        return unit_parse_span(text, &own_ms) < 0 || own_ms > stop_timeout_ms(unit);
+}
+
+static void judge_timeouts(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
+{
+        const char *access = unit_text(h->unit, "NotifyAccess");
+        struct drain_params p;
+        struct reason fix;
+
+        sidecar_config_params(c, 0, &p);
+        protect_fix(c, &fix);
+        if (h->unit && strcmp(access, "exec") != 0 && strcmp(access, "all") != 0 &&
+            p.deadline_ms > stop_timeout_ms(h->unit))
+                findings_add(f, "timeouts", FINDING_FAILED, fix.text,
+                             "systemd ends the wait after %" PRId64
+                             " s, because NotifyAccess=%s keeps the hook from extending it to %" PRId64 " s",
+                             stop_timeout_ms(h->unit) / 1000, access, p.deadline_ms / 1000);
+        else if (h->unit && drop_in_shortens_timeout(h->unit))
+                findings_add(f, "timeouts", FINDING_FAILED,
+                             "delete TimeoutStopSec= from the drop-in " UNIT_DROP_IN
+                             ", then run: systemctl daemon-reload",
+                             "the drop-in lowers the unit's TimeoutStopSec= to %" PRId64
+                             " s, after which systemd kills the broker",
+                             stop_timeout_ms(h->unit) / 1000);
+        else if (p.unsafe == DRAIN_UNSAFE_FORCE)
+                findings_add(f, "timeouts", FINDING_FAILED, "set unsafe.policy to wait",
+                             "unsafe.policy is force, so an unsafe stop does not wait");
+        else if (p.deadline_ms <= c->short_deadline_ms)
+                findings_add(f, "timeouts", FINDING_WARNING,
+                             "raise drain.deadline, and stop.timeout or the pod's grace period",
+                             "the deadline of %" PRId64
+                             " s is too short to wait for another broker's restart",
+                             p.deadline_ms / 1000);
+        else
+                findings_add(f, "timeouts", FINDING_OK, "",
+                             "a stop waits up to %" PRId64 " s until it is safe", p.deadline_ms / 1000);
+}
+
+void doctor_judge_host(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
+{
+        struct reason fix;
+
+        if (h->platform == PLATFORM_POD)
+                judge_pod_hook(c, h, f);
+        else if (h->platform == PLATFORM_OTHER)
+                findings_add(f, "hook", FINDING_WARNING,
+                             "set broker.unit, or make sure that your supervisor runs: stepdown drain --wait",
+                             "broker.unit is empty, so the stop hook cannot be checked");
+        else if (!h->unit)
+                findings_add(f, "hook", FINDING_FAILED,
+                             "set broker.unit to the broker's service and check that D-Bus runs; beside "
+                             "Apache Kafka, run: stepdown protect",
+                             "%s", h->unit_why.text);
+        else
+                judge_unit_hook(c, h, f);
+        judge_timeouts(c, h, f);
+        if (!h->unprotected_unit[0])
+                return;
+        reason_format(&fix, "run: stepdown protect %s", h->unprotected_unit);
+        findings_add(f, "other_units", FINDING_WARNING, fix.text,
+                     "%s also runs Kafka on this host, without the stop hook", h->unprotected_unit);
+}
+
+/* --- identity --- */
+
+static void judge_mismatch(const struct sidecar_config *c, int32_t actual, const char *source,
+                           struct findings *f)
+{
+        struct reason fix;
+
+        if (c->id_from_name && actual - c->broker_id + c->broker_id_offset >= 0)
+                reason_format(&fix, "set broker.id.offset to %" PRId32,
+                              actual - c->broker_id + c->broker_id_offset);
+        else
+                reason_format(&fix, "set broker.id to %" PRId32 ", and list this host's broker first",
+                              actual);
+        findings_add(f, "identity", FINDING_FAILED, fix.text,
+                     "the configuration names node %" PRId32 ", but %s node %" PRId32, c->broker_id, source,
+                     actual);
+}
+
+/* Only a Stepdown broker reports the invocation of its unit. */
+static bool runs_in_another_unit(const struct doctor_host *h, const struct broker_answer *local)
+{
+        return h->unit && local->invocation_id[0] &&
+               strcmp(local->invocation_id, unit_text(h->unit, "InvocationID")) != 0;
+}
+
+void doctor_judge_identity(const struct sidecar_config *c, const struct doctor_host *h,
+                           const struct broker_answer *local, const char *why, struct findings *f)
+{
+        f->broker = c->broker_id >= 0 ? c->broker_id : local ? local->broker : -1;
+        if (f->broker < 0)
+                findings_add(f, "identity", FINDING_FAILED, "set broker.id to this node's ID",
+                             "cannot determine which node this is: %s", why);
+        else if (h->node_id >= 0 && h->node_id != f->broker)
+                judge_mismatch(c, h->node_id, "the unit runs", f);
+        /* The unit's own file outranks the first address: beside a controller, that is another unit's broker.
+         */
+        else if (h->node_id >= 0)
+                findings_add(f, "identity", FINDING_OK, "", "%s runs node %" PRId32, c->broker_unit,
+                             h->node_id);
+        else if (h->unit && !unit_is_active(h->unit))
+                findings_add(f, "identity", FINDING_WARNING, "start the unit, and check again",
+                             "node %" PRId32 " is configured, but %s does not run", f->broker,
+                             c->broker_unit);
+        else if (local && local->broker != f->broker)
+                judge_mismatch(c, local->broker, "the broker at the first address is", f);
+        else if (local && runs_in_another_unit(h, local))
+                findings_add(f, "identity", FINDING_FAILED,
+                             "set broker.id and the first of admin.endpoints to this host's broker",
+                             "broker %" PRId32 " at the first address does not run in this host's %s",
+                             f->broker, c->broker_unit);
+        else if (local)
+                findings_add(f, "identity", FINDING_OK, "",
+                             "the local broker confirms that it is node %" PRId32, f->broker);
+        else
+                findings_add(
+                        f, "identity", FINDING_WARNING,
+                        "start the broker and list its address first; a controller cannot confirm its ID",
+                        "node %" PRId32 " is configured, but not confirmed: %s", f->broker, why);
+}
+
+/* --- the cluster --- */
+
+/* A stop that is unsafe at present is still protected: it waits. */
+void doctor_judge_check(const json_t *check, struct findings *f)
+{
+        int64_t never_safe = unit_number(check, "never_safe");
+
+        if (json_is_false(json_object_get(check, "zookeeper_available")))
+                findings_add(f, "controller", FINDING_FAILED, "restore ZooKeeper's quorum",
+                             "the controller cannot reach ZooKeeper, so no leader can move");
+        else
+                findings_add(f, "controller", FINDING_OK, "",
+                             "the controller responds, and can judge a stop of broker %" PRId32, f->broker);
+        if (never_safe > 0)
+                findings_add(f, "layout", FINDING_WARNING,
+                             "add replicas to the topics that `stepdown check` lists, or lower their "
+                             "min.insync.replicas",
+                             "%" PRId64
+                             " partitions have too few replicas to survive any stop of this broker",
+                             never_safe);
+}

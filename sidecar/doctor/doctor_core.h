@@ -1,0 +1,36 @@
+/* Judges the part of the stop path that lies on this host or in this pod: the hook, the timeouts, and which
+ * node the host is. Pure. */
+#pragma once
+
+#include "base/reason.h"
+#include "doctor/findings.h"
+#include "drain/sidecar_config.h"
+
+enum doctor_platform {
+        PLATFORM_OTHER, /* no unit is configured, so another supervisor may run the hook */
+        PLATFORM_SYSTEMD,
+        PLATFORM_POD,
+};
+
+struct doctor_host {
+        enum doctor_platform platform;
+        json_t *unit; /* from unit_load(); NULL if it failed */
+        struct reason unit_why;
+        bool hook_reads_config;     /* the hook reads the file that is being examined */
+        bool hook_is_executable;    /* its program exists */
+        bool hook_may_connect;      /* the unit runs as root or as this process's user */
+        bool hook_seen;             /* in a pod: the postStart hook has reached the sidecar */
+        int64_t kafka_pid;          /* of the unit's Apache Kafka; 0: none was found */
+        int32_t node_id;            /* by that process's server.properties; -1: unknown */
+        char unprotected_unit[256]; /* another unit that runs Kafka without the hook, or empty */
+};
+
+/* Adds "hook" and "timeouts", and "other_units" if there is one without the hook. */
+void doctor_judge_host(const struct sidecar_config *config, const struct doctor_host *host,
+                       struct findings *f);
+/* Adds "identity", and sets f->broker to the node that a stop would judge. @local: the response of the broker
+ * at the first configured address; NULL with the reason @why if there is none. */
+void doctor_judge_identity(const struct sidecar_config *config, const struct doctor_host *host,
+                           const struct broker_answer *local, const char *why, struct findings *f);
+/* Adds "controller" and "layout" from the document of DRIVER_CHECK, for drivers without DRIVER_EXAMINE. */
+void doctor_judge_check(const json_t *check, struct findings *f);

@@ -1,0 +1,159 @@
+#include "host/kafka_process.h"
+
+#include <dirent.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <string.h>
+#include <systemd/sd-login.h>
+
+#include "base/fs.h"
+#include "host/server_core.h"
+#include "host/unit_core.h"
+
+#define FILE_BYTES ((size_t)4 << 20) /* Kafka's class path names every jar */
+
+static const char *read_proc(int64_t pid, const char *name, struct buf *out)
+{
+        char path[64];
+
+        (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/%s", pid, name);
+        return fs_read_file(path, FILE_BYTES, out) < 0 ? NULL : buf_cstr(out);
+}
+
+/* The strings of a file that separates them with NULs. */
+static json_t *read_words(int64_t pid, const char *name)
+{
+        cleanup_with(buf_donep) struct buf content = {0};
+        const char *text = read_proc(pid, name, &content);
+        json_t *words = text ? json_array() : NULL;
+
+        for (size_t at = 0; words && at < content.len; at += strlen(text + at) + 1)
+                (void)json_array_append_new(words, json_string_nocheck(text + at));
+        return words;
+}
+
+static json_t *service_of(int64_t pid)
+{
+        cleanup_with(freep) char *unit = NULL;
+        const char *suffix = sd_pid_get_unit((pid_t)pid, &unit) < 0 ? NULL : strrchr(unit, '.');
+
+        return json_string(suffix && strcmp(suffix, ".service") == 0 ? unit : "");
+}
+
+static json_t *cwd_of(int64_t pid)
+{
+        char path[64], target[PATH_MAX];
+        ssize_t n;
+
+        (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/cwd", pid);
+        n = readlink(path, target, sizeof(target));
+        return json_stringn_nocheck(target, n < 0 ? 0 : (size_t)n);
+}
+
+/* The first value of a line of /proc/PID/status, or -1. *ret_more: another value follows. */
+static int64_t status_field(const char *status, const char *label, bool *ret_more)
+{
+        const char *at = status ? strstr(status, label) : NULL;
+        char *end = NULL;
+        int64_t value = at ? strtoll(at + strlen(label), &end, 10) : -1;
+
+        *ret_more = end && *end == '\t';
+        return value;
+}
+
+static json_t *read_process(int64_t pid)
+{
+        cleanup_with(buf_donep) struct buf content = {0};
+        json_auto_t *arguments = read_words(pid, "cmdline");
+        const char *program = json_string_value(json_array_get(arguments, 0)), *status;
+        json_auto_t *process = NULL;
+        int64_t uid, gid;
+        bool more;
+
+        /* su, sudo and shell wrappers repeat the JVM's arguments, and may run as another user. */
+        if (!program || strcmp(basename(program), "java") != 0)
+                return NULL;
+        process = server_command_parse(arguments, false);
+        status = process ? read_proc(pid, "status", &content) : NULL;
+        uid = status_field(status, "\nUid:", &more);
+        gid = status_field(status, "\nGid:", &more);
+        (void)status_field(status, "\nNSpid:", &more);
+        if (uid < 0 || gid < 0 || more)
+                return NULL;
+        if (json_object_update_new(process, json_pack("{s:I, s:I, s:I, s:o, s:o}", "pid", (json_int_t)pid,
+                                                      "uid", (json_int_t)uid, "gid", (json_int_t)gid, "cwd",
+                                                      cwd_of(pid), "unit", service_of(pid))) < 0)
+                return NULL;
+        return TAKE_PTR(process);
+}
+
+json_t *kafka_processes(void)
+{
+        json_t *list = json_array();
+        DIR *proc = opendir("/proc");
+        const struct dirent *entry;
+        int64_t pid;
+
+        while (proc && (entry = readdir(proc)))
+                if (parse_int64(entry->d_name, 1, INT32_MAX, &pid) == 0)
+                        (void)json_array_append_new(list, read_process(pid)); /* rejects NULL */
+        if (proc)
+                (void)closedir(proc);
+        return list;
+}
+
+json_t *kafka_process_of(const json_t *processes, const json_t *unit)
+{
+        json_t *process, *stray = NULL;
+        size_t i, n_strays = 0;
+
+        json_array_foreach(processes, i, process)
+        {
+                if (strcmp(unit_text(process, "unit"), unit_text(unit, "Id")) == 0 ||
+                    unit_number(process, "pid") == unit_number(unit, "MainPID"))
+                        return process;
+                if (!unit_text(process, "unit")[0]) {
+                        stray = process;
+                        n_strays++;
+                }
+        }
+        /* `su -` in an init script moves Kafka to a login session. Such a unit is active without a process.
+         */
+        return n_strays == 1 && unit_is_active(unit) && unit_number(unit, "MainPID") == 0 ? stray : NULL;
+}
+
+json_t *kafka_process_environment(const json_t *process)
+{
+        json_auto_t *words = read_words(unit_number(process, "pid"), "environ");
+        json_t *environment = words ? json_object() : NULL;
+
+        for (size_t i = 0; i < json_array_size(words); i++)
+                (void)server_settings_assign(environment, json_string_value(json_array_get(words, i)));
+        return environment;
+}
+
+int kafka_process_settings(const json_t *process, json_t **ret, struct reason *why)
+{
+        cleanup_with(freep) char *path = server_command_path(process, unit_text(process, "properties"));
+        cleanup_with(buf_donep) struct buf text = {0};
+        json_auto_t *settings = NULL;
+        struct reason cause = {"out of memory"};
+        int r = path ? fs_read_file(path, FILE_BYTES, &text) : -ENOMEM;
+
+        if (r < 0)
+                reason_format(&cause, "%s", strerrordesc_np(-r));
+        else if (!buf_cstr(&text))
+                r = -ENOMEM;
+        else if (strlen(buf_cstr(&text)) != text.len)
+                r = reason_set(&cause, "it is not a text file; save it as UTF-8");
+        else
+                r = server_settings_parse((char *)text.data, &settings, &cause);
+        if (r == 0 && json_object_update(settings, json_object_get(process, "overrides")) < 0)
+                r = -ENOMEM;
+        if (r < 0) {
+                reason_format(why, "cannot read %s: %.300s", unit_text(process, "properties"), cause.text);
+                return r;
+        }
+        *ret = TAKE_PTR(settings);
+        return 0;
+}

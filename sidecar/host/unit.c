@@ -1,0 +1,193 @@
+#include "host/unit.h"
+
+#include <grp.h>
+#include <pwd.h>
+#include <string.h>
+#include <systemd/sd-bus.h>
+#include <systemd/sd-daemon.h>
+
+#include "base/clock.h"
+#include "base/fs.h"
+#include "base/parse.h"
+#include "base/systemd_jobs.h"
+#include "host/unit_core.h"
+
+#define SYSTEMD         "org.freedesktop.systemd1"
+#define TIMEOUT_US      5000000
+#define UNIT_FILE_BYTES ((size_t)256 * 1024)
+
+static json_t *read_strings(sd_bus_message *m)
+{
+        json_t *list = json_array();
+        const char *text;
+
+        (void)sd_bus_message_enter_container(m, 'a', "s");
+        while (sd_bus_message_read(m, "s", &text) > 0)
+                (void)json_array_append_new(list, json_string(text));
+        (void)sd_bus_message_exit_container(m);
+        return list;
+}
+
+static json_t *read_commands(sd_bus_message *m)
+{
+        json_t *list = json_array();
+
+        (void)sd_bus_message_enter_container(m, 'a', "(sasbttttuii)");
+        while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
+                (void)sd_bus_message_skip(m, "s");
+                (void)json_array_append_new(list, read_strings(m));
+                (void)sd_bus_message_skip(m, "bttttuii");
+                (void)sd_bus_message_exit_container(m);
+        }
+        (void)sd_bus_message_exit_container(m);
+        return list;
+}
+
+static json_t *read_id(sd_bus_message *m)
+{
+        char text[SD_ID128_STRING_MAX];
+        const void *bytes;
+        sd_id128_t id;
+        size_t n;
+
+        if (sd_bus_message_read_array(m, 'y', &bytes, &n) < 0 || n != sizeof(id))
+                return NULL;
+        memcpy(&id, bytes, n);
+        return json_string(sd_id128_to_string(id, text));
+}
+
+/* NULL for a type that nothing here needs. A failed read shows when the caller leaves the container. */
+static json_t *read_value(sd_bus_message *m, const char *type)
+{
+        const char *text = "";
+        uint64_t wide = 0;
+        int32_t narrow = 0;
+
+        if (strcmp(type, "s") == 0 && sd_bus_message_read(m, type, &text) > 0)
+                return json_string(text);
+        if (strcmp(type, "t") == 0 && sd_bus_message_read(m, type, &wide) > 0)
+                return json_integer((json_int_t)MIN(wide, (uint64_t)INT64_MAX));
+        if (strchr("biu", type[0]) && sd_bus_message_read(m, type, &narrow) > 0)
+                return json_integer(narrow);
+        if (strcmp(type, "as") == 0)
+                return read_strings(m);
+        if (strcmp(type, "ay") == 0)
+                return read_id(m);
+        if (strcmp(type, "a(sasbttttuii)") == 0)
+                return read_commands(m);
+        (void)sd_bus_message_skip(m, type);
+        return NULL;
+}
+
+static int read_property(sd_bus_message *m, json_t *unit)
+{
+        const char *name, *type;
+        json_t *value;
+        int r = sd_bus_message_read(m, "s", &name);
+
+        if (r >= 0)
+                r = sd_bus_message_peek_type(m, NULL, &type);
+        if (r >= 0)
+                r = sd_bus_message_enter_container(m, 'v', type);
+        if (r < 0)
+                return r;
+        value = read_value(m, type);
+        if (value && json_object_set_new(unit, name, value) < 0)
+                return -ENOMEM;
+        r = sd_bus_message_exit_container(m);
+        return r < 0 ? r : sd_bus_message_exit_container(m);
+}
+
+static int read_properties(const char *name, json_t *unit)
+{
+        cleanup_with(sd_bus_close_unrefp) sd_bus *bus = NULL;
+        cleanup_with(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+        cleanup_with(freep) char *path = NULL;
+        int r = sd_bus_path_encode("/org/freedesktop/systemd1/unit", name, &path);
+
+        if (r >= 0)
+                r = sd_bus_open_system(&bus);
+        if (r >= 0)
+                r = systemd_prepare_call(bus, clock_mono_us() + TIMEOUT_US);
+        if (r >= 0)
+                r = sd_bus_call_method(bus, SYSTEMD, path, "org.freedesktop.DBus.Properties", "GetAll", NULL,
+                                       &m, "s", "");
+        if (r >= 0)
+                r = sd_bus_message_enter_container(m, 'a', "{sv}");
+        while (r >= 0 && (r = sd_bus_message_enter_container(m, 'e', "sv")) > 0)
+                r = read_property(m, unit);
+        return r;
+}
+
+static int add_file(json_t *files, const char *path)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+
+        if (fs_read_file(path, UNIT_FILE_BYTES, &text) < 0 || !buf_cstr(&text))
+                return 0;
+        /* A comment need not be UTF-8. */
+        return json_array_append_new(files, json_pack("{s:s, s:o}", "path", path, "text",
+                                                      json_string_nocheck(buf_cstr(&text)))) < 0
+                       ? -ENOMEM
+                       : 0;
+}
+
+static int read_files(json_t *unit)
+{
+        const json_t *drop_ins = json_object_get(unit, "DropInPaths");
+        json_auto_t *files = json_array();
+        int r = add_file(files, unit_text(unit, "FragmentPath"));
+
+        for (size_t i = 0; r == 0 && i < json_array_size(drop_ins); i++)
+                r = add_file(files, json_string_value(json_array_get(drop_ins, i)));
+        return r < 0 || json_object_set(unit, "Files", files) < 0 ? -ENOMEM : 0;
+}
+
+int unit_load(const char *name, json_t **ret, struct reason *why)
+{
+        json_auto_t *unit = json_object();
+        int r;
+
+        if (sd_booted() <= 0) {
+                reason_format(why, "systemd does not run on this host");
+                return -EHOSTDOWN;
+        }
+        r = read_properties(name, unit);
+        if (r >= 0)
+                r = read_files(unit);
+        if (r < 0) {
+                reason_format(why, "cannot query systemd about %s over D-Bus: %s", name, strerrordesc_np(-r));
+                return r == -ENOENT || r == -EHOSTDOWN ? -EIO : r;
+        }
+        if (strcmp(unit_text(unit, "LoadState"), "loaded") != 0 || !json_object_get(unit, "ExecStop")) {
+                reason_format(why, "systemd has no service %s (its state is '%s')", name,
+                              unit_text(unit, "LoadState"));
+                return -ENOENT;
+        }
+        *ret = TAKE_PTR(unit);
+        return 0;
+}
+
+int unit_find_user(const json_t *unit, struct unit_user *ret)
+{
+        const char *user = unit_text(unit, "User"), *group = unit_text(unit, "Group");
+        struct passwd passwd, *p = NULL;
+        struct group entry, *g = NULL;
+        char space[32768];
+        int64_t id = 0;
+
+        if (!user[0] || parse_int64(user, 0, UINT32_MAX, &id) == 0)
+                (void)getpwuid_r((uid_t)id, &passwd, space, sizeof(space), &p);
+        else
+                (void)getpwnam_r(user, &passwd, space, sizeof(space), &p);
+        if (!p)
+                return -ESRCH;
+        id = passwd.pw_gid;
+        if (group[0] && parse_int64(group, 0, UINT32_MAX, &id) < 0) {
+                if (getgrnam_r(group, &entry, space, sizeof(space), &g) != 0 || !g)
+                        return -ESRCH;
+                id = entry.gr_gid;
+        }
+        *ret = (struct unit_user){passwd.pw_uid, (gid_t)id};
+        return 0;
+}

@@ -1,0 +1,31 @@
+/* What a unit from unit_load() says, and the text of its files. Pure. */
+#pragma once
+
+#include <jansson.h>
+
+#include "base/util.h"
+
+#define UNIT_DROP_IN "stepdown.conf" /* the name of Stepdown's drop-in */
+
+/* A property; "" or 0 if it is missing. Booleans are numbers. */
+const char *unit_text(const json_t *unit, const char *property);
+int64_t unit_number(const json_t *unit, const char *property);
+bool unit_is_active(const json_t *unit);
+
+/* The values that @text assigns to @key in [Service], as written, are appended to the array @values. An empty
+ * assignment clears it, as in systemd. -ENOMEM. */
+int unit_file_values(const char *text, const char *key, json_t *values) must_check;
+/* The same for all files that systemd reads before UNIT_DROP_IN: the unit as it is without Stepdown. The
+ * caller releases the array. NULL: out of memory. */
+json_t *unit_own_values(const json_t *unit, const char *key);
+/* The text of the unit's UNIT_DROP_IN, or NULL. */
+const char *unit_drop_in_text(const json_t *unit);
+
+/* The index of the command in ExecStop= that waits for the drain, or -1. */
+int unit_find_hook(const json_t *unit);
+/* The value of the hook's --config, or NULL. */
+const char *unit_hook_config(const json_t *unit);
+
+/* "1min 30s" as systemctl prints it, in milliseconds; INT64_MAX for "infinity" and what is longer than days.
+ * -EINVAL. */
+int unit_parse_span(const char *text, int64_t *ret_ms) must_check;

@@ -1,0 +1,199 @@
+#include "doctor/doctor_core.h"
+#include "host_fixture.h"
+
+#define HOOK "['/usr/libexec/stepdown/execstop']"
+#define FILES(own)                                                                                           \
+        "{'Files': [{'path': '/k.service', 'text': '[Service]\\n" own                                        \
+        "'}, {'path': '/d/stepdown.conf', 'text': '[Service]\\nTimeoutStopSec=5min'}]}"
+
+static struct sidecar_config config;
+static struct doctor_host host;
+static struct findings found;
+
+static int tear_down(void **state)
+{
+        (void)state;
+        sidecar_config_done(&config);
+        json_decref(TAKE_PTR(host.unit));
+        return 0;
+}
+
+/* A protected node 1, apart from @unit_changes and @setting. */
+static void given(const char *unit_changes, const char *setting)
+{
+        const char *const overrides[] = {"broker.kind=kafka", "broker.unit=k.service", "broker.id=1", setting,
+                                         NULL};
+        json_auto_t *changes = json_of(unit_changes);
+
+        (void)tear_down(NULL);
+        config = (struct sidecar_config){0};
+        assert_int_equal(sidecar_config_load(NULL, overrides, &config, NULL), 0);
+        host = (struct doctor_host){.platform = PLATFORM_SYSTEMD,
+                                    .hook_reads_config = true,
+                                    .hook_is_executable = true,
+                                    .hook_may_connect = true,
+                                    .kafka_pid = 7,
+                                    .node_id = 1};
+        host.unit =
+                json_of("{'ExecStop': [" HOOK "], 'NotifyAccess': 'exec', 'KillMode': 'control-group', "
+                        "'KillSignal': 15, 'ActiveState': 'active',"
+                        "'TimeoutStopUSec': 300000000, 'FragmentPath': '/k.service', 'InvocationID': 'aa'}");
+        assert_int_equal(json_object_update(host.unit, changes), 0);
+}
+
+/* The checks that are not ok, as "name:result ". Each must name a fix. */
+static const char *judge(const struct broker_answer *local)
+{
+        static char text[256];
+
+        found.n = 0;
+        text[0] = '\0';
+        doctor_judge_host(&config, &host, &found);
+        doctor_judge_identity(&config, &host, local, "no response", &found);
+        for (const struct finding *f = found.items; f < found.items + found.n; f++) {
+                assert_int_equal(f->fix[0] != '\0',
+                                 f->result == FINDING_WARNING || f->result == FINDING_FAILED);
+                if (f->result != FINDING_OK)
+                        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), "%.31s:%s ", f->name,
+                                       finding_result_name(f->result));
+        }
+        return text;
+}
+
+static void each_defect_of_a_unit_is_found(void **state)
+{
+        static const char *const cases[][3] = {
+                {"{}", NULL, ""},
+                {"{'ExecStop': []}", NULL, "hook:failed "},
+                {"{'ExecStop': [['/bin/kill'], " HOOK "]}", NULL, "hook:failed "},
+                {"{'KillMode': 'process'}", NULL, "hook:failed "},
+                {"{'KillMode': 'process', 'ExecStop': [" HOOK ", ['/etc/init.d/k', 'stop']]}", NULL, ""},
+                {"{'KillMode': 'mixed', 'MainPID': 7}", NULL, ""},
+                {"{'KillMode': 'mixed', 'MainPID': 6}", NULL, "hook:failed "},
+                {"{'KillSignal': 9}", NULL, "hook:failed "},
+                {"{'NeedDaemonReload': 1}", NULL, "hook:warning "},
+                {"{'NotifyAccess': 'none'}", NULL, "timeouts:failed "},
+                {"{'NotifyAccess': 'none'}", "drain.deadline=4min", ""},
+                {FILES("TimeoutStopSec=30min"), NULL, "timeouts:failed "},
+                {FILES("TimeoutSec=infinity"), NULL, "timeouts:failed "},
+                {FILES("TimeoutStopSec=0"), NULL, "timeouts:failed "},
+                {FILES("TimeoutStopSec=180"), NULL, ""},
+                {FILES(""), NULL, ""},
+                {"{}", "unsafe.policy=force", "timeouts:failed "},
+                {"{}", "drain.deadline=20s", "timeouts:warning "},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                given(cases[i][0], cases[i][1]);
+                assert_string_equal(judge(NULL), cases[i][2]);
+                assert_int_equal(findings_are_protected(&found), !strstr(cases[i][2], "failed"));
+        }
+}
+
+static void a_hook_that_cannot_do_its_work_fails(void **state)
+{
+        bool *const needs[] = {&host.hook_reads_config, &host.hook_is_executable, &host.hook_may_connect};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(needs); i++) {
+                given("{}", NULL);
+                *needs[i] = false;
+                assert_string_equal(judge(NULL), "hook:failed ");
+        }
+        json_decref(TAKE_PTR(host.unit));
+        assert_string_equal(judge(NULL), "hook:failed ");
+}
+
+static void the_units_own_file_decides_which_node_it_is(void **state)
+{
+        (void)state;
+        given("{}", NULL);
+        assert_string_equal(judge(&(struct broker_answer){.broker = 5}), "");
+        host.node_id = 5;
+        assert_string_equal(judge(&(struct broker_answer){.broker = 1}), "identity:failed ");
+}
+
+static void an_unknown_id_fails_and_an_unconfirmed_one_warns(void **state)
+{
+        (void)state;
+        given("{}", NULL);
+        host.node_id = -1;
+        assert_string_equal(judge(NULL), "identity:warning ");
+        config.broker_id = -1;
+        assert_string_equal(judge(NULL), "identity:failed ");
+        assert_string_equal(judge(&(struct broker_answer){.broker = 4}), "");
+        assert_int_equal(found.broker, 4);
+}
+
+static void a_stepdown_broker_must_run_in_the_unit(void **state)
+{
+        (void)state;
+        given("{}", NULL);
+        host.node_id = -1;
+        assert_string_equal(judge(&(struct broker_answer){.broker = 1, .invocation_id = "aa"}), "");
+        assert_string_equal(judge(&(struct broker_answer){.broker = 1, .invocation_id = "bb"}),
+                            "identity:failed ");
+}
+
+static void a_pod_needs_its_hook_and_the_right_offset(void **state)
+{
+        (void)state;
+        given("{}", NULL);
+        json_decref(host.unit);
+        host = (struct doctor_host){.platform = PLATFORM_POD, .node_id = -1};
+        config.id_from_name = true;
+        assert_string_equal(judge(&(struct broker_answer){.broker = 1}), "hook:failed ");
+        host.hook_seen = true;
+        assert_string_equal(judge(&(struct broker_answer){.broker = 1}), "");
+        assert_string_equal(judge(&(struct broker_answer){.broker = 101}), "identity:failed ");
+        assert_string_equal(found.items[found.n - 1].fix, "set broker.id.offset to 100");
+}
+
+static void a_later_result_never_hides_a_worse_one(void **state)
+{
+        json_auto_t *document = json_of(
+                "{'broker': 3, 'findings': [{'name': 'slot', 'result': 'ok', 'message': 'm', 'fix': ''}]}");
+
+        (void)state;
+        found = (struct findings){.broker = -1};
+        assert_false(findings_are_protected(&found));
+        findings_add(&found, "slot", FINDING_FAILED, "f", "broken");
+        assert_int_equal(findings_merge(&found, document), 0);
+        json_decref(document);
+        document = findings_to_json(&found);
+        assert_json(document, "{'protected': false, 'broker': 3, 'checked_ms': 0, 'findings': [{'name': "
+                              "'slot', 'result': 'failed', 'message': 'broken', 'fix': 'f'}]}");
+}
+
+static void a_malformed_report_is_an_error(void **state)
+{
+        static const char *const cases[] = {
+                "{}", "{'findings': []}",
+                "{'findings': [{'name': 'a', 'result': 'fine', 'message': '', 'fix': ''}]}",
+                "{'findings': [{'name': 'a}', 'result': 'ok', 'message': '', 'fix': ''}]}",
+                "{'findings': [{'name': 'a', 'result': 'ok'}]}"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *document = json_of(cases[i]);
+
+                assert_int_equal(findings_merge(&found, document), -EBADMSG);
+        }
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(each_defect_of_a_unit_is_found),
+                cmocka_unit_test(a_hook_that_cannot_do_its_work_fails),
+                cmocka_unit_test(the_units_own_file_decides_which_node_it_is),
+                cmocka_unit_test(an_unknown_id_fails_and_an_unconfirmed_one_warns),
+                cmocka_unit_test(a_stepdown_broker_must_run_in_the_unit),
+                cmocka_unit_test(a_pod_needs_its_hook_and_the_right_offset),
+                cmocka_unit_test(a_later_result_never_hides_a_worse_one),
+                cmocka_unit_test(a_malformed_report_is_an_error),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, tear_down);
+}

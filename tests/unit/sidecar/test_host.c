@@ -1,0 +1,159 @@
+#include "host/kafka_process.h"
+#include "host/unit_core.h"
+#include "host_fixture.h"
+
+#define KRAFT "process.roles=broker\nnode.id=2\n"
+
+static void unit_files_are_read_as_systemd_reads_them(void **state)
+{
+        json_auto_t *values = json_array();
+
+        (void)state;
+        assert_int_equal(unit_file_values("\xef\xbb\xbf[Service]\r\nExecStop=/dropped\r\nExecStop=\r\n"
+                                          "  ExecStop = -/a \\\r\n# a comment\r\n  $MAINPID %i \r\n"
+                                          "ExecStopPost=/other\n;ExecStop=/comment\nExecStop=/b \\\\\n"
+                                          "[Install]\nExecStop=/elsewhere",
+                                          "ExecStop", values),
+                         0);
+        assert_json(values, "['-/a  $MAINPID %i', '/b \\\\\\\\']");
+}
+
+static void own_values_leave_out_stepdowns_drop_in_and_later_ones(void **state)
+{
+        json_auto_t *unit =
+                json_of("{'FragmentPath': '/lib/zk.service', 'Files': ["
+                        "{'path': '/lib/zk.service', 'text': '[Service]\\nExecStop=/a'},"
+                        "{'path': '/d/override.conf', 'text': '[Service]\\nExecStop=/b'},"
+                        "{'path': '/d/stepdown.conf', 'text': '[Service]\\nExecStop=\\nExecStop=/c'},"
+                        "{'path': '/d/zz.conf', 'text': '[Service]\\nExecStop=/d'}]}");
+        json_auto_t *values = unit_own_values(unit, "ExecStop");
+
+        (void)state;
+        assert_json(values, "['/a', '/b']");
+}
+
+static void the_hook_and_its_configuration_are_found(void **state)
+{
+        json_auto_t *script = json_of("{'ExecStop': [['/usr/libexec/stepdown/execstop', '--config', '/x']]}");
+        json_auto_t *direct =
+                json_of("{'ExecStop': [['/bin/true'], ['stepdown', 'drain', '--config=/y', '--wait']]}");
+        json_auto_t *no_wait =
+                json_of("{'ExecStop': [['/usr/bin/stepdown', 'drain'], ['/opt/execstop'], []]}");
+
+        (void)state;
+        assert_int_equal(unit_find_hook(script), 0);
+        assert_string_equal(unit_hook_config(script), "/x");
+        assert_int_equal(unit_find_hook(direct), 1);
+        assert_string_equal(unit_hook_config(direct), "/y");
+        assert_int_equal(unit_find_hook(no_wait), -1);
+        assert_null(unit_hook_config(no_wait));
+}
+
+static void a_command_line_gives_the_file_the_overrides_and_the_jaas_file(void **state)
+{
+        json_auto_t *jvm = json_of(
+                "['java', '-Djava.security.auth.login.config==/j', '-Djava.security.krb5.conf=/k', '-cp', "
+                "'a.properties',"
+                "'kafka.Kafka', 'config/s.properties', '--override', 'node.id=4', '--override=a=b=c']");
+        json_auto_t *script = json_of("['/opt/bin/kafka-server-start.sh', '-daemon', '/s.properties']");
+        json_auto_t *tool = json_of("['java', 'kafka.tools.StorageTool', 'format', '-c', '/s.properties']");
+        json_auto_t *command = server_command_parse(jvm, false),
+                    *launched = server_command_parse(script, true);
+
+        (void)state;
+        assert_json(command, "{'properties': 'config/s.properties', 'jaas': '/j', 'krb5': '/k', 'overrides': "
+                             "{'node.id': '4', 'a': 'b=c'}}");
+        assert_json(launched, "{'properties': '/s.properties', 'overrides': {}}");
+        assert_null(server_command_parse(script, false));
+        assert_null(server_command_parse(tool, true));
+}
+
+static void the_node_and_its_inter_broker_listener_are_derived(void **state)
+{
+        static const struct {
+                const char *properties;
+                int32_t id;
+                const char *protocol, *address;
+        } cases[] = {
+                {"zookeeper.connect=z:2181", -1, "PLAINTEXT", "host.example:9092"},
+                {"zookeeper.connect=z:2181\nbroker.id=-1", -1, "PLAINTEXT", "host.example:9092"},
+                {"zookeeper.connect=z\nbroker.id = 0 "
+                 "\nsecurity.inter.broker.protocol=SSL\nlisteners=PLAINTEXT://:1,SSL://0.0.0.0:2",
+                 0, "SSL", "host.example:2"},
+                {KRAFT "broker.id=7\nlisteners=PLAINTEXT://:1\nadvertised.listeners=PLAINTEXT://[fd00::1]:2",
+                 2, "PLAINTEXT", "[fd00::1]:2"},
+                {KRAFT "inter.broker.listener.name=int\nlisteners=INTERNAL://a:1, \\\n  INT://b:2\n"
+                       "listener.security.protocol.map=INTERNAL:SSL, INT : sasl_ssl",
+                 2, "SASL_SSL", "b:2"},
+                {"process.roles=controller\nnode.id=9\ninter.broker.listener.name=UNMAPPED", 9, "PLAINTEXT",
+                 ""},
+        };
+        struct server_node node;
+        struct reason why;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *settings = settings_of(cases[i].properties);
+
+                assert_int_equal(server_node_derive(settings, "host.example", &node, &why), 0);
+                assert_int_equal(node.id, cases[i].id);
+                assert_string_equal(node.protocol, cases[i].protocol);
+                assert_string_equal(node.address, cases[i].address);
+                assert_int_equal(node.is_broker, cases[i].address[0] != '\0');
+        }
+}
+
+static void settings_that_describe_no_node_are_rejected_with_the_cause(void **state)
+{
+        static const char *const cases[][2] = {
+                {"bootstrap.servers=a:1", "neither process.roles nor zookeeper.connect"},
+                {"process.roles=borker", "must list broker"},
+                {"process.roles=controller", "node.id"},
+                {KRAFT "inter.broker.listener.name=X\nlisteners=X://:1", "no valid protocol"},
+                {KRAFT "listeners=SSL://:1", "no entry for the inter-broker listener"},
+                {KRAFT "listeners=PLAINTEXT://${env:HOST}:1", "not a fixed host:port"},
+                {KRAFT "listeners=PLAINTEXT://:0", "not a fixed host:port"},
+        };
+        struct server_node node;
+        struct reason why;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *settings = settings_of(cases[i][0]);
+
+                assert_int_equal(server_node_derive(settings, "h", &node, &why), -EINVAL);
+                assert_contains(why.text, cases[i][1]);
+        }
+}
+
+static void a_process_outside_every_service_belongs_only_to_an_active_unit_without_one(void **state)
+{
+        json_auto_t *one = json_of("[{'pid': 5, 'unit': 'a.service'}, {'pid': 6, 'unit': ''}]");
+        json_auto_t *two = json_of("[{'pid': 6, 'unit': ''}, {'pid': 7, 'unit': ''}]");
+        json_auto_t *a = json_of("{'Id': 'a.service', 'ActiveState': 'active'}");
+        json_auto_t *script = json_of("{'Id': 'b.service', 'ActiveState': 'active'}");
+        json_auto_t *stopped = json_of("{'Id': 'b.service', 'ActiveState': 'inactive'}");
+        json_auto_t *other = json_of("{'Id': 'b.service', 'ActiveState': 'active', 'MainPID': 99}");
+
+        (void)state;
+        assert_int_equal(unit_number(kafka_process_of(one, a), "pid"), 5);
+        assert_int_equal(unit_number(kafka_process_of(one, script), "pid"), 6);
+        assert_null(kafka_process_of(two, script));
+        assert_null(kafka_process_of(one, stopped));
+        assert_null(kafka_process_of(one, other));
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(unit_files_are_read_as_systemd_reads_them),
+                cmocka_unit_test(own_values_leave_out_stepdowns_drop_in_and_later_ones),
+                cmocka_unit_test(the_hook_and_its_configuration_are_found),
+                cmocka_unit_test(a_command_line_gives_the_file_the_overrides_and_the_jaas_file),
+                cmocka_unit_test(the_node_and_its_inter_broker_listener_are_derived),
+                cmocka_unit_test(settings_that_describe_no_node_are_rejected_with_the_cause),
+                cmocka_unit_test(a_process_outside_every_service_belongs_only_to_an_active_unit_without_one),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
