@@ -6,8 +6,15 @@ unit_paths = configuration_data({
 })
 
 unit_files = []
-foreach unit : (with_broker ? ['stepdown-broker.service'] : []) + ['stepdown-sidecar.service']
-    unit_files += configure_file(input: unit + '.in', output: unit, configuration: unit_paths,
+if with_broker
+    unit_files += configure_file(input: 'stepdown-broker.service.in', output: 'stepdown-broker.service',
+        configuration: unit_paths, install: true, install_dir: unit_dir)
+endif
+# The template serves a host's second Kafka unit, such as a controller beside a broker.
+foreach unit, suffix : {'stepdown-sidecar.service': '', 'stepdown-sidecar@.service': '-%i'}
+    values = configuration_data({'suffix': suffix})
+    values.merge_from(unit_paths)
+    unit_files += configure_file(input: 'stepdown-sidecar.service.in', output: unit, configuration: values,
         install: true, install_dir: unit_dir)
 endforeach
 

@@ -2,6 +2,8 @@
 #include "cli/common/verbs.h"
 
 const struct cli_verb *const cli_verbs[] = {
+        &cli_verb_protect,
+        &cli_verb_doctor,
         &cli_verb_drain,
         &cli_verb_check,
         &cli_verb_broker,

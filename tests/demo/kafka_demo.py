@@ -52,8 +52,9 @@ def demonstrate(cluster, rate):
     cluster.up()
     note("without the sidecar: systemctl restart kafka on all hosts at once")
     before = restart_all(cluster, "unprotected", rate)
-    note("adding the sidecar; Kafka keeps running")
-    in_parallel(cluster.add_sidecar, cluster.ids)
+    note("stepdown protect on each host; Kafka keeps running")
+    for i in cluster.ids:
+        note(f"broker {i}: {cluster.add_sidecar(i).splitlines()[-1]}")
     note("with the sidecar: the same restarts")
     after = restart_all(cluster, "protected", rate)
     history = cluster.query("drains")["drains"]

@@ -19,6 +19,7 @@ fuzz_targets = {
     'log_segment': log_dep,
     'log_snapshot': log_dep,
     'net_frame': net_dep,
+    'protect': cli_dep,
     'record_batch': wire_dep,
     'roll': cli_dep,
     'security': security_dep,

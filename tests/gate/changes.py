@@ -61,6 +61,8 @@ COVERAGE = {
     "sidecar/cli/*": ["docs", *unit("cli/options cli/reference")],
     "sidecar/cli/common/* sidecar/cli/main.c sidecar/cli/verbs.c": unit("cli/* fuzz/cli_file") + cluster("check tools"),
     "sidecar/cli/drain/*": unit("cli/drain cli/inspect") + cluster("check drain_output driver_contract"),
+    "sidecar/cli/protect/* sidecar/doctor/* sidecar/host/* sidecar/protection*":
+        unit("cli/protect sidecar/doctor sidecar/host fuzz/protect") + cluster("doctor") + jobs("packages", "protect"),
     "sidecar/cli/dev/*": cluster("dev"),
     "sidecar/cli/groups/*": cluster("groups_cli"),
     "sidecar/cli/security/*": cluster("authorization securing"),

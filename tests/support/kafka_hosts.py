@@ -5,7 +5,6 @@ import os
 import shutil
 
 import cluster as c
-from existing_unit import commands
 from host_cluster import HostsCluster, run
 from secure_cluster import write_properties
 from stock_kafka import CLUSTER_ID, JVM, SETTINGS, in_parallel, is_idle, jars
@@ -33,35 +32,42 @@ class KafkaHosts(HostsCluster):
 
     def up(self):
         image = self.dir / "image"
-        run("meson", "install", "-C", self.build, "--no-rebuild", "--quiet", env={**os.environ, "DESTDIR": str(image)})
+        self.add_programs(image)
         shutil.copytree(jars("4.4"), image / "opt/kafka")
         self.hosts("up", "--count", len(self.ids), "--layer", image)
         self._enter_switch()
         in_parallel(self.install_kafka, self.ids)
         self.wait_in_sync()
 
-    def install_kafka(self, i):
-        root, own = self.root(i), self.address(i)
-        (root / "etc/kafka").mkdir()
-        write_properties(root / "etc/kafka/server.properties", SETTINGS | {
+    def add_programs(self, image):
+        run("meson", "install", "-C", self.build, "--no-rebuild", "--quiet", env={**os.environ, "DESTDIR": str(image)})
+
+    def settings(self, i):
+        own = self.address(i)
+        return SETTINGS | {
             "node.id": i, "process.roles": "broker,controller", "log.dirs": "/var/lib/kafka/data",
             "listeners": f"PLAINTEXT://:9092,CONTROLLER://{own}:9093", "advertised.listeners": f"PLAINTEXT://{own}:9092",
             "controller.listener.names": "CONTROLLER",
-            "controller.quorum.voters": ",".join(f"{n}@{self.address(n)}:9093" for n in self.ids)})
-        (root / "etc/systemd/system/kafka.service").write_text(UNIT)
+            "controller.quorum.voters": ",".join(f"{n}@{self.address(n)}:9093" for n in self.ids)}
+
+    def write_unit(self, i):
+        (self.root(i) / "etc/systemd/system/kafka.service").write_text(UNIT)
+
+    def install_kafka(self, i):
+        (self.root(i) / "etc/kafka").mkdir()
+        write_properties(self.root(i) / "etc/kafka/server.properties", self.settings(i))
+        self.write_unit(i)
         self.exec(i, "sh", "-ec", "id kafka || useradd --system kafka; install -d -o kafka /var/lib/kafka")
         self.exec(i, "setpriv", "--reuid=kafka", "--regid=kafka", "--clear-groups", *JAVA, "kafka.tools.StorageTool",
                   "format", "-t", CLUSTER_ID, "-c", "/etc/kafka/server.properties")
         self.exec(i, "sh", "-ec", "systemctl daemon-reload; systemctl start kafka")
 
     def add_sidecar(self, i):
-        """The steps of the manual."""
-        etc = self.root(i) / "etc/stepdown"
-        etc.mkdir(exist_ok=True)
-        (etc / "sidecar.yaml").write_text(
-            f"broker.kind: kafka\nbroker.unit: kafka.service\nbootstrap.servers: localhost:9092,{self.bootstrap}\n")
-        for block in commands("An existing broker unit"):
-            self.exec(i, "sh", "-ec", block)
+        return self.exec(i, "stepdown", "protect").stdout
+
+    def result(self, i, name="kafka"):
+        path = self.root(i) / "var/lib/stepdown" / name / "last-stop.json"
+        return json.loads(path.read_text()) if path.exists() else None
 
     def stepdown(self, *args, check=True):
         return run(self.build / "broker/cli/stepdown", *args, check=check)

@@ -6,6 +6,8 @@
 extern const struct cli_verb *const cli_verbs[];
 extern const size_t cli_n_verbs;
 
+extern const struct cli_verb cli_verb_protect;
+extern const struct cli_verb cli_verb_doctor;
 extern const struct cli_verb cli_verb_drain;
 extern const struct cli_verb cli_verb_shutdown_broker;
 extern const struct cli_verb cli_verb_preferred_election;

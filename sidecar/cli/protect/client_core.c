@@ -1,0 +1,215 @@
+#include "cli/protect/client_core.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "base/config.h"
+#include "host/unit_core.h"
+
+#define PROVIDER "broker"
+#define KEY_SIZE 384
+
+static const char *const tls_keys[] = {"ssl.truststore.type",
+                                       "ssl.truststore.location",
+                                       "ssl.truststore.password",
+                                       "ssl.truststore.certificates",
+                                       "ssl.keystore.type",
+                                       "ssl.keystore.location",
+                                       "ssl.keystore.password",
+                                       "ssl.key.password",
+                                       "ssl.keystore.certificate.chain",
+                                       "ssl.keystore.key",
+                                       "ssl.endpoint.identification.algorithm",
+                                       NULL};
+static const char *const sasl_keys[] = {"sasl.jaas.config",
+                                        "sasl.kerberos.service.name",
+                                        "sasl.oauthbearer.token.endpoint.url",
+                                        "sasl.oauthbearer.scope",
+                                        "sasl.oauthbearer.client.credentials.client.id",
+                                        "sasl.oauthbearer.client.credentials.client.secret",
+                                        NULL};
+
+struct writer {
+        const struct client_source *from;
+        struct buf *out, *shown;
+        struct reason *why;
+        char mechanism[64]; /* in lower case */
+        bool refers;        /* a value refers to server.properties */
+        int error;
+};
+
+static int escape(struct buf *out, const char *text)
+{
+        int r = 0;
+
+        for (const char *c = text; *c; c++) {
+                if (*c == '\n' || *c == '\r')
+                        r |= buf_append_str(out, *c == '\n' ? "\\n" : "\\r");
+                else
+                        r |= buf_printf(out, "%s%c", *c == '\\' || (c == text && *c == ' ') ? "\\" : "", *c);
+        }
+        return r;
+}
+
+static void put(struct writer *w, const char *key, const char *value, bool hidden)
+{
+        if ((buf_printf(w->out, "%s=", key) | escape(w->out, value) | buf_append_str(w->out, "\n") |
+             buf_printf(w->shown, "%s=", key) | escape(w->shown, hidden ? "[hidden]" : value) |
+             buf_append_str(w->shown, "\n")) < 0)
+                w->error = -ENOMEM;
+}
+
+static void put_path(struct writer *w, const char *key, const char *path)
+{
+        cleanup_with(freep) char *absolute = server_command_path(w->from->command, path);
+
+        if (absolute)
+                put(w, key, absolute, false);
+        else
+                w->error = -ENOMEM;
+}
+
+/* Kafka prefers a listener's setting to the general one. A JAAS entry counts only with both prefixes. */
+static const char *find_setting(const struct writer *w, const char *key, char found[KEY_SIZE])
+{
+        const char *listener = w->from->node->listener, *value;
+
+        (void)snprintf(found, KEY_SIZE, "listener.name.%s.%s.%s", listener, w->mechanism, key);
+        value = server_setting(w->from->settings, found, NULL);
+        if (value || strcmp(key, "sasl.jaas.config") == 0)
+                return value;
+        (void)snprintf(found, KEY_SIZE, "listener.name.%s.%s", listener, key);
+        if (!json_object_get(w->from->settings, found))
+                (void)snprintf(found, KEY_SIZE, "%s", key);
+        return server_setting(w->from->settings, found, NULL);
+}
+
+/* Whether "${NAME:VARIABLE}" at @at belongs to a provider of environment variables. */
+static bool names_variable(const struct writer *w, const char *at, char variable[KEY_SIZE])
+{
+        int name_len = (int)strcspn(at + 2, ":}");
+        const char *rest = at + 2 + name_len;
+        char key[KEY_SIZE];
+
+        (void)snprintf(key, sizeof(key), "config.providers.%.*s.class", name_len, at + 2);
+        if (*rest != ':' || !strchr(rest, '}') ||
+            !strstr(server_setting(w->from->settings, key, ""), "EnvVarConfigProvider"))
+                return false;
+        rest += 1 + (rest[1] == ':');
+        (void)snprintf(variable, KEY_SIZE, "%.*s", (int)strcspn(rest, "}"), rest);
+        return true;
+}
+
+/* The sidecar does not have Kafka's environment, so these values are copied. */
+static int expand_variables(const struct writer *w, const char *text, struct buf *out)
+{
+        char variable[KEY_SIZE];
+        int r = 0;
+
+        for (const char *at = text; r == 0 && *at; at++) {
+                const char *value;
+
+                if (strncmp(at, "${", 2) != 0 || !names_variable(w, at, variable)) {
+                        r = buf_append(out, at, 1);
+                        continue;
+                }
+                value = server_setting(w->from->environment, variable, NULL);
+                if (!value)
+                        return reason_set(w->why,
+                                          "it uses the variable %s, which only a running Kafka can supply; "
+                                          "start Kafka, or use --command-config",
+                                          variable);
+                r = buf_append_str(out, value);
+                at = strchr(at, '}');
+        }
+        return r == 0 && !buf_cstr(out) ? -ENOMEM : r;
+}
+
+static void copy_setting(struct writer *w, const char *key)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        char found[KEY_SIZE];
+        const char *value = find_setting(w, key, found);
+        bool secret = config_key_is_secret(key);
+        int r;
+
+        if (!value)
+                return;
+        /* A provider does not expand what it returns, and does not see --override. */
+        if ((secret || strstr(key, "certificate")) && !strstr(value, "${") && !strpbrk(w->from->path, ":}") &&
+            !json_object_get(json_object_get(w->from->command, "overrides"), found)) {
+                r = buf_printf(&text, "${" PROVIDER ":%s:%s}", w->from->path, found);
+                w->refers = true;
+                secret = false;
+        } else {
+                r = expand_variables(w, value, &text);
+        }
+        if (r < 0 || !buf_cstr(&text))
+                w->error = r < 0 ? r : -ENOMEM;
+        else if (strstr(key, ".location") && text.len > 0 && text.data[0] != '$')
+                put_path(w, key, buf_cstr(&text));
+        else
+                put(w, key, buf_cstr(&text), secret);
+}
+
+static void copy_sasl(struct writer *w)
+{
+        const char *mechanism =
+                server_setting(w->from->settings, "sasl.mechanism.inter.broker.protocol", "GSSAPI");
+        const char *jaas = unit_text(w->from->command, "jaas"), *krb5 = unit_text(w->from->command, "krb5");
+        char text[KEY_SIZE];
+
+        put(w, "sasl.mechanism", mechanism, false);
+        for (size_t i = 0; mechanism[i] && i + 1 < sizeof(w->mechanism); i++)
+                w->mechanism[i] = (char)tolower((unsigned char)mechanism[i]);
+        for (const char *const *key = sasl_keys; *key; key++)
+                copy_setting(w, *key);
+        if (krb5[0])
+                put_path(w, "stepdown.krb5.conf", krb5);
+        if (find_setting(w, "sasl.jaas.config", text))
+                return;
+        if (!jaas[0]) {
+                w->error = reason_set(
+                        w->why, "it has no %s, and no running Kafka names a JAAS file; use --command-config",
+                        text);
+                return;
+        }
+        put_path(w, "stepdown.jaas.file", jaas);
+        (void)snprintf(text, sizeof(text), "%s.KafkaServer,KafkaServer", w->from->node->listener);
+        put(w, "stepdown.jaas.section", text, false);
+}
+
+/* Those of the broker, for the references that were copied, and one for server.properties. */
+static void declare_providers(struct writer *w)
+{
+        const char *own = server_setting(w->from->settings, "config.providers", ""), *key;
+        char list[KEY_SIZE];
+        json_t *value;
+
+        if (!w->refers && !own[0])
+                return;
+        (void)snprintf(list, sizeof(list), "%s%s" PROVIDER, own, own[0] ? "," : "");
+        put(w, "config.providers", list, false);
+        put(w, "config.providers." PROVIDER ".class",
+            "org.apache.kafka.common.config.provider.FileConfigProvider", false);
+        json_object_foreach((json_t *)(uintptr_t)w->from->settings, key,
+                            value) if (strncmp(key, "config.providers.", 17) == 0 &&
+                                       !strstr(key, ".param.") && !strpbrk(key, " \t\r\n\\=:"))
+                put(w, key, json_string_value(value), false);
+}
+
+int client_derive(const struct client_source *from, struct buf *out, struct buf *shown, struct reason *why)
+{
+        struct writer w = {.from = from, .out = out, .shown = shown, .why = why};
+        const char *protocol = from->node->protocol;
+
+        if (strcmp(protocol, "PLAINTEXT") == 0)
+                return 0;
+        put(&w, "security.protocol", protocol, false);
+        for (const char *const *key = tls_keys; strstr(protocol, "SSL") && *key; key++)
+                copy_setting(&w, *key);
+        if (strstr(protocol, "SASL"))
+                copy_sasl(&w);
+        declare_providers(&w);
+        return w.error == 0 && (!buf_cstr(out) || !buf_cstr(shown)) ? -ENOMEM : w.error;
+}

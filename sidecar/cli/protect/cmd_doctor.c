@@ -1,0 +1,311 @@
+/* `stepdown doctor`: is a stop of this host's broker protected?
+ *
+ * It takes the path of the stop hook: it becomes the unit's user, reads the configuration and connects to the
+ * sidecar. The sidecar then examines the rest, with its own credentials and inside its own sandbox. */
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "cli/common/json_out.h"
+#include "cli/common/verbs.h"
+#include "cli/protect/drop_in_core.h"
+#include "cli/protect/findings_print.h"
+#include "doctor/doctor.h"
+#include "host/kafka_process.h"
+#include "host/unit.h"
+#include "host/unit_core.h"
+#include "io/json_lines.h"
+
+#define SILENCE_S  10
+#define POLL_NS    200000000
+#define EXAMINE_MS 300000
+
+struct options {
+        const char *config;
+        bool json;
+};
+
+static const struct cli_option options[] = {
+        {"config", CLI_STRING, offsetof(struct options, config), "FILE",
+         "the sidecar's configuration (default: the one that UNIT's hook reads, or " SIDECAR_CONFIG_DEFAULT
+         ")",
+         0, 0},
+        {"json", CLI_FLAG, offsetof(struct options, json), NULL, "print the checks as JSON", 0, 0},
+};
+
+static const struct cli_exit_row exits[] = {
+        {CLI_OK, "protected, perhaps with warnings"},
+        {CLI_FAILED, ""},
+        {CLI_USAGE, ""},
+        {CLI_RISK, "not protected"},
+        {0, NULL},
+};
+
+struct session {
+        const char *path; /* of the configuration; NULL: there is none */
+        json_t *unit;     /* the broker's, if it is known */
+        struct sidecar_config config;
+        struct loop *loop;
+        struct findings findings;
+};
+
+/* --- the path of the hook --- */
+
+/* Follows the hook of the unit @name to its configuration. False after a failed check. */
+static bool follow_hook(struct session *s, const char *name)
+{
+        struct reason why, fix;
+
+        reason_format(&fix, "beside Apache Kafka, run: stepdown protect %s", name);
+        if (unit_load(name, &s->unit, &why) < 0) {
+                findings_add(&s->findings, "hook", FINDING_FAILED,
+                             "name the broker's service, and check that D-Bus runs", "%s", why.text);
+                return false;
+        }
+        if (unit_find_hook(s->unit) < 0) {
+                findings_add(&s->findings, "hook", FINDING_FAILED, fix.text,
+                             "ExecStop= of %s does not run the stop hook", name);
+                return false;
+        }
+        s->path = s->path ? s->path : unit_hook_config(s->unit);
+        return true;
+}
+
+static bool find_configuration(struct session *s, const char *unit)
+{
+        bool has_default = access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0 || errno != ENOENT;
+        json_auto_t *processes = unit || s->path || has_default ? NULL : kafka_processes();
+        const char *running = unit_text(json_array_get(processes, 0), "unit");
+
+        if ((unit || running[0]) && !follow_hook(s, unit ? unit : running))
+                return false;
+        if (!s->path && has_default)
+                s->path = SIDECAR_CONFIG_DEFAULT;
+        return true;
+}
+
+static bool load_configuration(struct session *s)
+{
+        cleanup_with(freep) char *error = NULL;
+
+        sidecar_config_done(&s->config);
+        s->config = (struct sidecar_config){0};
+        if (sidecar_config_load(s->path, NULL, &s->config, &error) == 0)
+                return true;
+        findings_add(&s->findings, "configuration", FINDING_FAILED,
+                     "correct the file, and let the unit's user read it", "%s",
+                     error ? error : "out of memory");
+        return false;
+}
+
+static int become_units_user(const json_t *unit)
+{
+        const json_t *more = json_object_get(unit, "SupplementaryGroups");
+        const struct passwd *entry;
+        struct unit_user user;
+        gid_t groups[1024];
+        int n = ARRAY_SIZE(groups) / 2;
+
+        if (geteuid() != 0 || !unit || unit_find_user(unit, &user) < 0 || user.uid == 0)
+                return 0;
+        entry = getpwuid(user.uid);
+        if (!entry || getgrouplist(entry->pw_name, user.gid, groups, &n) < 0)
+                return -ESRCH;
+        for (size_t i = 0; i < json_array_size(more) && (size_t)n < ARRAY_SIZE(groups); i++) {
+                const struct group *g = getgrnam(json_string_value(json_array_get(more, i)));
+
+                if (g)
+                        groups[n++] = g->gr_gid;
+        }
+        return setgroups((size_t)n, groups) < 0 || setgid(user.gid) < 0 || setuid(user.uid) < 0 ? -errno : 0;
+}
+
+/* Two units that share a configuration would both stop as one node. */
+static void check_unit_is_configured(struct session *s)
+{
+        struct reason fix;
+
+        if (!s->config.broker_unit[0] || protect_same_unit(s->config.broker_unit, unit_text(s->unit, "Id")))
+                return;
+        reason_format(&fix, "run: stepdown protect %s", unit_text(s->unit, "Id"));
+        findings_add(&s->findings, "hook", FINDING_FAILED, fix.text,
+                     "the stop hook of %s reads the configuration of %s", unit_text(s->unit, "Id"),
+                     s->config.broker_unit);
+}
+
+/* --- the sidecar --- */
+
+static void fclosep(FILE **f)
+{
+        if (*f)
+                (void)fclose(*f);
+}
+
+static json_t *exchange(FILE *sidecar, const char *request)
+{
+        (void)send(fileno(sidecar), request, strlen(request),
+                   MSG_NOSIGNAL); /* a rejection arrives as a response */
+        return json_loadf(sidecar, JSON_DISABLE_EOF_CHECK, NULL);
+}
+
+/* -ENOSYS: the sidecar is an older release. */
+static int ask_sidecar(struct session *s)
+{
+        const struct timeval silence = {.tv_sec = SILENCE_S};
+        int64_t until_ms = clock_mono_ms() + EXAMINE_MS;
+        cleanup_with(closep) int fd = json_connect(s->config.control_socket);
+        cleanup_with(fclosep) FILE *sidecar = NULL;
+        json_auto_t *response = NULL;
+
+        if (fd < 0)
+                return fd;
+        if (fcntl(fd, F_SETFL, 0) < 0 ||
+            setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof(silence)) < 0 ||
+            !(sidecar = fdopen(fd, "r")))
+                return -errno;
+        fd = -1;
+        response = exchange(sidecar, "{\"op\":\"doctor\",\"refresh\":true}\n");
+        while (json_is_true(json_object_get(response, "pending")) && clock_mono_ms() < until_ms) {
+                (void)nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
+                json_decref(response);
+                response = exchange(sidecar, "{\"op\":\"doctor\"}\n");
+        }
+        if (strcmp(unit_text(response, "error"), "unknown_op") == 0)
+                return -ENOSYS;
+        if (strcmp(unit_text(response, "error"), "permission_denied") == 0)
+                return -EACCES;
+        if (!json_is_false(json_object_get(response, "pending")))
+                return -ETIMEDOUT;
+        findings_add(&s->findings, "sidecar", FINDING_OK, "", "the sidecar responds at %s",
+                     s->config.control_socket);
+        return findings_merge(&s->findings, json_object_get(response, "protection"));
+}
+
+static void note_no_sidecar(struct session *s, int error)
+{
+        const char *socket = s->config.control_socket;
+
+        if (error == -ENOSYS)
+                findings_add(&s->findings, "sidecar", FINDING_WARNING, "restart the sidecar",
+                             "the sidecar at %s is an older release, so its own credentials are not checked",
+                             socket);
+        else if (error == -EACCES)
+                findings_add(&s->findings, "sidecar", FINDING_FAILED,
+                             "run this command as root, and the sidecar as the broker's user",
+                             "user %u may not connect to %s", (unsigned)geteuid(), socket);
+        else
+                findings_add(&s->findings, "sidecar", FINDING_FAILED,
+                             "start the sidecar; if it fails, see: journalctl -u 'stepdown-sidecar*'",
+                             "no sidecar responds at %s: %s", socket, strerrordesc_np(-error));
+}
+
+/* --- without the sidecar, as the hook then drains --- */
+
+static void on_examined(const struct findings *f, void *userdata)
+{
+        struct session *s = userdata;
+
+        s->findings.broker = f->broker;
+        for (const struct finding *item = f->items; item < f->items + f->n; item++)
+                findings_add(&s->findings, item->name, item->result, item->fix, "%s", item->message);
+        loop_stop(s->loop);
+}
+
+static int examine_here(struct session *s)
+{
+        cleanup_with(loop_freep) struct loop *loop = NULL;
+        cleanup_with(doctor_freep) struct doctor *doctor = NULL;
+        int r = loop_new("doctor", &loop);
+
+        s->loop = loop;
+        if (r == 0)
+                r = doctor_new(loop, &s->config, &(struct sidecar_source){.path = s->path}, on_examined, s,
+                               &doctor);
+        if (r == 0)
+                r = doctor_start(doctor);
+        return r < 0 ? r : loop_run(loop);
+}
+
+static int examine(struct session *s, const char *unit)
+{
+        cleanup_with(freep) char *error = NULL;
+        struct reason ignored;
+        int r;
+
+        if (!find_configuration(s, unit) || !load_configuration(s))
+                return 0;
+        if (s->unit)
+                check_unit_is_configured(s);
+        else if (s->config.broker_unit[0])
+                (void)!unit_load(s->config.broker_unit, &s->unit,
+                                 &ignored); /* the check of the hook reports it */
+        r = become_units_user(s->unit);
+        if (r < 0 || !load_configuration(s))
+                return r;
+        /* The hook gives up if it cannot load the credentials, even though the sidecar has them. */
+        if (sidecar_config_log_in(&s->config, &error) < 0) {
+                findings_add(&s->findings, "credentials", FINDING_FAILED,
+                             "correct client.properties, and let the unit's user read it and the files that "
+                             "it names",
+                             "%s", error ? error : "out of memory");
+                return 0;
+        }
+        r = ask_sidecar(s);
+        if (r == 0)
+                return 0;
+        note_no_sidecar(s, r);
+        return examine_here(s);
+}
+
+static int report(const struct options *o, struct findings *f)
+{
+        f->checked_real_ms = clock_real_ms();
+        if (o->json)
+                json_out_print(findings_to_json(f));
+        else
+                findings_print(f);
+        return findings_are_protected(f) ? CLI_OK : CLI_RISK;
+}
+
+static int run(const struct cli_verb *self, int argc, char **argv)
+{
+        cleanup_with(freep) struct session *s = calloc(1, sizeof(*s));
+        struct protect_names names;
+        struct options o = {0};
+        int n_args, r;
+
+        if (!cli_begin(self, argc, argv, &o, &n_args, &r))
+                return r;
+        if (n_args > 1 || (n_args == 1 && protect_names_init(argv[1], false, &names) < 0))
+                return cli_usage(self, "specify at most one service, such as kafka.service");
+        if (!s)
+                return CLI_FAILED;
+        s->path = o.config;
+        s->findings.broker = -1;
+        r = examine(s, n_args == 1 ? names.unit : NULL);
+        if (r < 0)
+                (void)fprintf(stderr, "stepdown doctor: cannot run the checks: %s\n", strerrordesc_np(-r));
+        r = r < 0 ? CLI_FAILED : report(&o, &s->findings);
+        sidecar_config_done(&s->config);
+        json_decref(s->unit);
+        return r;
+}
+
+const struct cli_verb cli_verb_doctor = {
+        .name = "doctor",
+        .synopsis = "[UNIT] [--config FILE] [--json]",
+        .summary = "check that a stop of this host's or pod's broker is protected",
+        .details = "Follows the path of a real stop, but stops and changes nothing: the hook, timeouts, "
+                   "identity,\n"
+                   "credentials, rights and drain slot. Each problem names its fix. Run it as root, or in a "
+                   "pod's\n"
+                   "sidecar container.",
+        .options = options,
+        .n_options = ARRAY_SIZE(options),
+        .exits = exits,
+        .run = run,
+};

@@ -1,0 +1,131 @@
+#include "cli/protect/drop_in_core.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "host/unit_core.h"
+
+#define SUFFIX     ".service"
+#define UNIT_DIR   "/etc/systemd/system/"
+#define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.@-"
+#define HEADER     "# Written by `stepdown protect`; `stepdown protect --remove` deletes it.\n"
+#define STEM_MAX   64 /* keeps the socket's path within sun_path */
+
+#define FORMAT(member, ...) (void)snprintf((member), sizeof(member), __VA_ARGS__)
+
+static size_t stem_length(const char *unit)
+{
+        size_t len = strlen(unit);
+
+        return len > strlen(SUFFIX) && strcmp(unit + len - strlen(SUFFIX), SUFFIX) == 0 ? len - strlen(SUFFIX)
+                                                                                        : len;
+}
+
+int protect_names_init(const char *unit, bool instance, struct protect_names *ret)
+{
+        size_t len = stem_length(unit);
+        char stem[STEM_MAX + 1], sidecar[STEM_MAX + 32];
+
+        if (len == 0 || len > STEM_MAX || strspn(unit, NAME_CHARS) < len || strchr(".@-", unit[0]))
+                return -EINVAL;
+        *ret = (struct protect_names){.instance = instance};
+        FORMAT(stem, "%.*s", (int)len, unit);
+        FORMAT(ret->unit, "%s" SUFFIX, stem);
+        FORMAT(ret->unit_drop_in, UNIT_DIR "%s" SUFFIX ".d/" UNIT_DROP_IN, stem);
+        for (char *at = strchr(stem, '@'); at; at = strchr(at, '@'))
+                *at = '-';
+        FORMAT(sidecar, "stepdown-sidecar%s%s" SUFFIX, instance ? "@" : "", instance ? stem : "");
+        FORMAT(ret->sidecar, "%s", sidecar);
+        FORMAT(ret->sidecar_drop_in, UNIT_DIR "%s.d/user.conf", sidecar);
+        FORMAT(ret->config, "/etc/stepdown/sidecar%s%s.yaml", instance ? "-" : "", instance ? stem : "");
+        FORMAT(ret->client, "/etc/stepdown/%s.client.properties", stem);
+        FORMAT(ret->record_dir, "/var/lib/stepdown/%s", stem);
+        FORMAT(ret->record, "/var/lib/stepdown/%s/last-stop.json", stem);
+        FORMAT(ret->socket, "/run/stepdown-sidecar-%s/ctl.sock", stem);
+        FORMAT(ret->state_dir, "/var/lib/stepdown-sidecar-%s", stem);
+        return 0;
+}
+
+bool protect_same_unit(const char *a, const char *b)
+{
+        return stem_length(a) == stem_length(b) && strncmp(a, b, stem_length(a)) == 0;
+}
+
+bool protect_owns_default(const json_t *settings, const char *unit)
+{
+        const char *named = unit_text(settings, "broker.unit"), *kind = unit_text(settings, "broker.kind");
+
+        if (named[0])
+                return protect_same_unit(named, unit);
+        /* Without broker.unit, an admin API shows that the file is a Stepdown or Redpanda broker's. */
+        return kind[0] ? strcmp(kind, "kafka") == 0 : !json_object_get(settings, "admin.endpoints");
+}
+
+/* kafka-server-stop.sh signals every Kafka node on the host, and fails if there is none. systemd's own
+ * SIGTERM replaces it wherever that reaches Kafka. */
+static bool keeps_stop_command(const struct drop_in_source *from, const char *command)
+{
+        if (strstr(command, "stepdown/execstop") || strstr(command, "stepdown drain "))
+                return false;
+        return from->outside_cgroup || !strstr(command, "kafka-server-stop");
+}
+
+static int write_stop_commands(const struct drop_in_source *from, const char *config, struct buf *out)
+{
+        json_auto_t *own = unit_own_values(from->unit, "ExecStop");
+        int r = own ? 0 : -ENOMEM;
+
+        /* A hook that fails skips the commands after it. Then systemd's SIGTERM must be able to stop Kafka.
+         */
+        r |= buf_printf(out,
+                        "# The hook runs first, then the unit's own stop "
+                        "commands.\nExecStop=\nExecStop=%s%s/stepdown/execstop%s\n",
+                        from->outside_cgroup ? "-" : "", from->libexecdir, config);
+        for (size_t i = 0; i < json_array_size(own); i++) {
+                const char *command = json_string_value(json_array_get(own, i));
+
+                if (keeps_stop_command(from, command))
+                        r |= buf_printf(out, "ExecStop=%s\n", command);
+        }
+        return r;
+}
+
+int drop_in_for_unit(const struct drop_in_source *from, struct buf *out)
+{
+        const struct protect_names *n = from->names;
+        char config[PROTECT_PATH_SIZE + 16];
+        int r;
+
+        FORMAT(config, "%s%s", n->instance ? " --config " : "", n->instance ? n->config : "");
+        /* No ordering against the sidecar: it would deadlock a stop during which the sidecar crashes. A
+         * broker stops before its host's controller, because its controlled shutdown needs the quorum. */
+        r = buf_printf(out,
+                       HEADER "[Unit]\nWants=network-online.target %s\nAfter=network-online.target "
+                              "nss-lookup.target dbus.service%s%s\n\n[Service]\n",
+                       n->sidecar, from->controller[0] ? " " : "", from->controller);
+        r |= write_stop_commands(from, config, out);
+        r |= buf_printf(
+                out,
+                "ExecStartPost=-%s/stepdown/poststart%s\nExecStopPost=-%s/stepdown drain --record-exit%s\n",
+                from->libexecdir, config, from->bindir, config);
+        /* TimeoutStopSec= stays the operator's: the hook extends it while it waits. */
+        if (strcmp(unit_text(from->unit, "NotifyAccess"), "all") != 0)
+                r |= buf_append_str(out, "NotifyAccess=exec\n");
+        r |= buf_append_str(out, "KillMode=control-group\nSuccessExitStatus=143\n");
+        if (strcmp(unit_text(from->unit, "ProtectSystem"), "strict") == 0)
+                r |= buf_printf(out, "ReadWritePaths=-%s\n", n->record_dir);
+        return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
+}
+
+/* The sidecar reads the broker's stores, which may be in its home directory or belong to another of its
+ * groups. */
+int drop_in_for_sidecar(const char *user, const char *group, const json_t *unit, struct buf *out)
+{
+        const json_t *groups = json_object_get(unit, "SupplementaryGroups");
+        int r = buf_printf(out, HEADER "[Service]\nUser=%s\nGroup=%s\nProtectHome=read-only\n", user, group);
+
+        for (size_t i = 0; i < json_array_size(groups); i++)
+                r |= buf_printf(out, "SupplementaryGroups=%s\n",
+                                json_string_value(json_array_get(groups, i)));
+        return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
+}

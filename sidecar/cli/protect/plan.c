@@ -1,0 +1,308 @@
+#include "cli/protect/plan.h"
+
+#include <grp.h>
+#include <inttypes.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "base/fs.h"
+#include "cli/common/admin_ask.h"
+#include "cli/protect/client_core.h"
+#include "host/kafka_process.h"
+#include "host/unit_core.h"
+
+#define CONFIG_BYTES     ((size_t)1 << 20)
+#define MEMORY_PATH_SIZE 32
+#define TRY_TIMEOUT_MS   15000
+#define BOOTSTRAP        "bootstrap.servers"
+#define CLIENT           "client.properties"
+
+/* A file for code that reads by path. Returns its descriptor, or -errno. */
+static int memory_file(const struct buf *text, char path[MEMORY_PATH_SIZE])
+{
+        cleanup_with(closep) int fd = memfd_create("stepdown-protect", MFD_CLOEXEC);
+        int r = fd < 0 ? -errno : fs_write_full(fd, text->data, text->len);
+
+        (void)snprintf(path, MEMORY_PATH_SIZE, "/proc/self/fd/%d", fd);
+        return r < 0 ? r : TAKE_FD(fd);
+}
+
+/* Errors name the file in memory; the operator knows it as @name. */
+static int config_error(const char *name, const char *memory_path, const char *error, struct reason *why)
+{
+        const char *rest = error ? error : "out of memory";
+
+        if (strncmp(rest, memory_path, strlen(memory_path)) == 0)
+                return reason_set(why, "%s%s", name, rest + strlen(memory_path));
+        return reason_set(why, "%s: %s", name, rest);
+}
+
+/* The keys that @text sets, with their values. */
+static int read_settings(const struct buf *text, const char *name, json_t **ret, struct reason *why)
+{
+        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        cleanup_with(freep) bool *given = calloc(sidecar_config_n_rows, sizeof(*given));
+        cleanup_with(freep) char *error = NULL;
+        char path[MEMORY_PATH_SIZE], value[4096];
+        cleanup_with(closep) int fd = memory_file(text, path);
+        struct config_outcome outcome = {.given = given};
+
+        if (fd < 0 || !given ||
+            config_read(sidecar_config_rows, sidecar_config_n_rows, &(struct config_sources){.path = path},
+                        &config, &outcome, &error) < 0)
+                return config_error(name, path, error, why);
+        *ret = json_object();
+        for (size_t i = 0; i < sidecar_config_n_rows; i++) {
+                (void)config_row_text(&sidecar_config_rows[i], &config, value, sizeof(value));
+                if (given[i] && json_object_set_new(*ret, sidecar_config_rows[i].key, json_string(value)) < 0)
+                        return reason_set(why, "out of memory");
+        }
+        return 0;
+}
+
+/* A missing file is empty. */
+static int read_config(const char *path, struct buf *out, struct reason *why)
+{
+        int r = fs_read_file(path, CONFIG_BYTES, out);
+
+        if (r < 0 && r != -ENOENT)
+                return reason_set(why, "cannot read %s: %s", path, strerrordesc_np(-r));
+        if (!buf_cstr(out) || strlen(buf_cstr(out)) != out->len)
+                return reason_set(why, "%s is not a text file; save it as UTF-8", path);
+        return 0;
+}
+
+static int read_default(json_t **ret, struct reason *why)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        int r = read_config(SIDECAR_CONFIG_DEFAULT, &text, why);
+
+        return r < 0 ? r : read_settings(&text, SIDECAR_CONFIG_DEFAULT, ret, why);
+}
+
+bool plan_default_unit(char out[PROTECT_NAME_SIZE])
+{
+        json_auto_t *settings = NULL;
+        struct reason ignored;
+
+        if (read_default(&settings, &ignored) < 0)
+                return false;
+        (void)snprintf(out, PROTECT_NAME_SIZE, "%s", unit_text(settings, "broker.unit"));
+        return out[0] != '\0';
+}
+
+/* The first unit of a host gets the default sidecar, so that `stepdown drain` needs no options there. */
+static int choose_names(const char *unit, struct protect_names *ret, struct reason *why)
+{
+        json_auto_t *settings = NULL;
+        bool is_stepdowns;
+
+        if (protect_names_init(unit, true, ret) < 0)
+                return reason_set(why, "'%s' is not a service name of at most 64 letters, digits and _.@-",
+                                  unit);
+        if (access(ret->config, F_OK) == 0)
+                return 0;
+        if (read_default(&settings, why) < 0)
+                return -EINVAL;
+        is_stepdowns =
+                !json_object_get(settings, "broker.kind") && access("/etc/stepdown/broker.yaml", F_OK) == 0;
+        return protect_names_init(unit, is_stepdowns || !protect_owns_default(settings, unit), ret);
+}
+
+int plan_begin(const char *unit, struct plan *ret, struct reason *why)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        const struct protect_names *n = &ret->names;
+        const struct buf *outside = &ret->block.outside;
+
+        if (choose_names(unit, &ret->names, why) < 0 || read_config(n->config, &text, why) < 0)
+                return -EINVAL;
+        if (config_block_split(buf_cstr(&text), &ret->block) < 0)
+                return reason_set(why,
+                                  "the block of `stepdown protect` in %s is damaged; delete it, from its "
+                                  "BEGIN line to its END line",
+                                  n->config);
+        ret->files[FILE_CLIENT] = (struct plan_file){.path = n->client, .mode = 0640};
+        ret->files[FILE_CONFIG] = (struct plan_file){.path = n->config, .mode = 0644};
+        ret->files[FILE_SIDECAR_DROP_IN] = (struct plan_file){.path = n->sidecar_drop_in, .mode = 0644};
+        ret->files[FILE_UNIT_DROP_IN] = (struct plan_file){.path = n->unit_drop_in, .mode = 0644};
+        if (buf_append(&ret->files[FILE_CONFIG].text, outside->data, outside->len) < 0)
+                return reason_set(why, "out of memory");
+        return read_settings(outside, n->config, &ret->operators, why);
+}
+
+void plan_done(struct plan *p)
+{
+        for (int i = 0; i < N_PLAN_FILES; i++) {
+                buf_done(&p->files[i].text);
+                buf_done(&p->files[i].shown);
+        }
+        config_block_done(&p->block);
+        json_decref(TAKE_PTR(p->operators));
+}
+
+/* --- protection --- */
+
+static bool is_chosen(const struct plan *p, const char *key)
+{
+        return json_object_get(p->operators, key) || json_object_get(p->block.given, key);
+}
+
+static int derive(struct plan *p, const char *key, const char *value)
+{
+        return json_object_set_new(p->block.derived, key, json_string(value));
+}
+
+static int take_given(struct plan *p, json_t *given, struct reason *why)
+{
+        const char *kind = unit_text(p->operators, "broker.kind"), *key;
+        json_t *value;
+
+        if (kind[0] && strcmp(kind, "kafka") != 0)
+                return reason_set(why,
+                                  "%s sets broker.kind: %s, but this command is for Apache Kafka; check that "
+                                  "sidecar with: stepdown doctor",
+                                  p->names.config, kind);
+        json_object_foreach(given, key, value) if (json_object_get(p->operators, key)) return reason_set(
+                why, "%s already sets %s; change it there", p->names.config, key);
+        return json_object_update(p->block.given, given) < 0 ? reason_set(why, "out of memory") : 0;
+}
+
+static int plan_client(struct plan *p, const struct kafka_instance *from, gid_t gid, struct reason *why)
+{
+        cleanup_with(freep) char *path =
+                server_command_path(from->command, unit_text(from->command, "properties"));
+        json_auto_t *environment = kafka_process_environment(from->command);
+        const struct client_source source = {&from->node, from->settings, from->command, environment, path};
+        struct plan_file *f = &p->files[FILE_CLIENT];
+        struct reason cause = {"out of memory"};
+
+        if (is_chosen(p, CLIENT))
+                return 0;
+        f->gid = gid;
+        if (!path || client_derive(&source, &f->text, &f->shown, &cause) < 0)
+                return reason_set(why, "cannot derive client settings from %s: %.400s",
+                                  unit_text(from->command, "properties"), cause.text);
+        return 0;
+}
+
+static int write_config(struct plan *p, const char *previous, const json_t *cluster)
+{
+        cleanup_with(buf_donep) struct buf list = {0};
+        struct buf *text = &p->files[FILE_CONFIG].text;
+
+        if (p->first[0] && (config_block_bootstrap(p->first, previous, cluster, &list) < 0 ||
+                            derive(p, BOOTSTRAP, buf_cstr(&list)) < 0))
+                return -ENOMEM;
+        text->len = 0;
+        return config_block_join(&p->block, p->operators, text);
+}
+
+static int plan_config(struct plan *p, const struct server_node *node)
+{
+        json_auto_t *earlier = p->block.derived;
+        char id[16];
+        int r;
+
+        p->block.derived = json_object();
+        (void)snprintf(id, sizeof(id), "%" PRId32, node->id);
+        r = derive(p, "broker.kind", "kafka") | derive(p, "broker.unit", p->names.unit);
+        if (node->id >= 0)
+                r |= derive(p, "broker.id", id);
+        if (p->files[FILE_CLIENT].text.len > 0)
+                r |= derive(p, CLIENT, p->names.client);
+        r |= derive(p, "result.file", p->names.record);
+        if (p->names.instance)
+                r |= derive(p, "control.socket", p->names.socket) |
+                     derive(p, "state.dir", p->names.state_dir);
+        return r < 0 ? -ENOMEM : write_config(p, unit_text(earlier, BOOTSTRAP), NULL);
+}
+
+/* A hook whose configuration is invalid lets every stop through. */
+static int check_config(const struct plan *p, const struct server_node *node, struct reason *why)
+{
+        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        cleanup_with(freep) char *error = NULL;
+        char path[MEMORY_PATH_SIZE];
+        cleanup_with(closep) int fd = memory_file(&p->files[FILE_CONFIG].text, path);
+
+        if (fd < 0 || sidecar_config_load(path, NULL, &config, &error) < 0)
+                return config_error(p->names.config, path, error, why);
+        if (node->id >= 0 && config.broker_id != node->id)
+                return reason_set(why,
+                                  "%s sets broker.id to %" PRId32 ", but %s runs node %" PRId32
+                                  "; delete that line",
+                                  p->names.config, config.broker_id, p->names.unit, node->id);
+        return 0;
+}
+
+static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reason *why)
+{
+        const struct drop_in_source source = {
+                .names = &p->names,
+                .unit = h->unit,
+                .outside_cgroup = h->outside_cgroup,
+                .controller = h->own.node.is_broker ? unit_text(h->other.command, "unit") : "",
+                .bindir = STEPDOWN_BINDIR,
+                .libexecdir = STEPDOWN_LIBEXECDIR,
+        };
+        const struct passwd *user = getpwuid(h->kafka.uid);
+        const struct group *group = getgrgid(h->kafka.gid);
+
+        if (!user || !group)
+                return reason_set(why, "Kafka's user %u or group %u has no name; add it to the user database",
+                                  (unsigned)h->kafka.uid, (unsigned)h->kafka.gid);
+        if (drop_in_for_unit(&source, &p->files[FILE_UNIT_DROP_IN].text) < 0 ||
+            drop_in_for_sidecar(user->pw_name, group->gr_name, h->unit,
+                                &p->files[FILE_SIDECAR_DROP_IN].text) < 0)
+                return reason_set(why, "out of memory");
+        return 0;
+}
+
+int plan_protect(struct plan *p, const struct kafka_host *h, json_t *given, struct reason *why)
+{
+        /* A controller serves no clients, so its sidecar connects as the broker on its host does. */
+        const struct kafka_instance *client =
+                !h->own.node.is_broker && h->other.settings ? &h->other : &h->own;
+
+        if (take_given(p, given, why) < 0)
+                return -EINVAL;
+        if (!is_chosen(p, BOOTSTRAP) && !client->node.is_broker)
+                return reason_set(why,
+                                  "%s runs only a controller, whose configuration names no broker; add "
+                                  "--bootstrap-server HOST:PORT,…",
+                                  p->names.unit);
+        if (!is_chosen(p, BOOTSTRAP))
+                memcpy(p->first, client->node.address, sizeof(p->first));
+        if (plan_client(p, client, h->kafka.gid, why) < 0)
+                return -EINVAL;
+        if (plan_config(p, &h->own.node) < 0)
+                return reason_set(why, "out of memory");
+        return check_config(p, &h->own.node, why) < 0 ? -EINVAL : plan_drop_ins(p, h, why);
+}
+
+static bool lists_brokers(const json_t *body)
+{
+        return json_is_array(json_object_get(body, "brokers"));
+}
+
+int plan_try(struct plan *p)
+{
+        char config[MEMORY_PATH_SIZE], client[MEMORY_PATH_SIZE];
+        cleanup_with(closep) int config_fd = memory_file(&p->files[FILE_CONFIG].text, config);
+        cleanup_with(closep) int client_fd = memory_file(&p->files[FILE_CLIENT].text, client);
+        const struct admin_options o = {
+                .target = {.config = config, .command_config = is_chosen(p, CLIENT) ? NULL : client},
+                .timeout_ms = TRY_TIMEOUT_MS};
+        json_auto_t *cluster = NULL;
+        int status = config_fd < 0 || client_fd < 0
+                             ? CLI_FAILED
+                             : admin_ask("protect", &o,
+                                         (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
+                                         lists_brokers, &cluster);
+
+        if (status == CLI_OK && write_config(p, unit_text(p->block.derived, BOOTSTRAP), cluster) < 0)
+                return CLI_FAILED;
+        return status;
+}

@@ -1,0 +1,258 @@
+#include "../sidecar/host_fixture.h"
+#include "cli/protect/client_core.h"
+#include "cli/protect/config_block_core.h"
+#include "cli/protect/drop_in_core.h"
+
+#define BEGIN    "# BEGIN stepdown protect, which rewrites this block. Put your own settings outside it.\n"
+#define END      "# END stepdown protect\n"
+#define BROKER   "process.roles=broker\ninter.broker.listener.name=IN\nlisteners=IN://h:1\n"
+#define TLS      BROKER "listener.security.protocol.map=IN:SSL\n"
+#define SASL     BROKER "listener.security.protocol.map=IN:SASL_PLAINTEXT\n"
+#define PROVIDER "config.providers.broker.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
+
+static struct buf out, shown;
+static struct reason why;
+
+static int tear_down(void **state)
+{
+        (void)state;
+        buf_done(&out);
+        buf_done(&shown);
+        return 0;
+}
+
+/* --- client.properties --- */
+
+static int derive(const char *properties, const char *command_literal, const char *environment_literal)
+{
+        json_auto_t *settings = settings_of(properties), *command = json_of(command_literal),
+                    *environment = json_of(environment_literal);
+        struct server_node node;
+
+        (void)tear_down(NULL);
+        assert_int_equal(server_node_derive(settings, "h", &node, &why), 0);
+        return client_derive(&(struct client_source){&node, settings, command, environment, "/s"}, &out,
+                             &shown, &why);
+}
+
+static void a_plaintext_listener_needs_no_file(void **state)
+{
+        (void)state;
+        assert_int_equal(
+                derive(BROKER "listener.security.protocol.map=IN:PLAINTEXT\nssl.key.password=x", "{}", "{}"),
+                0);
+        assert_int_equal(out.len, 0);
+}
+
+static void the_listeners_settings_win_and_secrets_are_not_copied(void **state)
+{
+        (void)state;
+        assert_int_equal(
+                derive(TLS
+                       "ssl.keystore.location=/general\nlistener.name.in.ssl.keystore.location=tls/k.jks\n"
+                       "listener.name.out.ssl.truststore.location=/"
+                       "other\nlistener.name.in.ssl.keystore.password=a\n"
+                       "ssl.key.password=b\nssl.endpoint.identification.algorithm=\nssl.client.auth=required",
+                       "{'cwd': '/opt'}", "{}"),
+                0);
+        assert_string_equal(buf_cstr(&out),
+                            "security.protocol=SSL\nssl.keystore.location=/opt/tls/k.jks\n"
+                            "ssl.keystore.password=${broker:/s:listener.name.in.ssl.keystore.password}\n"
+                            "ssl.key.password=${broker:/s:ssl.key.password}\n"
+                            "ssl.endpoint.identification.algorithm=\nconfig.providers=broker\n" PROVIDER);
+        assert_string_equal(buf_cstr(&shown), buf_cstr(&out));
+}
+
+static void a_secret_that_must_be_copied_is_escaped_and_never_shown(void **state)
+{
+        static const char properties[] =
+                TLS "config.providers=e,f\nconfig.providers.e.class=EnvVarConfigProvider\nconfig.providers.f."
+                    "class=FileConfigProvider\n"
+                    "ssl.keystore.password=${e:PW}\nssl.key.password=overridden\nssl.truststore.password=${f:"
+                    "/x:y}";
+
+        (void)state;
+        assert_int_equal(derive(properties, "{'overrides': {'ssl.key.password': 'overridden'}}",
+                                "{'PW': ' s3\\\\cret\\n'}"),
+                         0);
+        assert_contains(buf_cstr(&out),
+                        "ssl.truststore.password=${f:/x:y}\nssl.keystore.password=\\ "
+                        "s3\\\\cret\\n\nssl.key.password=overridden\nconfig.providers=e,f,broker\n");
+        assert_contains(buf_cstr(&out), "config.providers.f.class=FileConfigProvider\n");
+        assert_contains(buf_cstr(&shown), "ssl.keystore.password=[hidden]\nssl.key.password=[hidden]\n");
+        assert_int_equal(derive(properties, "{}", "{}"), -EINVAL);
+        assert_contains(why.text, "variable PW");
+}
+
+static void sasl_takes_the_listeners_jaas_entry_or_else_the_jaas_file(void **state)
+{
+        (void)state;
+        assert_int_equal(derive(SASL "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\nlistener.name.in."
+                                     "scram-sha-512.sasl.jaas.config=x",
+                                "{'jaas': '/j'}", "{}"),
+                         0);
+        assert_string_equal(
+                buf_cstr(&out),
+                "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n"
+                "sasl.jaas.config=${broker:/"
+                "s:listener.name.in.scram-sha-512.sasl.jaas.config}\nconfig.providers=broker\n" PROVIDER);
+        assert_int_equal(derive(SASL "sasl.kerberos.service.name=kafka\nsasl.jaas.config=ignored by brokers",
+                                "{'jaas': '/j', 'krb5': '/k'}", "{}"),
+                         0);
+        assert_string_equal(
+                buf_cstr(&out),
+                "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=GSSAPI\nsasl.kerberos.service.name=kafka\n"
+                "stepdown.krb5.conf=/k\nstepdown.jaas.file=/"
+                "j\nstepdown.jaas.section=in.KafkaServer,KafkaServer\n");
+        assert_int_equal(derive(SASL, "{}", "{}"), -EINVAL);
+        assert_contains(why.text, "--command-config");
+}
+
+/* --- sidecar.yaml --- */
+
+static void the_operators_lines_and_earlier_options_survive(void **state)
+{
+        cleanup_with(config_block_done) struct config_block b = {0};
+        json_auto_t *operators = json_of("{'broker.id': '1'}");
+
+        (void)state;
+        assert_int_equal(
+                config_block_split("# mine\n" BEGIN
+                                   "broker.id: 2\nbroker.kind: kafka\nhttp.listener: \":1\" # given\r\n" END
+                                   "broker.id: 1",
+                                   &b),
+                0);
+        assert_json(b.derived, "{'broker.id': '2', 'broker.kind': 'kafka'}");
+        assert_json(b.given, "{'http.listener': ':1'}");
+        assert_int_equal(json_object_set_new(b.derived, "http.listener", json_string("replaced")), 0);
+        assert_int_equal(config_block_join(&b, operators, &out), 0);
+        assert_string_equal(buf_cstr(&out), "# mine\nbroker.id: 1\n" BEGIN
+                                            "broker.kind: kafka\nhttp.listener: \":1\" # given\n" END);
+}
+
+static void a_damaged_block_is_not_rewritten(void **state)
+{
+        static const char *const cases[] = {BEGIN "a: b\nmine: 1\n", BEGIN "no colon\n" END,
+                                            BEGIN "a: \"open\n" END, BEGIN "a:\n" END};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                cleanup_with(config_block_done) struct config_block b = {0};
+
+                assert_int_equal(config_block_split(cases[i], &b), -EBADMSG);
+        }
+}
+
+static void bootstrap_servers_are_stable_and_bounded(void **state)
+{
+        static const char *const cases[][2] = {
+                {"", "b:1,a:1"},
+                {"b:1,down:1", "b:1,down:1,a:1"},
+                {"b:9,a:9", "b:1,a:1"},
+                {"b:1,c:1,d:1,e:1,f:1", "b:1,c:1,d:1,e:1,f:1"},
+        };
+        json_auto_t *cluster = json_of("{'brokers': [{'host': 'a', 'port': 1, 'roles': 'broker,controller'},"
+                                       "{'host': 'b', 'port': 1, 'roles': 'broker'}, {'host': 'q', 'port': "
+                                       "2, 'roles': 'controller'}]}");
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                buf_done(&out);
+                assert_int_equal(config_block_bootstrap("b:1", cases[i][0], cluster, &out), 0);
+                assert_string_equal(buf_cstr(&out), cases[i][1]);
+        }
+}
+
+/* --- names and drop-ins --- */
+
+static void a_second_unit_gets_a_sidecar_of_its_own(void **state)
+{
+        static const char *const invalid[] = {"", "../x", "a b", "a%n", "-x", ".service"};
+        struct protect_names n;
+
+        (void)state;
+        assert_int_equal(protect_names_init("kafka", false, &n), 0);
+        assert_string_equal(n.config, "/etc/stepdown/sidecar.yaml");
+        assert_string_equal(n.sidecar, "stepdown-sidecar.service");
+        assert_int_equal(protect_names_init("kafka@q.service", true, &n), 0);
+        assert_string_equal(n.unit_drop_in, "/etc/systemd/system/kafka@q.service.d/stepdown.conf");
+        assert_string_equal(n.config, "/etc/stepdown/sidecar-kafka-q.yaml");
+        assert_string_equal(n.sidecar, "stepdown-sidecar@kafka-q.service");
+        for (size_t i = 0; i < ARRAY_SIZE(invalid); i++)
+                assert_int_equal(protect_names_init(invalid[i], false, &n), -EINVAL);
+}
+
+static void another_brokers_configuration_is_left_alone(void **state)
+{
+        static const char *const cases[] = {"{}",
+                                            "{'broker.kind': 'kafka'}",
+                                            "{'broker.unit': 'kafka'}",
+                                            "{'broker.unit': 'kafka2.service'}",
+                                            "{'admin.endpoints': 'x'}",
+                                            "{'broker.kind': 'redpanda'}"};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *settings = json_of(cases[i]);
+
+                assert_int_equal(protect_owns_default(settings, "kafka.service"), i < 3);
+        }
+}
+
+static const char *drop_in(bool outside_cgroup, const char *changes_literal)
+{
+        json_auto_t *unit = json_of(
+                "{'FragmentPath': '/k', 'Files': [{'path': '/k', 'text': '[Service]\\nTimeoutStopSec=30min\\n"
+                "ExecStop=/usr/bin/stepdown drain --wait\\nExecStop=-/deregister "
+                "%H\\nExecStop=/kafka-server-stop.sh'}]}");
+        json_auto_t *changes = json_of(changes_literal);
+        struct protect_names n;
+
+        buf_done(&out);
+        assert_int_equal(protect_names_init("k", false, &n) | json_object_update(unit, changes), 0);
+        assert_int_equal(
+                drop_in_for_unit(&(struct drop_in_source){&n, unit, outside_cgroup, "", "/bin", "/lib"},
+                                 &out),
+                0);
+        return buf_cstr(&out);
+}
+
+static void the_hook_runs_before_the_units_own_stop_commands(void **state)
+{
+        (void)state;
+        assert_contains(
+                drop_in(false, "{}"),
+                "\nExecStop=\nExecStop=/lib/stepdown/execstop\nExecStop=-/deregister %H\nExecStartPost=");
+        assert_contains(drop_in(true, "{}"), "\nExecStop=-/lib/stepdown/execstop\nExecStop=-/deregister "
+                                             "%H\nExecStop=/kafka-server-stop.sh\n");
+}
+
+static void the_drop_in_takes_nothing_from_the_unit(void **state)
+{
+        (void)state;
+        assert_null(strstr(drop_in(false, "{}"), "Timeout"));
+        assert_contains(drop_in(false, "{'NotifyAccess': 'main'}"), "NotifyAccess=exec\n");
+        assert_null(strstr(drop_in(false, "{'NotifyAccess': 'all'}"), "NotifyAccess"));
+        assert_contains(drop_in(false, "{'ProtectSystem': 'strict'}"),
+                        "ReadWritePaths=-/var/lib/stepdown/k\n");
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test_teardown(a_plaintext_listener_needs_no_file, tear_down),
+                cmocka_unit_test_teardown(the_listeners_settings_win_and_secrets_are_not_copied, tear_down),
+                cmocka_unit_test_teardown(a_secret_that_must_be_copied_is_escaped_and_never_shown, tear_down),
+                cmocka_unit_test_teardown(sasl_takes_the_listeners_jaas_entry_or_else_the_jaas_file,
+                                          tear_down),
+                cmocka_unit_test_teardown(the_operators_lines_and_earlier_options_survive, tear_down),
+                cmocka_unit_test_teardown(a_damaged_block_is_not_rewritten, tear_down),
+                cmocka_unit_test_teardown(bootstrap_servers_are_stable_and_bounded, tear_down),
+                cmocka_unit_test_teardown(a_second_unit_gets_a_sidecar_of_its_own, tear_down),
+                cmocka_unit_test_teardown(another_brokers_configuration_is_left_alone, tear_down),
+                cmocka_unit_test_teardown(the_hook_runs_before_the_units_own_stop_commands, tear_down),
+                cmocka_unit_test_teardown(the_drop_in_takes_nothing_from_the_unit, tear_down),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
