@@ -138,3 +138,19 @@ void format_host_port(const char *host, uint16_t port, char out[HOST_PORT_SIZE])
                 (void)snprintf(out, HOST_PORT_SIZE, strchr(host, ':') ? "[%.255s]:%u" : "%.255s:%u", host,
                                port);
 }
+
+int bootstrap_next(const char **list, char host[256], uint16_t *ret_port)
+{
+        static const char separators[] = ", \t\r\n";
+        const char *item = *list + strspn(*list, separators), *prefix_end;
+        size_t len = strcspn(item, separators);
+        char text[HOST_PORT_SIZE + 64];
+
+        *list = item + len;
+        if (len == 0 || len >= sizeof(text))
+                return len == 0 ? 0 : -EINVAL;
+        memcpy(text, item, len);
+        text[len] = '\0';
+        prefix_end = strstr(text, "://");
+        return parse_host_port(prefix_end ? prefix_end + 3 : text, host, ret_port) < 0 ? -EINVAL : 1;
+}

@@ -18,3 +18,6 @@ int parse_host_port(const char *s, char host[256], uint16_t *ret_port) must_chec
 /* The way back: an IPv6 address gets its brackets. "" for an empty @host. */
 #define HOST_PORT_SIZE 264
 void format_host_port(const char *host, uint16_t port, char out[HOST_PORT_SIZE]);
+/* Reads the next host:port of a bootstrap list, which may have a listener's prefix such as SSL://. Returns 1,
+ * 0 at the end of the list, or -EINVAL. */
+int bootstrap_next(const char **list, char host[256], uint16_t *ret_port) must_check;

@@ -51,15 +51,3 @@ const char *kclient_login_error(void);
 /* The cause of error @r of a request from this thread, and its fix if one is known. */
 const char *kclient_explain(const char *host, uint16_t port, int r);
 bool kclient_connected(const struct kclient *c);
-
-/* Blocking one-shot for command lines: connects, asks, decodes into @arena, closes. -errno as above, but it
- * does not wait for a host that refuses. */
-int kclient_call(const char *host, uint16_t port, const char *client_id, const struct wire_api *api,
-                 int16_t version, const void *body, int64_t timeout_ms, struct arena *arena, void *ret)
-        must_check;
-/* Like kclient_call(), but picks the highest version both sides know by asking ApiVersions first.
- * *ret_version. -EPROTONOSUPPORT: there is none. */
-int kclient_call_negotiated(const char *host, uint16_t port, const char *client_id,
-                            const struct wire_api *api, int16_t max_version, const void *body,
-                            int64_t timeout_ms, struct arena *arena, int16_t *ret_version, void *ret)
-        must_check;

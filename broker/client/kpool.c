@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "client/kclient_internal.h"
 #include "wire/api_versions.h"
+#include "wire/error.h"
 
 #define KEYS     128
 #define WATCH_MS 600000 /* by default, Kafka closes the connection as idle after this time */
@@ -188,18 +189,55 @@ static void abandon_if_late(struct kpool *p)
         }
 }
 
+/* The highest version in the range that both sides know; -1 if there is none. */
+static int16_t pick_version(const struct connection *c, const struct wire_api *api, int min, int max)
+{
+        const struct api_versions_response_api_key *offered = &c->versions[api->key];
+
+        max = MIN(MIN(max, offered->max_version), wire_max_version(api->request));
+        return (int16_t)(max < MAX(MAX(min, offered->min_version), wire_min_version(api->request)) ? -1
+                                                                                                   : max);
+}
+
 static void send_request(struct exchange *x)
 {
-        const struct kpool_call *call = x->call;
-        const struct api_versions_response_api_key *offered = &x->connection->versions[call->api->key];
+        struct kpool_call *call = x->call;
 
-        x->version = (int16_t)MIN(call->max_version, offered->max_version);
-        if (x->version < MAX(call->min_version, offered->min_version))
+        x->version = call->max_version;
+        if (!call->skips_negotiation)
+                x->version = pick_version(x->connection, call->api, call->min_version, call->max_version);
+        call->version = x->version;
+        if (x->version < 0)
                 finish(x, -EPROTONOSUPPORT);
         else if (x->watch)
                 submit_watched(x);
         else
                 submit(x, call->api, call->body, on_response);
+}
+
+static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata);
+
+static void ask_versions(struct exchange *x)
+{
+        const struct api_versions_request req = {.client_software_name = wire_str("stepdown"),
+                                                 .client_software_version = wire_str(STEPDOWN_VERSION),
+                                                 .cluster_id = WIRE_NULL_STR,
+                                                 .node_id = -1};
+
+        submit(x, wire_api_find(KEY_API_VERSIONS), &req, on_versions);
+}
+
+/* A broker that rejects version 0 of ApiVersions names the versions that it accepts (KIP-511). */
+static void ask_versions_again(struct exchange *x)
+{
+        int16_t version = pick_version(x->connection, wire_api_find(KEY_API_VERSIONS), 1, INT16_MAX);
+
+        if (x->version > 0 || version < 0) {
+                finish(x, -EPROTONOSUPPORT);
+                return;
+        }
+        x->version = version;
+        ask_versions(x);
 }
 
 static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata)
@@ -209,7 +247,7 @@ static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata)
 
         if (r == 0)
                 r = decode(x, &api_versions_response_wire, frame, len, &res);
-        if (r < 0 || res.error_code != 0) {
+        if (r < 0 || (res.error_code != KAFKA_NONE && res.error_code != KAFKA_UNSUPPORTED_VERSION)) {
                 finish(x, r < 0 ? r : -EPROTO);
                 return;
         }
@@ -218,8 +256,11 @@ static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata)
         for (int32_t i = 0; i < res.api_keys.n; i++)
                 if (res.api_keys.items[i].api_key >= 0 && res.api_keys.items[i].api_key < KEYS)
                         x->connection->versions[res.api_keys.items[i].api_key] = res.api_keys.items[i];
-        x->connection->negotiated = true;
-        send_request(x);
+        x->connection->negotiated = res.error_code == KAFKA_NONE;
+        if (x->connection->negotiated)
+                send_request(x);
+        else
+                ask_versions_again(x);
 }
 
 static void begin(struct kpool *p, struct kpool_call *call, bool watch, struct exchange *x)
@@ -230,10 +271,10 @@ static void begin(struct kpool *p, struct kpool_call *call, bool watch, struct e
                                .connection = connection_get(p, call->host, call->port)};
         if (!x->connection)
                 finish(x, -ENOMEM);
-        else if (x->connection->negotiated)
+        else if (x->connection->negotiated || call->skips_negotiation)
                 send_request(x);
         else
-                submit(x, wire_api_find(KEY_API_VERSIONS), &(struct api_versions_request){0}, on_versions);
+                ask_versions(x);
 }
 
 static void run(struct kpool *p, struct kpool_call *calls, size_t n, bool watch, int64_t timeout_ms,

@@ -1,4 +1,4 @@
-/* Blocking Kafka requests over connections that stay open between calls, for a client that polls.
+/* Blocking Kafka requests over connections that stay open between calls.
  *
  * The pool runs @loop while it waits, so nothing else may run that loop. Not thread-safe. */
 #pragma once
@@ -14,10 +14,12 @@ struct kpool_call {
         uint16_t port;
         const struct wire_api *api;
         int16_t min_version, max_version;
+        bool skips_negotiation; /* send max_version, for an API that the broker does not advertise */
         const void *body;
-        void *response; /* receives the decoded response */
-        int result;     /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
-        bool local;     /* the broker runs on this host */
+        void *response;  /* receives the decoded response */
+        int result;      /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
+        int16_t version; /* that was sent */
+        bool local;      /* the broker runs on this host */
 };
 
 /* Another thread interrupts a call by setting *@cancelled and then stopping the loop. NULL: out of memory. */

@@ -60,19 +60,3 @@ const char *endpoints_get(const struct endpoints *e, int at)
         assert(at >= 0 && at < e->n);
         return e->base[at];
 }
-
-int bootstrap_next(const char **list, char host[256], uint16_t *ret_port)
-{
-        static const char separators[] = ", \t\r\n";
-        const char *item = *list + strspn(*list, separators), *prefix_end;
-        size_t len = strcspn(item, separators);
-        char text[ENDPOINT_SIZE];
-
-        *list = item + len;
-        if (len == 0 || len >= sizeof(text))
-                return len == 0 ? 0 : -EINVAL;
-        memcpy(text, item, len);
-        text[len] = '\0';
-        prefix_end = strstr(text, "://");
-        return parse_host_port(prefix_end ? prefix_end + 3 : text, host, ret_port) < 0 ? -EINVAL : 1;
-}

@@ -3,6 +3,7 @@
 
 #include <stdint.h>
 
+#include "base/parse.h"
 #include "base/util.h"
 
 #define ENDPOINTS_MAX 64
@@ -20,7 +21,3 @@ int endpoints_add(struct endpoints *e, const char *text);
 void endpoints_set_broker(struct endpoints *e, int at, int32_t broker); /* @at -1: nothing happens */
 int endpoints_of_broker(const struct endpoints *e, int32_t broker);     /* index, or -1 */
 const char *endpoints_get(const struct endpoints *e, int at);
-
-/* Reads the next host:port of a bootstrap list, which may have a listener's prefix such as SSL://. Returns 1,
- * 0 at the end of the list, or -EINVAL. */
-int bootstrap_next(const char **list, char host[256], uint16_t *ret_port) must_check;

@@ -121,7 +121,7 @@ class Acls(SecureCase):
         cl.allow("alice", "Alter", "--cluster")
         self.addCleanup(cl.must, "acls", "remove", "--principal", "User:alice")
         as_alice = ("--command-config", cl.properties(cl.login("alice")))
-        self.assertIn("grant Describe on all topics", cl.client("decommission", 1, *as_alice).stderr)
+        self.assertIn("the ACL Describe on all topics", cl.client("decommission", 1, *as_alice).stderr)
         r = cl.client("partitions", "add", "--topic", "hidden", "--partition", 1, *as_alice)
         self.assertIn("TOPIC_AUTHORIZATION_FAILED", r.stdout + r.stderr)
 

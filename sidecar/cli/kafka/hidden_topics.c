@@ -1,43 +1,51 @@
 #include "cli/kafka/hidden_topics.h"
 
-#include <errno.h>
-#include <stdio.h>
+#include <string.h>
 
-#include "wire/describe_log_dirs.h"
-#include "wire/error.h"
+#include "base/text.h"
+#include "client/hidden_topics.h"
 
-static int check_topic(struct cluster *c, const struct metadata_response *all, struct wire_str topic)
+struct subject {
+        struct cluster *cluster;
+        const struct metadata_response *all;
+        const struct metadata_response_broker *broker;
+};
+
+static int ask(void *userdata, int16_t key, const void *request, void *response)
 {
-        struct metadata_response *one;
-        char name[256];
-        int r;
+        const struct subject *s = userdata;
+        const struct wire_api *api = wire_api_find(key);
+        void *decoded;
+        int r = kafka_admin_ask_broker(&s->cluster->kafka, s->broker, api, key == KEY_METADATA ? 12 : 4,
+                                       request, &decoded);
 
-        (void)snprintf(name, sizeof(name), "%.*s", topic.len, topic.data);
-        if (cluster_topic(all, name))
-                return 0;
-        r = cluster_metadata(c, name, &one);
-        if (r < 0 || one->topics.n < 1 || one->topics.items->error_code != KAFKA_TOPIC_AUTHORIZATION_FAILED)
-                return r;
-        (void)snprintf(c->error, sizeof(c->error),
-                       "ACLs hide topic %s from this user; grant Describe on all topics", name);
-        return -EPERM;
+        if (r == 0)
+                memcpy(response, decoded, wire_struct_size(api->response));
+        return r;
 }
 
-/* Topic ACLs do not filter DescribeLogDirs. */
+static bool is_listed(void *userdata, struct wire_str topic)
+{
+        char name[256];
+
+        (void)snprintf(name, sizeof(name), "%.*s", MAX(topic.len, 0), topic.data);
+        return cluster_topic(((const struct subject *)userdata)->all, name);
+}
+
 int hidden_topics_check(struct cluster *c, const struct metadata_response *all)
 {
-        const struct describe_log_dirs_request req = {.topics.n = -1};
-        int r = 0;
+        for (int32_t i = 0; i < all->brokers.n; i++) {
+                struct subject s = {c, all, &all->brokers.items[i]};
+                struct reason why;
+                int r = hidden_topics_probe(
+                        &(struct hidden_topics_probe){s.broker->node_id, ask, is_listed, &s}, &why);
 
-        for (int32_t b = 0; r == 0 && b < all->brokers.n; b++) {
-                struct describe_log_dirs_response *res;
-
-                if (kafka_admin_ask_broker(&c->kafka, &all->brokers.items[b],
-                                           wire_api_find(KEY_DESCRIBE_LOG_DIRS), 4, &req, (void **)&res) < 0)
+                /* A broker that does not respond may be the very one to replace. Its peers have its topics.
+                 */
+                if (r == 0 || (r != -ENOMEM && !why.text[0]))
                         continue;
-                for (int32_t i = 0; i < res->results.n; i++)
-                        for (int32_t k = 0; r == 0 && k < res->results.items[i].topics.n; k++)
-                                r = check_topic(c, all, res->results.items[i].topics.items[k].name);
+                text_copy(c->error, sizeof(c->error), why.text);
+                return r == -EACCES ? -EPERM : r;
         }
-        return r;
+        return 0;
 }

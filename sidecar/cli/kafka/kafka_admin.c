@@ -1,4 +1,3 @@
-/* One request a connection: a command line asks rarely and must not leave anything behind. */
 #include "cli/kafka/kafka_admin.h"
 
 #include <errno.h>
@@ -9,7 +8,6 @@
 
 #include "base/clock.h"
 #include "base/parse.h"
-#include "client/kclient.h"
 #include "wire/api_versions.h"
 
 #define CLIENT_ID     "stepdown-cli"
@@ -29,37 +27,52 @@ void kafka_admin_init(struct kafka_admin *k, const char *bootstrap, int64_t time
 
 void kafka_admin_done(struct kafka_admin *k)
 {
+        k->pool = kpool_free(k->pool);
+        k->loop = loop_free(k->loop);
         arena_done(&k->arena);
 }
 
-/* The @i-th address of the list. -ENOENT past its end, -EINVAL when it is not host:port. */
-static int bootstrap_address(struct kafka_admin *k, size_t i, char host[256], uint16_t *ret_port)
+/* At the highest version up to c.max_version that both sides know, over a connection that stays open. */
+static int call(struct kafka_admin *k, const char *host, uint16_t port, int64_t timeout_ms,
+                struct kpool_call c)
 {
-        const char *p = k->bootstrap;
-        char one[300];
-        size_t n;
+        static const atomic_bool never_cancelled;
+        int r = k->loop ? 0 : loop_new("kafka-admin", &k->loop);
 
-        for (; i > 0 && p; i--) {
-                p = strchr(p, ',');
-                p = p ? p + 1 : NULL;
-        }
-        if (!p || *p == '\0')
-                return -ENOENT;
-        n = strcspn(p, ",");
-        (void)snprintf(one, sizeof(one), "%.*s", (int)n, p);
-        if (n < sizeof(one) && parse_host_port(one, host, ret_port) == 0)
-                return 0;
-        (void)snprintf(k->error, sizeof(k->error), "'%s' in --bootstrap is not host:port", one);
-        return -EINVAL;
+        if (r < 0)
+                return r;
+        if (!k->pool)
+                k->pool = kpool_new(k->loop, CLIENT_ID, &never_cancelled);
+        if (!k->pool)
+                return -ENOMEM;
+        c.host = host;
+        c.port = port;
+        kpool_run(k->pool, &c, 1, timeout_ms, &k->arena);
+        return c.result;
 }
+#define REQUEST(api_, version_, body_, response_, ...)                                                       \
+        ((struct kpool_call){.api = (api_),                                                                  \
+                             .max_version = (version_),                                                      \
+                             .body = (body_),                                                                \
+                             .response = (response_),                                                        \
+                             __VA_ARGS__})
 
-static size_t count_addresses(const char *list)
+/* -EINVAL if an item is not host:port. */
+static int count_addresses(struct kafka_admin *k)
 {
-        size_t n = 1;
+        const char *list = k->bootstrap, *item;
+        char host[256];
+        uint16_t port;
+        int n = 0, r;
 
-        for (; *list; list++)
-                n += *list == ',';
-        return n;
+        for (item = list; (r = bootstrap_next(&list, host, &port)) > 0; item = list)
+                n++;
+        if (r == 0)
+                return n;
+        item += strspn(item, ", \t\r\n");
+        (void)snprintf(k->error, sizeof(k->error), "'%.*s' in --bootstrap is not host:port",
+                       (int)MIN(list - item, (ptrdiff_t)300), item);
+        return r;
 }
 
 static int64_t ms_left(int64_t until_ms)
@@ -74,14 +87,11 @@ static int ask_metadata(struct kafka_admin *k, const char *host, uint16_t port,
         static const struct metadata_request no_topics;
         const struct wire_api *api = wire_api_find(KEY_METADATA);
         int64_t until_ms = clock_mono_ms() + timeout_ms;
-        int16_t version;
-        int r = kclient_call_negotiated(host, port, CLIENT_ID, api, 12, req, timeout_ms, &k->arena, &version,
-                                        res);
+        int r = call(k, host, port, timeout_ms, REQUEST(api, 12, req, res));
 
         /* A listener that requires TLS or SASL disconnects too, but does so for every request. */
         if (r == -ECONNRESET && req->topics.n > 0 &&
-            kclient_call_negotiated(host, port, CLIENT_ID, api, 12, &no_topics, ms_left(until_ms), &k->arena,
-                                    &version, res) == 0)
+            call(k, host, port, ms_left(until_ms), REQUEST(api, 12, &no_topics, res)) == 0)
                 return -EAGAIN;
         return r == 0 && res->brokers.n == 0 ? -EAGAIN : r;
 }
@@ -90,18 +100,15 @@ static int ask_bootstrap(struct kafka_admin *k, const struct metadata_request *r
                          struct metadata_response *res)
 {
         char host[256], at[HOST_PORT_SIZE], tried[300] = "", starting[HOST_PORT_SIZE] = "";
-        size_t left = count_addresses(k->bootstrap);
+        int left = count_addresses(k), last = -ENOENT;
+        const char *list = k->bootstrap;
         uint16_t port;
-        int r, last = -ENOENT;
 
-        for (size_t i = 0;; i++, left--) {
-                r = bootstrap_address(k, i, host, &port);
-                if (r == -EINVAL)
-                        return r;
-                if (r < 0)
-                        break;
+        if (left < 0)
+                return left;
+        for (; left > 0 && bootstrap_next(&list, host, &port) > 0; left--) {
                 /* One that hangs leaves time for those behind it. */
-                last = ask_metadata(k, host, port, req, ms_left(until_ms) / (int64_t)left, res);
+                last = ask_metadata(k, host, port, req, ms_left(until_ms) / left, res);
                 if (last == 0)
                         return 0;
                 if (last == -EAGAIN)
@@ -228,8 +235,8 @@ static int is_there(struct kafka_admin *k, const char *host, uint16_t port, int6
         if (!response)
                 return -ENOMEM;
         wire_init(api->request, &req);
-        return kclient_call(host, port, CLIENT_ID, api, 0, &req, MIN(ms_left(until_ms), (int64_t)THERE_MS),
-                            &k->arena, response);
+        return call(k, host, port, MIN(ms_left(until_ms), (int64_t)THERE_MS),
+                    REQUEST(api, 0, &req, response, .skips_negotiation = true));
 }
 
 /* 0; -EAGAIN: no controller yet, it moved, or it is not there; else -errno. */
@@ -238,7 +245,6 @@ static int ask_once(struct kafka_admin *k, const struct wire_api *api, int16_t m
 {
         char host[256], who[64];
         bool there;
-        int16_t version;
         uint16_t port;
         int32_t id;
         int r;
@@ -251,8 +257,7 @@ static int ask_once(struct kafka_admin *k, const struct wire_api *api, int16_t m
         if (there && k->attempts)
                 k->attempts->sent++;
         if (there)
-                r = kclient_call_negotiated(host, port, CLIENT_ID, api, max_version, body, ms_left(until_ms),
-                                            &k->arena, &version, response);
+                r = call(k, host, port, ms_left(until_ms), REQUEST(api, max_version, body, response));
         if (r < 0) {
                 (void)snprintf(who, sizeof(who), "the controller, broker %d,", id);
                 did_not_answer(k, api, who, host, port, r);
@@ -271,7 +276,6 @@ int kafka_admin_ask_broker(struct kafka_admin *k, const struct metadata_response
 {
         void *response = arena_alloc(&k->arena, 1, wire_struct_size(api->response));
         char host[256], who[32];
-        int16_t version;
         int r;
 
         if (!response)
@@ -279,8 +283,7 @@ int kafka_admin_ask_broker(struct kafka_admin *k, const struct metadata_response
         (void)snprintf(host, sizeof(host), "%.*s", (int)MAX(b->host.len, 0),
                        b->host.len > 0 ? b->host.data : "");
         (void)snprintf(who, sizeof(who), "broker %d", b->node_id);
-        r = kclient_call_negotiated(host, (uint16_t)b->port, CLIENT_ID, api, max_version, body, k->timeout_ms,
-                                    &k->arena, &version, response);
+        r = call(k, host, (uint16_t)b->port, k->timeout_ms, REQUEST(api, max_version, body, response));
         if (r < 0)
                 did_not_answer(k, api, who, host, (uint16_t)b->port, r);
         else
@@ -296,7 +299,8 @@ int kafka_admin_ask_at(struct kafka_admin *k, const char *host, uint16_t port, c
 
         if (!response)
                 return -ENOMEM;
-        r = kclient_call(host, port, CLIENT_ID, api, version, body, k->timeout_ms, &k->arena, response);
+        r = call(k, host, port, k->timeout_ms,
+                 REQUEST(api, version, body, response, .skips_negotiation = true));
         if (r < 0)
                 did_not_answer(k, api, "the controller", host, port, r);
         else

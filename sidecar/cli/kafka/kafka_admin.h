@@ -2,6 +2,7 @@
 #pragma once
 
 #include "base/arena.h"
+#include "client/kpool.h"
 #include "wire/codec.h"
 #include "wire/metadata.h"
 
@@ -19,7 +20,9 @@ struct kafka_admin {
         bool guessed;          /* nobody said where */
         int64_t timeout_ms;    /* a request */
         struct arena arena;    /* answers live here until kafka_admin_done() */
-        char error[512];       /* after a failure: a sentence that names what was tried */
+        struct loop *loop;
+        struct kpool *pool; /* NULL until the first request */
+        char error[512];    /* after a failure: a sentence that names what was tried */
 };
 
 /* NULL: $STEPDOWN_BOOTSTRAP, else 127.0.0.1:9092. */

@@ -1,8 +1,8 @@
 client_fixture = static_library('client_fixture', 'client_fixture.c', dependencies: [client_dep, net_dep, cmocka_dep, threads_dep])
 client_fixture_dep = declare_dependency(link_with: client_fixture, dependencies: [client_dep, net_dep, cmocka_dep, threads_dep])
 
-foreach name, link_args : {'test_kclient': '-Wl,--wrap=clock_mono_ms', 'test_kclient_call': [], 'test_client_settings': [],
-        'test_sasl_login': '-Wl,--wrap=clock_boot_ms'}
+foreach name, link_args : {'test_kclient': '-Wl,--wrap=clock_mono_ms', 'test_kpool_call': [], 'test_client_settings': [],
+        'test_hidden_topics': [], 'test_sasl_login': '-Wl,--wrap=clock_boot_ms'}
     exe = executable('client_' + name, name + '.c', dependencies: client_fixture_dep, link_args: link_args)
     test('client/' + name, exe, suite: 'unit', protocol: 'exitcode', timeout: 60)
 endforeach
