@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/metrics.h"
+#include "drain/drain_record.h"
 
 static struct metric state[N_DRAIN_PHASES], ended[N_DRAIN_PHASES];
 static char state_labels[N_DRAIN_PHASES][40], ended_labels[N_DRAIN_PHASES][40];
@@ -19,6 +20,9 @@ METRIC_GAUGE(finished, "stepdown_drain_end_time_seconds",
 METRIC_GAUGE(moved, "stepdown_drain_moved_partitions", "Partition leaders moved by the last drain");
 METRIC_GAUGE(blocked, "stepdown_drain_blocked_partitions",
              "Partitions that the active drain cannot move at present");
+METRIC_COUNTER(unprotected, "stepdown_unprotected_stops_total", "Stops that went ahead without protection");
+METRIC_GAUGE(unprotected_at, "stepdown_unprotected_stop_time_seconds",
+             "Unix time of the last stop that went ahead without protection; 0 if none is on record");
 
 /* Counts that may be unknown: registered only while they are known. */
 METRIC_GAUGE(remaining, "stepdown_drain_leaders_remaining",
@@ -44,8 +48,8 @@ static void add_row(struct metric *m, char labels[40], const char *label, enum d
 
 void drain_metrics_init(void)
 {
-        static struct metric *const plain[] = {&stalled,  &failures, &deadline, &started,
-                                               &finished, &moved,    &blocked};
+        static struct metric *const plain[] = {&stalled, &failures, &deadline,    &started,       &finished,
+                                               &moved,   &blocked,  &unprotected, &unprotected_at};
 
         for (int i = 0; i < N_DRAIN_PHASES; i++) {
                 enum drain_phase phase = (enum drain_phase)i;
@@ -66,12 +70,32 @@ void drain_metrics_init(void)
                 metrics_register(plain[i]);
 }
 
+static void note_unprotected(const struct drain_status *s)
+{
+        static int64_t last_ms;
+
+        if (drain_status_unprotected(s))
+                last_ms = MAX(last_ms, s->ended_real_ms);
+        metric_set(&unprotected_at, last_ms / 1000);
+}
+
+void drain_metrics_recall(const char *path)
+{
+        cleanup_with(freep) struct drain_status *s = malloc(sizeof(*s));
+
+        if (s && drain_record_read(path, s) == 0)
+                note_unprotected(s);
+}
+
 void drain_metrics_note(const struct drain_status *s, enum drain_phase from)
 {
         for (int i = 0; i < N_DRAIN_PHASES; i++)
                 metric_set(&state[i], i == (int)s->state);
         if (s->state != from && drain_phase_is_ended(s->state))
                 metric_add(&ended[s->state], 1);
+        if (s->state != from && drain_status_unprotected(s))
+                metric_add(&unprotected, 1);
+        note_unprotected(s);
         metric_set(&stalled, s->stalled);
         metric_set(&failures, s->failures);
         metric_set(&deadline, MAX(s->deadline_in_ms, INT64_C(0)) / 1000);

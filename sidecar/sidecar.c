@@ -232,6 +232,8 @@ static int on_refresh(struct loop *l, void *userdata)
         (void)l;
         drain_run_refresh(s->run);
         drain_hold_tick(&s->hold, s->run);
+        drain_metrics_recall(s->last_path);
+        drain_metrics_recall(s->config->result_file);
         if (s->probes)
                 probes_renew(s->probes);
         if (s->gate)

@@ -147,6 +147,15 @@ groups:
           description: Run `stepdown drain --status` on that host to see what blocks it.
           runbook: docs/operating/troubleshooting.md#a-stop-is-slow
 
+      # Uses the time and not the counter, because the sidecar restarts with its host.
+      - alert: StepdownStoppedUnprotected
+        expr: time() - (stepdown_unprotected_stop_time_seconds > 0) < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: "The broker beside {{ $labels.instance }} stopped without protection"
+          description: The field `unprotected` in last-stop.json on that host gives the reason.
+          runbook: docs/operating/troubleshooting.md#a-stop-was-unprotected
+
       - alert: StepdownDrainIncomplete
         expr: sum by (job, instance, verdict) (increase(stepdown_drains_total{verdict=~"incomplete|no-controller"}[15m])) > 0
         labels: {severity: warning}

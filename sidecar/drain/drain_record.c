@@ -77,6 +77,10 @@ void drain_record_change(struct drain_record *r, const struct drain_status *s, e
                                      SL_INT("omitted", s->affected.omitted),
                                      SL_STR("unavailable", s->affected.unavailable),
                                      SL_STR("unwritable", s->affected.unwritable));
+                if (drain_status_unprotected(s))
+                        slog_warning("stop-unprotected", "the broker stops without protection",
+                                     SL_STR("drain_id", s->drain_id), SL_INT("broker", s->broker),
+                                     SL_STR("why", drain_status_unprotected(s)));
                 emit(endings[s->state], s);
         } else if ((s->state == DRAIN_DRAINING || s->state == DRAIN_CONFIRMING) &&
                    s->remaining != r->remaining && now_ms - r->progress_ms >= PROGRESS_MS) {

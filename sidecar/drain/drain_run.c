@@ -34,7 +34,7 @@ struct drain_run {
         struct broker_answer answered;
 
         bool replace, cluster_stop, force, before_stop;
-        bool has_cause;   /* status.message explains the present wait */
+        bool has_cause;   /* status.message explains the present wait, or what the verdict lacks */
         bool local_stop;  /* the broker beside this process is being stopped */
         bool assumed;     /* `broker` is a pod's ordinal that the local broker has not confirmed */
         bool identifying; /* this stop waits for the local broker's ID before it requests anything */
@@ -105,6 +105,7 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                 .cluster_stop = run->cluster_stop,
                 .force = force,
                 .hurried = force && !run->force && run->core.params.unsafe != DRAIN_UNSAFE_FORCE,
+                .strict = run->core.params.unsafe == DRAIN_UNSAFE_REFUSE,
                 .before_stop = run->before_stop,
                 .intent = run->status.intent,
         };
@@ -550,6 +551,7 @@ static int join(struct drain_run *run, const struct drain_job *job)
         run->replace |= job->replace;
         run->force |= job->force;
         run->before_stop &= job->before_stop; /* a drain that an operator has requested moves the leaders */
+        run->status.before_stop |= job->before_stop;
         run->status.intent = MAX(run->status.intent, job->intent);
         run->cluster_stop |= job->cluster_stop;
         if (job->local_stop || job->main_pid > 0)
@@ -578,7 +580,7 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
                 return r;
         run->replace = job->replace;
         run->force = job->force;
-        run->before_stop = job->before_stop;
+        run->status.before_stop = run->before_stop = job->before_stop;
         run->has_cause = false;
         run->status.intent = job->intent;
         run->cluster_stop = job->cluster_stop;
@@ -609,6 +611,8 @@ void drain_run_undo(struct drain_run *run)
                 run->started_real_ms = clock_real_ms();
         if (!drain_phase_is_active(run->core.state))
                 run->before_ms = 0;
+        /* Only a service whose hook is still waiting stops after an undo. */
+        run->status.before_stop &= run->local_stop && drain_phase_is_active(run->core.state);
         run->ended_real_ms = 0;
         feed(run, &(struct drain_event){.type = DRAIN_EV_UNDO});
 }
@@ -645,6 +649,9 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker)
 static void describe(struct drain_run *run, struct drain_status *s)
 {
         if (run->has_cause && (s->why == DRAIN_WHY_UNSAFE || s->why == DRAIN_WHY_SLOT))
+                return;
+        if (run->has_cause && s->why == DRAIN_WHY_NONE && run->core.controller_state != CONTROLLER_NONE &&
+            (drain_phase_is_active(s->state) || s->state == DRAIN_CLEARED || s->state == DRAIN_DRAINED))
                 return;
         if (s->why == DRAIN_WHY_BROKER_SILENT)
                 (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),

@@ -136,6 +136,7 @@ static int set(json_t *o, const char *key, json_t *v)
 static int fill_json(const struct drain_status *s, json_t *o)
 {
         const char *verdict = drain_phase_is_ended(s->state) ? drain_phase_name(s->state) : NULL;
+        const char *unprotected = drain_status_unprotected(s);
         int bad = 0;
 
         for (size_t i = 0; i < ARRAY_SIZE(text_members); i++)
@@ -158,6 +159,8 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "deadline_in_seconds", json_real((double)s->deadline_in_ms / 1000.0));
         bad |= set(o, "stalled", json_boolean(s->stalled));
         bad |= set(o, "may_extend", json_boolean(s->may_extend));
+        bad |= set(o, "before_stop", json_boolean(s->before_stop));
+        bad |= set(o, "unprotected", unprotected ? json_string(unprotected) : json_null());
         bad |= set(o, "started_at", time_to_json(s->started_real_ms));
         bad |= set(o, "ended_at", time_to_json(s->ended_real_ms));
         return bad;
@@ -254,6 +257,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         affected_topics_from_json(o, &ret->affected);
         ret->stalled = json_is_true(json_object_get(o, "stalled"));
+        ret->before_stop = json_is_true(json_object_get(o, "before_stop"));
         ret->may_extend = json_is_true(json_object_get(o, "may_extend"));
         if (read_ints(o, ret) < 0 || api_parse_slot(o, &ret->slot) < 0 || read_blocked(o, ret) < 0 ||
             read_ms(o, "rate", &ret->rate_milli) < 0 || read_ms(o, "seconds", &ret->elapsed_ms) < 0 ||
@@ -467,4 +471,23 @@ bool drain_status_affects_topics(const struct drain_status *s)
         if (s->why == DRAIN_WHY_UNDONE || s->state == DRAIN_STALE || s->state == DRAIN_LOST)
                 return false;
         return s->affected.known && (s->affected.unavailable[0] || s->affected.unwritable[0]);
+}
+
+const char *drain_status_unprotected(const struct drain_status *s)
+{
+        if (!s->before_stop)
+                return NULL;
+        switch (s->state) {
+        case DRAIN_CLEARED:
+        case DRAIN_DRAINED:
+                /* A verdict has a message only if the driver has reported a gap in the protection. */
+                return s->message[0] ? s->message : NULL;
+        case DRAIN_INCOMPLETE:
+        case DRAIN_NO_CONTROLLER:
+        case DRAIN_SKIPPED:
+        case DRAIN_ABORTED:
+                return s->message[0] ? s->message : "the drain ended without a verdict";
+        default:
+                return NULL;
+        }
 }

@@ -3,8 +3,8 @@
  *
  * Members of the JSON object (docs/reference/admin-api.md): drain_id broker epoch state verdict why message
  * remaining initial moved leaders rf1_led blocked blocked_total controller rate seconds deadline_in_seconds
- * stalled reason requested_by started_at ended_at slot intent affected_topics. A count that is not known is
- * null, never 0 (L1). */
+ * stalled reason requested_by started_at ended_at slot intent affected_topics before_stop unprotected. A
+ * count that is not known is null, never 0 (L1). */
 #pragma once
 
 #include <jansson.h>
@@ -29,6 +29,7 @@ struct drain_status {
         int64_t started_real_ms, ended_real_ms; /* wall clock; 0: not yet */
         int failures;
         bool stalled, may_extend;
+        bool before_stop;      /* the broker stops when this drain ends, whatever the verdict */
         struct slot_info slot; /* who holds the cluster's drain slot, as last heard */
         size_t n_blocked;
         struct blocked_partition blocked[BLOCKED_MAX];
@@ -47,5 +48,7 @@ void drain_status_line(const struct drain_status *s, char *out, size_t size);
 int drain_status_print_blocked(const struct drain_status *s, struct buf *out) must_check;
 /* Does @s describe a stop that makes topics unavailable or unwritable? */
 bool drain_status_affects_topics(const struct drain_status *s);
+/* Why the stop that follows the drain lacks protection. NULL if it does not, or if no stop follows. */
+const char *drain_status_unprotected(const struct drain_status *s);
 /* "2026-11-29T23:06:10.614Z" */
 void format_time_utc(int64_t real_ms, char out[32]);

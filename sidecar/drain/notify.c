@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <systemd/sd-daemon.h>
 
 #define BARRIER_US UINT64_C(1000000)
@@ -25,9 +26,10 @@ void notify_extend(void)
 
 void notify_drain(const struct drain_status *s)
 {
-        char line[512];
+        char line[512] = "UNPROTECTED STOP. ";
+        size_t prefix = drain_status_unprotected(s) ? strlen(line) : 0;
 
-        drain_status_line(s, line, sizeof(line));
+        drain_status_line(s, line + prefix, sizeof(line) - prefix);
         notify_status(line);
         if (s->may_extend)
                 notify_extend();

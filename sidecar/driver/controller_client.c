@@ -97,6 +97,9 @@ static int parse_success(const struct controller_call *call, const struct http_r
         } else {
                 r = api_parse_drain(reply->body, reply->body_len, call->broker, room->blocked, &room->drain);
                 res->drain = r == 0 ? &room->drain : NULL;
+                res->has_cause =
+                        r == 0 && !room->base[0] &&
+                        api_parse_cause(reply->body, reply->body_len, room->message, sizeof(room->message));
         }
         return r;
 }
@@ -138,6 +141,8 @@ static void read_refusal(const struct controller_call *call, const struct http_r
                 res->has_cause =
                         api_parse_cause(reply->body, reply->body_len, room->message, sizeof(room->message));
         }
+        if (reply->status == DRIVER_DENIED)
+                (void)api_parse_cause(reply->body, reply->body_len, room->message, sizeof(room->message));
         /* Any web server answers 404: only the API's own says that the broker is unknown (L1, L3). */
         if (reply->status == 404 && is_about_drain(call) && strcmp(room->code, "unknown_broker") != 0)
                 res->error = -EBADMSG;

@@ -79,7 +79,8 @@ struct controller_result {
         int http_status;                     /* 0 without a reply */
         bool zookeeper_down;                 /* a refusal that blames ZooKeeper */
         bool slot_held, unsafe, drain_ended; /* refusals (D3); @slot says who has it */
-        bool has_cause; /* @message names a reason to wait that the other members do not show */
+        bool has_cause; /* @message names a reason to wait that the other members do not show, or the gap in a
+                           verdict */
         const struct slot_info *slot;
         const struct affected_topics *affected;  /* NULL if not reported */
         const struct blocked_partition *blocked; /* with `unsafe`: what is waited for */

@@ -39,6 +39,22 @@ tests:
               description: Other drains are blocked. `stepdown cluster` shows the holder.
               runbook: docs/operating/troubleshooting.md#another-broker-holds-the-drain-slot
 
+  - name: a sidecar reports an unprotected stop after a reboot
+    interval: 1m
+    input_series:
+      - {series: 'stepdown_unprotected_stop_time_seconds{job="a", instance="b1:9645"}', values: '0x5 _x4 330x70'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: StepdownStoppedUnprotected, exp_alerts: []}
+      - eval_time: 12m
+        alertname: StepdownStoppedUnprotected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: 'b1:9645'}
+            exp_annotations:
+              summary: The broker beside b1:9645 stopped without protection
+              description: The field `unprotected` in last-stop.json on that host gives the reason.
+              runbook: docs/operating/troubleshooting.md#a-stop-was-unprotected
+      - {eval_time: 70m, alertname: StepdownStoppedUnprotected, exp_alerts: []}
+
   - name: a drain ends with leaders left
     interval: 1m
     input_series:

@@ -80,8 +80,9 @@ static void an_object_with_a_member_missing_is_refused(void **state)
                         continue;
                 copy = json_copy(o);
                 assert_int_equal(json_object_del(copy, key), 0);
-                /* Older sidecars and their records lack these two. */
-                if (strcmp(key, "intent") == 0 || strcmp(key, "affected_topics") == 0)
+                /* Older sidecars and their records lack these. */
+                if (strcmp(key, "intent") == 0 || strcmp(key, "affected_topics") == 0 ||
+                    strcmp(key, "unprotected") == 0)
                         assert_int_equal(drain_status_from_json(copy, &back), 0);
                 else
                         assert_int_equal(drain_status_from_json(copy, &back), -EBADMSG);
@@ -151,6 +152,27 @@ static void every_state_has_a_line(void **state)
         }
 }
 
+static void a_stop_is_unprotected_without_a_verdict_or_with_a_gap_in_it(void **state)
+{
+        struct drain_status s = {.state = DRAIN_INCOMPLETE, .message = "the deadline expired"}, back;
+        json_t *o;
+
+        (void)state;
+        assert_null(drain_status_unprotected(&s));
+        s.before_stop = true;
+        o = drain_status_to_json(&s);
+        assert_string_equal(json_string_value(json_object_get(o, "unprotected")), s.message);
+        assert_int_equal(drain_status_from_json(o, &back), 0);
+        assert_string_equal(drain_status_unprotected(&back), s.message);
+        json_decref(o);
+        s.state = DRAIN_WAITING_SAFE;
+        assert_null(drain_status_unprotected(&s));
+        s.state = DRAIN_CLEARED;
+        assert_non_null(drain_status_unprotected(&s));
+        s.message[0] = '\0';
+        assert_null(drain_status_unprotected(&s));
+}
+
 static void times_are_utc_with_milliseconds(void **state)
 {
         char text[32];
@@ -170,6 +192,7 @@ int main(void)
                 cmocka_unit_test(an_undo_that_nobody_confirmed_is_not_called_one),
                 cmocka_unit_test(the_line_is_one_line_and_within_its_size),
                 cmocka_unit_test(every_state_has_a_line),
+                cmocka_unit_test(a_stop_is_unprotected_without_a_verdict_or_with_a_gap_in_it),
                 cmocka_unit_test(times_are_utc_with_milliseconds),
         };
 
