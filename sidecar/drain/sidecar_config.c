@@ -14,6 +14,7 @@
  * size, and the sidecar of a pod has 64 MiB. */
 #define BODY_CEILING      (512 * 1024)
 #define DEFAULT_BOOTSTRAP "localhost:9092"
+#define TOPIC_NAME_MAX    249
 #define REDIRECTS         3
 #define UNDO_MS           10000
 #define FORCE_MS          15000 /* at most so long before the deadline what can move is moved, safe or not */
@@ -51,6 +52,10 @@ const struct config_row sidecar_config_rows[] = {
         {"drain.slot.lease", CONFIG_DURATION_MS, AT(slot_lease_ms), "10min", .min = 1000, .max = DAY_MS,
          .help = "Kafka only: how long a broker keeps the drain slot without renewing it, as during its "
                  "restart."},
+        {"drain.slot.topic", CONFIG_STRING, AT(slot_topic), DRIVER_SLOT_TOPIC,
+         .help = "Kafka only: the topic that holds the drain slot. Every sidecar and command of a cluster "
+                 "must "
+                 "use the same one."},
         {"admin.endpoints", CONFIG_STRING, AT(admin_endpoints), "http://127.0.0.1:9644",
          .help = "Admin listeners, the local broker first. Others are discovered from the cluster."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "", .reloadable = true,
@@ -126,7 +131,8 @@ const struct config_row sidecar_config_rows[] = {
          .reloadable = true,
          .help = "While a stop would take a partition offline or below min.insync.replicas, and waiting can "
                  "help: wait (move what can move shortly before the deadline), refuse (fail immediately) or "
-                 "force (do not wait)."},
+                 "force (do not wait). With Kafka, refuse also fails if a replicated partition has too few "
+                 "replicas for any stop to be safe."},
         {"short.deadline", CONFIG_DURATION_MS, AT(short_deadline_ms), "30s", .max = DAY_MS,
          .reloadable = true,
          .help = "With a deadline of at most this, unsafe.policy wait moves what it can immediately and "
@@ -201,6 +207,19 @@ static int check_bootstrap(const struct sidecar_config *c, char **ret_error)
         if (c->broker_kind != BROKER_KAFKA && strcmp(c->bootstrap_servers, DEFAULT_BOOTSTRAP) != 0)
                 return config_problem(
                         ret_error, "bootstrap.servers applies only to Apache Kafka: add broker.kind: kafka");
+        return 0;
+}
+
+static int check_slot_topic(const char *name, char **ret_error)
+{
+        static const char legal[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+
+        if (name[strspn(name, legal)] || strlen(name) > TOPIC_NAME_MAX || !name[strspn(name, ".")])
+                return config_problem(
+                        ret_error,
+                        "drain.slot.topic: '%s' is not a topic name; use up to %d letters, digits, "
+                        "'.', '_' and '-'",
+                        name, TOPIC_NAME_MAX);
         return 0;
 }
 
@@ -287,6 +306,7 @@ static int check(const struct sidecar_config *c, char **ret_error)
                 r = config_problem(ret_error, "http.listener: '%s' is not of the form host:port",
                                    c->http_listener);
         r = first_error(r, check_bootstrap(c, ret_error));
+        r = first_error(r, check_slot_topic(c->slot_topic, ret_error));
         return first_error(r, check_endpoints(c, ret_error));
 }
 
@@ -399,6 +419,10 @@ struct driver_config sidecar_config_driver(const struct sidecar_config *c)
                 .bootstrap = c->bootstrap_servers,
                 .slot_lease_ms = c->slot_lease_ms,
                 .drain_on_stop = c->stop_mode == STOP_MODE_DRAIN,
+                .slot_topic = c->slot_topic,
+                .state_dir = c->state_dir,
+                .broker_silent_ms = c->broker_silent_ms,
+                .no_controller_ms = c->no_controller_ms,
         };
 
         sidecar_config_limits(c, &d.limits);

@@ -24,6 +24,7 @@ struct sidecar_config {
         char *bootstrap_servers, *client_properties;
         int stop_mode; /* enum stop_mode */
         int64_t slot_lease_ms;
+        char *slot_topic;
         char *admin_endpoints, *admin_token_file, *control_socket, *state_dir, *result_file, *broker_unit;
         char *admin_ca_file, *admin_cert_file, *admin_key_file;
         char *http_listener, *http_cert_file, *http_key_file; /* http_listener "": none */

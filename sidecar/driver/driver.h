@@ -9,8 +9,9 @@
 #include "base/stop_intent.h"
 #include "io/http_client.h"
 
-#define DRAIN_TEXT_MAX 256 /* bytes of a drain ID, reason or requester, with the NUL */
-#define ENDPOINT_SIZE  320
+#define DRAIN_TEXT_MAX    256 /* bytes of a drain ID, reason or requester, with the NUL */
+#define ENDPOINT_SIZE     320
+#define DRIVER_SLOT_TOPIC "__stepdown"
 
 enum broker_kind { BROKER_STEPDOWN, BROKER_REDPANDA, BROKER_KAFKA };
 

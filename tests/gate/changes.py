@@ -53,7 +53,8 @@ COVERAGE = {
     "broker/server/* broker/main.c":
         unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
     "sidecar/driver/kafka/*":
-        ["kafka", *unit("sidecar/kafka_view sidecar/slot_record fuzz/kafka_driver"), *jobs("kafka-all", "contract")],
+        ["kafka", "sim", *unit("sidecar/kafka_view sidecar/slot_record fuzz/kafka_driver"),
+         *jobs("kafka-all", "contract")],
     "sidecar/driver/[!k]*": unit("sidecar/* cli/drain fuzz/admin_answer") + cluster("drain_output driver_contract"),
     "sidecar/[!cdk]* sidecar/co* sidecar/drain*":
         unit("sidecar/* cli/drain") + cluster("driver_contract hurry restart_intent") + jobs("systemd", "together"),

@@ -12,3 +12,10 @@ test('sim/groups', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: s
 
 exe = executable('test_sim_damage', 'test_damage.c', dependencies: [broker_dep, cmocka_dep])
 test('sim/damage', exe, suite: 'sim', protocol: 'exitcode', timeout: 120, env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
+
+exe = executable('test_sim_kafka_driver', ['test_kafka_driver.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
+test('sim/kafka_driver', exe, suite: 'sim', protocol: 'exitcode', timeout: 120,
+    args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=3000'] : [])
+
+exe = executable('test_sim_kafka_steps', ['test_kafka_steps.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
+test('sim/kafka_steps', exe, suite: 'sim', protocol: 'exitcode')

@@ -1,43 +1,64 @@
 /* The Kafka driver's operations, and how their errors become replies. */
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/text.h"
 #include "driver/kafka/kafka.h"
 
 #define CLIENT_ID   "stepdown-sidecar"
-#define ATTEMPTS    6
+#define ATTEMPTS    10
 #define MIN_POLL_MS 500 /* a poll reads the metadata of the whole cluster */
 
 static int attempt(struct kafka *k)
 {
-        static int (*const operations[N_DRIVER_OPS])(struct kafka *) = {
-                [DRIVER_DRAIN_START] = kafka_drain,
-                [DRIVER_DRAIN_POLL] = kafka_drain,
-                [DRIVER_DRAIN_UNDO] = kafka_undo,
-                [DRIVER_OWN_STATUS] = kafka_report_own,
+        static int (*const reports[N_DRIVER_OPS])(struct kafka *) = {
                 [DRIVER_CLUSTER] = kafka_report_cluster,
                 [DRIVER_BROKER] = kafka_report_broker,
                 [DRIVER_CHECK] = kafka_report_check,
                 [DRIVER_DRAINS] = kafka_report_drains,
                 [DRIVER_UNDER_REPLICATED] = kafka_report_cluster,
-                [DRIVER_RESTARTED] = kafka_restarted,
-                [DRIVER_UPKEEP] = kafka_upkeep,
         };
         int r;
 
-        k->round = arena_alloc(&k->arena, 1, sizeof(*k->round));
-        r = k->round ? operations[k->request->op](k) : -ENOMEM;
-        k->round = NULL;
-        arena_done(&k->arena);
-        return r;
+        if (k->request->op == DRIVER_OWN_STATUS)
+                return kafka_report_own(k);
+        if (k->request->op == DRIVER_EXAMINE)
+                return kafka_examine(k);
+        r = kafka_run_step(k);
+        if (r < 0)
+                return r;
+        return k->round->step.reply.kind == REPLY_REPORT ? reports[k->request->op](k) : kafka_reply(k);
+}
+
+/* Only the first bootstrap server can tell which broker is the local one. */
+static bool needs_local_id(const struct kafka *k)
+{
+        enum driver_op op = k->request->op;
+
+        return k->request->broker < 0 && k->local_id < 0 &&
+               (op == DRIVER_OWN_STATUS || op == DRIVER_RESTARTED || op == DRIVER_UPKEEP ||
+                op == DRIVER_EXAMINE);
 }
 
 static int serve(void *state, const struct driver_request *request, struct worker_reply *ret)
 {
+        int64_t began_ms = clock_mono_ms();
         struct kafka *k = state;
         int r = -EAGAIN;
 
         k->request = request;
         k->reply = ret;
-        for (int i = 0; r == -EAGAIN && i < ATTEMPTS; i++)
-                r = attempt(k);
+        if (needs_local_id(k))
+                k->next_address = 0;
+        if (request->op == DRIVER_RESTARTED)
+                kafka_forget_blocked(k);
+        for (int i = 0; r == -EAGAIN && i < ATTEMPTS; i++) {
+                r = kafka_begin_round(k, began_ms);
+                if (r == 0)
+                        r = attempt(k);
+                k->round = NULL;
+                arena_done(&k->arena);
+        }
         if (r == -EAGAIN)
                 return worker_reject(ret, DRIVER_BUSY, "busy", "%s", ret->why.text);
         if (r == -EACCES || r == -EPERM)
@@ -55,12 +76,19 @@ static int create(struct loop *loop, const atomic_bool *closing, const struct dr
                   void **ret)
 {
         cleanup_with(freep) struct kafka *k = calloc(1, sizeof(*k));
+        char host[SLOT_HOST_SIZE] = "";
 
         if (!k)
                 return -ENOMEM;
         k->timeout_ms = MIN(config->limits.total_ms, (int64_t)INT32_MAX);
-        k->lease_ms = config->slot_lease_ms;
-        k->drain_on_stop = config->drain_on_stop;
+        k->client = (struct step_client){.lease_ms = config->slot_lease_ms,
+                                         .silent_ms = config->broker_silent_ms,
+                                         .no_controller_ms = config->no_controller_ms,
+                                         .drain_on_stop = config->drain_on_stop};
+        if (gethostname(host, sizeof(host) - 1) == 0)
+                text_copy(k->client.host, sizeof(k->client.host), host);
+        text_copy(k->topic, sizeof(k->topic), config->slot_topic ? config->slot_topic : DRIVER_SLOT_TOPIC);
+        text_copy(k->state_dir, sizeof(k->state_dir), config->state_dir ? config->state_dir : "");
         k->local_id = -1;
         arena_init(&k->arena, 0);
         if (kafka_parse_bootstrap(k, config->bootstrap) < 0)
@@ -74,7 +102,8 @@ static int create(struct loop *loop, const atomic_bool *closing, const struct dr
 
 static const struct worker_driver driver = {
         .ops = {.name = "kafka",
-                .caps = DRIVER_COUNTS_RESTARTS | DRIVER_SURVIVES_RESTART | DRIVER_NEEDS_UPKEEP,
+                .caps = DRIVER_COUNTS_RESTARTS | DRIVER_SURVIVES_RESTART | DRIVER_NEEDS_UPKEEP |
+                        DRIVER_EXAMINES,
                 .min_poll_ms = MIN_POLL_MS,
                 WORKER_OPS},
         .create = create,

@@ -24,7 +24,8 @@ static const struct {
         {KEY_ELECT_LEADERS, 1, 2},
         {KEY_ALTER_PARTITION_REASSIGNMENTS, 0, 1},
         {KEY_LIST_PARTITION_REASSIGNMENTS, 0, 0},
-        {KEY_DESCRIBE_QUORUM, 1, 2}, /* timestamps */
+        {KEY_DESCRIBE_QUORUM, 0, 2},
+        {KEY_API_VERSIONS, 0, 3},
 };
 
 static void add_address(struct kafka *k, const char *host, uint16_t port)
@@ -122,15 +123,23 @@ int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const v
         return run(k, &call);
 }
 
-int kafka_ask_controller(struct kafka *k, int16_t key, const void *body, void *response)
+const struct kafka_node *kafka_controller(struct kafka *k)
 {
         const struct kafka_view *v = &k->round->view;
-        /* KRaft brokers forward these requests. */
-        const struct kafka_node *to = v->kraft ? k->round->via : view_node(v, v->controller);
+        /* Brokers forward requests to a KRaft controller. */
+        const struct kafka_node *to = v->kraft || v->migrating ? k->round->via : view_node(v, v->controller);
 
-        if (!v->controller_available || !to)
-                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
-        return kafka_ask(k, to, key, body, response);
+        if (v->controller_available && to)
+                return to;
+        reason_format(&k->reply->why, "the cluster has no active controller");
+        return NULL;
+}
+
+int kafka_ask_controller(struct kafka *k, int16_t key, const void *body, void *response)
+{
+        const struct kafka_node *to = kafka_controller(k);
+
+        return to ? kafka_ask(k, to, key, body, response) : -EHOSTDOWN;
 }
 
 /* A broker describes only its own configuration. */
@@ -184,7 +193,7 @@ static void find_local_id(struct kafka *k, bool on_this_host)
 
 int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
 {
-        struct metadata_request_topic topic = {.name = wire_str(SLOT_TOPIC)};
+        struct metadata_request_topic topic = {.name = wire_str(k->topic)};
         const struct metadata_request req = {.topics = {&topic, 1}};
         struct kafka_view *v = &k->round->view;
         struct kpool_call call;

@@ -15,50 +15,38 @@
 
 /* --- parts --- */
 
-static const char *holder_state(struct kafka *k, const struct slot_drain *h)
+static json_t *holder_json(const struct step *s, const struct slot_drain *h)
 {
-        return kafka_holder_is_down(k, h) ? "down" : h->left_ms != 0 ? "returning" : "draining";
-}
+        const char *state = h->left_ms != 0 ? "returning" : "draining";
 
-json_t *kafka_holder_json(struct kafka *k)
-{
-        const struct slot_drain *h = kafka_holder(k);
-
-        if (!h || k->round->access != SLOT_READ)
-                return json_null();
         return json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "broker", h->broker, "epoch",
-                         (json_int_t)h->epoch, "drain_id", h->id, "state", holder_state(k, h), "since_ms",
-                         (json_int_t)h->started_ms, "expires_ms", (json_int_t)h->renewed_ms + h->lease_ms,
-                         "reason", h->reason, "requested_by", h->requested_by, "intent",
-                         stop_intent_name(h->intent));
+                         (json_int_t)h->epoch, "drain_id", h->id, "state",
+                         step_holder_is_down(s, h) ? "down" : state, "since_ms", (json_int_t)h->started_ms,
+                         "expires_ms", (json_int_t)h->renewed_ms + h->lease_ms, "reason", h->reason,
+                         "requested_by", h->requested_by, "intent", stop_intent_name(h->intent));
 }
 
-const char *kafka_drain_state(struct kafka *k, int32_t broker)
+/* The drain of @broker if it holds the slot, otherwise any holder, or NULL. */
+static const struct slot_drain *find_holder(const struct step *s, int32_t broker)
 {
-        const struct slot_drain *h = kafka_holder(k);
+        const struct slot_drain *found = NULL;
 
-        if (kafka_cluster_stops(k))
-                return "cluster_stop";
-        if (!h || h->broker != broker || h->left_ms != 0)
-                return "none";
-        if (h->ready_ms == 0)
-                return "draining";
-        if (!h->demote)
-                return "cleared";
-        return view_tally(&k->round->view, broker).leaders == 0 && k->round->own.leaders == 0 ? "drained"
-                                                                                              : "draining";
+        slot_for_each_holder (h, s->slot)
+                if (step_holds(s, h) && (!found || h->broker == broker))
+                        found = h;
+        return found;
 }
 
-static int32_t leaving_broker(struct kafka *k)
+json_t *kafka_holder_json(struct kafka *k, int32_t broker)
 {
-        const struct slot_drain *h = kafka_holder(k);
+        const struct slot_drain *h = find_holder(&k->round->step, broker);
 
-        return h && h->left_ms == 0 ? h->broker : -1;
+        return h ? holder_json(&k->round->step, h) : json_null();
 }
 
-void kafka_judge(struct kafka *k, int32_t broker)
+static const char *drain_state(struct kafka *k, int32_t broker)
 {
-        view_check(&k->round->view, broker, leaving_broker(k), &k->round->check);
+        return kafka_state_name(step_state_of(&k->round->step, broker));
 }
 
 json_t *kafka_affected_json(struct kafka *k)
@@ -83,73 +71,42 @@ json_t *kafka_affected_json(struct kafka *k)
                          omitted);
 }
 
-/* A risk of a stop that concerns no partition. */
-struct condition {
-        const char *name;
-        enum stop_wait wait;
-        struct reason message;
-};
-
-#define CONDITIONS_MAX 3
-
-static int find_conditions(struct kafka *k, const struct kafka_node *n, struct condition *ret)
+static int add_condition(json_t *list, const char *name, enum stop_wait wait, const struct reason *why)
 {
-        const struct kafka_check *c = &k->round->check;
-        int found = 0;
+        char text[sizeof(why->text)];
 
-        if (!k->round->view.controller_available) {
-                ret[found] = (struct condition){.name = "controller_unavailable", .wait = STOP_WAIT_CATCH_UP};
-                reason_format(&ret[found++].message, "no active controller responds, so no leader can move");
-        } else if (c->quorum != STOP_WAIT_NOTHING) {
-                ret[found] = (struct condition){.name = "controller_quorum", .wait = c->quorum};
-                reason_format(&ret[found++].message,
-                              "the controller quorum needs %" PRId32 " of its %" PRId32
-                              " voters, and %" PRId32 " would remain",
-                              c->voters_needed, c->voters, c->voters_left);
-        }
-        if (n && n->registered && !n->responds) {
-                ret[found] = (struct condition){.name = "broker_silent", .wait = STOP_WAIT_CATCH_UP};
-                reason_format(&ret[found++].message,
-                              "broker %" PRId32 " is registered at %s:%u but does not respond", n->id,
-                              n->host, n->port);
-        }
-        return found;
+        text_copy(text, sizeof(text), why->text);
+        return json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "name", name, "message", text,
+                                                     "goes_away", stop_wait_name(wait)));
 }
 
-bool kafka_find_obstacle(struct kafka *k, const struct kafka_node *n, struct reason *ret)
-{
-        struct condition conditions[CONDITIONS_MAX];
-        int found = find_conditions(k, n, conditions);
-
-        for (int i = 0; i < found; i++) {
-                if (conditions[i].wait != STOP_WAIT_NEVER) {
-                        *ret = conditions[i].message;
-                        return true;
-                }
-        }
-        return false;
-}
-
+/* The risks of a stop that concern no partition. */
 static json_t *conditions_json(struct kafka *k, const struct kafka_node *n)
 {
-        struct condition conditions[CONDITIONS_MAX];
-        int found = find_conditions(k, n, conditions);
         cleanup_with(json_decrefp) json_t *list = json_array();
-        char text[sizeof(conditions->message.text)];
+        const struct step *s = &k->round->step;
+        struct reason why;
+        int r = 0;
 
-        if (k->round->access == SLOT_UNREADABLE) {
-                conditions[found] = (struct condition){"drain_slot_unavailable", STOP_WAIT_CATCH_UP,
-                                                       k->round->slot_trouble};
-                found++;
+        if (!s->view->controller_available) {
+                kafka_describe_wait(k, WAIT_CONTROLLER, &why);
+                r |= add_condition(list, "controller_unavailable", STOP_WAIT_CATCH_UP, &why);
+        } else if (s->check->quorum_unknown) {
+                kafka_describe_gap(k, GAP_QUORUM_UNKNOWN, &why);
+                r |= add_condition(list, "controller_quorum", STOP_WAIT_NEVER, &why);
+        } else if (s->check->quorum != STOP_WAIT_NOTHING) {
+                kafka_describe_wait(k, WAIT_QUORUM, &why);
+                r |= add_condition(list, "controller_quorum", s->check->quorum, &why);
         }
-        for (int i = 0; i < found; i++) {
-                text_copy(text, sizeof(text), conditions[i].message.text);
-                if (json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "name", conditions[i].name,
-                                                          "message", text, "goes_away",
-                                                          stop_wait_name(conditions[i].wait))) < 0)
-                        return NULL;
+        if (n->registered && !n->responds) {
+                kafka_describe_wait(k, WAIT_NODE_SILENT, &why);
+                r |= add_condition(list, "broker_silent", STOP_WAIT_CATCH_UP, &why);
         }
-        return TAKE_PTR(list);
+        if (!step_knows_slot(s))
+                r |= add_condition(list, "drain_slot_unavailable",
+                                   s->access == SLOT_UNUSABLE ? STOP_WAIT_NEVER : STOP_WAIT_CATCH_UP,
+                                   &k->round->slot_trouble);
+        return r < 0 ? NULL : TAKE_PTR(list);
 }
 
 static json_t *partition_json(const struct kafka_partition *p)
@@ -160,13 +117,27 @@ static json_t *partition_json(const struct kafka_partition *p)
                          json_of_ids(p->m->replica_nodes.items, p->m->replica_nodes.n));
 }
 
-static json_t *holders_json(struct kafka *k)
+static json_t *holders_json(const struct step *s)
 {
-        json_t *holder = kafka_holder_json(k);
+        cleanup_with(json_decrefp) json_t *list = json_array();
 
-        if (k->round->access == SLOT_UNREADABLE)
+        if (!step_knows_slot(s))
                 return json_null();
-        return json_is_null(holder) ? json_array() : json_pack("[o]", holder);
+        slot_for_each_holder (h, s->slot)
+                if (step_holds(s, h) && json_array_append_new(list, holder_json(s, h)) < 0)
+                        return NULL;
+        return TAKE_PTR(list);
+}
+
+/* In the form of a Stepdown broker's health. NULL if there is no fault. */
+static json_t *health_json(const struct kafka_tally *t)
+{
+        if (t->lost == 0)
+                return NULL;
+        return json_pack("{s:s, s:o}", "state", "log_directory_offline", "cause",
+                         json_sprintf("%" PRId32
+                                      " replicas are offline; repair the disk, and restart the broker",
+                                      t->lost));
 }
 
 /* Adds the members that the cluster, broker and check documents share, and responds. */
@@ -176,23 +147,17 @@ static int respond(struct kafka *k, json_t *body)
 
         if (json_object_update_new(body, json_pack("{s:i, s:b, s:o, s:b}", "controller", v->controller,
                                                    "controller_available", v->controller_available,
-                                                   "slot_holders", holders_json(k), "cluster_shutdown",
-                                                   kafka_cluster_stops(k))) < 0)
+                                                   "slot_holders", holders_json(&k->round->step),
+                                                   "cluster_shutdown", step_cluster_stops(&k->round->step))) <
+            0)
                 json_decref(TAKE_PTR(body));
         return worker_respond(k->reply, DRIVER_OK, body);
 }
 
 static json_t *epoch_json(struct kafka *k, int32_t broker)
 {
-        return k->round->access == SLOT_UNREADABLE ? json_null()
-                                                   : json_integer(slot_epoch(&k->round->slot, broker));
-}
-
-static int load(struct kafka *k)
-{
-        int r = kafka_load(k, k->request->broker);
-
-        return r == 0 && k->request->upkeep ? kafka_settle(k) : r;
+        return step_knows_slot(&k->round->step) ? json_integer(slot_node_of(&k->round->slot, broker).epoch)
+                                                : json_null();
 }
 
 int kafka_reject_unknown(struct kafka *k)
@@ -207,10 +172,10 @@ static int respond_own(struct kafka *k, int32_t broker, const char *state, const
                        bool in_sync)
 {
         return worker_respond(k->reply, DRIVER_OK,
-                              json_pack("{s:i, s:s, s:i, s:i, s:b, s:b, s:b, s:b}", "broker", broker, "state",
-                                        state, "leaders", t->leaders, "leaders_rf1", t->single, "in_sync",
-                                        in_sync, "fenced", 0, "no_epochs", 1, "on_this_host",
-                                        broker == k->local_id));
+                              json_pack("{s:i, s:s, s:i, s:i, s:b, s:b, s:b, s:b, s:o*}", "broker", broker,
+                                        "state", state, "leaders", t->leaders, "leaders_rf1", t->single,
+                                        "in_sync", in_sync, "fenced", 0, "no_epochs", 1, "on_this_host",
+                                        broker == k->local_id, "health", health_json(t)));
 }
 
 /* A controller serves no Metadata, so the quorum speaks for it. */
@@ -247,11 +212,8 @@ int kafka_report_own(struct kafka *k)
         const struct kafka_node *n;
         struct metadata_response m;
         struct kafka_tally own;
-        int r;
+        int r = kafka_bootstrap(k, &m);
 
-        if (broker < 0 && k->local_id < 0)
-                k->next_address = 0;
-        r = kafka_bootstrap(k, &m);
         if (r < 0)
                 return r;
         if (broker < 0 && k->local_id < 0)
@@ -265,7 +227,7 @@ int kafka_report_own(struct kafka *k)
         if (!n)
                 return report_unregistered(k, broker);
         r = load_own(k, n, &own);
-        return r < 0 ? r : respond_own(k, broker, "running", &own, own.behind == 0);
+        return r < 0 ? r : respond_own(k, broker, "running", &own, own.behind == 0 && own.lost == 0);
 }
 
 /* --- the cluster --- */
@@ -282,7 +244,7 @@ static json_t *roles_json(const struct kafka_node *n)
 
 static json_t *node_json(struct kafka *k, const struct kafka_node *n)
 {
-        const char *state = kafka_drain_state(k, n->id);
+        const char *state = drain_state(k, n->id);
         json_t *rack = n->rack[0] ? json_string(n->rack) : NULL;
 
         return json_pack("{s:i, s:o, s:s, s:i, s:s, s:o, s:b, s:s, s:i, s:i, s:o*}", "id", n->id, "epoch",
@@ -297,10 +259,8 @@ int kafka_report_cluster(struct kafka *k)
         bool with_partitions = k->request->op == DRIVER_UNDER_REPLICATED;
         const struct kafka_view *v = &k->round->view;
         int32_t ids[KAFKA_NODES_MAX];
-        int r = load(k);
+        int r = kafka_check_all_visible(k);
 
-        if (r == 0)
-                r = kafka_check_all_visible(k);
         if (r < 0)
                 return r;
         for (int32_t i = 0; i < v->n_nodes; i++)
@@ -328,7 +288,8 @@ static json_t *catching_up_json(const struct kafka_view *v, int32_t broker)
         json_t *list = json_array();
 
         for (int32_t i = 0; i < v->n_partitions && json_array_size(list) < KAFKA_LISTED; i++)
-                if (partition_is_behind(&v->partitions[i], broker))
+                if (partition_is_behind(&v->partitions[i], broker) &&
+                    !partition_is_lost(v, &v->partitions[i], broker))
                         (void)json_array_append_new(list, partition_json(&v->partitions[i]));
         return list;
 }
@@ -339,8 +300,8 @@ static bool awaits_upkeep(struct kafka *k, int32_t broker)
         struct slot_state *s = &k->round->slot;
 
         return k->request->upkeep &&
-               (k->round->access == SLOT_UNREADABLE || (slot_holder(s) && slot_holder(s)->broker == broker) ||
-                (s->has_orders && s->orders_broker == broker && !k->round->restore_failed));
+               (!step_knows_slot(&k->round->step) || slot_held_by(s, broker) ||
+                (s->has_orders && s->orders_broker == broker && !k->round->step.restore_failed));
 }
 
 int kafka_report_broker(struct kafka *k)
@@ -350,10 +311,8 @@ int kafka_report_broker(struct kafka *k)
         const struct kafka_node *n;
         char address[HOST_PORT_SIZE];
         struct kafka_tally t;
-        int r = load(k);
+        int r = kafka_check_all_visible(k);
 
-        if (r == 0)
-                r = kafka_check_all_visible(k);
         if (r < 0)
                 return r;
         n = view_node(v, k->request->broker);
@@ -363,20 +322,51 @@ int kafka_report_broker(struct kafka *k)
         if (r < 0)
                 return r;
         t = view_tally(v, n->id);
-        h = kafka_holder(k);
+        h = find_holder(&k->round->step, n->id);
         format_host_port(n->host, n->port, address);
         return respond(
                 k, json_pack("{s:i, s:b, s:o, s:s, s:o, s:b, s:i, s:i, s:i, s:i, s:i, s:i, s:b, s:i, s:o, "
-                             "s:{s:s, s:s, s:i}}",
+                             "s:o*, s:{s:s, s:s, s:i}}",
                              "broker", n->id, "registered", is_serving(n), "epoch", epoch_json(k, n->id),
                              "address", address, "roles", roles_json(n), "is_controller",
                              n->id == v->controller, "leaders", n->leaders, "leaders_rf1", t.single,
                              "preferred", t.preferred, "preferred_elsewhere", t.preferred_elsewhere,
-                             "replicas", t.replicas, "in_sync", t.replicas - t.behind, "caught_up",
-                             r > 0 && !awaits_upkeep(k, n->id), "catching_up_total", t.behind, "catching_up",
-                             catching_up_json(v, n->id), "drain", "state", kafka_drain_state(k, n->id),
-                             "drain_id", h && h->broker == n->id ? h->id : "", "moved",
+                             "replicas", t.replicas, "in_sync", t.replicas - t.behind - t.lost, "caught_up",
+                             r > 0 && t.lost == 0 && !awaits_upkeep(k, n->id), "catching_up_total", t.behind,
+                             "catching_up", catching_up_json(v, n->id), "health", health_json(&t), "drain",
+                             "state", drain_state(k, n->id), "drain_id", h && h->broker == n->id ? h->id : "",
+                             "moved",
                              h && h->broker == n->id && h->demote ? MAX(h->leaders - t.leaders, 0) : 0));
+}
+
+/* Finds out whether a stop could use the slot. A user who only runs checks need not have the right to create
+ * it. */
+static int try_slot(struct kafka *k)
+{
+        struct step *s = &k->round->step;
+        int r = 0;
+
+        if (s->access == SLOT_READ)
+                r = slot_verify(k);
+        else if (s->access == SLOT_ABSENT && s->view->controller_available && s->view->n_nodes > 1)
+                r = slot_create(k, true);
+        if (r == -ENOMEM || r == -ECANCELED)
+                return r;
+        if (r < 0 && !(s->access == SLOT_ABSENT && r == -EACCES)) {
+                k->round->slot_trouble = k->reply->why;
+                s->access = r == -EACCES || r == -EPERM ? SLOT_UNUSABLE : SLOT_UNAVAILABLE;
+        }
+        return 0;
+}
+
+static int reject_absent(struct kafka *k, const struct kafka_node *n)
+{
+        if (!k->round->view.controller_available)
+                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
+        if (n || !k->round->view.migrating)
+                return kafka_reject_unknown(k);
+        kafka_describe_gap(k, GAP_QUORUM_UNKNOWN, &k->reply->why);
+        return -EACCES;
 }
 
 int kafka_report_check(struct kafka *k)
@@ -385,42 +375,40 @@ int kafka_report_check(struct kafka *k)
         struct kafka_view *v = &k->round->view;
         cleanup_with(json_decrefp) json_t *conditions = NULL;
         const struct slot_drain *h;
-        struct kafka_node *n;
-        int r = load(k);
+        struct kafka_node *n = view_node(v, k->request->broker);
+        int r;
 
-        if (r < 0)
-                return r;
-        n = view_node(&k->round->view, k->request->broker);
-        if (!node_is_up(n) && !k->round->view.controller_available)
-                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
         if (!node_is_up(n))
-                return kafka_reject_unknown(k);
+                return reject_absent(k, n);
         if (k->request->whole_rack)
                 view_group_rack(v, n);
         r = kafka_assess(k, n);
+        if (r == 0)
+                r = try_slot(k);
         if (r == 0)
                 r = kafka_confirm_peers(k, n);
         if (r < 0)
                 return r;
         qsort(v->group, (size_t)v->n_group, sizeof(*v->group), compare_int32);
-        kafka_judge(k, n->id);
+        step_judge(&k->round->step);
         conditions = conditions_json(k, n);
-        h = kafka_holder(k);
+        h = find_holder(&k->round->step, n->id);
         return respond(
-                k, json_pack("{s:i, s:o, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:o, s:O, s:b, s:{s:I, "
-                             "s:s}, s:s*, s:o*}",
-                             "broker", n->id, "epoch", epoch_json(k, n->id), "safe",
-                             stop_check_worst(sum) <= STOP_ONE_COPY && json_array_size(conditions) == 0,
-                             "worst", stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions,
-                             "replicas", sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "leaders",
-                             sum->leaders, "delays", sum->delays, "never_safe", sum->never_safe,
-                             "drain_state", kafka_drain_state(k, n->id), "risks", stop_check_risks_json(sum),
-                             "conditions", conditions, "waits_for_slot",
-                             h && h->broker != n->id && !kafka_cluster_stops(k), "estimate", "ms",
-                             (json_int_t)ESTIMATE_BASE_MS +
-                                     (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
-                             "source", "default", "rack", v->n_group > 0 ? n->rack : NULL, "brokers",
-                             v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL));
+                k,
+                json_pack("{s:i, s:o, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:o, s:O, s:b, s:{s:I, "
+                          "s:s}, s:s*, s:o*}",
+                          "broker", n->id, "epoch", epoch_json(k, n->id), "safe",
+                          stop_check_worst(sum) <= STOP_ONE_COPY && json_array_size(conditions) == 0, "worst",
+                          stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions, "replicas",
+                          sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "leaders", sum->leaders,
+                          "delays", sum->delays, "never_safe", sum->never_safe, "drain_state",
+                          drain_state(k, n->id), "risks", stop_check_risks_json(sum), "conditions",
+                          conditions, "waits_for_slot",
+                          h && h->broker != n->id && !step_cluster_stops(&k->round->step), "estimate", "ms",
+                          (json_int_t)ESTIMATE_BASE_MS +
+                                  (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
+                          "source", "default", "rack", v->n_group > 0 ? n->rack : NULL, "brokers",
+                          v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL));
 }
 
 /* --- the history --- */
@@ -449,10 +437,8 @@ int kafka_report_drains(struct kafka *k)
 {
         const struct slot_state *s = &k->round->slot;
         cleanup_with(json_decrefp) json_t *list = json_array();
-        int r = kafka_load_history(k);
+        int r = 0;
 
-        if (r == 0 && k->round->access == SLOT_UNREADABLE)
-                return kafka_fail(k, -EREMOTEIO, "%s", k->round->slot_trouble.text);
         for (int32_t i = 0; r == 0 && i < s->n_drains; i++)
                 if ((k->request->broker < 0 || s->drains[i].broker == k->request->broker) &&
                     json_array_append_new(list, drain_json(&s->drains[i])) < 0)

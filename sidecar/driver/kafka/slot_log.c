@@ -4,6 +4,7 @@
 
 #include "auth/security_settings.h"
 #include "base/clock.h"
+#include "base/parse.h"
 #include "driver/kafka/kafka.h"
 #include "wire/create_topics.h"
 #include "wire/delete_records.h"
@@ -20,6 +21,13 @@
 #define TRIM_EVERY  256  /* records */
 #define ELECTION_MS 2000 /* how long a read waits for a new leader */
 #define RETRY_MS    100
+/* Sidecars renew the state every few minutes, so Kafka's default retention of a week cannot lose it. */
+#define RETENTION_MIN_MS INT64_C(604800000)
+#define REQUIRED_SETTINGS                                                                                    \
+        "one partition, cleanup.policy=delete, retention.ms=-1 (or at least 604800000), "                    \
+        "retention.bytes=-1, "                                                                               \
+        "message.timestamp.type=LogAppendTime, unclean.leader.election.enable=false and "                    \
+        "compression.type=producer"
 
 static const struct {
         const char *name, *value;
@@ -37,7 +45,7 @@ static const struct {
 
 static int malformed(struct kafka *k)
 {
-        return kafka_fail(k, -EBADMSG, "invalid response for topic " SLOT_TOPIC);
+        return kafka_fail(k, -EBADMSG, "invalid response for topic %s", k->topic);
 }
 
 /* --- reading --- */
@@ -45,7 +53,7 @@ static int malformed(struct kafka *k)
 static int list_offset(struct kafka *k, int64_t which, int64_t *ret)
 {
         struct list_offsets_request_partition partition = {.current_leader_epoch = -1, .timestamp = which};
-        struct list_offsets_request_topic topic = {wire_str(SLOT_TOPIC), {&partition, 1}};
+        struct list_offsets_request_topic topic = {wire_str(k->topic), {&partition, 1}};
         const struct list_offsets_request req = {.replica_id = -1, .topics = {&topic, 1}};
         struct list_offsets_response res;
         int r = kafka_ask(k, k->round->slot_leader, KEY_LIST_OFFSETS, &req, &res);
@@ -56,14 +64,14 @@ static int list_offset(struct kafka *k, int64_t which, int64_t *ret)
                 return malformed(k);
         *ret = res.topics.items->partitions.items->offset;
         r = kafka_error(k, res.topics.items->partitions.items->error_code, "ListOffsets", "Describe",
-                        SLOT_TOPIC);
+                        k->topic);
         return r == 0 && *ret < 0 ? malformed(k) : r;
 }
 
 static int fetch(struct kafka *k, int64_t offset, struct arena *arena, struct wire_bytes *ret)
 {
         struct fetch_request_partition partition;
-        struct fetch_request_topic topic = {.topic = wire_str(SLOT_TOPIC), .partitions = {&partition, 1}};
+        struct fetch_request_topic topic = {.topic = wire_str(k->topic), .partitions = {&partition, 1}};
         struct fetch_request req = {0};
         struct fetch_response res;
         struct kpool_call call = kafka_call(k, k->round->slot_leader, KEY_FETCH, &req, &res);
@@ -80,7 +88,7 @@ static int fetch(struct kafka *k, int64_t offset, struct arena *arena, struct wi
         if (res.responses.n != 1 || res.responses.items->partitions.n != 1)
                 return malformed(k);
         *ret = res.responses.items->partitions.items->records;
-        return kafka_error(k, res.responses.items->partitions.items->error_code, "Fetch", "Read", SLOT_TOPIC);
+        return kafka_error(k, res.responses.items->partitions.items->error_code, "Fetch", "Read", k->topic);
 }
 
 /* The driver writes one uncompressed record per batch. Anything else is foreign. */
@@ -98,8 +106,8 @@ static int parse_batch(struct kafka *k, const struct record_batch *b, struct slo
                 return 0;
         r = slot_record_parse(record.value, b->base_offset, b->max_timestamp, state, orders, &k->arena);
         if (r == -EPROTONOSUPPORT)
-                return kafka_fail(k, -EACCES,
-                                  "a later version of Stepdown wrote topic " SLOT_TOPIC ": upgrade this one");
+                return kafka_fail(k, -EACCES, "a later version of Stepdown wrote topic %s: upgrade this one",
+                                  k->topic);
         return r;
 }
 
@@ -136,9 +144,9 @@ static int read_state(struct kafka *k)
         int r = list_offset(k, EARLIEST, &start);
 
         if (r == 0)
-                r = list_offset(k, LATEST, &round->slot_end);
+                r = list_offset(k, LATEST, &round->step.slot_end);
         memset(&round->slot, 0, sizeof(round->slot));
-        to = round->slot_end;
+        to = round->step.slot_end;
         /* A user who may not read must not take the slot of a new topic. */
         if (r == 0 && to == start)
                 r = fetch(k, to, &k->arena, &(struct wire_bytes){0});
@@ -161,23 +169,25 @@ static int read_at_leader(struct kafka *k, const struct metadata_response *m)
                 return malformed(k);
         if (t->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
                 memset(&round->slot, 0, sizeof(round->slot));
-                round->access = SLOT_ABSENT;
+                round->step.access = SLOT_ABSENT;
                 k->slot_topic_verified = false;
                 return 0;
         }
         if (t->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
                 return kafka_fail(k, -EACCES,
-                                  "ACLs hide topic " SLOT_TOPIC
-                                  ": grant this user the ACL Describe on all topics");
+                                  "ACLs hide topic %s: grant this user the ACL Describe on all topics",
+                                  k->topic);
         round->slot_leader = NULL;
         for (int32_t i = 0; i < t->partitions.n; i++)
                 if (t->partitions.items[i].partition_index == 0)
                         round->slot_leader = view_node(&round->view, t->partitions.items[i].leader_id);
         if (!round->slot_leader || !round->slot_leader->registered)
-                return kafka_fail(k, -EREMOTEIO, "topic " SLOT_TOPIC " has no leader");
+                return kafka_fail(k, -EREMOTEIO,
+                                  "topic %s has no leader; start the brokers that hold its replicas",
+                                  k->topic);
         r = read_state(k);
         if (r == 0)
-                round->access = SLOT_READ;
+                round->step.access = SLOT_READ;
         return r;
 }
 
@@ -187,7 +197,7 @@ int slot_read(struct kafka *k)
         struct metadata_response m;
         int r;
 
-        k->round->access = SLOT_UNREADABLE;
+        k->round->step.access = SLOT_UNAVAILABLE;
         do {
                 r = kafka_bootstrap(k, &m);
                 if (r < 0)
@@ -202,74 +212,158 @@ int slot_read(struct kafka *k)
         return 0;
 }
 
-int slot_read_orders(struct kafka *k, struct buf *ret)
+int slot_read_orders(struct kafka *k)
 {
+        cleanup_with(buf_donep) struct buf saved = {0};
+        struct step *s = &k->round->step;
         int64_t start = 0;
         int r = list_offset(k, EARLIEST, &start);
 
         if (r == 0)
-                r = scan(k, MAX(start, k->round->slot.orders_from), k->round->slot_end, NULL, ret);
-        return MIN(r, 0);
+                r = scan(k, MAX(start, s->slot->orders_from), s->slot_end, NULL, &saved);
+        if (r < 0 || saved.len == 0)
+                return MIN(r, 0);
+        s->saved = arena_alloc(&k->arena, 1, saved.len);
+        if (!s->saved)
+                return -ENOMEM;
+        memcpy(s->saved, saved.data, saved.len);
+        s->n_saved = (int32_t)(saved.len / sizeof(*s->saved));
+        return 0;
 }
 
 /* --- writing --- */
 
-int slot_create(struct kafka *k)
+/* Errors that recur until an operator changes a policy or a setting. */
+static bool is_permanent(int16_t code)
 {
+        return code == KAFKA_POLICY_VIOLATION || code == KAFKA_INVALID_CONFIG ||
+               code == KAFKA_INVALID_REQUEST || code == KAFKA_INVALID_TOPIC_EXCEPTION ||
+               code == KAFKA_MESSAGE_TOO_LARGE || code == KAFKA_RECORD_LIST_TOO_LARGE ||
+               code == KAFKA_INVALID_RECORD || code == KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
+}
+
+static int creation_result(struct kafka *k, const struct create_topics_response_topic *t)
+{
+        int length = MIN(MAX(t->error_message.len, 0), 200);
+        const char *said = length > 0 ? t->error_message.data : "";
+
+        if (t->error_code == KAFKA_NONE || t->error_code == KAFKA_TOPIC_ALREADY_EXISTS)
+                return 0;
+        if (is_permanent(t->error_code))
+                return kafka_fail(
+                        k, -EPERM,
+                        "Kafka rejects topic %s with %s (%.*s): set drain.slot.topic to a name that it "
+                        "allows, or create the topic with " REQUIRED_SETTINGS,
+                        k->topic, kafka_error_name(t->error_code), length, said);
+        if (t->error_code == KAFKA_INVALID_REPLICATION_FACTOR)
+                return kafka_fail(k, -EREMOTEIO,
+                                  "cannot create topic %s until more brokers are online (%.*s)", k->topic,
+                                  length, said);
+        return kafka_error(k, t->error_code, "CreateTopics", "Create", k->topic);
+}
+
+int slot_create(struct kafka *k, bool validate_only)
+{
+        const struct kafka_node *controller = kafka_controller(k);
+        const struct kafka_view *v = &k->round->view;
         struct create_topics_request_config configs[ARRAY_SIZE(settings) + 1];
         struct create_topics_request_topic topic = {
-                .name = wire_str(SLOT_TOPIC), .num_partitions = 1, .configs = {configs, ARRAY_SIZE(configs)}};
+                .name = wire_str(k->topic), .num_partitions = 1, .configs = {configs, ARRAY_SIZE(configs)}};
         const struct create_topics_request req = {.topics = {&topic, 1},
-                                                  .timeout_ms = (int32_t)k->timeout_ms};
+                                                  .timeout_ms = (int32_t)k->timeout_ms / 2,
+                                                  .validate_only = validate_only};
         struct create_topics_response res;
         int r;
 
-        for (int32_t i = 0; i < k->round->view.n_nodes; i++)
-                if (node_is_broker(&k->round->view.nodes[i]) && topic.replication_factor < 3)
+        if (!controller)
+                return -EHOSTDOWN;
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                if (node_is_broker(&v->nodes[i]) && topic.replication_factor < 3)
                         topic.replication_factor++;
         for (size_t i = 0; i < ARRAY_SIZE(settings); i++)
                 configs[i] = (struct create_topics_request_config){wire_str(settings[i].name),
                                                                    wire_str(settings[i].value)};
         configs[ARRAY_SIZE(settings)] = (struct create_topics_request_config){
                 wire_str("min.insync.replicas"), wire_str(topic.replication_factor == 3 ? "2" : "1")};
-        r = kafka_ask_controller(k, KEY_CREATE_TOPICS, &req, &res);
+        r = v->n_topics > 0 ? kafka_probe_store(k, NULL, v->topics->name) : 0;
+        /* A forwarded request waits in a queue, not on a thread. */
+        if (r == 0)
+                r = v->kraft || v->migrating
+                            ? kafka_ask(k, controller, KEY_CREATE_TOPICS, &req, &res)
+                            : kafka_ask_blocking(k, KAFKA_STORE, controller, KEY_CREATE_TOPICS, &req, &res);
         if (r < 0 || res.topics.n != 1)
                 return r < 0 ? r : malformed(k);
-        if (res.topics.items->error_code == KAFKA_TOPIC_ALREADY_EXISTS)
-                return 0;
-        return kafka_error(k, res.topics.items->error_code, "CreateTopics", "Create", SLOT_TOPIC);
+        return creation_result(k, res.topics.items);
 }
 
-static int verify_setting(struct kafka *k, const struct describe_configs_response_config *c)
+static bool is_acceptable(const struct describe_configs_response_config *c, char value[64])
 {
-        char value[64];
+        int64_t ms;
 
-        (void)snprintf(value, sizeof(value), "%.*s", MAX(c->value.len, 0),
-                       c->value.len > 0 ? c->value.data : "");
+        (void)snprintf(value, 64, "%.*s", MAX(c->value.len, 0), c->value.len > 0 ? c->value.data : "");
+        if (wire_str_equal(c->name, "retention.ms") &&
+            parse_int64(value, RETENTION_MIN_MS, INT64_MAX, &ms) == 0)
+                return true;
         for (size_t i = 0; i < ARRAY_SIZE(settings); i++)
-                if (settings[i].accepted && wire_str_equal(c->name, settings[i].name) &&
-                    !list_has(settings[i].accepted, ',', value))
-                        return kafka_fail(k, -EACCES,
-                                          "topic " SLOT_TOPIC
-                                          " has %s=%s, which could lose the drain slot: set it to %s",
-                                          settings[i].name, value, settings[i].value);
-        return 0;
+                if (settings[i].accepted && wire_str_equal(c->name, settings[i].name))
+                        return list_has(settings[i].accepted, ',', value);
+        return true;
+}
+
+/* Names every wrong setting, so that one change repairs the topic. */
+static int verify_settings(struct kafka *k, const struct describe_configs_response_result *result)
+{
+        char found[256] = "", wanted[256] = "", value[64];
+
+        for (size_t s = 0; s < ARRAY_SIZE(settings); s++) {
+                for (int32_t i = 0; i < result->configs.n; i++) {
+                        const struct describe_configs_response_config *c = &result->configs.items[i];
+                        const char *comma = found[0] ? "," : "";
+
+                        if (!wire_str_equal(c->name, settings[s].name) || is_acceptable(c, value))
+                                continue;
+                        (void)snprintf(found + strlen(found), sizeof(found) - strlen(found), "%s%s=%s", comma,
+                                       settings[s].name, value);
+                        (void)snprintf(wanted + strlen(wanted), sizeof(wanted) - strlen(wanted), "%s%s=%s",
+                                       comma, settings[s].name, settings[s].value);
+                }
+        }
+        if (!found[0])
+                return 0;
+        return kafka_fail(k, -EACCES, "topic %.100s has %s, which could lose the drain slot: set %s",
+                          k->topic, found, wanted);
 }
 
 /* An administrator, or a consumer with automatic topic creation, may have created the topic. */
-static int verify_topic(struct kafka *k)
+static int verify_at(struct kafka *k, const struct kafka_node *n)
 {
         struct describe_configs_request_resource resource = {
-                CONFIG_ENTITY_TOPIC, wire_str(SLOT_TOPIC), {NULL, -1}};
+                CONFIG_ENTITY_TOPIC, wire_str(k->topic), {NULL, -1}};
         struct describe_configs_response res;
-        int r = kafka_ask(k, k->round->slot_leader, KEY_DESCRIBE_CONFIGS,
-                          &(struct describe_configs_request){.resources = {&resource, 1}}, &res);
+        int r = kafka_probe_store(k, n, k->topic);
 
+        if (r == 0)
+                r = kafka_ask_blocking(k, KAFKA_STORE, n, KEY_DESCRIBE_CONFIGS,
+                                       &(struct describe_configs_request){.resources = {&resource, 1}}, &res);
         if (r < 0 || res.results.n != 1)
                 return r < 0 ? r : malformed(k);
-        r = kafka_error(k, res.results.items->error_code, "DescribeConfigs", "DescribeConfigs", SLOT_TOPIC);
-        for (int32_t i = 0; r == 0 && i < res.results.items->configs.n; i++)
-                r = verify_setting(k, &res.results.items->configs.items[i]);
+        r = kafka_error(k, res.results.items->error_code, "DescribeConfigs", "DescribeConfigs", k->topic);
+        return r < 0 ? r : verify_settings(k, res.results.items);
+}
+
+/* Each replica applies its own defaults. Without a view, only the leader is known. */
+int slot_verify(struct kafka *k)
+{
+        const struct kafka_view *v = &k->round->view;
+        const struct kafka_partition *p = view_partition(v, wire_str(k->topic), 0);
+        int r;
+
+        if (k->slot_topic_verified)
+                return 0;
+        r = verify_at(k, k->round->slot_leader);
+        for (const struct kafka_node *n = v->nodes; r == 0 && p && n < v->nodes + v->n_nodes; n++)
+                if (n->responds && n != k->round->slot_leader && partition_is_on(p, n->id))
+                        r = verify_at(k, n);
         k->slot_topic_verified = r == 0;
         return r;
 }
@@ -280,8 +374,7 @@ static int produce(struct kafka *k, struct wire_bytes value, struct produce_resp
                 .timestamp_ms = clock_real_ms(), .key = WIRE_NULL_BYTES, .value = value};
         cleanup_with(buf_donep) struct buf batch = {0};
         struct produce_request_partition partition = {0};
-        struct produce_request_topic topic = {.name = wire_str(SLOT_TOPIC),
-                                              .partition_data = {&partition, 1}};
+        struct produce_request_topic topic = {.name = wire_str(k->topic), .partition_data = {&partition, 1}};
         const struct produce_request req = {WIRE_NULL_STR, -1, (int32_t)k->timeout_ms, {&topic, 1}};
         struct produce_response res = {0};
         int r = record_batch_build(&RECORD_BATCH_SPEC_PLAIN, &record, 1, &batch);
@@ -294,15 +387,20 @@ static int produce(struct kafka *k, struct wire_bytes value, struct produce_resp
         if (res.responses.n != 1 || res.responses.items->partition_responses.n != 1)
                 return malformed(k);
         *ret = *res.responses.items->partition_responses.items;
-        return kafka_error(k, ret->error_code, "Produce", "Write", SLOT_TOPIC);
+        if (is_permanent(ret->error_code))
+                return kafka_fail(k, -EACCES,
+                                  "Kafka rejects records for topic %s with %s: give it "
+                                  "max.message.bytes=4194304, " REQUIRED_SETTINGS,
+                                  k->topic, kafka_error_name(ret->error_code));
+        return kafka_error(k, ret->error_code, "Produce", "Write", k->topic);
 }
 
 /* Without the right to delete, the topic only grows. */
 static void trim(struct kafka *k)
 {
         const struct kafka_round *round = k->round;
-        struct delete_records_request_partition partition = {.offset = round->slot_end - TRIM_EVERY};
-        struct delete_records_request_topic topic = {wire_str(SLOT_TOPIC), {&partition, 1}};
+        struct delete_records_request_partition partition = {.offset = round->step.slot_end - TRIM_EVERY};
+        struct delete_records_request_topic topic = {wire_str(k->topic), {&partition, 1}};
         struct delete_records_response res;
 
         if (round->slot.has_orders)
@@ -311,42 +409,35 @@ static void trim(struct kafka *k)
                          &(struct delete_records_request){{&topic, 1}, 0}, &res);
 }
 
-static int append(struct kafka *k, int64_t not_before_ms, const struct replica_order *orders, size_t n)
+static int append(struct kafka *k, const struct replica_order *orders, size_t n)
 {
-        struct kafka_round *round = k->round;
+        struct step *s = &k->round->step;
         cleanup_with(freep) char *text =
-                slot_record_format(&round->slot, round->slot_end, not_before_ms, orders, n);
+                slot_record_format(s->slot, s->slot_end, s->not_before_ms, orders, n);
         struct wire_bytes value = wire_str_as_bytes(wire_str(text));
         struct produce_response_partition res = {0};
         int r = text ? produce(k, value, &res) : -ENOMEM;
 
         if (r < 0)
                 return r;
-        if (res.base_offset != round->slot_end)
-                return kafka_fail(k, -EAGAIN, "another client changed the drain slot");
-        r = slot_record_parse(value, res.base_offset, res.log_append_time_ms, &round->slot, NULL, NULL);
+        if (res.log_append_time_ms <= 0) {
+                k->slot_topic_verified = false;
+                return kafka_fail(k, -EACCES, "topic %s needs message.timestamp.type=LogAppendTime",
+                                  k->topic);
+        }
+        s->now_ms = clock_mono_ms();
+        step_learn_time(s, res.log_append_time_ms);
+        r = slot_record_parse(value, res.base_offset, res.log_append_time_ms, s->slot, NULL, NULL);
         if (r == 0)
-                return kafka_fail(k, -ETIME, "the drain slot's lease has not expired by the broker's clock");
-        if (r > 0 && ++round->slot_end % TRIM_EVERY == 0)
+                return kafka_fail(k, -EAGAIN, "another client changed the drain slot");
+        if (r > 0 && ++s->slot_end % TRIM_EVERY == 0)
                 trim(k);
         return MIN(r, 0);
 }
 
-int slot_write(struct kafka *k, int64_t not_before_ms, const struct replica_order *orders, size_t n)
+int slot_write(struct kafka *k, const struct replica_order *orders, size_t n)
 {
-        int r = 0;
+        int r = slot_verify(k);
 
-        if (k->round->access != SLOT_READ)
-                return kafka_fail(k, -EREMOTEIO, "%s", k->round->slot_trouble.text);
-        if (!k->slot_topic_verified)
-                r = verify_topic(k);
-        if (r == 0)
-                r = append(k, not_before_ms, orders, n);
-        if (r < 0) {
-                k->round->access = SLOT_UNREADABLE;
-                k->round->slot_trouble = k->reply->why;
-                return r;
-        }
-        k->force_waits_until_ms = 0;
-        return 0;
+        return r < 0 ? r : append(k, orders, n);
 }

@@ -12,9 +12,24 @@
 
 /* --- the state --- */
 
+static const char *const verdicts[] = {[SLOT_UNDONE] = "undone",
+                                       [SLOT_EXPIRED] = "expired",
+                                       [SLOT_REPLACED] = "replaced",
+                                       [SLOT_REJECTED] = "rejected"};
+
 struct slot_drain *slot_holder(struct slot_state *s)
 {
-        return s->n_drains > 0 && !s->drains[0].verdict[0] ? &s->drains[0] : NULL;
+        slot_for_each_holder (h, s)
+                return h;
+        return NULL;
+}
+
+struct slot_drain *slot_held_by(struct slot_state *s, int32_t broker)
+{
+        slot_for_each_holder (h, s)
+                if (h->broker == broker)
+                        return h;
+        return NULL;
 }
 
 const struct slot_drain *slot_find(const struct slot_state *s, int32_t broker, const char *id)
@@ -25,12 +40,26 @@ const struct slot_drain *slot_find(const struct slot_state *s, int32_t broker, c
         return NULL;
 }
 
-int64_t slot_epoch(const struct slot_state *s, int32_t broker)
+bool slot_was_undone(const struct slot_drain *d)
+{
+        return strcmp(d->verdict, verdicts[SLOT_UNDONE]) == 0;
+}
+
+int64_t slot_last_grant_ms(const struct slot_state *s)
+{
+        int64_t last_ms = 0;
+
+        for (int32_t i = 0; i < s->n_drains; i++)
+                last_ms = MAX(last_ms, s->drains[i].started_ms);
+        return last_ms;
+}
+
+struct slot_node slot_node_of(const struct slot_state *s, int32_t broker)
 {
         for (int32_t i = 0; i < s->n_nodes; i++)
                 if (s->nodes[i].id == broker)
-                        return s->nodes[i].epoch;
-        return 0;
+                        return s->nodes[i];
+        return (struct slot_node){.id = broker};
 }
 
 struct slot_node *slot_node(struct slot_state *s, int32_t broker)
@@ -44,39 +73,70 @@ struct slot_node *slot_node(struct slot_state *s, int32_t broker)
         return &s->nodes[s->n_nodes++];
 }
 
-void slot_release(struct slot_state *s, const char *verdict)
+static const char *verdict_name(const struct slot_drain *h, enum slot_verdict verdict)
 {
-        struct slot_drain *h = slot_holder(s);
+        if (verdict != SLOT_STOPPED)
+                return verdicts[verdict];
+        if (h->ready_ms == 0)
+                return "broker-gone";
+        return h->demote && h->remaining == 0 ? "drained" : "cleared";
+}
 
-        assert(h && (verdict || h->left_ms != 0));
-        if (!verdict)
-                verdict = h->ready_ms == 0                 ? "broker-gone"
-                          : h->demote && h->remaining == 0 ? "drained"
-                                                           : "cleared";
-        text_copy(h->verdict, sizeof(h->verdict), verdict);
+void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_verdict verdict)
+{
+        struct slot_drain *next, moved;
+
+        assert(slot_drain_is_open(h) && (verdict != SLOT_STOPPED || h->left_ms != 0));
+        text_copy(h->verdict, sizeof(h->verdict), verdict_name(h, verdict));
         h->ended_ms = SLOT_NOW;
+        next = slot_holder(s);
+        if (!next || next == s->drains)
+                return;
+        moved = *next;
+        memmove(s->drains + 1, s->drains, (size_t)(next - s->drains) * sizeof(*s->drains));
+        s->drains[0] = moved;
 }
 
 void slot_grant(struct slot_state *s, const struct slot_drain *d)
 {
-        assert(!slot_holder(s) && !d->verdict[0]);
+        assert(!slot_held_by(s, d->broker) && slot_drain_is_open(d));
         s->n_drains = MIN(s->n_drains + 1, SLOT_HISTORY);
         memmove(s->drains + 1, s->drains, (size_t)(s->n_drains - 1) * sizeof(*s->drains));
         s->drains[0] = *d;
-        s->drains[0].epoch = slot_epoch(s, d->broker);
+        s->drains[0].epoch = slot_node_of(s, d->broker).epoch;
         s->drains[0].started_ms = s->drains[0].renewed_ms = SLOT_NOW;
         if (s->has_orders && s->orders_broker == d->broker)
                 s->orders_done = 0; /* this drain may save more, which changes their sequence */
 }
 
-void slot_note_departure(struct slot_state *s, int64_t lease_ms)
+void slot_note_departure(struct slot_state *s, struct slot_drain *h, int64_t lease_ms)
 {
-        struct slot_drain *h = slot_holder(s);
-
-        assert(h && h->left_ms == 0);
+        assert(slot_drain_is_open(h) && h->left_ms == 0);
         h->left_ms = h->renewed_ms = SLOT_NOW;
         h->lease_ms = MAX(h->lease_ms, lease_ms);
         slot_node(s, h->broker)->epoch++;
+}
+
+static void resolve(int64_t *time_ms, int64_t append_ms)
+{
+        if (*time_ms == SLOT_NOW)
+                *time_ms = append_ms;
+}
+
+void slot_resolve_times(struct slot_state *s, int64_t append_ms)
+{
+        resolve(&s->cluster_stop_ms, append_ms);
+        for (struct slot_drain *d = s->drains; d < s->drains + s->n_drains; d++) {
+                resolve(&d->started_ms, append_ms);
+                resolve(&d->ready_ms, append_ms);
+                resolve(&d->left_ms, append_ms);
+                resolve(&d->renewed_ms, append_ms);
+                resolve(&d->ended_ms, append_ms);
+        }
+        for (struct slot_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
+                resolve(&n->stop_ms, append_ms);
+                resolve(&n->seen_ms, append_ms);
+        }
 }
 
 /* --- members --- */
@@ -87,40 +147,37 @@ struct member {
         const char *key; /* NULL ends a table */
         enum member_type type;
         size_t offset, size;
+        bool optional;
 };
 
+#define FIELD_OF(s, m) .key = #m, .offset = offsetof(struct s, m), .size = sizeof(((struct s *)0)->m)
 #define MEMBER(s, m, t)                                                                                      \
         {                                                                                                    \
-                .key = #m, .type = (t), .offset = offsetof(struct s, m), .size = sizeof(((struct s *)0)->m)  \
+                FIELD_OF(s, m), .type = (t)                                                                  \
+        }
+#define OPTIONAL(s, m, t)                                                                                    \
+        {                                                                                                    \
+                FIELD_OF(s, m), .type = (t), .optional = true                                                \
         }
 
 static const struct member drain_members[] = {
-        MEMBER(slot_drain, id, TEXT),
-        MEMBER(slot_drain, reason, TEXT),
-        MEMBER(slot_drain, requested_by, TEXT),
-        MEMBER(slot_drain, verdict, TEXT),
-        MEMBER(slot_drain, broker, INT32),
-        MEMBER(slot_drain, intent, INT32),
-        MEMBER(slot_drain, registered, FLAG),
-        MEMBER(slot_drain, demote, FLAG),
-        MEMBER(slot_drain, forced, FLAG),
-        MEMBER(slot_drain, restarted, FLAG),
-        MEMBER(slot_drain, epoch, INT64),
-        MEMBER(slot_drain, lease_ms, INT64),
-        MEMBER(slot_drain, started_ms, TIME),
-        MEMBER(slot_drain, ready_ms, TIME),
-        MEMBER(slot_drain, left_ms, TIME),
-        MEMBER(slot_drain, renewed_ms, TIME),
-        MEMBER(slot_drain, ended_ms, TIME),
-        MEMBER(slot_drain, leaders, INT32),
-        MEMBER(slot_drain, replicas, INT32),
-        MEMBER(slot_drain, remaining, INT32),
-        {0},
+        MEMBER(slot_drain, id, TEXT),           MEMBER(slot_drain, reason, TEXT),
+        MEMBER(slot_drain, requested_by, TEXT), MEMBER(slot_drain, verdict, TEXT),
+        MEMBER(slot_drain, broker, INT32),      MEMBER(slot_drain, intent, INT32),
+        MEMBER(slot_drain, registered, FLAG),   MEMBER(slot_drain, demote, FLAG),
+        MEMBER(slot_drain, forced, FLAG),       MEMBER(slot_drain, restarted, FLAG),
+        MEMBER(slot_drain, epoch, INT64),       MEMBER(slot_drain, lease_ms, INT64),
+        MEMBER(slot_drain, started_ms, TIME),   MEMBER(slot_drain, ready_ms, TIME),
+        MEMBER(slot_drain, left_ms, TIME),      MEMBER(slot_drain, renewed_ms, TIME),
+        MEMBER(slot_drain, ended_ms, TIME),     MEMBER(slot_drain, leaders, INT32),
+        MEMBER(slot_drain, replicas, INT32),    MEMBER(slot_drain, remaining, INT32),
+        OPTIONAL(slot_drain, host, TEXT),       {0},
 };
 static const struct member node_members[] = {
         MEMBER(slot_node, id, INT32),
         MEMBER(slot_node, epoch, INT64),
         MEMBER(slot_node, stop_ms, TIME),
+        OPTIONAL(slot_node, seen_ms, TIME),
         {0},
 };
 static const struct member state_members[] = {
@@ -158,7 +215,7 @@ static bool is_number(const json_t *v, int64_t min, int64_t max)
         return json_is_integer(v) && json_integer_value(v) >= min && json_integer_value(v) <= max;
 }
 
-static bool member_from_json(const struct member *m, const json_t *v, int64_t now_ms, void *at)
+static bool member_from_json(const struct member *m, const json_t *v, void *at)
 {
         json_int_t n = json_integer_value(v);
 
@@ -173,16 +230,21 @@ static bool member_from_json(const struct member *m, const json_t *v, int64_t no
                 *(int32_t *)at = (int32_t)n;
                 return is_number(v, -1, INT32_MAX);
         default:
-                *(int64_t *)at = m->type == TIME && n == SLOT_NOW ? now_ms : n;
+                *(int64_t *)at = n;
                 return is_number(v, m->type == TIME ? SLOT_NOW : 0, NUMBER_MAX);
         }
 }
 
-static bool from_json(const struct member *members, const json_t *o, int64_t now_ms, void *ret)
+/* An invalid optional member must not void the record, because earlier releases would still accept it. */
+static bool from_json(const struct member *members, const json_t *o, void *ret)
 {
-        for (const struct member *m = members; m->key; m++)
-                if (!member_from_json(m, json_object_get(o, m->key), now_ms, (char *)ret + m->offset))
+        for (const struct member *m = members; m->key; m++) {
+                if (member_from_json(m, json_object_get(o, m->key), (char *)ret + m->offset))
+                        continue;
+                if (!m->optional)
                         return false;
+                memset((char *)ret + m->offset, 0, m->size);
+        }
         return true;
 }
 
@@ -218,22 +280,21 @@ char *slot_record_format(const struct slot_state *s, int64_t at, int64_t not_bef
         return record && r == 0 ? json_dumps(record, JSON_COMPACT) : NULL;
 }
 
-static bool state_from_json(const json_t *o, int64_t now_ms, struct slot_state *s)
+static bool state_from_json(const json_t *o, struct slot_state *s)
 {
         const json_t *drains = json_object_get(o, "drains"), *nodes = json_object_get(o, "nodes");
         bool ok = json_is_array(drains) && json_array_size(drains) <= SLOT_HISTORY && json_is_array(nodes) &&
-                  json_array_size(nodes) <= KAFKA_NODES_MAX && from_json(state_members, o, now_ms, s) &&
+                  json_array_size(nodes) <= KAFKA_NODES_MAX && from_json(state_members, o, s) &&
                   s->orders_done >= 0;
 
         for (; ok && s->n_drains < (int32_t)json_array_size(drains); s->n_drains++) {
                 struct slot_drain *d = &s->drains[s->n_drains];
 
-                ok = from_json(drain_members, json_array_get(drains, s->n_drains), now_ms, d) &&
+                ok = from_json(drain_members, json_array_get(drains, s->n_drains), d) &&
                      d->intent <= STOP_INTENT_RESTART && d->leaders >= 0 && d->remaining >= 0;
         }
         for (; ok && s->n_nodes < (int32_t)json_array_size(nodes); s->n_nodes++)
-                ok = from_json(node_members, json_array_get(nodes, s->n_nodes), now_ms,
-                               &s->nodes[s->n_nodes]);
+                ok = from_json(node_members, json_array_get(nodes, s->n_nodes), &s->nodes[s->n_nodes]);
         return ok;
 }
 
@@ -287,6 +348,7 @@ int slot_record_parse(struct wire_bytes value, int64_t offset, int64_t append_ms
 {
         cleanup_with(freep) struct slot_state *s = calloc(1, sizeof(*s));
         cleanup_with(json_decrefp) json_t *o = NULL;
+        const json_t *at, *not_before;
         json_error_t error;
 
         if (value.len <= 0 || append_ms <= 0 || append_ms > NUMBER_MAX)
@@ -295,13 +357,16 @@ int slot_record_parse(struct wire_bytes value, int64_t offset, int64_t append_ms
         /* Skipping a valid record would resurrect an earlier state. */
         if (!s || (!o && (json_error_code(&error) == json_error_out_of_memory || !error.text[0])))
                 return -ENOMEM;
-        if (!is_number(json_object_get(o, "at"), offset, offset) ||
-            !is_number(json_object_get(o, "not_before"), 0, append_ms))
+        at = json_object_get(o, "at");
+        not_before = json_object_get(o, "not_before");
+        if (!json_is_integer(at) || !is_number(not_before, 0, INT64_MAX) ||
+            !slot_record_counts(json_integer_value(at), json_integer_value(not_before), offset, append_ms))
                 return 0;
         if (is_number(json_object_get(o, "version"), VERSION + 1, INT64_MAX))
                 return -EPROTONOSUPPORT;
-        if (!state_from_json(json_object_get(o, "state"), append_ms, s))
+        if (!state_from_json(json_object_get(o, "state"), s))
                 return 0;
+        slot_resolve_times(s, append_ms);
         if (orders && orders_from_json(json_object_get(o, "orders"), orders, arena) < 0)
                 return -ENOMEM;
         if (ret)

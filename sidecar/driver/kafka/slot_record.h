@@ -1,10 +1,13 @@
-/* The records of the topic __stepdown, which holds a Kafka cluster's drain slot. No I/O.
+/* The records of the topic that holds a Kafka cluster's drain slot. No I/O.
  *
- *   {"version": 1, "at": OFFSET, "not_before": MS, "state": {…}, "orders": [[TOPIC, ID, PARTITION, BEFORE,
- * AFTER], …]}
+ *   {"version": 1, "at": OFFSET, "not_before": MS, "state": {…},
+ *    "orders": [[TOPIC, ID, PARTITION, BEFORE, AFTER], …]}
  *
  * A record is valid only if it landed at offset `at` and its append time is at least `not_before`. That turns
- * an append into a compare-and-set. The last valid record is the whole state; `orders` accumulate. */
+ * an append into a compare-and-set. The last valid record is the whole state; `orders` accumulate.
+ *
+ * Every drain without a verdict holds the slot. Earlier releases regard only the first drain as a holder, so
+ * holders come first. They also drop the members that they do not know, so those are optional. */
 #pragma once
 
 #include <jansson.h>
@@ -13,14 +16,15 @@
 #include "driver/driver.h"
 #include "driver/kafka/view_core.h"
 
-#define SLOT_TOPIC   "__stepdown"
-#define SLOT_HISTORY 20
+#define SLOT_HOST_SIZE 72
+#define SLOT_HISTORY   20
 /* A time that readers replace with the record's append time, so that only the brokers' clocks count. */
 #define SLOT_NOW (-1)
 
 struct slot_drain {
         char id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
-        char verdict[16]; /* empty while it holds the slot */
+        char verdict[16];          /* empty while it holds the slot */
+        char host[SLOT_HOST_SIZE]; /* whose service is stopping the node; empty if unknown */
         int32_t broker, intent;
         bool registered; /* it was a registered broker at the start, not only a controller */
         bool demote, forced;
@@ -35,10 +39,11 @@ struct slot_node {
         int32_t id;
         int64_t epoch;   /* how often it has gone down while holding the slot */
         int64_t stop_ms; /* when it last requested a stop without a restart */
+        int64_t seen_ms; /* when its sidecar last reported that it runs; 0: unknown */
 };
 
 struct slot_state {
-        struct slot_drain drains[SLOT_HISTORY]; /* newest first; only the first can hold the slot */
+        struct slot_drain drains[SLOT_HISTORY]; /* the holders, then the history, newest first */
         struct slot_node nodes[KAFKA_NODES_MAX];
         int32_t n_drains, n_nodes;
         int64_t cluster_stop_ms;
@@ -55,19 +60,50 @@ struct replica_order {
         const int32_t *before, *after;
 };
 
-/* NULL if the slot is free. */
+/* How a drain has ended. */
+enum slot_verdict {
+        SLOT_STOPPED, /* the node has been down; the verdict's name follows from the drain's progress */
+        SLOT_UNDONE,
+        SLOT_EXPIRED,
+        SLOT_REPLACED,
+        SLOT_REJECTED,
+};
+
+static inline bool slot_drain_is_open(const struct slot_drain *d)
+{
+        return !d->verdict[0];
+}
+
+/* Iterates over the drains that hold the slot. */
+#define slot_for_each_holder(h, s)                                                                           \
+        for (struct slot_drain *h = (s)->drains; h < (s)->drains + (s)->n_drains; h++)                       \
+                if (slot_drain_is_open(h))
+
+/* The first holder, or NULL if the slot is free. */
 struct slot_drain *slot_holder(struct slot_state *s);
+/* The drain with which @broker holds the slot, or NULL. */
+struct slot_drain *slot_held_by(struct slot_state *s, int32_t broker);
 /* The newest drain with that ID and broker, or NULL. */
 const struct slot_drain *slot_find(const struct slot_state *s, int32_t broker, const char *id);
-int64_t slot_epoch(const struct slot_state *s, int32_t broker);
+bool slot_was_undone(const struct slot_drain *d);
+/* When the slot was last granted; 0: never. */
+int64_t slot_last_grant_ms(const struct slot_state *s);
+/* A zeroed entry if there is none. */
+struct slot_node slot_node_of(const struct slot_state *s, int32_t broker);
 /* Adds the node if necessary. A full table forgets its oldest entry. */
 struct slot_node *slot_node(struct slot_state *s, int32_t broker);
-/* Ends the holder's drain. @verdict NULL: the broker stopped, and the verdict follows from its progress. */
-void slot_release(struct slot_state *s, const char *verdict);
-/* The slot must be free. */
+/* These two move the drains, so pointers to them become invalid. A node holds the slot at most once. */
+void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_verdict verdict);
 void slot_grant(struct slot_state *s, const struct slot_drain *d);
 /* The holder has gone down. Its lease starts again, because no client renews it from now on. */
-void slot_note_departure(struct slot_state *s, int64_t lease_ms);
+void slot_note_departure(struct slot_state *s, struct slot_drain *h, int64_t lease_ms);
+/* Replaces every SLOT_NOW with the append time of the record. */
+void slot_resolve_times(struct slot_state *s, int64_t append_ms);
+
+static inline bool slot_record_counts(int64_t at, int64_t not_before_ms, int64_t offset, int64_t append_ms)
+{
+        return at == offset && not_before_ms <= append_ms;
+}
 
 /* The text of a record, to be freed; NULL if out of memory. */
 char *slot_record_format(const struct slot_state *s, int64_t at, int64_t not_before_ms,

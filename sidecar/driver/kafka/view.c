@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "driver/kafka/kafka.h"
+#include "wire/api_versions.h"
 #include "wire/describe_configs.h"
 #include "wire/describe_log_dirs.h"
 #include "wire/error.h"
@@ -78,10 +79,71 @@ static int load_metadata(struct kafka *k, const struct kafka_node *from, struct 
         return r;
 }
 
+static int identify_software(struct kafka *k, const struct kafka_node *n)
+{
+        const struct api_versions_request req = {.client_software_name = wire_str("stepdown"),
+                                                 .client_software_version = wire_str("1"),
+                                                 .cluster_id = WIRE_NULL_STR,
+                                                 .node_id = -1};
+        struct api_versions_response res;
+        int r = kafka_ask(k, n, KEY_API_VERSIONS, &req, &res);
+
+        if (r < 0)
+                return r;
+        k->round->view.migrating = res.zk_migration_ready;
+        k->round->view.stepdown = versions_are_stepdowns(&res);
+        return kafka_error(k, res.error_code, "ApiVersions", "Describe", NULL);
+}
+
+/* Late in a migration, the brokers that run in KRaft mode already can describe the quorum. */
+static int find_quorum(struct kafka *k)
+{
+        struct kafka_view *v = &k->round->view;
+        const struct kafka_node *first = k->round->via;
+        int r = 0;
+
+        for (int32_t i = 0; r == 0 && !v->kraft && i < v->n_nodes; i++) {
+                k->round->via = &v->nodes[i];
+                r = v->nodes[i].responds ? load_quorum(k) : 0;
+        }
+        if (!v->kraft)
+                k->round->via = first;
+        v->migrating = !v->kraft;
+        return r;
+}
+
+/* Metadata names a random broker during a migration, and a broker that has lost its ZooKeeper session names
+ * an old controller. So only a response that the active controller must give proves that there is one. */
+static int load_controller(struct kafka *k)
+{
+        const struct list_partition_reassignments_request none = {.timeout_ms = (int32_t)k->timeout_ms};
+        struct kafka_view *v = &k->round->view;
+        const struct kafka_node *to = view_node(v, v->controller);
+        struct list_partition_reassignments_response res;
+        int r;
+
+        to = to && to->responds ? to : k->round->via;
+        r = identify_software(k, to);
+        if (r == 0 && v->migrating)
+                r = find_quorum(k);
+        if (v->kraft)
+                return r;
+        if (r == 0)
+                r = kafka_ask(k, to, KEY_LIST_PARTITION_REASSIGNMENTS, &none, &res);
+        if (r == 0)
+                r = kafka_error(k, res.error_code, "ListPartitionReassignments", "Describe", NULL);
+        v->controller_available = r == 0;
+        /* The controller commits every change of an ISR, so its metadata is the most recent. */
+        if (r == 0)
+                k->round->via = to;
+        else
+                k->next_address = (k->next_address + 1) % k->n_addresses;
+        return r == -EACCES ? r : 0;
+}
+
 int kafka_load_view(struct kafka *k, int32_t subject)
 {
         struct kafka_view *v = &k->round->view;
-        const struct kafka_node *controller;
         struct reason last;
         int r = ping_brokers(k);
 
@@ -93,11 +155,10 @@ int kafka_load_view(struct kafka *k, int32_t subject)
                 return kafka_fail(k, -EHOSTUNREACH,
                                   "no broker responds at its advertised address (last: %.500s)", last.text);
         r = load_quorum(k);
+        if (r == 0 && !v->kraft)
+                r = load_controller(k);
         if (r == 0)
                 r = load_metadata(k, k->round->via, v);
-        controller = view_node(v, v->controller);
-        if (!v->kraft)
-                v->controller_available = controller && controller->responds;
         if (r < 0 || !v->controller_available)
                 k->turn++; /* this broker may be the only one that is cut off */
         return r;
@@ -149,8 +210,8 @@ static int check_visible(struct kafka *k, const struct kafka_view *view, const s
 {
         cleanup_with(buf_donep) struct buf missing = {0};
         struct describe_log_dirs_response res;
-        int r = kafka_ask(k, n, KEY_DESCRIBE_LOG_DIRS, &(struct describe_log_dirs_request){.topics.n = -1},
-                          &res);
+        int r = kafka_ask_blocking(k, KAFKA_DISKS, n, KEY_DESCRIBE_LOG_DIRS,
+                                   &(struct describe_log_dirs_request){.topics.n = -1}, &res);
 
         /* Before version 3 a denial is an empty list. Every broker has a directory. */
         if (r == 0 && res.error_code == KAFKA_NONE && res.results.n == 0)
@@ -205,64 +266,122 @@ int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n)
         return r == -EACCES ? r : r == 0 && own.behind == 0;
 }
 
-static int take_min_isr(struct kafka *k, const struct describe_configs_response_result *result)
+/* Returns 1 and the value, or 0 if the broker does not know the topic. */
+static int parse_min_isr(struct kafka *k, const struct describe_configs_response_result *result,
+                         const char *topic, int32_t *ret, bool *ret_inherited)
 {
-        struct kafka_topic *t = view_topic(&k->round->view, result->resource_name);
         char text[16] = "";
 
-        if (!t || result->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
-                return 0; /* deleted since */
+        if (result->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+                return 0;
         if (result->error_code != KAFKA_NONE)
-                return kafka_error(k, result->error_code, "DescribeConfigs", "DescribeConfigs", t->name);
+                return kafka_error(k, result->error_code, "DescribeConfigs", "DescribeConfigs", topic);
         for (int32_t i = 0; i < result->configs.n; i++) {
                 const struct describe_configs_response_config *c = &result->configs.items[i];
 
-                if (wire_str_equal(c->name, "min.insync.replicas") && c->value.len > 0)
+                if (wire_str_equal(c->name, "min.insync.replicas") && c->value.len > 0) {
                         (void)snprintf(text, sizeof(text), "%.*s", c->value.len, c->value.data);
+                        *ret_inherited = c->config_source != SOURCE_TOPIC;
+                }
         }
-        if (parse_int32(text, 1, INT32_MAX, &t->min_isr) < 0)
-                return kafka_fail(k, -EBADMSG, "Kafka reports no min.insync.replicas for topic %s", t->name);
+        if (parse_int32(text, 1, INT32_MAX, ret) < 0)
+                return kafka_fail(k, -EBADMSG, "Kafka reports no min.insync.replicas for topic %s", topic);
+        return 1;
+}
+
+static int describe_min_isr(struct kafka *k, const struct kafka_node *at, struct kafka_topic *const *topics,
+                            int32_t n, struct describe_configs_response *ret)
+{
+        struct describe_configs_request req = {
+                .resources = {arena_alloc(&k->arena, (size_t)n, sizeof(*req.resources.items)), n}};
+        struct wire_str key = wire_str("min.insync.replicas");
+        int r;
+
+        if (!req.resources.items)
+                return -ENOMEM;
+        for (int32_t i = 0; i < n; i++)
+                req.resources.items[i] = (struct describe_configs_request_resource){
+                        CONFIG_ENTITY_TOPIC, wire_str(topics[i]->name), {&key, 1}};
+        r = kafka_ask_blocking(k, KAFKA_STORE, at, KEY_DESCRIBE_CONFIGS, &req, ret);
+        if (r == 0 && ret->results.n != n)
+                return kafka_fail(k, -EBADMSG, "the DescribeConfigs response lacks topics");
+        return r;
+}
+
+/* A leader enforces its own default, which can differ between brokers. One topic without a setting reveals
+ * it, and needs no right on the cluster. */
+static int load_defaults(struct kafka *k, struct kafka_topic *sample, const struct kafka_node *home)
+{
+        struct kafka_view *v = &k->round->view;
+
+        for (struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
+                struct describe_configs_response res;
+                bool inherited = false;
+                int r;
+
+                if (n == home)
+                        n->min_isr = sample->min_isr;
+                if (n == home || !n->responds || n->replicas == 0)
+                        continue;
+                r = describe_min_isr(k, n, &sample, 1, &res);
+                if (r == 0)
+                        r = parse_min_isr(k, res.results.items, sample->name, &n->min_isr, &inherited);
+                if (r < 0)
+                        return r;
+                if (!inherited)
+                        return kafka_fail(k, -EREMOTEIO,
+                                          "the brokers disagree about the settings of topic %s",
+                                          sample->name);
+        }
         return 0;
 }
 
 static int load_min_isr(struct kafka *k, int32_t broker)
 {
         struct kafka_view *v = &k->round->view;
-        struct describe_configs_request req = {
-                .resources.items =
-                        arena_alloc(&k->arena, (size_t)v->n_topics + 1, sizeof(*req.resources.items))};
-        struct wire_str key = wire_str("min.insync.replicas");
+        struct kafka_topic **topics =
+                arena_alloc(&k->arena, (size_t)v->n_topics + 1, sizeof(struct kafka_topic *));
+        const struct kafka_node *home = kafka_home(k);
+        struct kafka_topic *sample = NULL;
         struct describe_configs_response res;
+        int32_t n = 0;
         int r;
 
-        if (!req.resources.items)
+        if (!topics)
                 return -ENOMEM;
         for (int32_t i = 0; i < v->n_partitions; i++) {
                 struct kafka_topic *t = v->partitions[i].topic;
 
-                if (t->hosted || !view_affects(v, &v->partitions[i], broker))
-                        continue;
-                t->hosted = true;
-                req.resources.items[req.resources.n++] = (struct describe_configs_request_resource){
-                        CONFIG_ENTITY_TOPIC, wire_str(t->name), {&key, 1}};
+                if (!t->hosted && view_affects(v, &v->partitions[i], broker)) {
+                        t->hosted = t->inherits = true;
+                        topics[n++] = t;
+                }
         }
-        r = kafka_ask(k, k->round->via, KEY_DESCRIBE_CONFIGS, &req, &res);
-        if (r == 0 && res.results.n != req.resources.n)
-                return kafka_fail(k, -EBADMSG, "the DescribeConfigs response lacks topics");
-        for (int32_t i = 0; r == 0 && i < res.results.n; i++)
-                r = take_min_isr(k, &res.results.items[i]);
-        return r;
+        if (n == 0 || !home)
+                return n == 0 ? 0 : kafka_fail(k, -EHOSTUNREACH, "no broker responds");
+        r = describe_min_isr(k, home, topics, n, &res);
+        for (int32_t i = 0; r >= 0 && i < n; i++) {
+                struct kafka_topic *t = view_topic(v, res.results.items[i].resource_name);
+
+                r = t ? parse_min_isr(k, &res.results.items[i], t->name, &t->min_isr, &t->inherits) : 0;
+                if (r > 0 && t->inherits && !sample)
+                        sample = t;
+        }
+        k->round->store_responds = r >= 0;
+        return r >= 0 && sample ? load_defaults(k, sample, home) : MIN(r, 0);
 }
 
 int kafka_assess(struct kafka *k, struct kafka_node *n)
 {
-        int r = n->registered && n->responds ? kafka_load_own(k, n, true, &k->round->own) : 0;
+        int r = n->registered && n->responds ? kafka_load_own(k, n, true, &k->round->step.own) : 0;
 
         if (r == -EACCES || r == -ENOMEM)
                 return r;
         if (r < 0)
                 n->responds = false;
-        return load_min_isr(k, n->id);
+        /* A silent broker cannot list its topics, but its peers have replicas of them. */
+        r = n->registered && !n->responds ? kafka_check_all_visible(k) : 0;
+        return r < 0 ? r : load_min_isr(k, n->id);
 }
 
 /* A voter counts as caught up only if its fetch timestamp advances. */
@@ -302,7 +421,7 @@ int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n)
 {
         struct kafka_view *v = &k->round->view;
         bool responded[KAFKA_NODES_MAX] = {0};
-        int r = n->voter || (v->kraft && v->n_group > 0) ? confirm_voters(k, n->id) : 0;
+        int r = v->controller_ms != 0 && (n->voter || v->n_group > 0) ? confirm_voters(k, n->id) : 0;
 
         for (int32_t i = 0; i < v->n_nodes; i++)
                 responded[i] = v->nodes[i].responds;

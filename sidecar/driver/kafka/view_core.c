@@ -4,6 +4,23 @@
 #include <stdio.h>
 #include <string.h>
 
+#define KEY_CREATE_DELEGATION_TOKEN 38
+
+bool versions_offer(const struct api_versions_response *r, int16_t key)
+{
+        for (int32_t i = 0; i < r->api_keys.n; i++)
+                if (r->api_keys.items[i].api_key == key)
+                        return true;
+        return false;
+}
+
+/* Every Kafka broker that takes LeaderAndIsr has delegation tokens or a quorum. */
+bool versions_are_stepdowns(const struct api_versions_response *r)
+{
+        return versions_offer(r, KEY_LEADER_AND_ISR) && !versions_offer(r, KEY_CREATE_DELEGATION_TOKEN) &&
+               !versions_offer(r, KEY_DESCRIBE_QUORUM);
+}
+
 /* --- building --- */
 
 struct kafka_node *view_node(const struct kafka_view *v, int32_t id)
@@ -138,15 +155,19 @@ static void set_controller_addresses(struct kafka_view *v, const struct describe
 int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q)
 {
         const struct describe_quorum_response_partition *p;
+        bool has_leader = false;
         int64_t now_ms = -1;
 
         if (q->error_code != 0 || q->topics.n != 1 || q->topics.items->partitions.n != 1)
                 return -EAGAIN;
         p = q->topics.items->partitions.items;
-        for (int32_t i = 0; i < p->current_voters.n; i++)
-                if (p->current_voters.items[i].replica_id == p->leader_id)
+        for (int32_t i = 0; i < p->current_voters.n; i++) {
+                if (p->current_voters.items[i].replica_id == p->leader_id) {
                         now_ms = p->current_voters.items[i].last_caught_up_timestamp;
-        if (p->error_code != 0 || now_ms < 0)
+                        has_leader = true;
+                }
+        }
+        if (p->error_code != 0 || !has_leader)
                 return -EAGAIN;
         for (int32_t i = 0; i < p->current_voters.n; i++) {
                 const struct describe_quorum_replica *voter = &p->current_voters.items[i];
@@ -155,10 +176,13 @@ int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response 
                 if (!n)
                         return -E2BIG;
                 n->voter = true;
-                n->caught_up = voter->last_caught_up_timestamp >= MAX(now_ms - QUORUM_LAG_MS, INT64_C(0));
+                n->caught_up = now_ms <= 0 ? voter->log_end_offset >= p->high_watermark
+                                           : voter->last_caught_up_timestamp >=
+                                                     MAX(now_ms - QUORUM_LAG_MS, INT64_C(0));
                 n->fetched_ms = n->id == p->leader_id ? now_ms : voter->last_fetch_timestamp;
         }
         v->controller = p->leader_id;
+        v->controller_ms = MAX(now_ms, INT64_C(0));
         set_controller_addresses(v, q);
         return 0;
 }
@@ -202,6 +226,15 @@ void view_set_reassignments(struct kafka_view *v, const struct list_partition_re
 
 /* --- decisions --- */
 
+bool partition_is_lost(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
+{
+        const struct kafka_node *n = ids_contain(p->m->offline_replicas.items, p->m->offline_replicas.n, id)
+                                             ? view_node(v, id)
+                                             : NULL;
+
+        return n && n->registered;
+}
+
 bool partition_is_behind(const struct kafka_partition *p, int32_t id)
 {
         bool adding = p->reassignment && ids_contain(p->reassignment->adding_replicas.items,
@@ -223,7 +256,10 @@ struct kafka_tally view_tally(const struct kafka_view *v, int32_t id)
                 t.replicas++;
                 t.leaders += leads && p->m->replica_nodes.n > 1;
                 t.single += leads && p->m->replica_nodes.n == 1;
-                t.behind += partition_is_behind(p, id);
+                if (partition_is_lost(v, p, id))
+                        t.lost++;
+                else
+                        t.behind += partition_is_behind(p, id);
                 t.preferred += p->m->replica_nodes.items[0] == id;
                 t.preferred_elsewhere += p->m->replica_nodes.items[0] == id && !leads;
         }
@@ -237,12 +273,6 @@ static bool replica_is_alive(const struct kafka_view *v, const struct kafka_part
 
         return n && n->registered && n->responds &&
                !ids_contain(p->m->offline_replicas.items, p->m->offline_replicas.n, id);
-}
-
-/* Kafka caps min.insync.replicas at the number of replicas. */
-static int32_t effective_min_isr(const struct kafka_partition *p)
-{
-        return MIN(p->topic->min_isr, p->m->replica_nodes.n);
 }
 
 void view_group_rack(struct kafka_view *v, const struct kafka_node *n)
@@ -266,13 +296,35 @@ bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, i
         return false;
 }
 
+/* The limit that @leader would enforce. Kafka caps it at the number of replicas. */
+static int32_t min_isr_at(const struct kafka_view *v, const struct kafka_partition *p, int32_t leader)
+{
+        const struct kafka_node *n = p->topic->inherits ? view_node(v, leader) : NULL;
+
+        return MIN(n && n->min_isr > 0 ? n->min_isr : p->topic->min_isr, p->m->replica_nodes.n);
+}
+
+/* Any replica that remains may lead during the stop, so the strictest of them counts. */
+static int32_t min_isr_without(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
+{
+        int32_t strictest = 0;
+
+        for (int32_t i = 0; i < p->m->replica_nodes.n; i++) {
+                int32_t replica = p->m->replica_nodes.items[i];
+
+                if (!stops(v, replica, id) && replica_is_alive(v, p, replica))
+                        strictest = MAX(strictest, min_isr_at(v, p, replica));
+        }
+        return strictest > 0 ? strictest : min_isr_at(v, p, id);
+}
+
 /* What stopping @id does to @p, while broker @leaving (or -1) is about to stop too. */
 static struct stop_verdict view_judge(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
-                                      int32_t leaving)
+                                      int32_t leaving, int32_t min_isr)
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
-        struct stop_verdict verdict;
-        const struct stop_check_partition input = {
+        struct stop_verdict verdict, present;
+        struct stop_check_partition input = {
                 .state = {.has_state = true,
                           .leader = p->m->leader_id,
                           .isr = p->m->isr_nodes.items,
@@ -282,7 +334,7 @@ static struct stop_verdict view_judge(const struct kafka_view *v, const struct k
                 .broker_id = id,
                 .group = v->group,
                 .n_group = v->n_group,
-                .min_isr = effective_min_isr(p),
+                .min_isr = min_isr,
         };
 
         for (int32_t i = 0; i < p->m->replica_nodes.n; i++) {
@@ -295,21 +347,40 @@ static struct stop_verdict view_judge(const struct kafka_view *v, const struct k
                         .draining = replica == leaving && !stops(v, replica, id)};
         }
         stop_check_judge(&input, &verdict);
+        /* Whether the partition is unwritable already depends on its present leader alone. */
+        input.min_isr = min_isr_at(v, p, p->m->leader_id);
+        if (input.min_isr != min_isr) {
+                stop_check_judge(&input, &present);
+                verdict.before = present.before;
+        }
         return verdict;
+}
+
+/* Before Kafka 3.3 the quorum reports no times, and the offset of a dead voter still looks current. */
+static bool is_opaque(const struct kafka_view *v, const struct kafka_node *n)
+{
+        return v->controller_ms == 0 && n->voter && !node_is_broker(n) && n->id != v->controller;
+}
+
+/* The active controller still lists a combined node as caught up just after its exit. */
+static bool voter_is_alive(const struct kafka_view *v, const struct kafka_node *n)
+{
+        if (n->registered)
+                return n->caught_up && n->responds;
+        return n->caught_up && (v->controller_ms != 0 || n->id == v->controller);
 }
 
 static void check_quorum(const struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *c)
 {
         bool with_leaving = false;
-        int32_t stopping = 0;
+        int32_t stopping = 0, opaque = 0;
 
         for (int32_t i = 0; i < v->n_nodes; i++) {
                 const struct kafka_node *n = &v->nodes[i];
 
                 c->voters += n->voter;
-                /* The active controller still lists a combined node as caught up just after its exit. */
-                c->voters_left += n->caught_up && (n->responds || !n->registered) && !stops(v, n->id, id) &&
-                                  n->id != leaving;
+                c->voters_left += voter_is_alive(v, n) && !stops(v, n->id, id) && n->id != leaving;
+                opaque += is_opaque(v, n) && !stops(v, n->id, id) && n->id != leaving;
                 stopping += n->voter && stops(v, n->id, id);
                 with_leaving |= n->voter && n->id == leaving && !stops(v, n->id, id);
         }
@@ -322,12 +393,13 @@ static void check_quorum(const struct kafka_view *v, int32_t id, int32_t leaving
                 c->quorum = STOP_WAIT_DRAINED;
         else
                 c->quorum = STOP_WAIT_OFFLINE;
+        c->quorum_unknown = c->quorum != STOP_WAIT_NOTHING && c->voters_left + opaque >= c->voters_needed;
 }
 
 void view_check(struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret)
 {
-        memset(ret, 0, sizeof(*ret));
-        ret->sum.max = KAFKA_LISTED;
+        ret->sum = (struct stop_check){.max = KAFKA_LISTED};
+        ret->voters = ret->voters_left = ret->doomed = 0;
         for (int risk = 0; risk < N_STOP_RISKS; risk++)
                 ret->sum.listed[risk] = ret->items[risk];
         for (int32_t i = 0; i < v->n_topics; i++)
@@ -335,16 +407,20 @@ void view_check(struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_
         for (int32_t i = 0; i < v->n_partitions; i++) {
                 const struct kafka_partition *p = &v->partitions[i];
                 struct stop_verdict verdict;
+                int32_t min_isr;
 
                 if (!view_affects(v, p, id))
                         continue;
-                verdict = view_judge(v, p, id, leaving);
+                min_isr = min_isr_without(v, p, id);
+                verdict = view_judge(v, p, id, leaving, min_isr);
+                ret->doomed += verdict.wait == STOP_WAIT_NEVER && verdict.before < verdict.risk &&
+                               (verdict.risk == STOP_BELOW_MIN_ISR || verdict.risk == STOP_UNAVAILABLE);
                 p->topic->worst = MAX(p->topic->worst, verdict.risk);
                 stop_check_add(&ret->sum, &(struct stop_check_item){
                                                   .topic = p->topic->name,
                                                   .partition = p->m->partition_index,
                                                   .leader = p->m->leader_id,
-                                                  .min_isr = effective_min_isr(p),
+                                                  .min_isr = min_isr,
                                                   .isr = p->m->isr_nodes.items,
                                                   .n_isr = p->m->isr_nodes.n,
                                                   .replicas = p->m->replica_nodes.items,

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controller/model/stop_check_core.h"
+#include "wire/api_versions.h"
 #include "wire/describe_quorum.h"
 #include "wire/list_partition_reassignments.h"
 #include "wire/metadata.h"
@@ -20,6 +21,8 @@ struct kafka_node {
         bool registered; /* Metadata lists it as a broker */
         bool responds;   /* it answered a request during this operation */
         bool voter, caught_up;
+        bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
+        int32_t min_isr; /* its default for min.insync.replicas; 0: not asked */
         int64_t fetched_ms; /* a voter's last fetch, by the active controller's clock */
         int32_t leaders, replicas;
 };
@@ -28,6 +31,7 @@ struct kafka_topic {
         const char *name;
         struct uuid id;
         int32_t min_isr;
+        bool inherits;        /* it sets no min.insync.replicas, so each leader applies its own default */
         bool hosted;          /* the broker under assessment has one of its replicas */
         enum stop_risk worst; /* of its partitions, by the last view_check() */
         struct kafka_partition *partitions;
@@ -42,7 +46,11 @@ struct kafka_partition {
 
 struct kafka_view {
         bool kraft, controller_available;
+        bool migrating; /* the brokers use ZooKeeper, but the controller may be a KRaft node that none lists
+                         */
+        bool stepdown;  /* the controller is a Stepdown broker, which keeps a drain slot of its own */
         int32_t controller;
+        int64_t controller_ms; /* the active KRaft controller's clock; 0 if it reports no times */
         const char *cluster_id;
         struct kafka_node nodes[KAFKA_NODES_MAX]; /* also those that are down but own replicas */
         int32_t n_nodes;
@@ -51,6 +59,10 @@ struct kafka_view {
         int32_t n_topics, n_partitions, under_replicated, offline;
         int32_t group[KAFKA_NODES_MAX], n_group; /* brokers that stop with the one under assessment */
 };
+
+bool versions_offer(const struct api_versions_response *r, int16_t key);
+/* Whether a Stepdown broker sent @r. */
+bool versions_are_stepdowns(const struct api_versions_response *r);
 
 /* Both return -E2BIG beyond KAFKA_NODES_MAX nodes. view_set_topics() sorts @m, and may return -ENOMEM. */
 int view_set_brokers(struct kafka_view *v, const struct metadata_response *m) must_check;
@@ -89,12 +101,15 @@ void view_group_rack(struct kafka_view *v, const struct kafka_node *n);
 /* Whether @p has a replica on @id or in the group. */
 bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
 
+/* The broker runs, but the replica's log directory has failed. */
+bool partition_is_lost(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
 /* Out of sync, although it has a leader to follow and no reassignment is still adding the replica. */
 bool partition_is_behind(const struct kafka_partition *p, int32_t id);
 
 struct kafka_tally {
         int32_t leaders; /* with more than one replica */
-        int32_t single, replicas, behind, preferred, preferred_elsewhere;
+        int32_t single, replicas, preferred, preferred_elsewhere;
+        int32_t behind, lost; /* a lost replica cannot catch up, so it is not behind */
 };
 struct kafka_tally view_tally(const struct kafka_view *v, int32_t id);
 
@@ -102,8 +117,11 @@ struct kafka_check {
         struct stop_check sum;
         struct stop_check_item items[N_STOP_RISKS][KAFKA_LISTED];
         enum stop_wait quorum; /* STOP_WAIT_NOTHING: the quorum survives the stop */
+        bool quorum_unknown;   /* it depends on voters whose state this version of Kafka does not report */
         int32_t voters, voters_left, voters_needed;
+        int32_t doomed; /* replicated partitions that every stop of the broker makes unwritable */
 };
+/* What stopping @id and the group does, while node @leaving (or -1) is about to stop too. */
 void view_check(struct kafka_view *v, int32_t id, int32_t leaving, struct kafka_check *ret);
 
 enum demotion {

@@ -89,6 +89,7 @@ static void a_partition_that_is_never_safe_is_reported_but_not_awaited(void **st
         assert_int_equal(waited_for(-1), 0);
         assert_int_equal(check.sum.by_wait[STOP_BELOW_MIN_ISR][STOP_WAIT_NEVER], 1);
         assert_int_equal(check.items[STOP_BELOW_MIN_ISR][0].min_isr, 2);
+        assert_int_equal(check.doomed, 1);
 }
 
 static void the_quorum_needs_a_caught_up_majority_without_the_node(void **state)
@@ -108,6 +109,40 @@ static void the_quorum_needs_a_caught_up_majority_without_the_node(void **state)
         assert_int_equal(quorum_wait(1, -1), STOP_WAIT_NEVER);
         assert_int_equal(quorum_wait(3, -1), STOP_WAIT_NOTHING); /* not a voter */
         assert_int_equal(view_set_quorum(&view, &(struct describe_quorum_response){0}), -EAGAIN);
+}
+
+static void a_quorum_without_times_counts_only_voters_that_respond_or_lead(void **state)
+{
+        struct describe_quorum_replica voters[] = {{.replica_id = 1}, {.replica_id = 2}, {.replica_id = 3}};
+        struct describe_quorum_response_partition p = {.leader_id = 2, .current_voters = {voters, 3}};
+        struct describe_quorum_response_topic t = {.partitions = {&p, 1}};
+        const struct describe_quorum_response q = {.topics = {&t, 1}};
+
+        (void)state;
+        for (int i = 0; i < 3; i++)
+                voters[i].last_caught_up_timestamp = -1;
+        given(1, "123", "123", 1);
+        assert_int_equal(view_set_quorum(&view, &q), 0);
+        assert_int_equal(quorum_wait(1, -1), STOP_WAIT_NOTHING);
+        view_node(&view, 3)->registered = false;
+        assert_int_equal(quorum_wait(1, -1), STOP_WAIT_OFFLINE);
+        assert_false(check.quorum_unknown);
+        view_node(&view, 3)->replicas = 0; /* a dedicated controller */
+        assert_int_not_equal(quorum_wait(1, -1), STOP_WAIT_NOTHING);
+        assert_true(check.quorum_unknown);
+}
+
+static void a_replica_in_an_offline_directory_is_lost_and_not_behind(void **state)
+{
+        int32_t offline = 3;
+
+        (void)state;
+        given(1, "123", "12", 2);
+        partition.offline_replicas.items = &offline;
+        partition.offline_replicas.n = 1;
+        assert_true(view_tally(&view, 3).lost == 1 && view_tally(&view, 3).behind == 0);
+        view_node(&view, 3)->registered = false;
+        assert_true(view_tally(&view, 3).lost == 0 && view_tally(&view, 3).behind == 1);
 }
 
 static void a_demotion_puts_an_in_sync_replica_first_and_the_broker_last(void **state)
@@ -155,6 +190,8 @@ int main(void)
                 cmocka_unit_test(a_stop_needs_min_isr_among_responding_peers),
                 cmocka_unit_test(a_partition_that_is_never_safe_is_reported_but_not_awaited),
                 cmocka_unit_test(the_quorum_needs_a_caught_up_majority_without_the_node),
+                cmocka_unit_test(a_quorum_without_times_counts_only_voters_that_respond_or_lead),
+                cmocka_unit_test(a_replica_in_an_offline_directory_is_lost_and_not_behind),
                 cmocka_unit_test(a_demotion_puts_an_in_sync_replica_first_and_the_broker_last),
                 cmocka_unit_test(a_reassignment_is_not_reordered_and_its_new_replica_is_not_behind),
         };

@@ -61,12 +61,12 @@ static void the_verdict_follows_from_the_progress_before_the_departure(void **st
         };
 
         (void)state;
-        slot_release(&written, "undone");
+        slot_release(&written, written.drains, SLOT_UNDONE);
         for (int i = 0; i < 2 * SLOT_HISTORY; i++) {
-                assert_int_equal(slot_epoch(&written, 2), i);
+                assert_int_equal(slot_node_of(&written, 2).epoch, i);
                 slot_grant(&written, &cases[i % 4].drain);
-                slot_note_departure(&written, 1000);
-                slot_release(&written, NULL);
+                slot_note_departure(&written, written.drains, 1000);
+                slot_release(&written, written.drains, SLOT_STOPPED);
                 assert_null(slot_holder(&written));
                 assert_string_equal(written.drains[0].verdict, cases[i % 4].verdict);
         }

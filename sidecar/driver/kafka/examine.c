@@ -1,0 +1,324 @@
+/* DRIVER_EXAMINE: sends the requests that a stop would send, or their harmless twins, and changes nothing. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "driver/kafka/kafka.h"
+#include "wire/describe_configs.h"
+#include "wire/error.h"
+
+#define ABSENT_MS (3 * STEP_PRESENCE_MS)
+/* Bits of Metadata's topic_authorized_operations. */
+#define MAY_READ  (1 << 3)
+#define MAY_WRITE (1 << 4)
+
+enum result { UNKNOWN, OK, WARNING, FAILED };
+
+struct finding {
+        enum result result;
+        struct reason message;
+        const char *fix;
+};
+
+struct exam {
+        struct kafka *k;
+        struct step *step;
+        struct kafka_node *node; /* NULL: not known to be online */
+        int slot_error, view_error;
+        struct reason view_why;
+        bool connected, has_view;
+};
+
+#define conclude(f, result_, fix_, ...)                                                                      \
+        (reason_format(&(f)->message, __VA_ARGS__), (f)->fix = (fix_), (void)((f)->result = (result_)))
+
+static bool is_denial(int r)
+{
+        return r == -EACCES || r == -EPERM;
+}
+
+static void examine_credentials(struct exam *e, struct finding *f)
+{
+        struct kafka *k = e->k;
+
+        e->slot_error = slot_read(k);
+        e->connected = e->slot_error == 0 || e->slot_error == -EACCES;
+        if (e->slot_error < 0)
+                k->round->slot_trouble = k->reply->why;
+        e->step->broker = k->request->broker >= 0 ? k->request->broker : k->local_id;
+        if (e->connected)
+                conclude(f, OK, "", "a bootstrap server accepts the connection");
+        else
+                conclude(f, FAILED, "start Kafka, or correct bootstrap.servers and client.properties", "%s",
+                         k->reply->why.text);
+}
+
+static void examine_brokers(struct exam *e, struct finding *f)
+{
+        const struct kafka_view *v = e->step->view;
+        const char *fix = "make the brokers' advertised addresses reachable from this host";
+        int registered = 0;
+
+        if (!e->connected)
+                return;
+        e->view_error = kafka_load_view(e->k, e->step->broker);
+        e->view_why = e->k->reply->why;
+        e->has_view = e->view_error == 0;
+        if (!e->has_view && !is_denial(e->view_error)) {
+                conclude(f, FAILED, fix, "%s", e->view_why.text);
+                return;
+        }
+        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
+                registered += n->registered;
+                if (n->registered && !n->responds) {
+                        conclude(f, FAILED, fix,
+                                 "broker %" PRId32 " does not respond at %s:%u, so its replicas do not count",
+                                 n->id, n->host, n->port);
+                        return;
+                }
+        }
+        conclude(f, OK, "", "all %d online brokers respond", registered);
+}
+
+static void examine_controller(struct exam *e, struct finding *f)
+{
+        if (e->has_view && e->step->view->controller_available)
+                conclude(f, OK, "", "an active controller responds");
+        else if (e->has_view)
+                conclude(f, FAILED, "start the controllers, or ZooKeeper",
+                         "no active controller responds, so a stop would wait until its deadline");
+}
+
+static void examine_node(struct exam *e, struct finding *f)
+{
+        const struct kafka_view *v = e->step->view;
+        int32_t id = e->step->broker;
+
+        if (!e->has_view || !v->controller_available)
+                return;
+        e->node = node_is_up(view_node(v, id)) ? view_node(v, id) : NULL;
+        if (e->node)
+                conclude(f, OK, "", "node %" PRId32 " is online", id);
+        else if (id < 0)
+                conclude(f, FAILED, "set broker.id", "cannot determine the node ID: %.600s",
+                         e->k->local_why.text[0] ? e->k->local_why.text
+                                                 : "the first bootstrap server does not respond");
+        else if (v->migrating && !view_node(v, id))
+                conclude(f, FAILED, "check the quorum with kafka-metadata-quorum.sh before each stop",
+                         "node %" PRId32
+                         " is no broker, and brokers in ZooKeeper mode do not report controllers",
+                         id);
+        else
+                conclude(f, FAILED, "start the node, or correct broker.id",
+                         "no broker or controller with ID %" PRId32 " is online", id);
+}
+
+/* Metadata reports the rights on a topic that does not exist yet, too. */
+static int check_slot_rights(struct kafka *k)
+{
+        struct metadata_request_topic topic = {.name = wire_str(k->topic)};
+        const struct metadata_request req = {.topics = {&topic, 1},
+                                             .include_topic_authorized_operations = true};
+        struct metadata_response res;
+        int r = kafka_ask(k, k->round->via, KEY_METADATA, &req, &res);
+        int32_t rights;
+
+        if (r < 0)
+                return r;
+        rights = res.topics.n == 1 ? res.topics.items->topic_authorized_operations : INT32_MIN;
+        if (rights == INT32_MIN)
+                return kafka_fail(k, -ENODATA, "Kafka does not report the rights on topic %s", k->topic);
+        if (!(rights & MAY_READ))
+                return kafka_error(k, KAFKA_TOPIC_AUTHORIZATION_FAILED, "Fetch", "Read", k->topic);
+        return rights & MAY_WRITE
+                       ? 0
+                       : kafka_error(k, KAFKA_TOPIC_AUTHORIZATION_FAILED, "Produce", "Write", k->topic);
+}
+
+static void examine_rights(struct exam *e, struct finding *f)
+{
+        struct kafka *k = e->k;
+        int r = e->view_error;
+
+        if (!e->node && !is_denial(r))
+                return;
+        k->reply->why = e->view_why;
+        if (r == 0)
+                r = kafka_assess(k, e->node);
+        if (r == 0) {
+                step_judge(e->step);
+                e->step->judged = true;
+                r = check_slot_rights(k);
+        }
+        if (r < 0)
+                conclude(f, is_denial(r) ? FAILED : UNKNOWN,
+                         is_denial(r) ? "grant the ACL, or use another user" : "", "%s", k->reply->why.text);
+        else if (k->client.drain_on_stop && is_denial(kafka_check_alter_right(k)))
+                conclude(f, WARNING, "grant the ACL, or set stop.mode: clear", "%s", k->reply->why.text);
+        else
+                conclude(f, OK, "", "the user has every right that a stop needs");
+}
+
+static void examine_slot_replicas(struct exam *e, struct finding *f)
+{
+        const struct kafka_view *v = e->step->view;
+        const struct kafka_partition *p = view_partition(v, wire_str(e->k->topic), 0);
+        int32_t brokers = 0;
+
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                brokers += node_is_broker(&v->nodes[i]);
+        if (p && p->m->replica_nodes.n < MIN(brokers, 3))
+                conclude(f, WARNING, "reassign it to three brokers",
+                         "topic %s has too few replicas (%" PRId32
+                         "), so one stop can make the slot unavailable",
+                         e->k->topic, p->m->replica_nodes.n);
+        else
+                conclude(f, OK, "", "topic %s %s", e->k->topic,
+                         p ? "holds the drain slot" : "can be created");
+}
+
+static void examine_slot(struct exam *e, struct finding *f)
+{
+        struct kafka *k = e->k;
+        int r;
+
+        if (!e->connected)
+                return;
+        if (e->step->view->stepdown) {
+                conclude(f, FAILED, "set broker.kind: stepdown and admin.endpoints",
+                         "the controller is a Stepdown broker, which keeps the drain slot itself");
+                return;
+        }
+        if (!step_knows_slot(e->step)) {
+                conclude(f, FAILED, "make the slot's topic readable", "%s", k->round->slot_trouble.text);
+                return;
+        }
+        if (!e->has_view || !e->step->view->controller_available)
+                return;
+        k->slot_topic_verified = false; /* a setting may have changed */
+        r = e->step->access == SLOT_READ ? slot_verify(k) : slot_create(k, true);
+        if (r < 0)
+                conclude(f, FAILED, "repair the slot's topic; until then, nodes can stop at the same time",
+                         "%s", k->reply->why.text);
+        else
+                examine_slot_replicas(e, f);
+}
+
+static void examine_layout(struct exam *e, struct finding *f)
+{
+        const struct kafka_check *c = e->step->check;
+        struct reason why;
+
+        if (!e->step->judged)
+                return;
+        if (c->doomed > 0) {
+                kafka_describe_gap(e->k, GAP_TOO_FEW_REPLICAS, &why);
+                conclude(f, FAILED, "give those topics more replicas than min.insync.replicas", "%s",
+                         why.text);
+        } else if (c->quorum_unknown) {
+                kafka_describe_gap(e->k, GAP_QUORUM_UNKNOWN, &why);
+                conclude(f, FAILED, "upgrade Kafka", "%s", why.text);
+        } else if (c->quorum == STOP_WAIT_NEVER) {
+                conclude(f, WARNING, "run at least three controllers",
+                         "every stop of this node costs the controller quorum, which has %" PRId32 " voters",
+                         c->voters);
+        } else if (c->sum.by_risk[STOP_SINGLE_REPLICA] > 0) {
+                conclude(f, WARNING, "add replicas; stepdown check lists the partitions",
+                         "%" PRId32 " partitions have a single replica and go offline with this broker",
+                         c->sum.by_risk[STOP_SINGLE_REPLICA]);
+        } else {
+                conclude(f, OK, "", "there are enough replicas and controllers for this node to stop");
+        }
+}
+
+/* A broker describes its own settings from memory. */
+static void examine_controlled_shutdown(struct exam *e, struct finding *f)
+{
+        struct wire_str key = wire_str("controlled.shutdown.enable");
+        struct describe_configs_request_resource resource = {CONFIG_ENTITY_BROKER,
+                                                             .configuration_keys = {&key, 1}};
+        struct describe_configs_response res;
+        char id[12];
+
+        if (!e->node)
+                return;
+        if (!e->node->registered || e->k->client.drain_on_stop) {
+                conclude(f, OK, "", "the stop does not rely on Kafka's controlled shutdown");
+                return;
+        }
+        (void)snprintf(id, sizeof(id), "%" PRId32, e->node->id);
+        resource.resource_name = wire_str(id);
+        if (kafka_ask(e->k, e->node, KEY_DESCRIBE_CONFIGS,
+                      &(struct describe_configs_request){.resources = {&resource, 1}}, &res) < 0 ||
+            res.results.n != 1 || res.results.items->configs.n != 1)
+                conclude(f, UNKNOWN, "",
+                         "reading the broker's settings needs the optional ACL DescribeConfigs on the "
+                         "cluster");
+        else if (wire_str_equal(res.results.items->configs.items->value, "false"))
+                conclude(f, WARNING, "set controlled.shutdown.enable=true, or stop.mode: drain",
+                         "controlled shutdown is disabled, so SIGTERM moves no leaders");
+        else
+                conclude(f, OK, "", "Kafka moves the leaders on SIGTERM");
+}
+
+/* The newest report stands in for the time if no broker's clock is known. */
+static void examine_sidecars(struct exam *e, struct finding *f)
+{
+        const struct step *s = e->step;
+        int64_t now_ms = step_cluster_time(s);
+        char missing[256] = "";
+
+        if (!e->has_view || s->access != SLOT_READ) {
+                if (s->access == SLOT_ABSENT)
+                        conclude(f, UNKNOWN, "", "topic %s does not exist yet", e->k->topic);
+                return;
+        }
+        for (int32_t i = 0; i < s->slot->n_nodes; i++)
+                now_ms = MAX(now_ms, s->slot->nodes[i].seen_ms);
+        for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++) {
+                int64_t seen_ms = slot_node_of(s->slot, n->id).seen_ms;
+
+                if (n->id != s->broker && (seen_ms == 0 || now_ms - seen_ms > ABSENT_MS))
+                        (void)snprintf(missing + strlen(missing), sizeof(missing) - strlen(missing),
+                                       "%s%" PRId32, missing[0] ? ", " : "", n->id);
+        }
+        if (missing[0])
+                conclude(f, WARNING, "install or upgrade the sidecar there, with the same drain.slot.topic",
+                         "no sidecar has reported for these nodes in the last 30 minutes: %s", missing);
+        else
+                conclude(f, OK, "", "every other node has a sidecar");
+}
+
+int kafka_examine(struct kafka *k)
+{
+        static const char *const results[] = {
+                [UNKNOWN] = "unknown", [OK] = "ok", [WARNING] = "warning", [FAILED] = "failed"};
+        static const struct {
+                const char *name;
+                void (*run)(struct exam *e, struct finding *f);
+        } tests[] = {
+                {"credentials", examine_credentials}, {"brokers", examine_brokers},
+                {"controller", examine_controller},   {"node", examine_node},
+                {"rights", examine_rights},           {"slot", examine_slot},
+                {"layout", examine_layout},           {"controlled_shutdown", examine_controlled_shutdown},
+                {"sidecars", examine_sidecars},
+        };
+        cleanup_with(json_decrefp) json_t *list = json_array();
+        struct exam e = {.k = k, .step = &k->round->step};
+
+        for (size_t i = 0; i < ARRAY_SIZE(tests); i++) {
+                struct finding f = {UNKNOWN, {"not tested because of an earlier failure"}, ""};
+                char message[sizeof(f.message.text)];
+
+                e.step->now_ms = clock_mono_ms();
+                tests[i].run(&e, &f);
+                text_copy(message, sizeof(message), f.message.text);
+                if (json_array_append_new(list,
+                                          json_pack("{s:s, s:s, s:s, s:s}", "name", tests[i].name, "result",
+                                                    results[f.result], "message", message, "fix", f.fix)) < 0)
+                        return -ENOMEM;
+        }
+        return worker_respond(k->reply, DRIVER_OK,
+                              json_pack("{s:i, s:O}", "broker", e.step->broker, "findings", list));
+}

@@ -1,0 +1,333 @@
+/* The replies of step_core.h as documents and messages. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "controller/model/stop_check_json.h"
+#include "driver/kafka/kafka.h"
+
+/* --- messages --- */
+
+const char *kafka_state_name(enum step_state state)
+{
+        static const char *const names[] = {
+                [STATE_NONE] = "none",
+                [STATE_DRAINING] = "draining",
+                [STATE_INCOMPLETE] = "incomplete",
+                [STATE_CLEARED] = "cleared",
+                [STATE_DRAINED] = "drained",
+                [STATE_CLUSTER_STOP] = "cluster_stop",
+        };
+
+        return names[state];
+}
+
+/* Why the replica on @n does not count, unless it only has to catch up. */
+static bool describe_replica(const struct kafka_view *v, const struct kafka_partition *p,
+                             const struct kafka_node *n, struct reason *ret)
+{
+        if (!n->registered)
+                reason_format(ret, "broker %" PRId32 " is offline: start it, or reassign its replicas",
+                              n->id);
+        else if (!n->responds)
+                reason_format(ret,
+                              "broker %" PRId32
+                              " does not respond at %s:%u: restart it, or make that address "
+                              "reachable from this host",
+                              n->id, n->host, n->port);
+        else if (partition_is_lost(v, p, n->id))
+                reason_format(ret,
+                              "a log directory of broker %" PRId32
+                              " is offline: repair it, and restart that broker",
+                              n->id);
+        return ret->text[0];
+}
+
+static void describe_replicas(const struct step *s, struct reason *ret)
+{
+        const struct kafka_view *v = s->view;
+
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                if (p->topic->worst < STOP_BELOW_MIN_ISR || !partition_is_on(p, s->broker))
+                        continue;
+                for (int32_t i = 0; i < p->m->replica_nodes.n; i++)
+                        if (p->m->replica_nodes.items[i] != s->broker &&
+                            describe_replica(v, p, view_node(v, p->m->replica_nodes.items[i]), ret))
+                                return;
+        }
+}
+
+static void describe_quorum(const struct kafka_check *c, struct reason *ret)
+{
+        reason_format(ret,
+                      "the controller quorum needs %" PRId32 " of its %" PRId32 " voters, and %" PRId32
+                      " would remain: %s",
+                      c->voters_needed, c->voters, c->voters_left,
+                      c->quorum == STOP_WAIT_NEVER ? "run at least three controllers"
+                                                   : "start the other controllers");
+}
+
+static void describe_doomed(const struct step *s, struct reason *ret)
+{
+        const char *topic = "";
+
+        for (int risk = STOP_BELOW_MIN_ISR; risk < N_STOP_RISKS; risk++)
+                for (size_t i = 0; risk != STOP_SINGLE_REPLICA && i < s->check->sum.n_listed[risk]; i++)
+                        if (!topic[0] && s->check->items[risk][i].verdict.wait == STOP_WAIT_NEVER)
+                                topic = s->check->items[risk][i].topic;
+        reason_format(
+                ret,
+                "%" PRId32 " partition%s%s%s%s no replica to spare, so every stop of this broker rejects "
+                "acks=all writes: add replicas, or lower min.insync.replicas",
+                s->check->doomed, s->check->doomed == 1 ? "" : "s", topic[0] ? ", first of topic " : "",
+                topic,
+                s->check->doomed == 1 ? (topic[0] ? ", has" : " has") : (topic[0] ? ", have" : " have"));
+}
+
+static void describe_slot(const struct kafka_round *round, struct reason *ret)
+{
+        reason_format(ret, "the drain slot is %s: %.700s",
+                      round->step.access == SLOT_UNUSABLE ? "unusable" : "unavailable",
+                      step_knows_slot(&round->step) ? "the cluster has no active controller"
+                                                    : round->slot_trouble.text);
+}
+
+void kafka_describe_wait(struct kafka *k, enum step_wait wait, struct reason *ret)
+{
+        const struct step *s = &k->round->step;
+        const struct kafka_node *n = view_node(s->view, s->broker);
+
+        ret->text[0] = '\0';
+        switch (wait) {
+        case WAIT_SLOT_UNAVAILABLE:
+                describe_slot(k->round, ret);
+                break;
+        case WAIT_CONTROLLER:
+                reason_format(ret, "no active controller responds, so no leader can move");
+                break;
+        case WAIT_QUORUM:
+                describe_quorum(s->check, ret);
+                break;
+        case WAIT_NODE_SILENT:
+                reason_format(ret, "broker %" PRId32 " is registered at %s:%u but does not respond", n->id,
+                              n->host, n->port);
+                break;
+        case WAIT_SETTINGS:
+                reason_format(ret, "min.insync.replicas is unknown: %.700s",
+                              k->round->failures[STEP_ASSESS].why.text);
+                break;
+        case WAIT_REPLICAS:
+                describe_replicas(s, ret);
+                break;
+        case WAIT_TOO_FEW_REPLICAS:
+                describe_doomed(s, ret);
+                break;
+        default:
+                break;
+        }
+}
+
+void kafka_describe_gap(struct kafka *k, enum step_gap gap, struct reason *ret)
+{
+        const struct step *s = &k->round->step;
+
+        ret->text[0] = '\0';
+        switch (gap) {
+        case GAP_NO_SLOT:
+                describe_slot(k->round, ret);
+                break;
+        case GAP_UNSAFE:
+                reason_format(
+                        ret,
+                        "the stop is not safe, but --force, unsafe.policy or the deadline ended the wait");
+                break;
+        case GAP_TOO_FEW_REPLICAS:
+                describe_doomed(s, ret);
+                break;
+        case GAP_TOO_FEW_VOTERS:
+                describe_quorum(s->check, ret);
+                break;
+        case GAP_QUORUM_UNKNOWN:
+                reason_format(ret,
+                              "%s, so the controller quorum cannot be checked: check it with "
+                              "kafka-metadata-quorum.sh, and use stepdown drain --force",
+                              s->view->migrating
+                                      ? "brokers in ZooKeeper mode do not report KRaft controllers"
+                                      : "this version of Kafka does not report whether its voters are alive");
+                break;
+        case GAP_CONTROLLER_STOPPED:
+                reason_format(ret,
+                              "the controller on this host has stopped, and no other is active: order the "
+                              "broker's unit After= the controller's");
+                break;
+        default:
+                break;
+        }
+}
+
+/* --- documents --- */
+
+static void list_partition(json_t *list, const struct kafka_partition *p, const char *reason)
+{
+        if (json_array_size(list) < KAFKA_LISTED)
+                (void)json_array_append_new(list,
+                                            json_pack("{s:s, s:i, s:s}", "topic", p->topic->name, "partition",
+                                                      p->m->partition_index, "reason", reason));
+}
+
+static json_t *blocked_json(const struct step *s)
+{
+        const struct kafka_view *v = s->view;
+        int32_t order[ZNODE_MAX_REPLICAS];
+        json_t *list = json_array();
+
+        for (int32_t i = 0; i < v->n_partitions; i++) {
+                enum demotion step = view_plan_demotion(v, &v->partitions[i], s->broker, order);
+
+                if (step == DEMOTION_NO_REPLICA)
+                        list_partition(list, &v->partitions[i], "no_other_in_sync_replica");
+                else if (step == DEMOTION_REASSIGNING)
+                        list_partition(list, &v->partitions[i], "reassignment_in_progress");
+        }
+        return list;
+}
+
+static json_t *single_replica_json(const struct step *s)
+{
+        const struct kafka_view *v = s->view;
+        json_t *list = json_array();
+
+        for (int32_t i = 0; i < v->n_partitions; i++)
+                if (v->partitions[i].m->leader_id == s->broker && v->partitions[i].m->replica_nodes.n == 1)
+                        list_partition(list, &v->partitions[i], "single_replica");
+        return list;
+}
+
+/* The epoch also rises when a holder is only fenced for a while. That must not end its drain as stale, so an
+ * active client gets back the epoch that it sent. */
+static int64_t epoch_for(const struct step *s)
+{
+        const struct drain_ask *ask = s->request->ask;
+
+        return ask && !ask->renew_only && ask->epoch >= 0 ? ask->epoch
+                                                          : slot_node_of(s->slot, s->broker).epoch;
+}
+
+static json_t *text_json(const char *text)
+{
+        char valid[sizeof(struct reason)];
+
+        text_copy(valid, sizeof(valid), text);
+        return json_string(valid);
+}
+
+/* The leader count is unknown if the cluster was not queried. */
+static json_t *cluster_stop_json(const struct step *s)
+{
+        return json_pack("{s:i, s:s, s:o}", "broker", s->broker, "state",
+                         kafka_state_name(STATE_CLUSTER_STOP), "leaders_remaining",
+                         s->view->topics ? json_integer(s->remaining) : json_null());
+}
+
+static json_t *state_json(struct kafka *k)
+{
+        const struct step *s = &k->round->step;
+        const struct slot_drain *h = step_active_drain(s, s->broker);
+        bool moving = h && h->demote && s->reply.state != STATE_CLEARED;
+        struct reason gap;
+
+        kafka_describe_gap(k, s->reply.gap, &gap);
+        return json_pack("{s:i, s:I, s:s, s:s, s:i, s:i, s:i, s:i, s:o, s:o, s:o, s:i, s:o*, s:o*}", "broker",
+                         s->broker, "epoch", (json_int_t)epoch_for(s), "drain_id", h ? h->id : "", "state",
+                         kafka_state_name(s->reply.state), "leaders_remaining", s->remaining, "moved",
+                         h && h->demote ? MAX(h->leaders - s->remaining, 0) : 0, "rf1_led",
+                         view_tally(s->view, s->broker).single, "blocked_total", moving ? s->remaining : 0,
+                         "blocked", moving ? blocked_json(s) : json_array(), "rf1", single_replica_json(s),
+                         "slot", kafka_holder_json(k, s->broker), "controller", s->view->controller,
+                         "affected_topics", s->judged ? kafka_affected_json(k) : NULL, "cause",
+                         gap.text[0] ? text_json(gap.text) : NULL);
+}
+
+static json_t *wait_json(struct kafka *k)
+{
+        static const char *const slot_messages[] = {
+                [WAIT_SLOT_HELD] = "one broker stops at a time",
+                [WAIT_SLOT_UNAVAILABLE] = "the drain slot is unavailable",
+                [WAIT_SHUTDOWN_SPREADS] = "the other brokers are learning of the cluster shutdown",
+        };
+        const struct step *s = &k->round->step;
+        bool for_slot = s->reply.wait < ARRAY_SIZE(slot_messages);
+        struct reason cause, slot = {""}, both;
+
+        kafka_describe_wait(k, s->reply.wait, &cause);
+        if (!for_slot && s->access == SLOT_UNUSABLE)
+                describe_slot(k->round, &slot);
+        reason_format(&both, "%.380s%s%.380s", cause.text, cause.text[0] && slot.text[0] ? "; " : "",
+                      slot.text);
+        return json_pack("{s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "error", for_slot ? "slot_held" : "unsafe",
+                         "message",
+                         for_slot ? slot_messages[s->reply.wait] : "stopping the broker is not safe yet",
+                         "cause", text_json(slot.text[0] ? both.text : cause.text), "leaders_remaining",
+                         s->remaining, "holder", kafka_holder_json(k, s->broker), "risks",
+                         s->judged ? stop_check_summary_json(&s->check->sum) : NULL, "affected_topics",
+                         s->judged ? kafka_affected_json(k) : NULL);
+}
+
+/* The message of a rejection is short, so `cause` repeats it in full. */
+static int reject(struct kafka *k, enum step_gap gap)
+{
+        struct reason why;
+
+        kafka_describe_gap(k, gap, &why);
+        return worker_respond(k->reply, DRIVER_DENIED,
+                              json_pack("{s:s, s:o, s:o}", "error", "denied", "message", text_json(why.text),
+                                        "cause", text_json(why.text)));
+}
+
+static int fail(struct kafka *k, enum step_action action)
+{
+        const struct kafka_failure *f = &k->round->failures[action];
+
+        if (action == STEP_RESTORE && k->request->op != DRIVER_DRAIN_UNDO)
+                return kafka_fail(k, -EPERM,
+                                  "the replica orders of broker %" PRId32 " are not restored yet: %.500s",
+                                  k->round->slot.orders_broker, k->warned.text);
+        k->reply->why = f->why;
+        return f->error;
+}
+
+int kafka_reply(struct kafka *k)
+{
+        const struct step *s = &k->round->step;
+
+        switch (s->reply.kind) {
+        case REPLY_STATE:
+                return worker_respond(k->reply, DRIVER_OK,
+                                      s->reply.state == STATE_CLUSTER_STOP ? cluster_stop_json(s)
+                                                                           : state_json(k));
+        case REPLY_WAIT:
+                return worker_respond(k->reply, DRIVER_WAIT, wait_json(k));
+        case REPLY_REJECT:
+                return reject(k, s->reply.gap);
+        case REPLY_ERROR:
+                return fail(k, s->reply.failed);
+        case REPLY_NO_SLOT:
+                describe_slot(k->round, &k->reply->why);
+                return s->access == SLOT_UNUSABLE ? -EACCES : -EREMOTEIO;
+        case REPLY_NO_CONTROLLER:
+                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
+        case REPLY_UNKNOWN_NODE:
+                return kafka_reject_unknown(k);
+        case REPLY_NEEDS_ID:
+                return kafka_fail(k, -EDESTADDRREQ,
+                                  "cannot determine the broker ID until it responds: set broker.id");
+        case REPLY_UNDONE:
+                return worker_reject(k->reply, DRIVER_ENDED, "drain_ended", "the drain was undone");
+        case REPLY_STALE:
+                return worker_reject(k->reply, DRIVER_ENDED, "stale", "the broker has restarted since");
+        default:
+                return worker_respond(k->reply, DRIVER_OK,
+                                      json_pack("{s:i, s:s, s:b}", "broker", s->broker, "state", "none",
+                                                "pending", s->reply.pending));
+        }
+}

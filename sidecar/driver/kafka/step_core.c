@@ -1,0 +1,480 @@
+/* The life of the slot after it is granted, and every request that is not a drain. */
+#include <assert.h>
+#include <string.h>
+
+#include "driver/kafka/step_internal.h"
+
+#define TOPIC_BROKERS 3 /* an idle sidecar creates the topic only when it can have all its replicas */
+#define LOG_OFFSET_MS (2 * STEP_PRESENCE_MS) /* a clock may be set, so its offset is measured again */
+
+/* --- time --- */
+
+void step_learn_time(struct step *s, int64_t append_ms)
+{
+        s->client->log_offset_ms = append_ms - s->now_ms;
+        s->client->log_offset_until_ms = s->now_ms + LOG_OFFSET_MS;
+}
+
+/* The slot leader's clock comes first, because it is the one that judges `not_before`. */
+int64_t step_cluster_time(const struct step *s)
+{
+        if (s->now_ms < s->client->log_offset_until_ms)
+                return s->now_ms + s->client->log_offset_ms;
+        return s->view->controller_ms;
+}
+
+int step_find_time(struct step *s)
+{
+        bool needed = slot_holder(s->slot) || s->slot->cluster_stop_ms != 0;
+
+        if (s->access == SLOT_READ && needed && step_cluster_time(s) == 0 && !s->did[STEP_WRITE_TIME])
+                return STEP_WRITE_TIME;
+        return GO_ON;
+}
+
+void step_note_shutdown(struct step *s)
+{
+        int64_t since_ms = s->slot->cluster_stop_ms, now_ms = step_cluster_time(s);
+
+        /* The last brokers to stop can no longer read the topic, so they keep what they have seen. */
+        if (!step_knows_slot(s))
+                return;
+        /* They cannot write it either, which leaves only this host's clock. */
+        if (now_ms == 0)
+                now_ms = MAX(s->wall_ms, since_ms);
+        s->client->seen_stop_until_ms = since_ms == 0 ? 0 : s->now_ms + since_ms + STEP_OVERRIDE_MS - now_ms;
+}
+
+bool step_cluster_stops(const struct step *s)
+{
+        return s->now_ms < MAX(s->client->declared_stop_until_ms, s->client->seen_stop_until_ms);
+}
+
+/* --- holders --- */
+
+bool step_holder_is_down(const struct step *s, const struct slot_drain *h)
+{
+        const struct kafka_node *n = view_node(s->view, h->broker);
+
+        return !n || !(h->registered ? n->registered : n->caught_up);
+}
+
+static int64_t expiry_of(const struct slot_drain *h)
+{
+        return h->renewed_ms + h->lease_ms;
+}
+
+/* What has happened to a holder but is not recorded yet. Queries and upkeep must agree on it. */
+enum change { UNCHANGED, DEPARTED, RETURNED, EXPIRED };
+
+static enum change change_of(const struct step *s, const struct slot_drain *h)
+{
+        if (h->renewed_ms == SLOT_NOW)
+                return UNCHANGED;
+        /* A departure restarts the lease, so it comes before an expiry. */
+        if (step_holder_is_down(s, h) && h->left_ms == 0)
+                return DEPARTED;
+        /* Being in sync alone must not release the slot, because that also holds just before SIGTERM. */
+        if (!step_holder_is_down(s, h) && h->left_ms != 0 && view_node(s->view, h->broker)->in_sync)
+                return RETURNED;
+        /* This host's clock may be wrong, so without a broker's the lease counts as running. */
+        return step_cluster_time(s) >= expiry_of(h) ? EXPIRED : UNCHANGED;
+}
+
+bool step_holds(const struct step *s, const struct slot_drain *h)
+{
+        enum change change = change_of(s, h);
+
+        return slot_drain_is_open(h) && change != RETURNED && change != EXPIRED;
+}
+
+struct slot_drain *step_active_drain(const struct step *s, int32_t broker)
+{
+        struct slot_drain *h = slot_held_by(s->slot, broker);
+
+        return h && h->left_ms == 0 ? h : NULL;
+}
+
+static bool has_one_role(const struct step *s, int32_t id)
+{
+        const struct kafka_node *n = view_node(s->view, id);
+
+        return !n || !n->voter || !node_is_broker(n);
+}
+
+/* A host that reboots cannot start its broker before its controller has stopped, or the other way round. One
+ * affects only ISRs and the other only the quorum, so they may hold the slot together. */
+bool step_is_partner(const struct step *s, const struct slot_drain *h, int32_t broker)
+{
+        const struct kafka_node *n = view_node(s->view, broker);
+
+        return s->request->local_stop && h->host[0] && strcmp(h->host, s->client->host) == 0 && n &&
+               h->registered != node_is_broker(n) && has_one_role(s, broker) && has_one_role(s, h->broker);
+}
+
+struct slot_drain *step_rival(const struct step *s, int32_t broker)
+{
+        const struct slot_drain *own = step_active_drain(s, broker);
+
+        slot_for_each_holder (h, s->slot) {
+                /* An earlier release sees only the first of two partners, and may have granted the slot
+                 * again. Otherwise a holder keeps its place, whoever asks about it. */
+                if (own ? h < own && h->registered == own->registered
+                        : h->broker != broker && !step_is_partner(s, h, broker))
+                        return h;
+        }
+        return NULL;
+}
+
+enum step_state step_state_of(const struct step *s, int32_t broker)
+{
+        const struct slot_drain *h = step_active_drain(s, broker);
+
+        if (step_cluster_stops(s))
+                return STATE_CLUSTER_STOP;
+        if (!h || !step_holds(s, h))
+                return STATE_NONE;
+        if (h->ready_ms == 0)
+                return STATE_DRAINING;
+        if (!h->demote)
+                return STATE_CLEARED;
+        return view_tally(s->view, broker).leaders == 0 && s->own.leaders == 0 ? STATE_DRAINED
+                                                                               : STATE_DRAINING;
+}
+
+void step_judge(struct step *s)
+{
+        const struct kafka_node *n = view_node(s->view, s->broker);
+        int32_t leaving = -1;
+
+        /* Of two partners, the one with the node's own role affects it. */
+        slot_for_each_holder (h, s->slot)
+                if (h->broker != s->broker && h->left_ms == 0 && step_holds(s, h) &&
+                    (leaving < 0 || (n && h->registered == n->registered)))
+                        leaving = h->broker;
+        view_check(s->view, s->broker, leaving, s->check);
+}
+
+/* Returns whether the slot has changed. A release moves the drains, so the search starts again. */
+static bool apply_changes(struct step *s)
+{
+        bool changed = false;
+
+        for (int32_t i = 0; i < s->slot->n_drains; i++) {
+                struct slot_drain *h = &s->slot->drains[i];
+                enum change change = slot_drain_is_open(h) ? change_of(s, h) : UNCHANGED;
+
+                if (change == UNCHANGED)
+                        continue;
+                /* If this client's time is wrong, the record is void. */
+                if (change == EXPIRED)
+                        s->not_before_ms = MAX(s->not_before_ms, expiry_of(h));
+                if (change == DEPARTED)
+                        slot_note_departure(s->slot, h, s->client->lease_ms);
+                else
+                        slot_release(s->slot, h, change == EXPIRED ? SLOT_EXPIRED : SLOT_STOPPED);
+                changed = true;
+                i = -1;
+        }
+        return changed;
+}
+
+/* --- replica orders --- */
+
+static bool must_restore(const struct step *s)
+{
+        return s->slot->has_orders && !slot_held_by(s->slot, s->slot->orders_broker);
+}
+
+/* A batch takes longer than the interval between a holder's renewals, so its progress outlives a lost race.
+ * It is void after a new grant, whose drain may have changed the same partitions again. */
+static bool record_progress(struct step *s)
+{
+        const struct step_progress *p = &s->client->restored;
+
+        if (!p->valid || p->from != s->slot->orders_from || p->last_grant_ms != slot_last_grant_ms(s->slot))
+                return false;
+        s->slot->orders_done = p->complete ? 0 : MAX(s->slot->orders_done, p->done);
+        s->slot->has_orders = !p->complete;
+        return true;
+}
+
+/* A failure must not block a stop that needs only the slot. */
+static int restore(struct step *s)
+{
+        if (s->access != SLOT_READ || !must_restore(s) || s->did[STEP_WRITE_RESTORED] || s->restore_failed)
+                return GO_ON;
+        if (record_progress(s))
+                return STEP_WRITE_RESTORED;
+        if (!s->did[STEP_READ_ORDERS])
+                return STEP_READ_ORDERS;
+        if (s->did[STEP_READ_ORDERS] == STEP_OK && !s->did[STEP_RESTORE]) {
+                int32_t done = orders_plan_restore(s->view, s->slot, s->saved, s->n_saved, s->batch);
+
+                s->restoring = (struct step_progress){.from = s->slot->orders_from,
+                                                      .last_grant_ms = slot_last_grant_ms(s->slot),
+                                                      .done = done,
+                                                      .valid = true,
+                                                      .complete = done >= s->n_saved};
+                return STEP_RESTORE;
+        }
+        /* Kafka rejects any order for a partition on a cordoned directory, including the one that it has. */
+        if (s->did[STEP_RESTORE] == STEP_DENIED && !s->did[STEP_RESTORE_REST]) {
+                orders_drop_restored(s->view, s->batch);
+                return STEP_RESTORE_REST;
+        }
+        s->restore_failed = true;
+        return GO_ON;
+}
+
+int step_settle(struct step *s)
+{
+        int r;
+
+        /* Without a controller the view may be outdated, and no order can be written. */
+        if (!s->view->controller_available)
+                return GO_ON;
+        r = step_find_time(s);
+        if (r != GO_ON)
+                return r;
+        if (s->access == SLOT_READ && !s->holders_settled) {
+                s->holders_settled = true;
+                if (apply_changes(s))
+                        return STEP_WRITE_SETTLED;
+        }
+        return restore(s);
+}
+
+/* --- requests --- */
+
+int step_load(struct step *s)
+{
+        int r = step_require(s, STEP_READ);
+
+        if (r != GO_ON)
+                return r;
+        step_note_shutdown(s);
+        return step_require(s, STEP_VIEW);
+}
+
+static int done(struct step *s, bool pending)
+{
+        return step_reply(s, (struct step_reply){.kind = REPLY_DONE, .pending = pending});
+}
+
+static bool has_work(const struct step *s)
+{
+        int32_t registered = 0;
+
+        for (int32_t i = 0; i < s->view->n_nodes; i++)
+                registered += s->view->nodes[i].registered;
+        return s->access == SLOT_ABSENT ? registered >= TOPIC_BROKERS
+                                        : slot_holder(s->slot) || s->slot->has_orders;
+}
+
+static bool presence_is_due(const struct step *s)
+{
+        int64_t now_ms = step_cluster_time(s), seen_ms = slot_node_of(s->slot, s->own_node).seen_ms;
+
+        return s->access == SLOT_READ && s->own_node >= 0 &&
+               (now_ms == 0 || seen_ms == 0 || now_ms - seen_ms >= STEP_PRESENCE_MS);
+}
+
+static int upkeep(struct step *s)
+{
+        struct step_reply reply = {.kind = REPLY_DONE};
+        int r = step_require(s, STEP_READ);
+
+        if (r != GO_ON)
+                return r;
+        step_note_shutdown(s);
+        if (step_knows_slot(s) && has_work(s)) {
+                r = step_require(s, STEP_VIEW);
+                if (r == GO_ON)
+                        r = s->access == SLOT_ABSENT ? step_require(s, STEP_CREATE) : step_settle(s);
+                if (r != GO_ON)
+                        return r;
+        }
+        if (!step_knows_slot(s))
+                return step_end(s, REPLY_NO_SLOT);
+        reply.pending = s->did[STEP_CREATE] || (must_restore(s) && !s->restore_failed) ||
+                        slot_held_by(s->slot, s->own_node);
+        if (!presence_is_due(s))
+                return step_reply(s, reply);
+        slot_node(s->slot, s->own_node)->seen_ms = SLOT_NOW;
+        return step_commit(s, reply);
+}
+
+/* Returns whether the slot has changed. */
+static bool end_overrides(struct step *s)
+{
+        struct step_client *c = s->client;
+        bool declared = s->slot->cluster_stop_ms != 0;
+
+        c->declared_stop_until_ms = c->seen_stop_until_ms = c->forced_until_ms = c->force_waits_until_ms = 0;
+        c->must_declare = false;
+        s->slot->cluster_stop_ms = 0;
+        for (int32_t i = 0; i < s->slot->n_nodes; i++)
+                s->slot->nodes[i].stop_ms = 0;
+        return declared;
+}
+
+static int restarted(struct step *s)
+{
+        struct slot_drain *h;
+        bool changed;
+        int r;
+
+        if (!s->did[STEP_READ])
+                return STEP_READ;
+        changed = end_overrides(s);
+        r = step_require(s, STEP_READ);
+        if (r != GO_ON)
+                return r;
+        if (!step_knows_slot(s))
+                return step_end(s, REPLY_NO_SLOT);
+        if (slot_holder(s->slot) && s->own_node < 0)
+                return step_end(s, REPLY_NEEDS_ID);
+        h = slot_held_by(s->slot, s->own_node);
+        if (h && !h->restarted) {
+                /* A quick restart can pass between two polls, so no client may have seen the node down. */
+                if (h->left_ms == 0)
+                        slot_note_departure(s->slot, h, s->client->lease_ms);
+                h->restarted = changed = true;
+        }
+        return changed ? step_commit(s, (struct step_reply){.kind = REPLY_DONE}) : done(s, false);
+}
+
+static int restore_after_undo(struct step *s)
+{
+        enum step_action last = s->did[STEP_RESTORE_REST] ? STEP_RESTORE_REST : STEP_RESTORE;
+        int r = s->slot->orders_broker == s->broker ? restore(s) : GO_ON;
+
+        if (r != GO_ON)
+                return r;
+        if (s->restore_failed)
+                return step_require(s, s->did[STEP_RESTORE] ? last : STEP_READ_ORDERS);
+        if (!step_knows_slot(s))
+                return step_end(s, REPLY_NO_SLOT);
+        return s->slot->has_orders && s->slot->orders_broker == s->broker ? STEP_RETRY : done(s, false);
+}
+
+static int undo(struct step *s)
+{
+        struct slot_drain *h;
+        bool changed;
+        int r = step_load(s);
+
+        if (r != GO_ON && r != STEP_REPLY)
+                return r;
+        /* Even an undo that fails ends this client's --force. */
+        changed = end_overrides(s);
+        if (r != GO_ON)
+                return r;
+        if (!step_knows_slot(s))
+                return step_end(s, REPLY_NO_SLOT);
+        if (s->did[STEP_WRITE_SETTLED])
+                return restore_after_undo(s);
+        h = slot_held_by(s->slot, s->broker);
+        if (!h && s->view->controller_available && !view_node(s->view, s->broker))
+                return step_end(s, REPLY_UNKNOWN_NODE);
+        if (h)
+                slot_release(s->slot, h, SLOT_UNDONE);
+        return h || changed ? STEP_WRITE_SETTLED : restore_after_undo(s);
+}
+
+/* Shows the verdicts that the next writer will record. The record is not written. */
+static int history(struct step *s)
+{
+        int r = step_require(s, STEP_READ);
+
+        if (r != GO_ON)
+                return r;
+        if (!step_knows_slot(s))
+                return step_end(s, REPLY_NO_SLOT);
+        if (slot_holder(s->slot) && !s->did[STEP_VIEW])
+                return STEP_VIEW;
+        if (s->did[STEP_VIEW] == STEP_OK)
+                (void)apply_changes(s);
+        /* No verdict depends on the history, so without a view this host's clock is good enough. */
+        while (s->did[STEP_VIEW] != STEP_OK && slot_holder(s->slot) &&
+               s->wall_ms >= expiry_of(slot_holder(s->slot)))
+                slot_release(s->slot, slot_holder(s->slot), SLOT_EXPIRED);
+        return step_end(s, REPLY_REPORT);
+}
+
+static int query(struct step *s)
+{
+        int r = step_load(s);
+
+        if (r == GO_ON && s->request->upkeep)
+                r = step_settle(s);
+        if (r != GO_ON)
+                return r;
+        /* A roll must learn that it may not write, instead of waiting for its own upkeep. */
+        for (enum step_action a = STEP_WRITE_TIME; a < N_STEP_ACTIONS; a++)
+                if (s->did[a] == STEP_DENIED)
+                        return step_require(s, a);
+        return step_end(s, REPLY_REPORT);
+}
+
+static int dispatch(struct step *s)
+{
+        switch (s->request->op) {
+        case DRIVER_DRAIN_START:
+        case DRIVER_DRAIN_POLL:
+                return step_drain(s);
+        case DRIVER_DRAIN_UNDO:
+                return undo(s);
+        case DRIVER_RESTARTED:
+                return restarted(s);
+        case DRIVER_UPKEEP:
+                return upkeep(s);
+        case DRIVER_DRAINS:
+                return history(s);
+        default:
+                return query(s);
+        }
+}
+
+int step_next(struct step *s)
+{
+        int r;
+
+        s->not_before_ms = 0;
+        if (s->did[STEP_WRITE_FINAL] == STEP_OK)
+                return STEP_REPLY;
+        r = dispatch(s);
+        assert(r < 0 || (r < N_STEP_ACTIONS && !s->did[r]));
+        assert(r < 0 || !step_is_write(r) || s->access == SLOT_READ);
+        return r;
+}
+
+static void lose_slot(struct step *s, enum step_outcome outcome)
+{
+        s->access = outcome == STEP_DENIED ? SLOT_UNUSABLE : SLOT_UNAVAILABLE;
+        s->slot->n_drains = s->slot->n_nodes = 0;
+        s->slot->cluster_stop_ms = 0;
+        s->slot->has_orders = false;
+}
+
+void step_done(struct step *s, enum step_action action, enum step_outcome outcome)
+{
+        bool needs_slot = step_is_write(action) || action == STEP_READ || action == STEP_REREAD ||
+                          action == STEP_CREATE;
+
+        assert(action > STEP_RETRY && !s->did[action] && outcome != STEP_NOT_DONE);
+        s->did[action] = outcome;
+        /* After a failed write `slot` is a record that may not exist, and nothing may rely on it. */
+        if ((needs_slot && outcome != STEP_OK) || (action == STEP_VERIFY && outcome == STEP_DENIED))
+                lose_slot(s, outcome);
+        /* A second slot beside the controller's own would let two brokers stop together. */
+        if (action == STEP_VIEW && s->view->stepdown)
+                lose_slot(s, STEP_DENIED);
+        if (action == STEP_WRITE_RESTORED && outcome == STEP_OK)
+                s->client->restored.valid = false;
+        if ((action == STEP_RESTORE || action == STEP_RESTORE_REST) && outcome == STEP_OK)
+                s->client->restored = s->restoring;
+        if (step_is_write(action) && outcome == STEP_OK)
+                s->client->force_waits_until_ms = 0;
+}

@@ -1,0 +1,226 @@
+/* Every decision of the Kafka driver. Pure: (slot, view, request, now) -> (next record, action, reply).
+ *
+ * A step is one attempt at one request. The caller repeats step_next(), performs the action that it returns,
+ * and reports the outcome with step_done(), until the action is STEP_REPLY or STEP_RETRY. No action runs
+ * twice in a step. For a write, `slot` is the next record. If another record lands first, the caller discards
+ * the step and starts a new one.
+ *
+ * A step keeps nothing of the slot or the cluster, so any client can continue the work of another, for any
+ * node. These rules make a verdict true:
+ *
+ *   - The slot is read before the view, so a write succeeds only if the slot has not changed since then.
+ *   - A grant ends the step, so a verdict rests on a view that is newer than the grant.
+ *   - A verdict is written to the slot before it is reported.
+ *   - Only brokers' clocks end a lease or a cluster shutdown.
+ *
+ * The life of a holder of the slot, which any client that may write records:
+ *
+ *   held --(seen down, or its host reports a restart)--> left --(back in sync)--> released
+ *   held, left --(undo, --force of another node, lease expiry)--> released */
+#pragma once
+
+#include "driver/kafka/orders_core.h"
+
+/* How long --force and a cluster shutdown also apply to the stops that follow. */
+#define STEP_OVERRIDE_MS 600000
+#define STEP_PRESENCE_MS 600000 /* how often a sidecar records that it runs */
+
+enum step_action {
+        STEP_REPLY, /* `reply` is final */
+        STEP_RETRY, /* start a new step */
+
+        STEP_READ,    /* set `access`, `slot` and `slot_end`, and list the brokers in the view */
+        STEP_VIEW,    /* fill the view, and `in_sync` of every holder that has left */
+        STEP_VERIFY,  /* test the settings of the slot's topic */
+        STEP_CREATE,  /* create the slot's topic */
+        STEP_ASSESS,  /* fill `own` and min.insync.replicas; clear `responds` if the node is silent */
+        STEP_CONFIRM, /* clear `responds` and `caught_up` of nodes that give no new sign of life */
+        STEP_MAY_ALTER,
+        STEP_REASSIGNMENTS, /* add them to the view */
+        STEP_DEMOTE,        /* apply `batch` */
+        STEP_REREAD,        /* like STEP_READ */
+        STEP_REVERT,        /* write the previous orders of `batch` */
+        STEP_PROBE,         /* set `led` and `successors_serve` */
+        STEP_READ_ORDERS,   /* set `saved`, and add the reassignments to the view */
+        STEP_RESTORE,       /* apply `batch` backward */
+        STEP_RESTORE_REST,  /* the same */
+
+        /* Append `slot` with `not_before_ms`, and call step_learn_time(). */
+        STEP_WRITE_TIME,
+        STEP_WRITE_SHUTDOWN,
+        STEP_WRITE_SETTLED,
+        STEP_WRITE_RESTORED,
+        STEP_WRITE_STOP,
+        STEP_WRITE_GRANT,
+        STEP_WRITE_ORDERS, /* with the orders of `batch` */
+        STEP_WRITE_RENEWAL,
+        STEP_WRITE_FINAL, /* `reply` follows */
+        N_STEP_ACTIONS
+};
+
+enum step_outcome {
+        STEP_NOT_DONE,
+        STEP_OK,
+        STEP_FAILED, /* a retry may succeed */
+        STEP_DENIED, /* an operator must change a right or a setting first */
+};
+
+enum slot_access {
+        SLOT_UNAVAILABLE, /* for now */
+        SLOT_UNUSABLE,    /* until an operator acts */
+        SLOT_ABSENT,
+        SLOT_READ,
+};
+
+/* Every reason for which the driver makes a stop wait. */
+enum step_wait {
+        WAIT_NONE,
+        WAIT_SLOT_HELD,
+        WAIT_SLOT_UNAVAILABLE,
+        WAIT_SHUTDOWN_SPREADS,
+        WAIT_CONTROLLER,
+        WAIT_QUORUM,
+        WAIT_NODE_SILENT,
+        WAIT_SETTINGS,
+        WAIT_REPLICAS,
+        WAIT_TOO_FEW_REPLICAS, /* only for a strict request, whose client gives up immediately */
+};
+
+/* Every way in which a stop that waiting cannot help lacks protection. */
+enum step_gap {
+        GAP_NONE,
+        GAP_NO_SLOT,
+        GAP_UNSAFE, /* --force, a policy or the deadline has overruled a reason to wait */
+        GAP_TOO_FEW_REPLICAS,
+        GAP_TOO_FEW_VOTERS,
+        GAP_QUORUM_UNKNOWN,
+        GAP_CONTROLLER_STOPPED,
+};
+
+enum step_reply_kind {
+        REPLY_STATE,  /* `state`, and `gap` with a verdict */
+        REPLY_WAIT,   /* `wait` */
+        REPLY_REJECT, /* `gap`: the client's deadline policy decides now */
+        REPLY_ERROR,  /* the error of action `failed` */
+        REPLY_NO_SLOT,
+        REPLY_NO_CONTROLLER,
+        REPLY_UNKNOWN_NODE,
+        REPLY_NEEDS_ID,
+        REPLY_UNDONE,
+        REPLY_STALE,
+        REPLY_DONE,   /* `pending` */
+        REPLY_REPORT, /* a query has what it needs */
+};
+
+enum step_state {
+        STATE_NONE,
+        STATE_DRAINING,
+        STATE_INCOMPLETE,
+        STATE_CLEARED, /* the node holds the slot and its stop is safe; SIGTERM will move its leaders */
+        STATE_DRAINED, /* the same, and both the node and a peer report that it leads nothing */
+        STATE_CLUSTER_STOP,
+};
+
+struct step_reply {
+        enum step_reply_kind kind;
+        enum step_state state;
+        enum step_wait wait;
+        enum step_gap gap;
+        enum step_action failed;
+        bool pending;
+};
+
+/* One client's settings, and what it remembers between requests. Its times are monotonic. */
+struct step_client {
+        int64_t lease_ms, silent_ms, no_controller_ms;
+        bool drain_on_stop;
+        char host[SLOT_HOST_SIZE];
+
+        int64_t log_offset_ms; /* the slot leader's clock minus the monotonic one */
+        int64_t log_offset_until_ms;
+        int64_t declared_stop_until_ms, seen_stop_until_ms, forced_until_ms;
+        bool must_declare;
+        int32_t forced_broker;
+        int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
+        char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
+        int64_t announce_until_ms;       /* when that stop may join a cluster shutdown; 0: it has seen none */
+        struct step_patience {
+                int32_t node;
+                int64_t since_ms, last_ms;
+        } silent, orphaned;
+        struct step_progress { /* restored orders that are not recorded yet */
+                int64_t from, last_grant_ms;
+                int32_t done;
+                bool valid, complete;
+        } restored;
+};
+
+/* Zero it, and set the first group. */
+struct step {
+        const struct driver_request *request;
+        struct step_client *client;
+        int32_t broker;     /* the request's; -1: unknown, or none */
+        int32_t own_node;   /* whose sidecar the client is; or -1 */
+        const char *new_id; /* for a drain that has no ID */
+        int64_t began_ms;   /* of the request */
+        struct slot_state *slot;
+        struct kafka_view *view;
+        struct kafka_check *check;
+        struct order_batch *batch;
+        struct arena *arena;
+
+        /* Set before each call: the monotonic clock, and the wall clock of this host. */
+        int64_t now_ms, wall_ms;
+
+        /* What the actions have found. */
+        enum slot_access access;
+        int64_t slot_end;
+        struct kafka_tally own; /* by the node itself */
+        int32_t led;
+        bool successors_serve;
+        struct replica_order *saved;
+        int32_t n_saved;
+
+        /* What the core has decided. */
+        int64_t not_before_ms;
+        struct step_reply reply;
+        int32_t remaining; /* the most leaders that any source reports */
+        bool judged, restore_failed;
+
+        enum step_outcome did[N_STEP_ACTIONS];
+        bool prepared, holders_settled, judged_confirmed, batch_held;
+        int64_t batch_grant_ms;
+        struct step_progress restoring;
+};
+
+/* The next action, or -ENOMEM. */
+int step_next(struct step *s) must_check;
+void step_done(struct step *s, enum step_action action, enum step_outcome outcome);
+/* A record, valid or void, was appended at @append_ms by the slot leader's clock. */
+void step_learn_time(struct step *s, int64_t append_ms);
+
+static inline bool step_is_write(enum step_action a)
+{
+        return a >= STEP_WRITE_TIME;
+}
+
+static inline bool step_knows_slot(const struct step *s)
+{
+        return s->access == SLOT_ABSENT || s->access == SLOT_READ;
+}
+
+/* --- for reports --- */
+
+/* The time by a broker's clock, or 0 if none is known. */
+int64_t step_cluster_time(const struct step *s);
+bool step_cluster_stops(const struct step *s);
+bool step_holder_is_down(const struct step *s, const struct slot_drain *h);
+/* False if the drain is over, even if no client has recorded that yet. */
+bool step_holds(const struct step *s, const struct slot_drain *h);
+/* The drain of @broker that holds the slot and whose node has not gone down yet, or NULL. */
+struct slot_drain *step_active_drain(const struct step *s, int32_t broker);
+/* A holder that keeps @broker from taking the slot, or NULL. */
+struct slot_drain *step_rival(const struct step *s, int32_t broker);
+enum step_state step_state_of(const struct step *s, int32_t broker);
+/* Fills `check` for the request's node, counting another holder as gone. */
+void step_judge(struct step *s);

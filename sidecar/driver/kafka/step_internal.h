@@ -1,0 +1,49 @@
+/* What the two halves of step_core.h share.
+ *
+ * Their functions run from the top after every action, and skip what is done. Each returns an action,
+ * -ENOMEM, or GO_ON if the caller decides what follows. */
+#pragma once
+
+#include "driver/kafka/step_core.h"
+
+#define GO_ON N_STEP_ACTIONS
+
+static inline int step_reply(struct step *s, struct step_reply reply)
+{
+        s->reply = reply;
+        return STEP_REPLY;
+}
+
+static inline int step_end(struct step *s, enum step_reply_kind kind)
+{
+        return step_reply(s, (struct step_reply){.kind = kind});
+}
+
+/* Performs @action if it is still to be done, and ends the step if it has failed. */
+static inline int step_require(struct step *s, enum step_action action)
+{
+        if (s->did[action] == STEP_NOT_DONE)
+                return action;
+        if (s->did[action] == STEP_OK)
+                return GO_ON;
+        return step_reply(s, (struct step_reply){.kind = REPLY_ERROR, .failed = action});
+}
+
+/* Writes the slot, and replies only if that succeeds. */
+static inline int step_commit(struct step *s, struct step_reply reply)
+{
+        s->reply = reply;
+        return STEP_WRITE_FINAL;
+}
+
+/* Reads the slot, then the cluster. */
+int step_load(struct step *s);
+/* Updates the client's belief in a cluster shutdown from the slot. */
+void step_note_shutdown(struct step *s);
+/* Writes once if a decision depends on a broker's clock and none is known. */
+int step_find_time(struct step *s);
+/* Records what has happened to the holders, and restores orders that no drain needs. */
+int step_settle(struct step *s);
+bool step_is_partner(const struct step *s, const struct slot_drain *h, int32_t broker);
+/* DRIVER_DRAIN_START and DRIVER_DRAIN_POLL. */
+int step_drain(struct step *s);

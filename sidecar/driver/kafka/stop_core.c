@@ -1,0 +1,585 @@
+/* One step of a drain: wait until the stop is safe, take the slot, check again, and give the verdict. */
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "driver/kafka/step_internal.h"
+
+#define ANNOUNCE_MS   5000
+#define ALL_STOP_MS   10000 /* stops of all brokers within this time are a cluster shutdown */
+#define FORCE_WAIT_MS 15000 /* outlasts the election of a leader or a controller */
+#define POLL_GAP_MS   60000 /* a condition that was not seen for this long starts anew */
+
+static const struct drain_ask *ask_of(const struct step *s)
+{
+        const struct drain_ask *ask = s->request->ask;
+
+        return ask && (s->request->op == DRIVER_DRAIN_START || ask->drain_id[0]) ? ask : NULL;
+}
+
+static struct kafka_node *node_of(const struct step *s)
+{
+        return view_node(s->view, s->broker);
+}
+
+/* The drain in progress for this node, whichever client started it. */
+static struct slot_drain *own_drain(const struct step *s)
+{
+        return step_active_drain(s, s->broker);
+}
+
+static bool wants_demotion(const struct step *s)
+{
+        return !ask_of(s)->before_stop || s->client->drain_on_stop;
+}
+
+static bool is_forced(const struct step *s)
+{
+        const struct slot_drain *h = own_drain(s);
+
+        return (h && h->forced) ||
+               (s->client->forced_broker == s->broker && s->now_ms < s->client->forced_until_ms);
+}
+
+/* Near the deadline a demotion moves what it can. A stop that moves nothing has no reason to hurry. */
+static bool is_hurried(const struct step *s)
+{
+        return ask_of(s)->hurried && wants_demotion(s) && s->view->controller_available;
+}
+
+static struct step_reply state_reply(enum step_state state)
+{
+        return (struct step_reply){.kind = REPLY_STATE, .state = state};
+}
+
+static int wait_for(struct step *s, enum step_wait wait)
+{
+        return step_reply(s, (struct step_reply){.kind = REPLY_WAIT, .wait = wait});
+}
+
+static int reject(struct step *s, enum step_gap gap)
+{
+        return step_reply(s, (struct step_reply){.kind = REPLY_REJECT, .gap = gap});
+}
+
+/* --- the safety check --- */
+
+/* Whether @holds has been true at every poll for @limit_ms. */
+static bool has_lasted(const struct step *s, struct step_patience *p, bool holds, int64_t limit_ms)
+{
+        if (!holds || p->last_ms == 0 || p->node != s->broker || s->now_ms - p->last_ms > POLL_GAP_MS)
+                *p = (struct step_patience){.node = s->broker, .since_ms = s->now_ms};
+        p->last_ms = holds ? s->now_ms : 0;
+        return holds && s->now_ms - p->since_ms >= limit_ms;
+}
+
+static int assess(struct step *s)
+{
+        bool confirmed = s->did[STEP_CONFIRM] == STEP_OK;
+
+        if (!node_of(s))
+                return GO_ON;
+        /* A missing right can hide partitions, and waiting does not reveal them. */
+        if (s->did[STEP_ASSESS] == STEP_NOT_DONE || s->did[STEP_ASSESS] == STEP_DENIED)
+                return step_require(s, STEP_ASSESS);
+        s->remaining = MAX(s->remaining, s->own.leaders);
+        if (s->did[STEP_ASSESS] == STEP_OK && (!s->judged || s->judged_confirmed != confirmed)) {
+                step_judge(s);
+                s->judged = true;
+                s->judged_confirmed = confirmed;
+        }
+        return GO_ON;
+}
+
+/* What makes the stop unsafe and may pass. */
+static enum step_wait find_obstacle(struct step *s)
+{
+        const struct kafka_node *n = node_of(s);
+        const struct kafka_check *c = s->check;
+        bool silent = n && n->registered && !n->responds;
+        /* The stop may be the cure for a hung broker, and its peers' view is enough to judge it. */
+        bool hung = has_lasted(s, &s->client->silent, silent, s->client->silent_ms);
+
+        /* No leader can move, and the view may be outdated. */
+        if (!s->view->controller_available)
+                return WAIT_CONTROLLER;
+        if (!s->judged)
+                return WAIT_SETTINGS;
+        if (c->quorum != STOP_WAIT_NOTHING && c->quorum != STOP_WAIT_NEVER && !c->quorum_unknown)
+                return WAIT_QUORUM;
+        if (silent && !hung)
+                return WAIT_NODE_SILENT;
+        return c->sum.gate > 0 ? WAIT_REPLICAS : WAIT_NONE;
+}
+
+/* The only controller has stopped with this host, and cannot return before this broker has stopped too. */
+static bool is_orphaned(struct step *s)
+{
+        bool partner = false;
+
+        slot_for_each_holder (h, s->slot)
+                partner |= !h->registered && step_is_partner(s, h, s->broker);
+        return has_lasted(s, &s->client->orphaned, partner && !s->view->controller_available,
+                          s->client->no_controller_ms);
+}
+
+static int wait_if_unsafe(struct step *s)
+{
+        enum step_wait wait = find_obstacle(s);
+
+        if (is_forced(s))
+                return GO_ON;
+        if (is_orphaned(s))
+                return reject(s, GAP_CONTROLLER_STOPPED);
+        if (wait != WAIT_NONE)
+                return wait_for(s, wait);
+        if (s->check->quorum_unknown)
+                return reject(s, GAP_QUORUM_UNKNOWN);
+        /* No wait makes these partitions safe, so only a strict client forgoes the stop. */
+        return ask_of(s)->strict && s->check->doomed > 0 ? wait_for(s, WAIT_TOO_FEW_REPLICAS) : GO_ON;
+}
+
+/* A frozen or dead peer still looks healthy for seconds, so a verdict needs a new sign of life from each. */
+static int confirm(struct step *s, bool must_be_safe)
+{
+        int r = step_require(s, STEP_CONFIRM);
+
+        if (r == GO_ON)
+                r = assess(s);
+        return r == GO_ON && must_be_safe ? wait_if_unsafe(s) : r;
+}
+
+static enum step_gap find_gap(struct step *s)
+{
+        if (find_obstacle(s) != WAIT_NONE)
+                return GAP_UNSAFE;
+        if (s->check->quorum_unknown)
+                return GAP_QUORUM_UNKNOWN;
+        if (s->check->doomed > 0)
+                return GAP_TOO_FEW_REPLICAS;
+        return s->check->quorum == STOP_WAIT_NEVER ? GAP_TOO_FEW_VOTERS : GAP_NONE;
+}
+
+/* --- without the slot --- */
+
+/* A drain itself moves the leader of the slot's topic, so one failure is no outage. The wait leaves enough
+ * time for another step before the deadline. */
+static bool force_has_waited(struct step *s)
+{
+        struct step_client *c = s->client;
+
+        if (c->force_waits_until_ms == 0)
+                c->force_waits_until_ms =
+                        s->began_ms + MIN(ask_of(s)->deadline_ms / 3, (int64_t)FORCE_WAIT_MS);
+        return s->now_ms >= c->force_waits_until_ms;
+}
+
+static int clear_by_force(struct step *s, enum step_gap gap)
+{
+        return step_reply(s, (struct step_reply){.kind = REPLY_STATE, .state = STATE_CLEARED, .gap = gap});
+}
+
+/* Only an operator's --force gives a verdict without the slot. */
+static int go_without_slot(struct step *s)
+{
+        int r;
+
+        if (is_forced(s) && force_has_waited(s))
+                return clear_by_force(s, GAP_NO_SLOT);
+        if (is_forced(s) || s->access != SLOT_UNUSABLE)
+                return wait_for(s, WAIT_SLOT_UNAVAILABLE);
+        /* Waiting cannot repair the slot, but it can still make the stop safe. */
+        r = wait_if_unsafe(s);
+        if (r == GO_ON)
+                r = confirm(s, true);
+        return r == GO_ON ? reject(s, GAP_NO_SLOT) : r;
+}
+
+/* --- a cluster shutdown --- */
+
+/* The declaration also holds for this client if the topic is unavailable. */
+static void declare_shutdown(struct step *s)
+{
+        s->client->declared_stop_until_ms = s->now_ms + STEP_OVERRIDE_MS;
+        s->client->must_declare = true;
+}
+
+/* Brokers that stop at once would take the slot's topic away from a waiting sidecar before its next poll. */
+static int join_shutdown(struct step *s)
+{
+        struct step_client *c = s->client;
+        bool noted = c->noted_stop[0] && strcmp(c->noted_stop, ask_of(s)->drain_id) == 0;
+
+        if (c->must_declare && !s->did[STEP_READ])
+                return STEP_READ;
+        if (c->must_declare && s->access == SLOT_READ && !s->did[STEP_WRITE_SHUTDOWN]) {
+                s->slot->cluster_stop_ms = SLOT_NOW;
+                return STEP_WRITE_SHUTDOWN;
+        }
+        c->must_declare = false;
+        if (noted && c->announce_until_ms == 0)
+                c->announce_until_ms = s->now_ms + ANNOUNCE_MS;
+        if (noted && !ask_of(s)->hurried && !is_forced(s) && s->now_ms < c->announce_until_ms)
+                return wait_for(s, WAIT_SHUTDOWN_SPREADS);
+        return step_reply(s, state_reply(STATE_CLUSTER_STOP));
+}
+
+static bool all_brokers_stop(const struct step *s)
+{
+        int64_t now_ms = slot_node_of(s->slot, s->broker).stop_ms;
+        int stopping = 0;
+
+        for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++) {
+                bool stops = now_ms - slot_node_of(s->slot, n->id).stop_ms <= ALL_STOP_MS;
+
+                if (n->registered && !stops)
+                        return false;
+                stopping += stops;
+        }
+        return stopping > 1;
+}
+
+/* A broker that will not start again would hold the slot until its lease expires. */
+static int note_stop(struct step *s)
+{
+        const struct drain_ask *ask = ask_of(s);
+        struct step_client *c = s->client;
+
+        if (!ask->before_stop || ask->intent != STOP_INTENT_STOP || s->access != SLOT_READ)
+                return GO_ON;
+        if (!s->did[STEP_WRITE_STOP]) {
+                if (strcmp(c->noted_stop, ask->drain_id) == 0)
+                        return GO_ON;
+                slot_node(s->slot, s->broker)->stop_ms = SLOT_NOW;
+                return STEP_WRITE_STOP;
+        }
+        text_copy(c->noted_stop, sizeof(c->noted_stop), ask->drain_id);
+        c->announce_until_ms = 0;
+        if (!all_brokers_stop(s))
+                return GO_ON;
+        declare_shutdown(s);
+        return join_shutdown(s);
+}
+
+/* --- before the slot --- */
+
+static int load(struct step *s)
+{
+        int r;
+
+        if (!s->did[STEP_READ])
+                return STEP_READ;
+        /* A denied read leaves the stop without the slot, but its safety can still be judged. */
+        if (s->did[STEP_READ] != STEP_FAILED && !s->did[STEP_VIEW])
+                return STEP_VIEW;
+        step_note_shutdown(s);
+        r = step_find_time(s);
+        if (r != GO_ON)
+                return r;
+        s->remaining = view_tally(s->view, s->broker).leaders;
+        if (step_cluster_stops(s))
+                return join_shutdown(s);
+        if (s->did[STEP_VIEW] == STEP_OK)
+                return GO_ON;
+        return step_require(s, s->did[STEP_READ] == STEP_OK ? STEP_VIEW : STEP_READ);
+}
+
+/* A late or resumed request must not start its drain again. */
+static int reject_ended(struct step *s)
+{
+        const struct slot_drain *past = slot_find(s->slot, s->broker, ask_of(s)->drain_id);
+
+        if (past && slot_was_undone(past))
+                return step_end(s, REPLY_UNDONE);
+        /* A service that is stopping proves that its process still runs: the node was only fenced. */
+        if (past && past->left_ms != 0 && (past->restarted || past->ready_ms != 0) && !s->request->local_stop)
+                return step_end(s, REPLY_STALE);
+        return GO_ON;
+}
+
+static int reject_absent(struct step *s)
+{
+        if (!s->view->controller_available || node_is_up(node_of(s)))
+                return GO_ON;
+        /* No broker reports the KRaft controllers during a migration, so an unknown node may be one. */
+        if (s->view->migrating && !node_of(s))
+                return is_forced(s) ? clear_by_force(s, GAP_QUORUM_UNKNOWN) : reject(s, GAP_QUORUM_UNKNOWN);
+        return step_end(s, REPLY_UNKNOWN_NODE);
+}
+
+static int prepare(struct step *s)
+{
+        int r = load(s);
+
+        if (r != GO_ON)
+                return r;
+        /* A single node has no peer to wait for. */
+        if (node_of(s) && s->view->n_nodes == 1)
+                return step_reply(s, state_reply(STATE_CLUSTER_STOP));
+        if (s->access == SLOT_READ && s->view->controller_available && !s->did[STEP_VERIFY])
+                return STEP_VERIFY;
+        r = step_settle(s);
+        if (r == GO_ON)
+                r = reject_ended(s);
+        if (r == GO_ON)
+                r = reject_absent(s);
+        if (r != GO_ON)
+                return r;
+        if (s->access == SLOT_ABSENT)
+                return s->did[STEP_CREATE] ? STEP_RETRY : STEP_CREATE;
+        return note_stop(s);
+}
+
+/* --- with the slot --- */
+
+static int64_t lease_for(const struct step *s)
+{
+        return ask_of(s)->lease_ms > 0 ? MIN(ask_of(s)->lease_ms, s->client->lease_ms) : s->client->lease_ms;
+}
+
+static void renew(struct step *s, struct slot_drain *h)
+{
+        h->renewed_ms = SLOT_NOW;
+        h->lease_ms = MAX(h->lease_ms, lease_for(s));
+        if (ask_of(s)->renew_only)
+                return;
+        h->intent = MAX(h->intent, (int32_t)ask_of(s)->intent);
+        h->forced = is_forced(s);
+        if (s->request->local_stop)
+                memcpy(h->host, s->client->host, sizeof(h->host));
+}
+
+/* A stop that may not move leaders falls back to the safety check alone. An operator's drain fails. */
+static int may_demote(struct step *s, bool *ret)
+{
+        int r = wants_demotion(s) && node_of(s)->registered ? step_require(s, STEP_MAY_ALTER) : GO_ON;
+
+        *ret = wants_demotion(s) && r == GO_ON;
+        return s->did[STEP_MAY_ALTER] == STEP_DENIED && ask_of(s)->before_stop ? GO_ON : r;
+}
+
+static int claim(struct step *s, bool demote)
+{
+        const struct drain_ask *ask = ask_of(s);
+        struct slot_drain d = {.broker = s->broker,
+                               .registered = node_of(s)->registered,
+                               .demote = demote,
+                               .leaders = s->remaining,
+                               .replicas = node_of(s)->replicas};
+        struct slot_drain *h;
+
+        text_copy(d.id, sizeof(d.id), ask->drain_id[0] ? ask->drain_id : s->new_id);
+        text_copy(d.reason, sizeof(d.reason), ask->reason);
+        text_copy(d.requested_by, sizeof(d.requested_by), ask->requested_by);
+        renew(s, &d);
+        /* The node's own previous drain has left, and a rival yields only to --force. */
+        while ((h = slot_held_by(s->slot, s->broker)) || (h = step_rival(s, s->broker))) {
+                assert(h->broker == s->broker || ask->replace);
+                slot_release(s->slot, h, h->left_ms != 0 ? SLOT_STOPPED : SLOT_REPLACED);
+        }
+        slot_grant(s->slot, &d);
+        return STEP_WRITE_GRANT;
+}
+
+static int give_verdict(struct step *s, enum step_state verdict)
+{
+        struct slot_drain *h = own_drain(s);
+        int r = confirm(s, !(is_hurried(s) && verdict == STATE_DRAINED));
+
+        assert(h && s->access == SLOT_READ);
+        if (r != GO_ON)
+                return r;
+        if (h->ready_ms == 0)
+                h->ready_ms = SLOT_NOW;
+        h->remaining = s->remaining;
+        renew(s, h);
+        /* The write fails if the slot has changed hands since it was read. */
+        return step_commit(s, (struct step_reply){.kind = REPLY_STATE, .state = verdict, .gap = find_gap(s)});
+}
+
+/* --- demotion --- */
+
+/* Kafka rejects the demotion. An operator's drain that has reached no verdict must not keep the slot. */
+static int fall_back(struct step *s, enum step_action failed)
+{
+        const struct step_reply error = {.kind = REPLY_ERROR, .failed = failed};
+        struct slot_drain *h = own_drain(s);
+
+        if (ask_of(s)->renew_only)
+                return step_reply(s, error);
+        if (ask_of(s)->before_stop)
+                return h ? give_verdict(s, STATE_CLEARED) : go_without_slot(s);
+        if (!h || h->ready_ms != 0)
+                return step_reply(s, error);
+        slot_release(s->slot, h, SLOT_REJECTED);
+        return step_commit(s, error);
+}
+
+/* Saves the orders of the next batch. GO_ON if nothing can move. */
+static int begin_batch(struct step *s, struct slot_drain *h)
+{
+        struct slot_state *slot = s->slot;
+        int r = step_require(s, STEP_REASSIGNMENTS);
+
+        if (s->did[STEP_REASSIGNMENTS] == STEP_DENIED)
+                return fall_back(s, STEP_REASSIGNMENTS);
+        if (r != GO_ON)
+                return r;
+        if (orders_plan_demotion(s->view, s->broker, s->arena, s->batch) < 0)
+                return -ENOMEM;
+        if (s->batch->n_orders == 0 && s->batch->n_elections == 0)
+                return GO_ON;
+        /* Changing the same partitions would make another broker's saved orders unrecognizable. */
+        if (slot->has_orders && slot->orders_broker != s->broker)
+                return s->restore_failed ? fall_back(s, STEP_RESTORE)
+                                         : step_reply(s, state_reply(STATE_DRAINING));
+        /* The view is older than that restoration, so the batch would save the other broker's changes. */
+        if (s->did[STEP_RESTORE])
+                return step_reply(s, state_reply(STATE_DRAINING));
+        if (!slot->has_orders && s->batch->n_orders > 0) {
+                slot->has_orders = true;
+                slot->orders_broker = s->broker;
+                slot->orders_from = s->slot_end;
+        }
+        slot->orders_done = 0;
+        h->renewed_ms = SLOT_NOW;
+        s->batch_grant_ms = h->started_ms;
+        return STEP_WRITE_ORDERS;
+}
+
+/* Kafka does not fence a reordering. If the drain has ended meanwhile, other clients may have restored the
+ * orders before this batch took effect, so only this client can revert it. */
+static int finish_batch(struct step *s)
+{
+        int r;
+
+        if (!s->did[STEP_DEMOTE])
+                return STEP_DEMOTE;
+        if (s->batch->n_orders > 0 && !s->batch_held) {
+                const struct slot_drain *h;
+
+                if (!s->did[STEP_REREAD])
+                        return STEP_REREAD;
+                h = s->access == SLOT_READ ? slot_held_by(s->slot, s->broker) : NULL;
+                if (!h || h->started_ms != s->batch_grant_ms)
+                        return s->did[STEP_REVERT] ? STEP_RETRY : STEP_REVERT;
+                s->batch_held = true;
+        }
+        if (s->did[STEP_DEMOTE] == STEP_DENIED)
+                return fall_back(s, STEP_DEMOTE);
+        r = step_require(s, STEP_DEMOTE);
+        return r == GO_ON ? step_reply(s, state_reply(STATE_DRAINING)) : r;
+}
+
+static int demote(struct step *s, struct slot_drain *h)
+{
+        const struct kafka_node *n = node_of(s);
+        int r = s->did[STEP_PROBE] ? GO_ON : begin_batch(s, h);
+
+        /* Metadata is a cache, so the brokers themselves must confirm who leads. */
+        if (r == GO_ON && s->remaining == 0 && n->responds)
+                r = step_require(s, STEP_PROBE);
+        if (r != GO_ON)
+                return r;
+        s->remaining = MAX(s->remaining, s->led);
+        if (s->remaining == 0 && (n->responds ? s->successors_serve : !n->registered))
+                return give_verdict(s, STATE_DRAINED);
+        /* A hung broker never confirms that it leads nothing, but its stop needs no more than clearance. */
+        if (s->remaining == 0 && !n->responds && ask_of(s)->before_stop)
+                return give_verdict(s, STATE_CLEARED);
+        renew(s, h);
+        return step_commit(s, state_reply(s->remaining > 0 ? STATE_INCOMPLETE : STATE_DRAINING));
+}
+
+/* --- the two kinds of request --- */
+
+static int advance(struct step *s)
+{
+        struct slot_drain *h = own_drain(s);
+        bool may = true;
+        int r;
+
+        if (step_rival(s, s->broker) && !ask_of(s)->replace)
+                return wait_for(s, WAIT_SLOT_HELD);
+        r = assess(s);
+        if (r == GO_ON && !is_hurried(s))
+                r = wait_if_unsafe(s);
+        if (r != GO_ON)
+                return r;
+        if (s->access != SLOT_READ || !node_of(s) || !s->view->controller_available)
+                return go_without_slot(s);
+        r = h && h->demote ? GO_ON : may_demote(s, &may);
+        if (r != GO_ON)
+                return r;
+        if (!h)
+                return claim(s, may);
+        h->demote = may;
+        /* A stop that follows a completed drain reports that drain's verdict. */
+        return may && (wants_demotion(s) || s->remaining == 0) ? demote(s, h)
+                                                               : give_verdict(s, STATE_CLEARED);
+}
+
+static int drive(struct step *s)
+{
+        const struct drain_ask *ask = ask_of(s);
+        int r;
+
+        if (ask->force && !ask->hurried) {
+                s->client->forced_broker = s->broker;
+                s->client->forced_until_ms = s->now_ms + STEP_OVERRIDE_MS;
+        }
+        if (ask->cluster_stop && !s->did[STEP_READ])
+                declare_shutdown(s);
+        if (s->now_ms < s->client->declared_stop_until_ms)
+                return join_shutdown(s);
+        /* The verdict needs a view that is newer than the grant. */
+        if (s->did[STEP_WRITE_GRANT] == STEP_OK)
+                return STEP_RETRY;
+        r = s->prepared ? GO_ON : prepare(s);
+        s->prepared = r == GO_ON;
+        return s->prepared ? advance(s) : r;
+}
+
+/* A demotion is no mask: a new topic or a failover can make the broker a leader again. */
+static int hold(struct step *s)
+{
+        struct slot_drain *h = own_drain(s);
+
+        if (!h || strcmp(h->id, ask_of(s)->drain_id) != 0)
+                return GO_ON;
+        if (!s->did[STEP_WRITE_RENEWAL]) {
+                renew(s, h);
+                return STEP_WRITE_RENEWAL;
+        }
+        return h->demote ? begin_batch(s, h) : GO_ON;
+}
+
+/* A poll after the verdict, or by another client. It never starts a drain. */
+static int observe(struct step *s)
+{
+        int r = step_load(s);
+
+        if (r == GO_ON && ask_of(s))
+                r = step_settle(s);
+        if (r != GO_ON)
+                return r;
+        if (!s->view->controller_available)
+                return step_end(s, REPLY_NO_CONTROLLER);
+        if (!step_knows_slot(s))
+                return step_end(s, REPLY_NO_SLOT);
+        if (!node_is_up(node_of(s)))
+                return step_end(s, REPLY_UNKNOWN_NODE);
+        s->remaining = view_tally(s->view, s->broker).leaders;
+        r = own_drain(s) ? assess(s) : GO_ON;
+        if (r == GO_ON && ask_of(s))
+                r = hold(s);
+        return r == GO_ON ? step_reply(s, state_reply(step_state_of(s, s->broker))) : r;
+}
+
+int step_drain(struct step *s)
+{
+        if (s->did[STEP_WRITE_ORDERS] == STEP_OK)
+                return finish_batch(s);
+        return ask_of(s) && !ask_of(s)->renew_only ? drive(s) : observe(s);
+}

@@ -1,0 +1,379 @@
+#include "fake_kafka.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define HISTORY  4 /* drains; a short history keeps the copies cheap */
+#define ATTEMPTS 10
+
+static const char *const topic_names[FAKE_PARTITIONS] = {"a", "b", "c"};
+
+/* --- the cluster --- */
+
+void fake_init(struct fake_kafka *k, enum fake_layout layout)
+{
+        int32_t brokers = layout == FAKE_ZOOKEEPER ? 4 : 3;
+
+        k->layout = layout;
+        k->n_nodes = layout == FAKE_SEPARATE ? 6 : brokers;
+        k->now = (struct fake_state){0};
+        for (int32_t id = 1; id <= k->n_nodes; id++)
+                k->now.nodes[id] = (struct fake_node){.broker = id <= brokers,
+                                                      .voter = layout == FAKE_COMBINED || id > brokers,
+                                                      .up = true,
+                                                      .listed = true,
+                                                      .min_isr = 2};
+        for (int32_t i = 0; i < FAKE_PARTITIONS; i++) {
+                struct fake_partition *p = &k->now.partitions[i];
+
+                for (int32_t r = 0; r < FAKE_REPLICAS; r++) {
+                        p->order[r] = (i + r) % brokers + 1;
+                        p->isr |= 1U << p->order[r];
+                }
+                p->leader = p->order[0];
+        }
+        k->now_ms = 1000;
+        k->controller_skew_ms = k->slot_end = k->n_saved = 0;
+        k->slot_unusable = false;
+        k->slot.n_drains = k->slot.n_nodes = k->slot.orders_done = 0;
+        k->slot.cluster_stop_ms = 0;
+        k->slot.has_orders = false;
+}
+
+bool fake_has_controller(const struct fake_kafka *k, const struct fake_state *s)
+{
+        int32_t voters = 0;
+
+        for (int32_t id = 1; id <= k->n_nodes; id++)
+                voters += s->nodes[id].voter && s->nodes[id].up;
+        return k->layout == FAKE_ZOOKEEPER ? !s->zookeeper_down : voters >= 2;
+}
+
+bool fake_hosts(const struct fake_partition *p, int32_t node)
+{
+        return ids_contain(p->order, FAKE_REPLICAS, node);
+}
+
+bool fake_is_in_sync(const struct fake_kafka *k, int32_t node)
+{
+        for (const struct fake_partition *p = k->now.partitions; p < k->now.partitions + FAKE_PARTITIONS; p++)
+                if (fake_hosts(p, node) && p->leader > 0 && !(p->isr & 1U << node))
+                        return false;
+        return k->now.nodes[node].up && k->now.nodes[node].listed;
+}
+
+int32_t fake_leaders(const struct fake_kafka *k, int32_t node)
+{
+        int32_t n = 0;
+
+        for (int32_t i = 0; i < FAKE_PARTITIONS; i++)
+                n += k->now.partitions[i].leader == node;
+        return n;
+}
+
+static bool can_lead(const struct fake_kafka *k, const struct fake_partition *p, int32_t node)
+{
+        return k->now.nodes[node].listed && (p->isr & 1U << node);
+}
+
+static void elect_missing_leaders(struct fake_kafka *k)
+{
+        for (struct fake_partition *p = k->now.partitions; p < k->now.partitions + FAKE_PARTITIONS; p++) {
+                if (p->leader > 0 && !can_lead(k, p, p->leader))
+                        p->leader = -1;
+                for (int32_t r = 0; r < FAKE_REPLICAS && p->leader < 0; r++)
+                        if (can_lead(k, p, p->order[r]))
+                                p->leader = p->order[r];
+        }
+}
+
+void fake_fence(struct fake_kafka *k, int32_t node)
+{
+        k->now.nodes[node].listed = false;
+        for (struct fake_partition *p = k->now.partitions; p < k->now.partitions + FAKE_PARTITIONS; p++)
+                if (p->isr != 1U << node)
+                        p->isr &= ~(1U << node);
+        elect_missing_leaders(k);
+}
+
+void fake_start(struct fake_kafka *k, int32_t node)
+{
+        fake_fence(k, node);
+        k->now.nodes[node].up = k->now.nodes[node].listed = true;
+        k->now.nodes[node].starts++;
+        elect_missing_leaders(k);
+}
+
+void fake_catch_up(struct fake_kafka *k, int32_t node, int32_t partition)
+{
+        struct fake_partition *p = &k->now.partitions[partition];
+
+        if (fake_hosts(p, node) && k->now.nodes[node].up && p->leader > 0 && k->now.nodes[p->leader].up)
+                p->isr |= 1U << node;
+}
+
+/* --- the slot --- */
+
+static void copy_slot(struct slot_state *to, const struct slot_state *from)
+{
+        to->n_drains = MIN(from->n_drains, HISTORY);
+        to->n_nodes = from->n_nodes;
+        memcpy(to->drains, from->drains, (size_t)to->n_drains * sizeof(*to->drains));
+        memcpy(to->nodes, from->nodes, (size_t)to->n_nodes * sizeof(*to->nodes));
+        to->cluster_stop_ms = from->cluster_stop_ms;
+        to->has_orders = from->has_orders;
+        to->orders_broker = from->orders_broker;
+        to->orders_done = from->orders_done;
+        to->orders_from = from->orders_from;
+}
+
+void fake_record_of(const struct fake_client *c, enum step_action action, struct fake_record *ret)
+{
+        copy_slot(&ret->state, &c->slot);
+        ret->at = c->step.slot_end;
+        ret->not_before_ms = c->step.not_before_ms;
+        ret->n_orders = action == STEP_WRITE_ORDERS ? c->batch.n_orders : 0;
+        for (int32_t i = 0; i < ret->n_orders; i++) {
+                ret->orders[i].partition = c->batch.orders[i].topic[0] - 'a';
+                memcpy(ret->orders[i].before, c->batch.orders[i].before, sizeof(ret->orders[i].before));
+                memcpy(ret->orders[i].after, c->batch.orders[i].after, sizeof(ret->orders[i].after));
+        }
+}
+
+bool fake_append(struct fake_kafka *k, const struct fake_record *r)
+{
+        int64_t offset = k->slot_end++, append_ms = FAKE_EPOCH_MS + ++k->now_ms;
+
+        if (!slot_record_counts(r->at, r->not_before_ms, offset, append_ms))
+                return false;
+        copy_slot(&k->slot, &r->state);
+        slot_resolve_times(&k->slot, append_ms);
+        for (int32_t i = 0; i < r->n_orders; i++) {
+                assert(k->n_saved < FAKE_ORDERS);
+                k->saved[k->n_saved] = r->orders[i];
+                k->saved[k->n_saved++].offset = offset;
+        }
+        return true;
+}
+
+void fake_acknowledge(const struct fake_kafka *k, struct fake_client *c, bool valid)
+{
+        c->step.now_ms = k->now_ms;
+        step_learn_time(&c->step, FAKE_EPOCH_MS + k->now_ms);
+        if (!valid)
+                return;
+        slot_resolve_times(&c->slot, FAKE_EPOCH_MS + k->now_ms);
+        c->step.slot_end++;
+}
+
+/* --- clients --- */
+
+void fake_client_init(struct fake_client *c, int32_t node)
+{
+        c->node = node;
+        c->skew_ms = 0;
+        c->memory = (struct step_client){
+                .lease_ms = FAKE_LEASE_MS, .silent_ms = 30000, .no_controller_ms = 60000};
+        c->memory.host[0] = (char)('a' + (node - 1) % 3);
+}
+
+void fake_begin(const struct fake_kafka *k, struct fake_client *c)
+{
+        arena_done(&c->arena);
+        c->view.n_nodes = c->view.n_topics = c->view.n_partitions = c->slot.n_drains = c->slot.n_nodes = 0;
+        c->view.controller_available = false;
+        c->view.controller_ms = 0;
+        c->step = (struct step){.request = &c->request,
+                                .client = &c->memory,
+                                .broker = c->request.broker,
+                                .own_node = c->node,
+                                .new_id = "new",
+                                .began_ms = k->now_ms,
+                                .slot = &c->slot,
+                                .view = &c->view,
+                                .check = &c->check,
+                                .batch = &c->batch,
+                                .arena = &c->arena};
+}
+
+enum step_action fake_next(const struct fake_kafka *k, struct fake_client *c)
+{
+        int action;
+
+        c->step.now_ms = k->now_ms;
+        c->step.wall_ms = FAKE_EPOCH_MS + k->now_ms + c->skew_ms;
+        action = step_next(&c->step);
+        assert(action >= 0);
+        return (enum step_action)action;
+}
+
+static void view_partitions(const struct fake_kafka *k, struct fake_client *c)
+{
+        for (int32_t i = 0; i < FAKE_PARTITIONS; i++) {
+                const struct fake_partition *p = &k->now.partitions[i];
+                struct metadata_response_partition *m = &c->metadata[i];
+
+                *m = (struct metadata_response_partition){.leader_id = p->leader,
+                                                          .replica_nodes = {c->orders[i], FAKE_REPLICAS},
+                                                          .isr_nodes = {c->isrs[i], 0}};
+                for (int32_t r = 0; r < FAKE_REPLICAS; r++) {
+                        c->orders[i][r] = p->order[r];
+                        c->view.nodes[p->order[r] - 1].replicas++;
+                        if (p->isr & 1U << p->order[r])
+                                c->isrs[i][m->isr_nodes.n++] = p->order[r];
+                }
+                c->topics[i] = (struct kafka_topic){.name = topic_names[i],
+                                                    .min_isr = 1,
+                                                    .partitions = &c->partitions[i],
+                                                    .n_partitions = 1};
+                c->partitions[i] = (struct kafka_partition){.topic = &c->topics[i], .m = m};
+        }
+        c->view.topics = c->topics;
+        c->view.partitions = c->partitions;
+        c->view.n_topics = c->view.n_partitions = FAKE_PARTITIONS;
+}
+
+static void view(const struct fake_kafka *k, struct fake_client *c)
+{
+        struct kafka_view *v = &c->view;
+        bool quorum;
+
+        v->kraft = k->layout != FAKE_ZOOKEEPER;
+        v->controller_available = fake_has_controller(k, &k->now);
+        quorum = v->kraft && v->controller_available;
+        v->controller_ms = quorum ? FAKE_EPOCH_MS + k->now_ms + k->controller_skew_ms : 0;
+        v->n_nodes = k->n_nodes;
+        for (int32_t id = 1; id <= k->n_nodes; id++) {
+                const struct fake_node *f = &k->now.nodes[id];
+                struct kafka_node *n = &v->nodes[id - 1];
+
+                n->id = id;
+                n->registered = f->broker && f->listed;
+                n->responds = n->registered && f->up;
+                n->voter = quorum && f->voter;
+                n->caught_up = n->voter && f->listed;
+                n->in_sync = v->controller_available && fake_is_in_sync(k, id);
+                n->replicas = n->min_isr = 0;
+        }
+        view_partitions(k, c);
+}
+
+static void assess(const struct fake_kafka *k, struct fake_client *c)
+{
+        for (int32_t i = 0; i < FAKE_PARTITIONS; i++) {
+                c->topics[i].inherits = true;
+                c->topics[i].min_isr = k->now.nodes[c->step.broker].min_isr;
+        }
+        for (int32_t id = 1; id <= k->n_nodes; id++)
+                c->view.nodes[id - 1].min_isr = c->view.nodes[id - 1].responds ? k->now.nodes[id].min_isr : 0;
+        c->view.nodes[c->step.broker - 1].responds &= k->now.nodes[c->step.broker].up;
+        c->step.own.leaders =
+                c->view.nodes[c->step.broker - 1].responds ? fake_leaders(k, c->step.broker) : 0;
+}
+
+static void confirm(const struct fake_kafka *k, struct fake_client *c)
+{
+        for (int32_t id = 1; id <= k->n_nodes; id++) {
+                c->view.nodes[id - 1].responds &= k->now.nodes[id].up;
+                c->view.nodes[id - 1].caught_up &= k->now.nodes[id].up || id == c->step.broker;
+        }
+}
+
+static enum step_outcome apply(struct fake_kafka *k, const struct order_batch *b, bool restore, bool elect)
+{
+        if (!fake_has_controller(k, &k->now))
+                return STEP_FAILED;
+        for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++)
+                memcpy(k->now.partitions[o->topic[0] - 'a'].order, restore ? o->before : o->after,
+                       sizeof(k->now.partitions->order));
+        for (int32_t i = 0; elect && i < b->n_elections; i++) {
+                struct fake_partition *p = &k->now.partitions[b->elections[i]->topic->name[0] - 'a'];
+
+                if (can_lead(k, p, p->order[0]))
+                        p->leader = p->order[0];
+        }
+        return STEP_OK;
+}
+
+static void read_orders(const struct fake_kafka *k, struct fake_client *c)
+{
+        struct step *s = &c->step;
+
+        s->saved = c->saved;
+        s->n_saved = 0;
+        for (const struct fake_order *o = k->saved; o < k->saved + k->n_saved; o++) {
+                if (o->offset < c->slot.orders_from || o->offset >= s->slot_end)
+                        continue;
+                s->saved[s->n_saved] = (struct replica_order){.topic = topic_names[o->partition],
+                                                              .n = FAKE_REPLICAS,
+                                                              .sequence = s->n_saved,
+                                                              .before = o->before,
+                                                              .after = o->after};
+                s->n_saved++;
+        }
+}
+
+enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum step_action action)
+{
+        switch (action) {
+        case STEP_READ:
+        case STEP_REREAD:
+                copy_slot(&c->slot, &k->slot);
+                c->step.access = SLOT_READ;
+                c->step.slot_end = k->slot_end;
+                return STEP_OK;
+        case STEP_VIEW:
+                view(k, c);
+                return STEP_OK;
+        case STEP_VERIFY:
+                return k->slot_unusable ? STEP_DENIED : STEP_OK;
+        case STEP_ASSESS:
+                assess(k, c);
+                return STEP_OK;
+        case STEP_CONFIRM:
+                confirm(k, c);
+                return STEP_OK;
+        case STEP_PROBE:
+                c->step.led = fake_leaders(k, c->step.broker);
+                c->step.successors_serve = true;
+                return STEP_OK;
+        case STEP_READ_ORDERS:
+                read_orders(k, c);
+                return STEP_OK;
+        case STEP_DEMOTE:
+        case STEP_REVERT:
+        case STEP_RESTORE:
+        case STEP_RESTORE_REST:
+                return apply(k, &c->batch, action != STEP_DEMOTE, action != STEP_REVERT);
+        default:
+                assert(!step_is_write(action));
+                return STEP_OK;
+        }
+}
+
+struct step_reply fake_serve(struct fake_kafka *k, struct fake_client *c)
+{
+        static struct fake_record record;
+        int attempts = 1;
+
+        fake_begin(k, c);
+        for (enum step_action action; (action = fake_next(k, c)) != STEP_REPLY;) {
+                bool again = action == STEP_RETRY;
+
+                if (step_is_write(action) && !k->slot_unusable) {
+                        fake_record_of(c, action, &record);
+                        again = !fake_append(k, &record);
+                        fake_acknowledge(k, c, !again);
+                }
+                if (again) {
+                        attempts++;
+                        assert(attempts <= ATTEMPTS);
+                        fake_begin(k, c);
+                } else if (step_is_write(action)) {
+                        step_done(&c->step, action, k->slot_unusable ? STEP_DENIED : STEP_OK);
+                } else {
+                        step_done(&c->step, action, fake_perform(k, c, action));
+                }
+        }
+        return c->step.reply;
+}

@@ -1,0 +1,110 @@
+/* A fake Apache Kafka in memory, and clients that run the Kafka driver's real core against it.
+ *
+ * It models what the core observes: registration, ISRs, leaders, replica orders, the quorum and the slot's
+ * log. A dead node stays registered and in its ISRs until it is fenced. Every broker hosts one replica of
+ * each of three topics, unless there are four brokers. Node IDs start at 1. */
+#pragma once
+
+#include "driver/kafka/step_core.h"
+
+#define FAKE_NODES      6
+#define FAKE_PARTITIONS 3
+#define FAKE_REPLICAS   3
+#define FAKE_ORDERS     256
+#define FAKE_LEASE_MS   20000
+#define FAKE_EPOCH_MS   INT64_C(1700000000000) /* the brokers' clock when the monotonic one is 0 */
+
+enum fake_layout {
+        FAKE_COMBINED,  /* nodes 1 to 3 */
+        FAKE_SEPARATE,  /* brokers 1 to 3, with controllers 4 to 6 on the same hosts */
+        FAKE_ZOOKEEPER, /* brokers 1 to 4 */
+        N_FAKE_LAYOUTS
+};
+
+struct fake_node {
+        bool broker, voter;
+        bool up, listed;
+        int32_t min_isr, starts;
+};
+
+struct fake_partition {
+        int32_t order[FAKE_REPLICAS], leader;
+        unsigned isr; /* a bit per node ID */
+};
+
+/* What an observer could see at one instant. */
+struct fake_state {
+        struct fake_node nodes[FAKE_NODES + 1];
+        struct fake_partition partitions[FAKE_PARTITIONS];
+        bool zookeeper_down;
+};
+
+struct fake_order {
+        int64_t offset;
+        int32_t partition, before[FAKE_REPLICAS], after[FAKE_REPLICAS];
+};
+
+struct fake_record {
+        struct slot_state state;
+        int64_t at, not_before_ms;
+        struct fake_order orders[FAKE_PARTITIONS];
+        int32_t n_orders;
+};
+
+struct fake_kafka {
+        enum fake_layout layout;
+        int32_t n_nodes;
+        struct fake_state now;
+        int64_t now_ms, controller_skew_ms;
+        bool slot_unusable;
+        struct slot_state slot;
+        int64_t slot_end;
+        struct fake_order saved[FAKE_ORDERS];
+        int32_t n_saved;
+};
+
+struct fake_client {
+        int32_t node;
+        int64_t skew_ms; /* of its wall clock */
+        struct step_client memory;
+        struct driver_request request;
+        struct drain_ask ask;
+        struct step step;
+
+        struct slot_state slot;
+        struct kafka_view view;
+        struct kafka_check check;
+        struct order_batch batch;
+        struct arena arena;
+        struct kafka_topic topics[FAKE_PARTITIONS];
+        struct kafka_partition partitions[FAKE_PARTITIONS];
+        struct metadata_response_partition metadata[FAKE_PARTITIONS];
+        int32_t orders[FAKE_PARTITIONS][FAKE_REPLICAS], isrs[FAKE_PARTITIONS][FAKE_REPLICAS];
+        struct replica_order saved[FAKE_ORDERS];
+};
+
+void fake_init(struct fake_kafka *k, enum fake_layout layout);
+bool fake_has_controller(const struct fake_kafka *k, const struct fake_state *s);
+bool fake_hosts(const struct fake_partition *p, int32_t node);
+bool fake_is_in_sync(const struct fake_kafka *k, int32_t node);
+int32_t fake_leaders(const struct fake_kafka *k, int32_t node);
+/* The controller unregisters the node, and removes it from every ISR that has another member. */
+void fake_fence(struct fake_kafka *k, int32_t node);
+/* The node starts, and its replicas are behind. */
+void fake_start(struct fake_kafka *k, int32_t node);
+void fake_catch_up(struct fake_kafka *k, int32_t node, int32_t partition);
+
+void fake_client_init(struct fake_client *c, int32_t node);
+/* Starts a step for c->request. */
+void fake_begin(const struct fake_kafka *k, struct fake_client *c);
+enum step_action fake_next(const struct fake_kafka *k, struct fake_client *c);
+/* Performs any action but a write. */
+enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum step_action action);
+/* The record for write @action. */
+void fake_record_of(const struct fake_client *c, enum step_action action, struct fake_record *ret);
+/* Returns whether the record is valid. */
+bool fake_append(struct fake_kafka *k, const struct fake_record *r);
+/* Tells the client that its record was appended just now. */
+void fake_acknowledge(const struct fake_kafka *k, struct fake_client *c, bool valid);
+/* Serves c->request without faults, and returns the reply. */
+struct step_reply fake_serve(struct fake_kafka *k, struct fake_client *c);

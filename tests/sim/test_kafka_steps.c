@@ -1,0 +1,300 @@
+/* Single decisions of the Kafka driver's core, against the simulator's fake Kafka. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "fake_kafka.h"
+
+#define TWENTY_MINUTES_MS 1200000
+
+static struct fake_kafka kafka;
+static struct fake_client clients[FAKE_NODES + 1];
+static struct drain_ask options; /* of the next stop */
+
+static void given(enum fake_layout layout)
+{
+        fake_init(&kafka, layout);
+        for (int32_t id = 1; id <= FAKE_NODES; id++)
+                fake_client_init(&clients[id], id);
+        options = (struct drain_ask){.before_stop = true, .intent = STOP_INTENT_RESTART};
+}
+
+static struct step_reply request(int32_t node, enum driver_op op)
+{
+        struct fake_client *c = &clients[node];
+
+        c->ask = options;
+        c->ask.drain_id = c->ask.reason = c->ask.requested_by = "d";
+        c->request = (struct driver_request){.op = op,
+                                             .broker = node,
+                                             .ask = &c->ask,
+                                             .local_stop = op == DRIVER_DRAIN_START && options.before_stop};
+        return fake_serve(&kafka, c);
+}
+
+static struct step_reply stop(int32_t node)
+{
+        return request(node, DRIVER_DRAIN_START);
+}
+
+static void take_down(int32_t node)
+{
+        kafka.now.nodes[node].up = false;
+        fake_fence(&kafka, node);
+}
+
+static void bring_back(int32_t node)
+{
+        fake_start(&kafka, node);
+        for (int32_t i = 0; i < FAKE_PARTITIONS; i++)
+                fake_catch_up(&kafka, node, i);
+}
+
+static void assert_cleared(struct step_reply reply, enum step_gap gap)
+{
+        assert_int_equal(reply.state, STATE_CLEARED);
+        assert_int_equal(reply.gap, gap);
+}
+
+static void assert_rejected(struct step_reply reply, enum step_gap gap)
+{
+        assert_int_equal(reply.kind, REPLY_REJECT);
+        assert_int_equal(reply.gap, gap);
+}
+
+static void the_slot_is_held_until_its_holder_has_been_down_and_is_in_sync(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        assert_cleared(stop(1), GAP_NONE);
+        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        take_down(1);
+        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        fake_start(&kafka, 1);
+        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        bring_back(1);
+        assert_cleared(stop(2), GAP_NONE);
+}
+
+static void a_stop_without_a_usable_slot_waits_for_safety_and_is_never_cleared(void **state)
+{
+        (void)state;
+        given(FAKE_ZOOKEEPER);
+        kafka.slot_unusable = true;
+        take_down(3);
+        assert_int_equal(stop(2).wait, WAIT_REPLICAS);
+        bring_back(3);
+        assert_rejected(stop(2), GAP_NO_SLOT);
+        options.force = true;
+        assert_cleared(stop(2), GAP_NO_SLOT);
+}
+
+static void a_stop_that_is_never_safe_is_flagged_and_a_strict_one_takes_no_slot(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        kafka.now.nodes[3].min_isr = 3;
+        options.strict = true;
+        assert_int_equal(stop(1).wait, WAIT_TOO_FEW_REPLICAS);
+        assert_null(slot_holder(&kafka.slot));
+        options.strict = false;
+        assert_cleared(stop(1), GAP_TOO_FEW_REPLICAS);
+}
+
+static void the_stopping_brokers_own_default_does_not_count(void **state)
+{
+        (void)state;
+        given(FAKE_SEPARATE);
+        kafka.now.nodes[1].min_isr = 1;
+        take_down(3);
+        assert_int_equal(stop(1).wait, WAIT_REPLICAS);
+        assert_cleared(stop(2), GAP_NONE);
+}
+
+static void a_forced_stop_that_is_unsafe_is_flagged(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        take_down(3);
+        assert_int_equal(stop(1).wait, WAIT_QUORUM);
+        options.force = true;
+        assert_cleared(stop(1), GAP_UNSAFE);
+}
+
+static void no_stop_is_safe_without_a_controller(void **state)
+{
+        (void)state;
+        given(FAKE_ZOOKEEPER);
+        kafka.now.zookeeper_down = true;
+        assert_int_equal(stop(1).wait, WAIT_CONTROLLER);
+}
+
+static void an_unknown_node_may_be_a_controller_during_a_migration(void **state)
+{
+        (void)state;
+        given(FAKE_ZOOKEEPER);
+        assert_int_equal(stop(6).kind, REPLY_UNKNOWN_NODE);
+        clients[6].view.migrating = true;
+        assert_rejected(stop(6), GAP_QUORUM_UNKNOWN);
+        clients[6].view.migrating = false;
+}
+
+static void a_stepdown_controller_gets_no_second_slot(void **state)
+{
+        (void)state;
+        given(FAKE_ZOOKEEPER);
+        clients[1].view.stepdown = true;
+        assert_rejected(stop(1), GAP_NO_SLOT);
+        assert_int_equal(kafka.slot_end, 0);
+        clients[1].view.stepdown = false;
+}
+
+static void a_hung_broker_is_judged_by_its_peers_after_a_while(void **state)
+{
+        (void)state;
+        given(FAKE_SEPARATE);
+        kafka.now.nodes[1].up = false;
+        assert_int_equal(stop(1).wait, WAIT_NODE_SILENT);
+        kafka.now_ms += clients[1].memory.silent_ms;
+        assert_cleared(stop(1), GAP_NONE);
+}
+
+static void the_broker_and_the_controller_of_one_host_share_the_slot(void **state)
+{
+        (void)state;
+        given(FAKE_SEPARATE);
+        assert_cleared(stop(1), GAP_NONE);
+        take_down(1);
+        assert_int_equal(stop(5).wait, WAIT_SLOT_HELD);
+        assert_cleared(stop(4), GAP_NONE);
+        take_down(4);
+        (void)request(2, DRIVER_UPKEEP);
+        bring_back(4);
+        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        /* An earlier release reads only the first drain. */
+        assert_true(kafka.slot.drains[0].broker == 1 && slot_drain_is_open(kafka.slot.drains));
+        bring_back(1);
+        assert_cleared(stop(2), GAP_NONE);
+}
+
+static void two_combined_nodes_on_one_host_do_not_share_it(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        memcpy(clients[2].memory.host, clients[1].memory.host, SLOT_HOST_SIZE);
+        assert_cleared(stop(1), GAP_NONE);
+        take_down(1);
+        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+}
+
+static void a_broker_does_not_wait_for_the_controller_that_stopped_with_its_host(void **state)
+{
+        (void)state;
+        given(FAKE_SEPARATE);
+        assert_cleared(stop(4), GAP_NONE);
+        take_down(4);
+        take_down(5);
+        assert_int_equal(stop(1).wait, WAIT_CONTROLLER);
+        kafka.now_ms += clients[1].memory.no_controller_ms;
+        assert_rejected(stop(1), GAP_CONTROLLER_STOPPED);
+}
+
+static void a_wrong_clock_neither_shortens_nor_extends_a_lease(void **state)
+{
+        (void)state;
+        for (enum fake_layout layout = 0; layout < N_FAKE_LAYOUTS; layout++) {
+                given(layout);
+                clients[2].skew_ms = TWENTY_MINUTES_MS;
+                clients[3].skew_ms = -TWENTY_MINUTES_MS;
+                assert_cleared(stop(1), GAP_NONE);
+                assert_int_equal(request(2, DRIVER_CHECK).kind, REPLY_REPORT);
+                assert_true(step_holds(&clients[2].step, clients[2].slot.drains));
+                assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+                kafka.now_ms += FAKE_LEASE_MS;
+                assert_cleared(stop(3), GAP_NONE);
+        }
+}
+
+static void a_slow_clock_does_not_extend_a_cluster_shutdown(void **state)
+{
+        (void)state;
+        given(FAKE_ZOOKEEPER);
+        options.cluster_stop = true;
+        assert_int_equal(stop(1).state, STATE_CLUSTER_STOP);
+        options.cluster_stop = false;
+        assert_int_equal(stop(2).state, STATE_CLUSTER_STOP);
+        kafka.now_ms += STEP_OVERRIDE_MS;
+        clients[3].skew_ms = -TWENTY_MINUTES_MS;
+        assert_cleared(stop(3), GAP_NONE);
+}
+
+static void stops_of_all_brokers_are_a_cluster_shutdown(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        options.intent = STOP_INTENT_STOP;
+        assert_cleared(stop(1), GAP_NONE);
+        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(3).wait, WAIT_SHUTDOWN_SPREADS);
+        assert_int_equal(stop(2).wait, WAIT_SHUTDOWN_SPREADS);
+        kafka.now_ms += 5000;
+        assert_int_equal(stop(2).state, STATE_CLUSTER_STOP);
+}
+
+static void an_undo_keeps_another_clients_order_and_ends_the_drain_for_good(void **state)
+{
+        static const int32_t foreign[] = {3, 2, 1}, original[] = {1, 2, 3};
+
+        (void)state;
+        for (int changed = 0; changed < 2; changed++) {
+                given(FAKE_COMBINED);
+                options.before_stop = false;
+                assert_int_equal(stop(1).state, STATE_DRAINING);
+                assert_int_equal(stop(1).state, STATE_DRAINED);
+                if (changed)
+                        memcpy(kafka.now.partitions->order, foreign, sizeof(foreign));
+                assert_int_equal(request(1, DRIVER_DRAIN_UNDO).kind, REPLY_DONE);
+                assert_memory_equal(kafka.now.partitions->order, changed ? foreign : original,
+                                    sizeof(original));
+                assert_int_equal(stop(1).kind, REPLY_UNDONE);
+        }
+}
+
+static void a_sidecar_records_its_presence_once_per_interval(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        (void)request(2, DRIVER_UPKEEP);
+        (void)request(2, DRIVER_UPKEEP);
+        assert_int_equal(kafka.slot_end, 1);
+        kafka.now_ms += STEP_PRESENCE_MS;
+        (void)request(2, DRIVER_UPKEEP);
+        assert_int_equal(slot_node_of(&kafka.slot, 2).seen_ms, FAKE_EPOCH_MS + kafka.now_ms);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(the_slot_is_held_until_its_holder_has_been_down_and_is_in_sync),
+                cmocka_unit_test(a_stop_without_a_usable_slot_waits_for_safety_and_is_never_cleared),
+                cmocka_unit_test(a_stop_that_is_never_safe_is_flagged_and_a_strict_one_takes_no_slot),
+                cmocka_unit_test(the_stopping_brokers_own_default_does_not_count),
+                cmocka_unit_test(a_forced_stop_that_is_unsafe_is_flagged),
+                cmocka_unit_test(no_stop_is_safe_without_a_controller),
+                cmocka_unit_test(an_unknown_node_may_be_a_controller_during_a_migration),
+                cmocka_unit_test(a_stepdown_controller_gets_no_second_slot),
+                cmocka_unit_test(a_hung_broker_is_judged_by_its_peers_after_a_while),
+                cmocka_unit_test(the_broker_and_the_controller_of_one_host_share_the_slot),
+                cmocka_unit_test(two_combined_nodes_on_one_host_do_not_share_it),
+                cmocka_unit_test(a_broker_does_not_wait_for_the_controller_that_stopped_with_its_host),
+                cmocka_unit_test(a_wrong_clock_neither_shortens_nor_extends_a_lease),
+                cmocka_unit_test(a_slow_clock_does_not_extend_a_cluster_shutdown),
+                cmocka_unit_test(stops_of_all_brokers_are_a_cluster_shutdown),
+                cmocka_unit_test(an_undo_keeps_another_clients_order_and_ends_the_drain_for_good),
+                cmocka_unit_test(a_sidecar_records_its_presence_once_per_interval),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
