@@ -7,7 +7,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 
-#define BLANKS " \t\r"
+#define BLANKS " \t"
 
 const char *unit_text(const json_t *unit, const char *property)
 {
@@ -46,13 +46,12 @@ static int read_line(const char **text, struct buf *out)
 
         out->len = 0;
         while (more && **text) {
-                const char *line = *text + strspn(*text, BLANKS), *end = strchrnul(line, '\n');
+                const char *line = *text + strspn(*text, BLANKS), *end = line + strcspn(line, "\r\n");
                 size_t len = (size_t)(end - line);
 
-                *text = end + (*end != '\0');
+                *text = end + (*end != '\0') + (end[0] == '\r' && end[1] == '\n');
                 if (*line == '#' || *line == ';')
                         continue;
-                len -= len > 0 && line[len - 1] == '\r';
                 more = continues(line, len);
                 if (buf_append(out, line, len - more) < 0 || buf_append_str(out, more ? " " : "") < 0)
                         return -ENOMEM;

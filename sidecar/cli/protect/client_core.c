@@ -192,9 +192,9 @@ static void declare_providers(struct writer *w)
         put(w, "config.providers", list, false);
         put(w, "config.providers." PROVIDER ".class",
             "org.apache.kafka.common.config.provider.FileConfigProvider", false);
-        json_object_foreach((json_t *)(uintptr_t)w->from->settings, key,
-                            value) if (strncmp(key, "config.providers.", 17) == 0 &&
-                                       !strstr(key, ".param.") && !strpbrk(key, " \t\r\n\\=:"))
+        json_object_foreach(w->from->settings, key, value) if (strncmp(key, "config.providers.", 17) == 0 &&
+                                                               !strstr(key, ".param.") &&
+                                                               !strpbrk(key, " \t\r\n\\=:"))
                 put(w, key, json_string_value(value), false);
 }
 

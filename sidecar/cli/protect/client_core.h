@@ -8,7 +8,7 @@
 
 struct client_source {
         const struct server_node *node;
-        const json_t *settings;    /* of the node */
+        json_t *settings;          /* of the node */
         const json_t *command;     /* from server_command_parse(), with "cwd" */
         const json_t *environment; /* of its process; NULL if it is unknown */
         const char *path;          /* of its server.properties, absolute */

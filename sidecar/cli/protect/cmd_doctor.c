@@ -110,8 +110,11 @@ static int become_units_user(const json_t *unit)
         gid_t groups[1024];
         int n = ARRAY_SIZE(groups) / 2;
 
-        if (geteuid() != 0 || !unit || unit_find_user(unit, &user) < 0 || user.uid == 0)
+        if (!unit || unit_find_user(unit, &user) < 0 || user.uid == geteuid())
                 return 0;
+        /* What another user may not read says nothing about the hook. */
+        if (geteuid() != 0)
+                return -EPERM;
         entry = getpwuid(user.uid);
         if (!entry || getgrouplist(entry->pw_name, user.gid, groups, &n) < 0)
                 return -ESRCH;
@@ -288,7 +291,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         s->findings.broker = -1;
         r = examine(s, n_args == 1 ? names.unit : NULL);
         if (r < 0)
-                (void)fprintf(stderr, "stepdown doctor: cannot run the checks: %s\n", strerrordesc_np(-r));
+                (void)fprintf(stderr, "stepdown doctor: cannot run the checks: %s\n",
+                              r == -EPERM ? "run it as root" : strerrordesc_np(-r));
         r = r < 0 ? CLI_FAILED : report(&o, &s->findings);
         sidecar_config_done(&s->config);
         json_decref(s->unit);

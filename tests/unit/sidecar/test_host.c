@@ -11,7 +11,7 @@ static void unit_files_are_read_as_systemd_reads_them(void **state)
         (void)state;
         assert_int_equal(unit_file_values("\xef\xbb\xbf[Service]\r\nExecStop=/dropped\r\nExecStop=\r\n"
                                           "  ExecStop = -/a \\\r\n# a comment\r\n  $MAINPID %i \r\n"
-                                          "ExecStopPost=/other\n;ExecStop=/comment\nExecStop=/b \\\\\n"
+                                          "ExecStopPost=/other\n;ExecStop=/comment\rExecStop=/b \\\\\n"
                                           "[Install]\nExecStop=/elsewhere",
                                           "ExecStop", values),
                          0);
