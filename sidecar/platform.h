@@ -7,5 +7,3 @@
 /* Does drain.deadline fit into what systemd grants the broker's unit (broker.unit)? 0 also where there is no
  * systemd to ask; -EINVAL and a sentence with both numbers in *ret_error (the caller's). */
 int platform_check(const struct sidecar_config *c, char **ret_error) must_check;
-#include "host/unit_core.h"
-#define platform_parse_span unit_parse_span

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "driver/api_json.h"
-#include "platform.h"
+#include "host/unit_core.h"
 
 static void check_drain(const char *text, size_t size)
 {
@@ -69,7 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         check_drain(text, size);
         check_others(text, size);
         check_affected(text, size);
-        if (platform_parse_span(text, &ms) == 0)
+        if (unit_parse_span(text, &ms) == 0)
                 FUZZ_CHECK(ms > 0);
         free(text);
         return 0;

@@ -20,7 +20,7 @@ class SecureKafka(StockKafka):
 
     def launch(self):
         self.store = self.dir / "keystore.pem"
-        self.store.write_text("".join(path.read_text() for path in self.ca.issue("broker")))
+        self.store.write_text("".join(path.read_text() for path in self.ca.issue("broker", names="IP:127.0.0.1")))
         super().launch()
 
     def kafka_settings(self, node):
@@ -87,6 +87,14 @@ class Security(StockKafkaCase):
         self.expect(lambda: self.query(self.login("stranger"), "cluster"), 69, "wrong user name or password")
         self.expect(lambda: self.cluster.client("cluster", "--bootstrap-server", self.servers()), 69,
                     "--command-config")
+
+    def test_localhost_finds_the_local_broker_although_its_certificate_lacks_that_name(self):
+        node = self.cluster[2]
+        node.kill_sidecar()
+        node.configure_sidecar({"broker.id": -1, "client.properties": str(self.login("admin")),
+                                "bootstrap.servers": f"localhost:{node.settings['other']},{self.servers()}"})
+        record = result_of(node.begin_stop())
+        self.assertEqual((record["verdict"], record["broker"]), ("cleared", 2), record)
 
     def test_each_missing_right_is_named(self):
         node = self.cluster[1]

@@ -225,6 +225,20 @@ class Stops(StockKafkaCase):
         record = result_of(node.begin_stop())
         self.assertEqual((record["verdict"], record["broker"]), ("cleared", 3), record)
 
+    def test_a_pod_whose_ordinal_is_not_its_node_id_stops_as_the_local_broker(self):
+        node = self.cluster[2]
+        env = {"STEPDOWN_SIDECAR_CONTROL_SOCKET": str(node.dir / "sidecar.sock")}
+        for name, offset in (("kafka-1", 1), ("kafka-0", 2)):  # another node's ID, and no node's
+            node.kill_sidecar()
+            node.configure_sidecar({"broker.id": -1, "broker.name": name})
+            node.start_sidecar()
+            r = node.stepdown("doctor")
+            self.assertEqual(r.returncode, 80, r.stdout + r.stderr)
+            self.assertIn(f"set broker.id.offset to {offset}", r.stdout)
+            subprocess.run([self.cluster.build / "sidecar/stepdown-hook", "prestop"], env=env, check=True, timeout=120)
+            self.assertEqual([h["broker"] for h in self.cluster.overview()["slot_holders"]], [2])
+            self.succeed(node.stepdown("drain", "--undo"))
+
     def test_the_static_hook_outlasts_a_crash_of_the_sidecar(self):
         first, second, _ = self.cluster.brokers
         self.drain(first)

@@ -6,6 +6,7 @@
 #include "base/slog.h"
 #include "driver/endpoints.h"
 #include "driver/kafka/kafka.h"
+#include "wire/api_versions.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
 
@@ -191,11 +192,51 @@ static void find_local_id(struct kafka *k, bool on_this_host)
                 k->local_why = k->reply->why;
 }
 
+static bool is_loopback_name(const char *host)
+{
+        return strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0 || strcmp(host, "::1") == 0;
+}
+
+/* "localhost:PORT" means this host's broker, but fails if its certificate lacks that name or its listener is
+ * bound to another address. It is then the broker that advertises the same port at an address of this host.
+ */
+static void find_local_id_by_advertised_name(struct kafka *k)
+{
+        const struct kafka_view *v = &k->round->view;
+        struct kpool_call *calls = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*calls));
+        struct api_versions_response *responses = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*responses));
+        const struct kafka_node *asked[KAFKA_NODES_MAX], *found = NULL;
+        static const struct api_versions_request request;
+        size_t n = 0, n_local = 0;
+
+        for (const struct kafka_node *node = v->nodes; calls && responses && node < v->nodes + v->n_nodes;
+             node++) {
+                if (!node->registered || node->port != k->addresses[0].port)
+                        continue;
+                calls[n] = call_at(node->host, node->port, KEY_API_VERSIONS, &request, &responses[n]);
+                asked[n++] = node;
+        }
+        if (n > 0)
+                kpool_run(k->pool, calls, n, k->timeout_ms, &k->arena);
+        for (size_t i = 0; i < n; i++) {
+                if (calls[i].result == 0 && calls[i].local) {
+                        found = asked[i];
+                        n_local++;
+                }
+        }
+        /* With several, the address does not say which one is meant. */
+        if (n_local != 1)
+                return;
+        k->local_id = found->id;
+        (void)snprintf(k->addresses[0].host, sizeof(k->addresses[0].host), "%s", found->host);
+}
+
 int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
 {
         struct metadata_request_topic topic = {.name = wire_str(k->topic)};
         const struct metadata_request req = {.topics = {&topic, 1}};
         struct kafka_view *v = &k->round->view;
+        bool seeks_local = k->next_address == 0 && k->request->broker < 0 && k->local_id < 0;
         struct kpool_call call;
         int r = -EHOSTUNREACH;
 
@@ -217,5 +258,7 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
                         add_address(k, v->nodes[i].host, v->nodes[i].port);
         if (k->next_address == 0 && k->local_id < 0 && !k->local_why.text[0])
                 find_local_id(k, call.local);
+        else if (k->next_address != 0 && seeks_local && is_loopback_name(k->addresses[0].host))
+                find_local_id_by_advertised_name(k);
         return 0;
 }
