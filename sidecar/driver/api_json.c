@@ -2,6 +2,7 @@
  * a drain must not end on a guess (L1). */
 #include "base/text.h"
 #include "driver/api_json.h"
+#include "driver/documents.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -287,29 +288,22 @@ int api_parse_broker(const char *body, size_t len, struct broker_answer *ret)
 int api_parse_cluster(const char *body, size_t len, struct cluster_answer *ret)
 {
         cleanup_with(json_decrefp) json_t *o = load_object(body, len);
-        const json_t *list, *item;
-        size_t i;
+        cleanup_with(document_done) struct document d = {0};
 
-        if (!o || get_int32(o, "controller", -1, -1, &ret->controller) < 0)
+        if (document_parse(DRIVER_CLUSTER, o, &d) < 0)
                 return -EBADMSG;
-        list = json_object_get(o, "brokers");
-        if (!json_is_array(list))
-                return -EBADMSG;
-        ret->n_brokers = 0;
-        json_array_foreach(list, i, item)
-        {
-                struct cluster_member *m = &ret->brokers[ret->n_brokers];
+        ret->controller = d.cluster.common.controller;
+        ret->n_brokers = (int32_t)MIN(d.cluster.brokers.n, (size_t)CLUSTER_BROKERS_MAX);
+        for (int32_t i = 0; i < ret->n_brokers; i++) {
+                const struct doc_member *b = &d.cluster.brokers.items[i];
+                struct cluster_member *m = &ret->brokers[i];
                 char admin[256];
 
-                if (ret->n_brokers == CLUSTER_BROKERS_MAX)
-                        break;
-                if (!json_is_object(item) || get_int32(item, "id", 0, REQUIRED, &m->id) < 0 ||
-                    get_text(item, "admin", admin, sizeof(admin)) < 0)
-                        return -EBADMSG;
-                m->mute = json_is_string(json_object_get(item, "admin")) && admin[0] == '\0';
+                text_copy(admin, sizeof(admin), b->admin ?: "");
+                m->id = b->id;
+                m->mute = b->admin && admin[0] == '\0';
                 if (endpoint_normalise(admin, m->admin, sizeof(m->admin)) < 0)
                         m->admin[0] = '\0';
-                ret->n_brokers++;
         }
         return 0;
 }

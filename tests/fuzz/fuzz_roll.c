@@ -3,7 +3,21 @@
 #include "cli/roll/roll_check.h"
 #include "cli/roll/roll_record.h"
 #include "cli/roll/roll_watch.h"
+#include "driver/check_verdict_core.h"
 #include "fuzz.h"
+
+/* Only a current document without partitions at risk is safe by every policy. */
+static void check_strictness(const struct check_doc *c)
+{
+        const struct check_policy strict = {.single_replica_counts = true, .one_copy_counts = true};
+
+        if (check_judge(c, strict).level != CHECK_SAFE)
+                return;
+        FUZZ_CHECK(c->common.freshness == DOC_CURRENT && c->conditions.n == 0);
+        FUZZ_CHECK(check_judge(c, (struct check_policy){.rolling = true}).level == CHECK_SAFE);
+        for (int k = 0; k < N_STOP_RISKS; k++)
+                FUZZ_CHECK(c->risks[k].partitions == 0);
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
@@ -12,13 +26,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         json_t *o = json_loadb((const char *)data, len, 0, NULL);
         struct roll_sight sight = {.id = 1};
         struct roll_forecast forecast;
+        struct document d;
         struct kube_set set;
         struct kube_pod pod;
         int64_t life;
         char *text;
 
         if (o) {
-                (void)!roll_parse_cluster(o, &look);
+                if (document_parse(DRIVER_CLUSTER, o, &d) == 0)
+                        (void)!roll_read_cluster(&d.cluster, &look);
+                document_done(&d);
+                if (document_parse(DRIVER_CHECK, o, &d) == 0)
+                        check_strictness(&d.check);
+                document_done(&d);
                 (void)!roll_parse_replicas(o, &sight);
                 (void)!roll_parse_life(o, 1, &life);
                 (void)!roll_forecast_parse(o, true, &forecast);

@@ -7,11 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/text.h"
 #include "base/clock.h"
 #include "base/loop.h"
 #include "cli/common/json_out.h"
-#include "drain/drain_status.h"
 #include "driver/endpoints.h"
 #include "io/http_client.h"
 #include "drain/sidecar_config.h"
@@ -24,6 +22,7 @@ struct asking {
         const struct admin_options *o;
         struct driver_request request;
         admin_accept_fn accept;
+        struct document *document; /* instead of accept */
         struct loop *loop;
         struct loop_timer *again;
         struct driver *driver;
@@ -56,6 +55,18 @@ static bool is_between_controllers(const struct asking *a, const struct http_rep
         return r->status == 429 || r->status >= 500;
 }
 
+static bool accept_document(const struct driver_request *request, const json_t *body, struct document *ret)
+{
+        if (document_parse(request->op, body, ret) < 0)
+                return false;
+        /* An older controller ignores the scope of a check, and judges one broker. */
+        if (request->op == DRIVER_CLUSTER ? ret->cluster.cluster_id != NULL
+                                          : !request->whole_rack || ret->check.rack)
+                return true;
+        document_done(ret);
+        return false;
+}
+
 /* 404 is the controller's word: the next endpoint would say the same. */
 static bool take(struct asking *a, const struct http_reply *r)
 {
@@ -72,7 +83,8 @@ static bool take(struct asking *a, const struct http_reply *r)
                 driver_explain(r, a->last, sizeof(a->last));
                 if (is_refusal(r->status))
                         a->status = CLI_FAILED;
-        } else if (!body || !a->accept(body)) {
+        } else if (!body ||
+                   !(a->document ? accept_document(&a->request, body, a->document) : a->accept(body))) {
                 driver_explain(r, a->last, sizeof(a->last));
         } else {
                 if (a->o->json)
@@ -164,10 +176,9 @@ static bool uses_other_driver(const struct admin_target *t)
                config.broker_kind != BROKER_STEPDOWN;
 }
 
-int admin_ask(const char *verb, const struct admin_options *o, struct driver_request request,
-              admin_accept_fn accept, json_t **ret)
+static int ask_and_report(const char *verb, struct asking a, json_t **ret)
 {
-        struct asking a = {.o = o, .request = request, .accept = accept, .status = CLI_UNAVAILABLE};
+        const struct admin_options *o = a.o;
         const char *endpoints = o->target.endpoints ? o->target.endpoints : getenv("STEPDOWN_ENDPOINTS");
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
         struct driver_config driver = {.kind = BROKER_STEPDOWN};
@@ -195,6 +206,25 @@ int admin_ask(const char *verb, const struct admin_options *o, struct driver_req
         else
                 *ret = a.body;
         return a.status;
+}
+
+int admin_ask(const char *verb, const struct admin_options *o, struct driver_request request,
+              admin_accept_fn accept, json_t **ret)
+{
+        return ask_and_report(
+                verb,
+                (struct asking){.o = o, .request = request, .accept = accept, .status = CLI_UNAVAILABLE},
+                ret);
+}
+
+int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
+                       struct document *ret)
+{
+        json_auto_t *body = NULL;
+
+        return ask_and_report(
+                verb, (struct asking){.o = o, .request = request, .document = ret, .status = CLI_UNAVAILABLE},
+                &body);
 }
 
 static int load_with_overrides(const struct admin_target *t, struct sidecar_config *ret, char **ret_error)
@@ -247,59 +277,11 @@ int admin_load_config(const char *verb, const struct admin_target *target, struc
         return r;
 }
 
-int64_t admin_int(const json_t *o, const char *key)
-{
-        return json_integer_value(json_object_get(o, key));
-}
-
 const char *admin_text(const json_t *o, const char *key)
 {
         const char *s = json_string_value(json_object_get(o, key));
 
         return s ? s : "";
-}
-
-bool admin_flag(const json_t *o, const char *key)
-{
-        return json_is_true(json_object_get(o, key));
-}
-
-const char *admin_count(const json_t *o, const char *key, char out[24])
-{
-        if (!json_is_integer(json_object_get(o, key)))
-                return "-";
-        (void)snprintf(out, 24, "%" PRId64, admin_int(o, key));
-        return out;
-}
-
-bool admin_is_current(const json_t *response)
-{
-        return admin_flag(response, "zookeeper_available") || admin_flag(response, "controller_available");
-}
-
-void admin_print_staleness(const json_t *response, const char *indent)
-{
-        if (json_is_false(json_object_get(response, "controller_available")))
-                printf("%sthe cluster has no active controller: this is the last known state\n", indent);
-        else if (json_is_false(json_object_get(response, "zookeeper_available")))
-                printf("%sthe controller cannot reach ZooKeeper: this is the last known state\n", indent);
-}
-
-const char *admin_fault(const json_t *o)
-{
-        const char *state = admin_text(json_object_get(o, "health"), "state");
-
-        return state[0] && strcmp(state, "healthy") != 0 && strcmp(state, "unknown") != 0 ? state : NULL;
-}
-
-void admin_print_fault(const json_t *o, int64_t broker)
-{
-        const json_t *health = json_object_get(o, "health");
-
-        if (admin_fault(o))
-                printf("broker %" PRId64 " is unhealthy (%s)%s: %s\n", broker, admin_fault(o),
-                       admin_flag(health, "stepped_down") ? " and has stepped down" : "",
-                       admin_text(health, "cause"));
 }
 
 void admin_format_ms(int64_t ms, char out[32])
@@ -310,28 +292,4 @@ void admin_format_ms(int64_t ms, char out[32])
                 (void)snprintf(out, 32, "%" PRId64 ".%" PRId64 " s", ms / 1000, ms % 1000 / 100);
         else
                 (void)snprintf(out, 32, "%" PRId64 " min", ms / 60000);
-}
-
-void admin_print_slot(const json_t *response)
-{
-        const json_t *holders = json_object_get(response, "slot_holders");
-
-        if (admin_flag(response, "cluster_shutdown"))
-                printf("cluster shutdown in progress: no broker waits for the drain slot\n");
-        if (json_is_null(holders))
-                printf("drain slot: unknown, because it cannot be read\n");
-        for (size_t i = 0; i < json_array_size(holders); i++) {
-                const json_t *h = json_array_get(holders, i);
-                char until[32], by[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX];
-
-                format_time_utc(admin_int(h, "expires_ms"), until);
-                text_copy(by, sizeof(by), admin_text(h, "requested_by"));
-                text_copy(reason, sizeof(reason), admin_text(h, "reason"));
-                printf("drain slot: held by broker %lld (%s)", (long long)admin_int(h, "broker"),
-                       admin_text(h, "state"));
-                if (admin_int(h, "expires_ms") > 0)
-                        printf(", lease expires %.19sZ", until);
-                printf("%s%s%s%s\n", by[0] ? "; requested by " : "", by, reason[0] ? "; reason: " : "",
-                       reason);
-        }
 }

@@ -6,6 +6,7 @@
 
 #include "cli/common/cli.h"
 #include "drain/sidecar_config.h"
+#include "driver/documents.h"
 
 /* What ends the sentence that nobody answers, where nobody said whom to ask. */
 #define ADMIN_HINT                                                                                           \
@@ -95,27 +96,16 @@ typedef bool (*admin_accept_fn)(const json_t *body);
  * was no), CLI_UNAVAILABLE (nobody answered, or no controller). */
 int admin_ask(const char *verb, const struct admin_options *o, struct driver_request request,
               admin_accept_fn accept, json_t **ret) must_check;
+/* The same for a request whose response document_parse() reads. Release *ret with document_done(). */
+int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
+                       struct document *ret) must_check;
 
 /* Loads the sidecar's configuration, if there is one, and its Kafka login. The rest of @target and the
  * environment override it. -errno after a line on stderr. */
 int admin_load_config(const char *verb, const struct admin_target *target, struct sidecar_config *ret)
         must_check;
 
-/* Members of an answer; 0, "" or false when they are missing. */
-int64_t admin_int(const json_t *o, const char *key);
+/* A string member; "" when it is missing. */
 const char *admin_text(const json_t *o, const char *key);
-bool admin_flag(const json_t *o, const char *key);
-/* A count as text, or "-" if the cluster does not report it. */
-const char *admin_count(const json_t *o, const char *key, char out[24]);
-/* Does the response come from a working controller? Otherwise it is the last known state. */
-bool admin_is_current(const json_t *response);
-/* Prints a line if it does not. */
-void admin_print_staleness(const json_t *response, const char *indent);
-/* The state in the member `health` of @o if it reports a fault, else NULL. */
-const char *admin_fault(const json_t *o);
-/* Prints a line with the state and its cause, if the member `health` of @o reports a fault. */
-void admin_print_fault(const json_t *o, int64_t broker);
 /* "25 min", "1.2 s", "300 ms" */
 void admin_format_ms(int64_t ms, char out[32]);
-/* Prints a line for each drain slot holder in a cluster or check response. */
-void admin_print_slot(const json_t *response);

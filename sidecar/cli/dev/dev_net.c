@@ -105,12 +105,13 @@ static json_t *get_json(int port, const char *path)
 bool dev_broker_is_ready(int admin_port, int n_brokers)
 {
         json_auto_t *broker = get_json(admin_port, "/v1/broker"), *cluster = NULL;
+        cleanup_with(document_done) struct document d = {0};
 
         if (strcmp(admin_text(broker, "state"), "starting") == 0 || !broker)
                 return false;
         cluster = get_json(admin_port, "/v1/cluster");
-        return json_array_size(json_object_get(cluster, "brokers")) == (size_t)n_brokers &&
-               admin_is_current(cluster);
+        return document_parse(DRIVER_CLUSTER, cluster, &d) == 0 && d.cluster.brokers.n == (size_t)n_brokers &&
+               d.cluster.common.freshness == DOC_CURRENT;
 }
 
 bool dev_sidecar_is_ready(const char *dir)

@@ -6,8 +6,7 @@
 #include "base/clock.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/verbs.h"
-
-#define LISTED 10
+#include "cli/drain/document_print.h"
 
 struct options {
         struct admin_options where;
@@ -28,103 +27,57 @@ static const struct cli_exit_row exits[] = {
         {0, NULL},
 };
 
-static bool is_broker(const json_t *v)
+static void print_counts(const struct broker_doc *b)
 {
-        return json_is_integer(json_object_get(v, "broker")) &&
-               json_is_boolean(json_object_get(v, "registered")) &&
-               json_is_array(json_object_get(v, "catching_up"));
-}
-
-static void print_ids(const json_t *list)
-{
-        json_t *id;
-        size_t i;
-
-        json_array_foreach(list, i, id)
-                printf(i > 0 ? ",%" PRId64 : "%" PRId64, (int64_t)json_integer_value(id));
-}
-
-static void print_catching_up(const json_t *v)
-{
-        const json_t *list = json_object_get(v, "catching_up"), *p;
-        int64_t total = admin_int(v, "catching_up_total");
-        size_t i;
-
-        json_array_foreach(list, i, p)
-        {
-                if (i == LISTED)
-                        break;
-                printf("    [%s,%" PRId64 "] leader %" PRId64 " isr ", admin_text(p, "topic"),
-                       admin_int(p, "partition"), admin_int(p, "leader"));
-                print_ids(json_object_get(p, "isr"));
-                printf("\n");
-        }
-        if (total > (int64_t)MIN(json_array_size(list), (size_t)LISTED))
-                printf("    and %" PRId64 " more\n",
-                       total - (int64_t)MIN(json_array_size(list), (size_t)LISTED));
-}
-
-static void print_counts(const json_t *v)
-{
-        int64_t behind = admin_int(v, "catching_up_total"), failed = admin_int(v, "replicas_failed");
-
-        printf("  leads %" PRId64 ", first replica of %" PRId64 ", of them %" PRId64 " led by others\n",
-               admin_int(v, "leaders"), admin_int(v, "preferred"), admin_int(v, "preferred_elsewhere"));
-        printf("  replicas %" PRId64 ", in sync %" PRId64 ", %s %" PRId64, admin_int(v, "replicas"),
-               admin_int(v, "in_sync"),
-               admin_flag(json_object_get(v, "health"), "stepped_down") ? "out of sync" : "catching up",
-               behind - failed);
-        if (failed > 0)
-                printf(", offline after a disk failure %" PRId64, failed);
+        printf("  leads %d, first replica of %d, of them %d led by others\n", b->leaders, b->preferred,
+               b->preferred_elsewhere);
+        printf("  replicas %d, in sync %d, %s %d", b->replicas, b->in_sync,
+               b->health.stepped_down ? "out of sync" : "catching up", b->behind - MAX(b->failed, 0));
+        if (b->failed > 0)
+                printf(", offline after a disk failure %d", b->failed);
         printf("\n");
 }
 
-static void print_broker(const json_t *v)
+static void print_broker(const struct broker_doc *b)
 {
-        const json_t *drain = json_object_get(v, "drain");
-        int64_t id = admin_int(v, "broker"), since_ms = admin_int(v, "since_ms");
-        char ago[32], moved[24];
+        const char *role = b->is_controller ? ", the controller" : "";
+        char ago[32];
 
-        if (!admin_flag(v, "registered"))
-                printf("broker %" PRId64 ": not registered\n", id);
-        else if (since_ms == 0) /* only Stepdown reports when */
-                printf("broker %" PRId64 ": registered%s%s%s\n", id,
-                       admin_text(v, "address")[0] ? " at " : "", admin_text(v, "address"),
-                       admin_flag(v, "is_controller") ? ", the controller" : "");
-        else {
-                admin_format_ms(MAX(clock_real_ms() - since_ms, INT64_C(0)), ago);
-                printf("broker %" PRId64 ": registered %s ago at %s, epoch %" PRId64 "%s\n", id, ago,
-                       admin_text(v, "address"), admin_int(v, "epoch"),
-                       admin_flag(v, "is_controller") ? ", the controller" : "");
+        if (!b->registered) {
+                printf("broker %d: not registered\n", b->broker);
+        } else if (b->since_ms <= 0) { /* only Stepdown reports when */
+                printf("broker %d: registered%s%s%s\n", b->broker, b->address[0] ? " at " : "", b->address,
+                       role);
+        } else {
+                admin_format_ms(MAX(clock_real_ms() - b->since_ms, INT64_C(0)), ago);
+                printf("broker %d: registered %s ago at %s, epoch %" PRId64 "%s\n", b->broker, ago,
+                       b->address, b->epoch, role);
         }
-        admin_print_fault(v, id);
-        if (!admin_flag(v, "is_controller"))
-                printf("  controller %" PRId64 "\n", admin_int(v, "controller"));
-        if (json_object_get(v, "replicas"))
-                print_counts(v);
-        print_catching_up(v);
-        if (strcmp(admin_text(drain, "state"), "none") != 0 && admin_text(drain, "state")[0])
-                printf("  drain %s: %s, %s moved\n", admin_text(drain, "drain_id"),
-                       admin_text(drain, "state"), admin_count(drain, "moved", moved));
-        admin_print_staleness(v, "  ");
+        print_fault(b->broker, &b->health);
+        if (!b->is_controller)
+                printf("  controller %d\n", b->common.controller);
+        if (b->replicas != DOC_UNKNOWN)
+                print_counts(b);
+        print_partitions(b->catching_up.items, b->catching_up.n, b->behind, false);
+        if (b->drain.state[0] && strcmp(b->drain.state, "none") != 0)
+                printf("  drain %s: %s, %s moved\n", b->drain.id, b->drain.state, COUNT_TEXT(b->drain.moved));
+        print_staleness(&b->common, "  ");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
-        json_t *v = NULL;
+        cleanup_with(document_done) struct document d = {0};
         int r;
 
         if (!cli_begin_broker(self, argc, argv, &o, &o.broker, &r))
                 return r;
-        r = admin_ask(self->name, &o.where, (struct driver_request){.op = DRIVER_BROKER, .broker = o.broker},
-                      is_broker, &v);
+        r = admin_ask_document(self->name, &o.where,
+                               (struct driver_request){.op = DRIVER_BROKER, .broker = o.broker}, &d);
         if (r != CLI_OK)
                 return r;
-        print_broker(v);
-        r = admin_flag(v, "caught_up") ? CLI_OK : CLI_INCOMPLETE;
-        json_decref(v);
-        return r;
+        print_broker(&d.broker);
+        return d.broker.caught_up ? CLI_OK : CLI_INCOMPLETE;
 }
 
 const struct cli_verb cli_verb_broker = {

@@ -1,14 +1,13 @@
 /* stepdown check: what would happen if a broker stopped now (D10). Changes nothing. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "cli/common/admin_ask.h"
 #include "cli/common/verbs.h"
+#include "cli/drain/document_print.h"
 #include "drain/sidecar_config.h"
-
-#define LISTED 10 /* partitions a risk; --json has up to 100 */
+#include "driver/check_verdict_core.h"
 
 struct options {
         struct admin_options where;
@@ -44,17 +43,20 @@ static const struct cli_exit_row exits[] = {
         {0, NULL},
 };
 
-/* Worst first. */
-static const char *const risks[] = {"unavailable", "single_replica", "below_min_isr", "one_copy_left"};
+static const char *const wait_texts[N_STOP_WAITS] = {
+        [STOP_WAIT_CATCH_UP] = "until live replicas are in sync",
+        [STOP_WAIT_DRAINED] = "until draining brokers are back in sync",
+        [STOP_WAIT_OFFLINE] = "until offline replicas return",
+        [STOP_WAIT_NEVER] = "always: there are too few replicas",
+};
 
 static const struct {
-        const char *name, *text;
-        bool by_itself; /* it goes away when one waits */
-} waits[] = {
-        {"catch_up", "until live replicas are in sync", true},
-        {"drained_return", "until draining brokers are back in sync", true},
-        {"offline_return", "until offline replicas return", false},
-        {"never", "always: there are too few replicas", false},
+        int status;
+        const char *text;
+} levels[] = {
+        [CHECK_SAFE] = {CLI_OK, "it can be stopped"},
+        [CHECK_WAIT] = {CLI_INCOMPLETE, "not now; waiting helps"},
+        [CHECK_HARM] = {CLI_RISK, "stopping it does harm"},
 };
 
 /* --- what is asked --- */
@@ -79,158 +81,43 @@ static int load_budget(const struct cli_verb *self, struct options *o)
         return 0;
 }
 
-static bool is_check(const json_t *v)
-{
-        return json_is_integer(json_object_get(v, "broker")) && json_is_object(json_object_get(v, "risks")) &&
-               json_is_object(json_object_get(v, "estimate"));
-}
-
-static bool is_cluster(const json_t *v)
-{
-        return json_is_array(json_object_get(v, "brokers"));
-}
-
 /* Sets o->broker to any broker in the rack. Returns an exit status. */
 static int find_rack(const struct cli_verb *self, struct options *o)
 {
-        cleanup_with(json_decrefp) json_t *cluster = NULL;
+        cleanup_with(document_done) struct document d = {0};
         struct admin_options quiet = o->where;
-        const json_t *b;
-        size_t i;
         int r;
 
         quiet.json = false;
-        r = admin_ask(self->name, &quiet, (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
-                      is_cluster, &cluster);
+        r = admin_ask_document(self->name, &quiet,
+                               (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1}, &d);
         if (r != CLI_OK)
                 return r;
-        json_array_foreach(json_object_get(cluster, "brokers"), i,
-                           b) if (o->rack[0] && strcmp(admin_text(b, "rack"), o->rack) == 0)
-        {
-                o->broker = (int32_t)admin_int(b, "id");
-                return CLI_OK;
-        }
+        for (size_t i = 0; i < d.cluster.brokers.n; i++)
+                if (o->rack[0] && strcmp(d.cluster.brokers.items[i].rack, o->rack) == 0) {
+                        o->broker = d.cluster.brokers.items[i].id;
+                        return CLI_OK;
+                }
         (void)fprintf(stderr, "stepdown %s: no online broker has broker.rack '%s'; see stepdown cluster\n",
                       self->name, o->rack);
         return CLI_FAILED;
 }
 
-/* An older controller ignores the scope and judges one broker. */
-static bool is_rack_check(const json_t *v)
-{
-        return is_check(v) && json_is_string(json_object_get(v, "rack"));
-}
-
 /* --- what is said --- */
 
-static bool counts(const struct options *o, const char *risk)
+static void print_risk(const char *name, const struct doc_risk *risk, bool of_rack)
 {
-        if (strcmp(risk, "one_copy_left") == 0)
-                return o->strict;
-        return strcmp(risk, "single_replica") != 0 || !o->ignore_rf1;
+        printf("%s: %d partition%s: %s\n", name, risk->partitions, risk->partitions == 1 ? "" : "s",
+               risk->explanation);
+        for (enum stop_wait w = STOP_WAIT_CATCH_UP; w < N_STOP_WAITS; w++)
+                if (risk->by_wait[w] > 0)
+                        printf("  %d %s%s\n", risk->by_wait[w], wait_texts[w],
+                               of_rack && w == STOP_WAIT_NEVER ? " outside the rack" : "");
+        print_partitions(risk->listed.items, risk->listed.n, risk->partitions, true);
 }
 
-/* The exit status that follows from the risks alone. */
-static int judge_risks(const struct options *o, const json_t *v)
+static void print_estimate(const struct check_doc *c)
 {
-        int status = CLI_OK;
-
-        for (size_t i = 0; i < ARRAY_SIZE(risks); i++) {
-                const json_t *risk = json_object_get(json_object_get(v, "risks"), risks[i]);
-                int64_t by_itself = 0;
-
-                if (!risk || !counts(o, risks[i]))
-                        continue;
-                for (size_t w = 0; w < ARRAY_SIZE(waits); w++)
-                        if (waits[w].by_itself)
-                                by_itself += admin_int(json_object_get(risk, "goes_away"), waits[w].name);
-                if (by_itself < admin_int(risk, "partitions"))
-                        return CLI_RISK;
-                status = CLI_INCOMPLETE;
-        }
-        return status;
-}
-
-/* Risks that concern no partition, such as the loss of the controller quorum. */
-static int judge_conditions(const json_t *v)
-{
-        const json_t *conditions = json_object_get(v, "conditions");
-        int status = CLI_OK;
-
-        for (size_t i = 0; i < json_array_size(conditions); i++) {
-                bool by_itself = false;
-
-                for (size_t w = 0; w < ARRAY_SIZE(waits); w++)
-                        by_itself |= waits[w].by_itself &&
-                                     strcmp(admin_text(json_array_get(conditions, i), "goes_away"),
-                                            waits[w].name) == 0;
-                status = MAX(status, by_itself ? (int)CLI_INCOMPLETE : (int)CLI_RISK);
-        }
-        return status;
-}
-
-static int judge(const struct options *o, const json_t *v)
-{
-        const json_t *budget = json_object_get(v, "budget");
-        int status = MAX(judge_risks(o, v), judge_conditions(v));
-
-        if (status == CLI_RISK || (budget && strcmp(admin_text(budget, "why"), "too_short") == 0))
-                return CLI_RISK;
-        if (admin_flag(v, "needs_no_slot"))
-                return status; /* it serves nothing that another drain could rely on */
-        if (json_array_size(json_object_get(v, "draining")) > 0 || admin_flag(v, "waits_for_slot"))
-                return CLI_INCOMPLETE; /* one at a time (D3) */
-        return status;
-}
-
-static void print_ids(const json_t *list)
-{
-        json_t *id;
-        size_t i;
-
-        json_array_foreach(list, i, id)
-                printf(i > 0 ? ",%" PRId64 : "%" PRId64, (int64_t)json_integer_value(id));
-}
-
-static void print_item(const json_t *p)
-{
-        printf("    [%s,%" PRId64 "] leader %" PRId64 " isr ", admin_text(p, "topic"),
-               admin_int(p, "partition"), admin_int(p, "leader"));
-        print_ids(json_object_get(p, "isr"));
-        printf(" replicas ");
-        print_ids(json_object_get(p, "replicas"));
-        printf(" min.insync.replicas %" PRId64 "%s\n", admin_int(p, "min_isr"),
-               admin_flag(p, "already") ? ", so already" : "");
-}
-
-static void print_risk(const char *name, const json_t *risk, bool of_rack)
-{
-        const json_t *list = json_object_get(risk, "list"), *p;
-        int64_t n = admin_int(risk, "partitions");
-        size_t i;
-
-        printf("%s: %" PRId64 " partition%s: %s\n", name, n, n == 1 ? "" : "s",
-               admin_text(risk, "explanation"));
-        for (i = 0; i < ARRAY_SIZE(waits); i++) {
-                int64_t of = admin_int(json_object_get(risk, "goes_away"), waits[i].name);
-
-                if (of > 0)
-                        printf("  %" PRId64 " %s%s\n", of, waits[i].text,
-                               of_rack && strcmp(waits[i].name, "never") == 0 ? " outside the rack" : "");
-        }
-        json_array_foreach(list, i, p)
-        {
-                if (i == LISTED)
-                        break;
-                print_item(p);
-        }
-        if (n > (int64_t)MIN(json_array_size(list), (size_t)LISTED))
-                printf("    and %" PRId64 " more\n", n - (int64_t)MIN(json_array_size(list), (size_t)LISTED));
-}
-
-static void print_estimate(const json_t *v)
-{
-        const json_t *e = json_object_get(v, "estimate"), *b = json_object_get(v, "budget");
         static const struct {
                 const char *why, *text;
         } budgets[] = {
@@ -241,83 +128,73 @@ static void print_estimate(const json_t *v)
         };
         char time[32];
 
-        if (!json_object_get(e, "ms"))
+        if (c->estimate.ms == DOC_UNKNOWN)
                 return;
-        admin_format_ms(admin_int(e, "ms"), time);
-        printf("drain: %" PRId64 " leaders to move, %" PRId64 " replicas to leave, about %s (",
-               admin_int(v, "leaders"), admin_int(v, "replicas"), time);
-        if (strcmp(admin_text(e, "source"), "measured") == 0)
-                printf("measured: %.0f replicas a second in the last %" PRId64 " drains)\n",
-                       json_number_value(json_object_get(e, "replicas_per_second")), admin_int(e, "drains"));
+        admin_format_ms(c->estimate.ms, time);
+        printf("drain: %s leaders to move, %s replicas to leave, about %s (", COUNT_TEXT(c->leaders),
+               COUNT_TEXT(c->replicas), time);
+        if (c->estimate.measured)
+                printf("measured: %.0f replicas a second in the last %s drains)\n",
+                       c->estimate.replicas_per_second, COUNT_TEXT(c->estimate.drains));
         else
                 printf("assumed: no drain of this cluster has been measured)\n");
-        if (admin_int(v, "stuck") > 0)
-                printf("  %" PRId64 " of them cannot move before other replicas are in sync\n",
-                       admin_int(v, "stuck"));
-        if (!b)
+        if (c->stuck > 0)
+                printf("  %d of them cannot move before other replicas are in sync\n", c->stuck);
+        if (!c->budget_why || c->budget_ms == DOC_UNKNOWN)
                 return;
-        admin_format_ms(admin_int(b, "ms"), time);
+        admin_format_ms(c->budget_ms, time);
         for (size_t i = 0; i < ARRAY_SIZE(budgets); i++)
-                if (strcmp(admin_text(b, "why"), budgets[i].why) == 0)
+                if (strcmp(c->budget_why, budgets[i].why) == 0)
                         printf("budget: %s; %s\n", time, budgets[i].text);
 }
 
-static void print_draining(const json_t *v)
+static void print_draining(const struct check_doc *c)
 {
-        const json_t *d;
-        size_t i;
+        for (size_t i = 0; i < c->draining.n; i++) {
+                const struct doc_drain *d = &c->draining.items[i];
 
-        json_array_foreach(json_object_get(v, "draining"), i, d)
-                printf("broker %" PRId64 " is %s (drain %s); brokers are drained one at a time\n",
-                       admin_int(d, "broker"), admin_text(d, "state"), admin_text(d, "drain_id"));
-        if (strcmp(admin_text(v, "drain_state"), "none") != 0)
-                printf("its own drain is in progress: %s\n", admin_text(v, "drain_state"));
+                printf("broker %s is %s (drain %s); brokers are drained one at a time\n",
+                       COUNT_TEXT(d->broker), d->state, d->id);
+        }
+        if (c->drain_state[0] && strcmp(c->drain_state, "none") != 0)
+                printf("its own drain is in progress: %s\n", c->drain_state);
 }
 
-static void print_check(const json_t *v, int status)
+static void print_check(const struct check_doc *c, enum check_level level)
 {
-        const json_t *all = json_object_get(v, "risks"), *conditions = json_object_get(v, "conditions");
-        const json_t *unhealthy = json_object_get(v, "unhealthy");
-
-        if (json_object_get(v, "rack")) {
-                printf("rack %s (brokers ", admin_text(v, "rack"));
-                print_ids(json_object_get(v, "brokers"));
-                printf(")");
+        if (c->rack) {
+                printf("rack %s (brokers ", c->rack);
+                print_ids(c->rack_brokers, ",");
+                printf("): %s\n", levels[level].text);
         } else {
-                printf("broker %" PRId64, admin_int(v, "broker"));
+                printf("broker %d: %s\n", c->broker, levels[level].text);
         }
-        printf(": %s\n", status == CLI_OK           ? "it can be stopped"
-                         : status == CLI_INCOMPLETE ? "not now; waiting helps"
-                                                    : "stopping it does harm");
-        for (size_t i = 0; i < json_array_size(unhealthy); i++)
-                admin_print_fault(json_array_get(unhealthy, i),
-                                  admin_int(json_array_get(unhealthy, i), "broker"));
-        for (size_t i = 0; i < json_array_size(conditions); i++)
-                printf("%s: %s\n", admin_text(json_array_get(conditions, i), "name"),
-                       admin_text(json_array_get(conditions, i), "message"));
-        for (size_t i = 0; i < ARRAY_SIZE(risks); i++)
-                if (json_object_get(all, risks[i]))
-                        print_risk(risks[i], json_object_get(all, risks[i]), json_object_get(v, "rack"));
-        if (admin_int(v, "unclean") > 0)
-                printf("unclean.leader.election.enable would lose records in %" PRId64
-                       " of these partitions\n",
-                       admin_int(v, "unclean"));
-        if (admin_int(v, "delays") > 0)
-                printf("%" PRId64 " partitions are waiting for its replicas to catch up\n",
-                       admin_int(v, "delays"));
-        if (json_object_get(v, "rack"))
+        for (size_t i = 0; i < c->unhealthy.n; i++)
+                print_fault(c->unhealthy.items[i].id, &c->unhealthy.items[i].health);
+        for (size_t i = 0; i < c->conditions.n; i++)
+                printf("%s: %s\n", c->conditions.items[i].name, c->conditions.items[i].message);
+        for (enum stop_risk k = N_STOP_RISKS - 1; k > STOP_SAFE; k--)
+                if (c->risks[k].partitions > 0)
+                        print_risk(stop_risk_name(k), &c->risks[k], c->rack);
+        if (c->unclean > 0)
+                printf("unclean.leader.election.enable would lose records in %d of these partitions\n",
+                       c->unclean);
+        if (c->delays > 0)
+                printf("%d partitions are waiting for its replicas to catch up\n", c->delays);
+        if (c->rack)
                 printf("not checked: the racks of ZooKeeper servers and controller-only nodes are unknown\n");
         else
-                print_estimate(v);
-        print_draining(v);
-        admin_print_slot(v);
-        admin_print_staleness(v, "");
+                print_estimate(c);
+        print_draining(c);
+        print_slot(&c->common);
+        print_staleness(&c->common, "");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
-        json_t *v = NULL;
+        cleanup_with(document_done) struct document d = {0};
+        struct check_verdict verdict;
         int n, r;
 
         if (!cli_begin(self, argc, argv, &o, &n, &r))
@@ -328,20 +205,18 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return r;
         r = o.rack ? find_rack(self, &o) : load_budget(self, &o) < 0 ? CLI_USAGE : CLI_OK;
         if (r == CLI_OK)
-                r = admin_ask(self->name, &o.where,
-                              (struct driver_request){.op = DRIVER_CHECK,
-                                                      .broker = o.broker,
-                                                      .budget_ms = o.deadline_ms,
-                                                      .whole_rack = o.rack != NULL},
-                              o.rack ? is_rack_check : is_check, &v);
+                r = admin_ask_document(self->name, &o.where,
+                                       (struct driver_request){.op = DRIVER_CHECK,
+                                                               .broker = o.broker,
+                                                               .budget_ms = o.deadline_ms,
+                                                               .whole_rack = o.rack != NULL},
+                                       &d);
         if (r != CLI_OK)
                 return r;
-        r = judge(&o, v);
-        if (r == CLI_OK && !admin_is_current(v))
-                r = CLI_INCOMPLETE; /* no leader can move, and no ISR can shrink */
-        print_check(v, r);
-        json_decref(v);
-        return r;
+        verdict = check_judge(&d.check, (struct check_policy){.single_replica_counts = !o.ignore_rf1,
+                                                              .one_copy_counts = o.strict});
+        print_check(&d.check, verdict.level);
+        return levels[verdict.level].status;
 }
 
 const struct cli_verb cli_verb_check = {

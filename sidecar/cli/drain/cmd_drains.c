@@ -6,6 +6,7 @@
 #include "base/parse.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/verbs.h"
+#include "cli/drain/document_print.h"
 #include "drain/drain_status.h"
 
 struct options {
@@ -58,12 +59,19 @@ static void print_reasons(const json_t *d)
                 printf("  left: %" PRId64 " %s\n", (int64_t)json_integer_value(n), name);
 }
 
+static int64_t number_of(const json_t *d, const char *key)
+{
+        const json_t *v = json_object_get(d, key);
+
+        return json_is_integer(v) ? json_integer_value(v) : DOC_UNKNOWN;
+}
+
 static void print_drain(const json_t *d)
 {
         const json_t *ended = json_object_get(d, "ended_ms"), *drained = json_object_get(d, "drained_ms");
         const json_t *cleared = json_object_get(d, "cleared_ms");
         const json_t *remaining = json_object_get(d, "remaining");
-        int64_t started_ms = admin_int(d, "started_ms");
+        int64_t started_ms = number_of(d, "started_ms");
         const char *verdict = admin_text(d, "verdict");
         char started[32], took[32] = "";
 
@@ -75,12 +83,12 @@ static void print_drain(const json_t *d)
                         MAX(json_integer_value(json_is_integer(drained) ? drained : ended) - started_ms,
                             (json_int_t)0),
                         took);
-        printf("%s  broker %" PRId64 "  %s  moved %" PRId64 " of %" PRId64, started, admin_int(d, "broker"),
+        printf("%s  broker %s  %s  moved %s of %s", started, COUNT_TEXT(number_of(d, "broker")),
                verdict[0]                 ? verdict
                : json_is_integer(drained) ? "drained, still there"
                : json_is_integer(cleared) ? "cleared to stop"
                                           : "under way",
-               admin_int(d, "moved"), admin_int(d, "leaders"));
+               COUNT_TEXT(number_of(d, "moved")), COUNT_TEXT(number_of(d, "leaders")));
         if (json_is_integer(remaining))
                 printf(", %" PRId64 " remained", (int64_t)json_integer_value(remaining));
         printf("%s%s\n", took[0] ? ", in " : "", took);
@@ -111,7 +119,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (json_is_integer(json_object_get(v, "orders_pending_for")))
                 printf("the replica orders that the drain of broker %" PRId64
                        " changed are not restored yet\n",
-                       admin_int(v, "orders_pending_for"));
+                       number_of(v, "orders_pending_for"));
         json_decref(v);
         return CLI_OK;
 }

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "cli/common/admin_ask.h"
 #include "driver/endpoints.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
@@ -60,52 +59,43 @@ static int get_number(const json_t *o, const char *key, int64_t min, int64_t max
         return 0;
 }
 
-int roll_parse_cluster(const json_t *body, struct roll_look *ret)
+int roll_read_cluster(const struct cluster_doc *c, struct roll_look *ret)
 {
-        const json_t *list = json_object_get(body, "brokers"), *item;
-        int64_t controller, under_replicated, offline, id, epoch;
-        size_t i;
-
-        if (!json_is_array(list) || json_array_size(list) > ROLL_BROKERS_MAX ||
-            get_number(body, "controller", -1, INT32_MAX, &controller) < 0 ||
-            get_number(body, "under_replicated", 0, INT32_MAX, &under_replicated) < 0 ||
-            get_number(body, "offline", 0, INT32_MAX, &offline) < 0)
+        if (c->brokers.n > ROLL_BROKERS_MAX || c->under_replicated == DOC_UNKNOWN ||
+            c->offline == DOC_UNKNOWN)
                 return -EBADMSG;
-        json_array_foreach(list, i,
-                           item) if (get_number(item, "id", 0, INT32_MAX, &id) < 0 ||
-                                     get_number(item, "epoch", 0, INT64_MAX, &epoch) < 0) return -EBADMSG;
+        for (size_t i = 0; i < c->brokers.n; i++)
+                if (c->brokers.items[i].epoch == DOC_UNKNOWN)
+                        return -EBADMSG;
         *ret = (struct roll_look){
-                .answered = true, .under_replicated = (int32_t)under_replicated, .offline = (int32_t)offline};
-        json_array_foreach(list, i, item)
-        {
-                id = json_integer_value(json_object_get(item, "id"));
-                ret->brokers[ret->n++] = (struct roll_sight){
-                        .id = (int32_t)id,
+                .answered = true, .under_replicated = c->under_replicated, .offline = c->offline};
+        for (; (size_t)ret->n < c->brokers.n; ret->n++) {
+                const struct doc_member *b = &c->brokers.items[ret->n];
+
+                ret->brokers[ret->n] = (struct roll_sight){
+                        .id = b->id,
                         .registered = true,
-                        .controller = id == controller,
-                        .draining = json_is_true(json_object_get(item, "draining")),
+                        .controller = b->id == c->common.controller,
+                        .draining = b->draining,
                         .behind = ROLL_UNKNOWN,
-                        .epoch = json_integer_value(json_object_get(item, "epoch")),
+                        .epoch = b->epoch,
                         .life = ROLL_UNKNOWN,
-                        .stepped_down = admin_flag(json_object_get(item, "health"), "stepped_down"),
+                        .stepped_down = b->health.stepped_down,
                 };
-                if (admin_fault(item))
-                        text_copy(ret->brokers[ret->n - 1].fault, sizeof(ret->brokers[0].fault),
-                                  admin_fault(item));
+                text_copy(ret->brokers[ret->n].fault, sizeof(ret->brokers[0].fault), b->health.fault ?: "");
         }
         return 0;
 }
 
 int roll_parse_replicas(const json_t *body, struct roll_sight *ret)
 {
-        int64_t id, behind;
+        cleanup_with(document_done) struct document d = {0};
 
-        if (get_number(body, "broker", 0, INT32_MAX, &id) < 0 || id != ret->id ||
-            get_number(body, "catching_up_total", 0, INT32_MAX, &behind) < 0 ||
-            !json_is_boolean(json_object_get(body, "caught_up")))
+        if (document_parse(DRIVER_BROKER, body, &d) < 0 || d.broker.broker != ret->id ||
+            d.broker.behind == DOC_UNKNOWN)
                 return -EBADMSG;
-        ret->caught_up = json_is_true(json_object_get(body, "caught_up"));
-        ret->behind = (int32_t)behind;
+        ret->caught_up = d.broker.caught_up;
+        ret->behind = d.broker.behind;
         return 0;
 }
 
@@ -148,27 +138,23 @@ static struct known *find_known(const struct roll_watch *w, int32_t id)
         return NULL;
 }
 
-static void learn_broker(struct roll_watch *w, const json_t *item)
+static void learn_broker(struct roll_watch *w, const struct doc_member *b)
 {
-        const char *admin = json_string_value(json_object_get(item, "admin"));
-        const char *host = json_string_value(json_object_get(item, "host"));
-        int32_t id = (int32_t)json_integer_value(json_object_get(item, "id"));
-        int64_t epoch = json_integer_value(json_object_get(item, "epoch"));
-        struct known *k = find_known(w, id);
+        struct known *k = find_known(w, b->id);
 
         if (!k && w->n_known == ROLL_BROKERS_MAX)
                 return;
         if (!k) {
                 k = &w->known[w->n_known++];
-                *k = (struct known){.id = id, .epoch = ROLL_UNKNOWN, .life = ROLL_UNKNOWN};
+                *k = (struct known){.id = b->id, .epoch = ROLL_UNKNOWN, .life = ROLL_UNKNOWN};
         }
-        if (k->epoch != epoch)
+        if (k->epoch != b->epoch)
                 k->life = ROLL_UNKNOWN;
-        k->epoch = epoch;
-        text_copy(k->host, sizeof(k->host), host ? host : "");
-        text_copy(k->rack, sizeof(k->rack), admin_text(item, "rack"));
-        if (admin && admin[0])
-                endpoints_set_broker(&w->endpoints, endpoints_add(&w->endpoints, admin), id);
+        k->epoch = b->epoch;
+        text_copy(k->host, sizeof(k->host), b->host);
+        text_copy(k->rack, sizeof(k->rack), b->rack);
+        if (b->admin && b->admin[0])
+                endpoints_set_broker(&w->endpoints, endpoints_add(&w->endpoints, b->admin), b->id);
 }
 
 const char *roll_watch_host(const struct roll_watch *w, int32_t id)
@@ -288,18 +274,17 @@ static void ask_cluster(struct roll_watch *w);
 static void on_cluster(const struct http_reply *r, void *userdata)
 {
         struct roll_watch *w = userdata;
-        json_t *body = parse_reply(w, r), *item;
-        size_t i;
+        json_auto_t *body = parse_reply(w, r);
+        cleanup_with(document_done) struct document d = {0};
 
         w->cluster_call = NULL;
-        if (!body || roll_parse_cluster(body, &w->look) < 0) {
-                json_decref(body);
+        if (document_parse(DRIVER_CLUSTER, body, &d) < 0 || roll_read_cluster(&d.cluster, &w->look) < 0) {
                 w->at = (w->at + 1) % w->endpoints.n;
                 ask_cluster(w);
                 return;
         }
-        json_array_foreach(json_object_get(body, "brokers"), i, item) learn_broker(w, item);
-        json_decref(body);
+        for (size_t i = 0; i < d.cluster.brokers.n; i++)
+                learn_broker(w, &d.cluster.brokers.items[i]);
         ask_details(w);
 }
 

@@ -9,6 +9,7 @@
 #include "base/loop.h"
 #include "cli/roll/roll_core.h"
 #include "drain/sidecar_config.h"
+#include "driver/documents.h"
 
 struct roll_watch;
 
@@ -35,6 +36,6 @@ const char *roll_watch_trouble(const struct roll_watch *w);
 const char *roll_watch_host(const struct roll_watch *w, int32_t id);
 const char *roll_watch_rack(const struct roll_watch *w, int32_t id); /* "": none or unknown */
 /* Bodies of /v1/cluster, /v1/brokers/{id} and /v1/broker. -EBADMSG; *ret is written only on success. */
-int roll_parse_cluster(const json_t *body, struct roll_look *ret) must_check;
+int roll_read_cluster(const struct cluster_doc *c, struct roll_look *ret) must_check;
 int roll_parse_replicas(const json_t *body, struct roll_sight *ret) must_check;
 int roll_parse_life(const json_t *body, int32_t id, int64_t *ret) must_check;

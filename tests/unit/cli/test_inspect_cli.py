@@ -167,6 +167,21 @@ class InspectTest(ToolCase):
         self.admin.answers["/v1/brokers/2/check"] = (200, text)
         self.expect(self.ask("check", 2, "--json"), RISK, text.decode(), "")
 
+    def test_a_missing_count_or_an_unknown_risk_gives_no_verdict(self):
+        whole = risk(1, {"never": 1})
+        risks = [{"unavailable": {key: value for key, value in whole.items() if key != missing}}
+                 for missing in ("partitions", "already", "goes_away")]
+        risks += [{"unavailable": whole | {"partitions": value}} for value in (None, "1", -1, 0)]
+        for strange in [*risks, {"newer_risk": whole}]:
+            with self.subTest(strange):
+                self.expect(self.check(self.with_risks(**strange)), UNAVAILABLE, "", ["unexpected response"])
+        self.expect(self.broker(in_sync=None), UNAVAILABLE, "", ["unexpected response"])
+
+    def test_a_count_that_decides_nothing_is_shown_as_unknown(self):
+        r = self.check({key: value for key, value in SAFE.items() if key != "leaders"})
+        self.assertEqual(r.status, OK)
+        self.assertIn("drain: - leaders to move, 28 replicas", r.out)
+
     def test_check_without_an_answer(self):
         self.admin.answers["/v1/brokers/2/check"] = (404, {"error": "unknown_broker", "message": "no such broker"})
         self.expect(self.ask("check", 2), FAILED, "", "stepdown check: no such broker\n")

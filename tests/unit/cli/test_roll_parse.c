@@ -28,8 +28,9 @@ static struct roll_forecast forecast(const char *risks, const char *more, bool r
         json_t *o;
 
         (void)snprintf(text, sizeof(text),
-                       "{\"leaders\":4,\"replicas\":9,\"estimate\":{\"ms\":5000},\"risks\":{%s}%s}", risks,
-                       more);
+                       "{\"broker\":2,\"controller_available\":true,"
+                       "\"leaders\":4,\"replicas\":9,\"estimate\":{\"ms\":5000},\"risks\":{%s}%s}",
+                       risks, more);
         o = parse(text);
         assert_int_equal(roll_forecast_parse(o, refuse_single, &f), 0);
         json_decref(o);
@@ -90,13 +91,16 @@ static void what_is_no_answer_is_refused(void **state)
         struct roll_sight sight = {.id = 2};
         struct roll_forecast f;
         struct roll_look look;
+        struct document d;
         int64_t life;
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(none); i++) {
                 json_t *o = parse(none[i]);
 
-                assert_int_equal(roll_parse_cluster(o, &look), -EBADMSG);
+                assert_true(document_parse(DRIVER_CLUSTER, o, &d) < 0 ||
+                            roll_read_cluster(&d.cluster, &look) < 0);
+                document_done(&d);
                 assert_int_equal(roll_parse_replicas(o, &sight), -EBADMSG);
                 assert_int_equal(roll_parse_life(o, 2, &life), -EBADMSG);
                 assert_int_equal(roll_forecast_parse(o, false, &f), -EBADMSG);
