@@ -4,10 +4,10 @@
 
 #include "base/clock.h"
 #include "base/parse.h"
+#include "client/hidden_topics.h"
 #include "driver/kafka/kafka.h"
 #include "wire/api_versions.h"
 #include "wire/describe_configs.h"
-#include "wire/describe_log_dirs.h"
 #include "wire/error.h"
 
 #define QUORUM_POLL_MS 100
@@ -184,50 +184,34 @@ int kafka_load_reassignments(struct kafka *k)
         return 0;
 }
 
-/* A topic that is missing from Metadata may also be new or deleted. Asking by name tells them apart. */
-static int check_hidden(struct kafka *k, const struct kafka_node *n, const struct buf *names)
+struct visibility {
+        struct kafka *k;
+        const struct kafka_view *view;
+        const struct kafka_node *node;
+};
+
+static int ask_for_visibility(void *userdata, int16_t key, const void *request, void *response)
 {
-        const struct metadata_request req = {
-                .topics = {(void *)names->data,
-                           (int32_t)(names->len / sizeof(struct metadata_request_topic))}};
-        struct metadata_response res;
-        int r = kafka_ask(k, n, KEY_METADATA, &req, &res);
+        const struct visibility *v = userdata;
 
-        for (int32_t i = 0; r == 0 && i < res.topics.n; i++) {
-                const struct metadata_response_topic *t = &res.topics.items[i];
-
-                if (t->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED)
-                        return kafka_fail(k, -EACCES,
-                                          "ACLs hide topic %.*s of broker %" PRId32
-                                          ": grant this user the ACL Describe on all topics",
-                                          MIN(MAX(t->name.len, 0), 100), t->name.data, n->id);
-        }
-        return r;
+        if (key == KEY_DESCRIBE_LOG_DIRS)
+                return kafka_ask_blocking(v->k, KAFKA_DISKS, v->node, key, request, response);
+        return kafka_ask(v->k, v->node, key, request, response);
 }
 
-/* Topic ACLs do not filter DescribeLogDirs. */
+static bool is_in_view(void *userdata, struct wire_str topic)
+{
+        return view_topic(((const struct visibility *)userdata)->view, topic);
+}
+
 static int check_visible(struct kafka *k, const struct kafka_view *view, const struct kafka_node *n)
 {
-        cleanup_with(buf_donep) struct buf missing = {0};
-        struct describe_log_dirs_response res;
-        int r = kafka_ask_blocking(k, KAFKA_DISKS, n, KEY_DESCRIBE_LOG_DIRS,
-                                   &(struct describe_log_dirs_request){.topics.n = -1}, &res);
+        struct visibility v = {k, view, n};
+        struct reason why;
+        int r = hidden_topics_probe(&(struct hidden_topics_probe){n->id, ask_for_visibility, is_in_view, &v},
+                                    &why);
 
-        /* Before version 3 a denial is an empty list. Every broker has a directory. */
-        if (r == 0 && res.error_code == KAFKA_NONE && res.results.n == 0)
-                res.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
-        if (r == 0)
-                r = kafka_error(k, res.error_code, "DescribeLogDirs", "Describe", NULL);
-        for (int32_t i = 0; r == 0 && i < res.results.n; i++) {
-                for (int32_t t = 0; r == 0 && t < res.results.items[i].topics.n; t++) {
-                        const struct metadata_request_topic topic = {
-                                .name = res.results.items[i].topics.items[t].name};
-
-                        if (!view_topic(view, topic.name))
-                                r = buf_append(&missing, &topic, sizeof(topic));
-                }
-        }
-        return r < 0 || missing.len == 0 ? r : check_hidden(k, n, &missing);
+        return why.text[0] ? kafka_fail(k, r, "%s", why.text) : r;
 }
 
 int kafka_load_own(struct kafka *k, const struct kafka_node *n, bool with_acls, struct kafka_tally *ret)
