@@ -212,6 +212,20 @@ class ThreeKindsOfUnit(ProtectCase):
             self.assertEqual(self.files(i), untouched)
             self.assertEqual(self.sh(i, "systemctl show -P MainPID stepdown-sidecar"), "0")
 
+    def test_a_manual_installation_keeps_its_settings(self):
+        own = "broker.kind: kafka\nbootstrap.servers: localhost:9092\ndrain.deadline: 20min\n"
+        config = self.cluster.root(3) / "etc/stepdown/sidecar.yaml"
+        config.parent.mkdir(exist_ok=True)
+        config.write_text(own)
+        self.addCleanup(config.unlink)
+        self.sh(3, "install -Dm644 /usr/share/stepdown/dropins/kafka.conf "
+                   "/etc/systemd/system/kafka.service.d/stepdown.conf; systemctl daemon-reload")
+        self.assertIn("sidecar", self.failures(3))
+        self.assertTrue(self.stepdown(3, "protect")["doctor"]["protected"])
+        self.assertTrue(config.read_text().startswith(own))
+        self.stepdown(3, "protect", "--remove")
+        self.assertEqual(config.read_text(), own)
+
     def test_settings_that_cannot_connect_change_nothing(self):
         untouched = self.files(1)
         self.sh(1, "echo security.protocol=SSL >/root/bare.properties")
@@ -248,15 +262,15 @@ class BrokerAndController(ProtectCase):
         first = self.stepdown(1, "protect", "kafka")
         self.assertIn("other_units", [f["name"] for f in first["doctor"]["findings"]])
         self.assertEqual(self.failures(1, "kraft"), {"hook"})
-        broker = f"{self.cluster.address(1)}:9092"
-        second = self.stepdown(1, "protect", "kraft", "--bootstrap-server", broker)
+        second = self.stepdown(1, "protect", "kraft")
         self.assertEqual([(r["sidecar"], r["doctor"]["broker"]) for r in (first, second)],
                          [("stepdown-sidecar.service", 1), ("stepdown-sidecar@kraft.service", 9)])
         self.assertEqual([self.stepdown(1, "protect", unit)["changed"] for unit in ("kafka", "kraft")], [False, False])
         self.assertIn("kraft.service", self.sh(1, "systemctl show -P After kafka").split())
 
         self.sh(1, "systemctl stop kafka")
-        self.assertEqual((self.cluster.result(1)["verdict"], self.cluster.result(1)["broker"]), ("cleared", 1))
+        record = self.cluster.result(1)
+        self.assertEqual((record["verdict"], record["broker"]), ("cleared", 1), record)
         self.assertEqual(len(self.processes()[0].split()), 1, "exactly the controller keeps running")
 
 

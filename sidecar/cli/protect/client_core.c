@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "auth/security_settings.h"
 #include "base/config.h"
 #include "host/unit_core.h"
 
@@ -212,4 +213,16 @@ int client_derive(const struct client_source *from, struct buf *out, struct buf 
                 copy_sasl(&w);
         declare_providers(&w);
         return w.error == 0 && (!buf_cstr(out) || !buf_cstr(shown)) ? -ENOMEM : w.error;
+}
+
+/* Another port is another listener, which need not accept the broker's credentials or use its protocol. */
+bool client_fits_servers(const struct server_node *node, const char *servers)
+{
+        const char *port = strrchr(node->address, ':');
+        struct wire_str first;
+
+        if (!port || !list_next_item(&servers, ',', &first))
+                return true;
+        return (size_t)first.len >= strlen(port) &&
+               memcmp(first.data + first.len - strlen(port), port, strlen(port)) == 0;
 }

@@ -18,3 +18,6 @@ struct client_source {
  * -EINVAL with a reason; -ENOMEM. */
 int client_derive(const struct client_source *from, struct buf *out, struct buf *shown, struct reason *why)
         must_check;
+
+/* Whether those settings apply to the bootstrap list @servers, which is empty if it is derived too. */
+bool client_fits_servers(const struct server_node *node, const char *servers);

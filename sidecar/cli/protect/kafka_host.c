@@ -109,10 +109,8 @@ static void find_other(const json_t *processes, struct kafka_host *h)
 
         for (size_t i = 0; !h->other.settings && i < json_array_size(processes); i++) {
                 json_t *process = json_array_get(processes, i);
-                const char *unit = unit_text(process, "unit");
 
-                if (unit[0] && strcmp(unit, unit_text(h->unit, "Id")) != 0 &&
-                    load_instance(process, &h->other, &ignored) == 0 &&
+                if (load_instance(process, &h->other, &ignored) == 0 &&
                     h->other.node.is_broker == h->own.node.is_broker)
                         instance_done(&h->other);
         }

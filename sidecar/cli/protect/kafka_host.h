@@ -13,7 +13,7 @@ struct kafka_instance {
 struct kafka_host {
         json_t *unit;
         struct kafka_instance own;
-        struct kafka_instance other;  /* a node of the opposite role in another unit of this host */
+        struct kafka_instance other;  /* a node of the opposite role that runs on this host */
         struct unit_user hook, kafka; /* the users of the unit and of Kafka's process */
         bool outside_cgroup;
 };

@@ -149,6 +149,11 @@ static bool is_chosen(const struct plan *p, const char *key)
         return json_object_get(p->operators, key) || json_object_get(p->block.given, key);
 }
 
+static const char *chosen(const struct plan *p, const char *key)
+{
+        return unit_text(json_object_get(p->operators, key) ? p->operators : p->block.given, key);
+}
+
 static int derive(struct plan *p, const char *key, const char *value)
 {
         return json_object_set_new(p->block.derived, key, json_string(value));
@@ -178,7 +183,7 @@ static int plan_client(struct plan *p, const struct kafka_instance *from, gid_t 
         struct plan_file *f = &p->files[FILE_CLIENT];
         struct reason cause = {"out of memory"};
 
-        if (is_chosen(p, CLIENT))
+        if (is_chosen(p, CLIENT) || !client_fits_servers(&from->node, chosen(p, BOOTSTRAP)))
                 return 0;
         f->gid = gid;
         if (!path || client_derive(&source, &f->text, &f->shown, &cause) < 0)

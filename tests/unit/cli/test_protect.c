@@ -108,6 +108,18 @@ static void sasl_takes_the_listeners_jaas_entry_or_else_the_jaas_file(void **sta
         assert_contains(why.text, "--command-config");
 }
 
+static void the_brokers_settings_are_not_used_for_another_listener(void **state)
+{
+        const struct server_node broker = {.address = "h:9094"}, controller = {0};
+
+        (void)state;
+        assert_true(client_fits_servers(&broker, ""));
+        assert_true(client_fits_servers(&broker, "localhost:9094, b:1"));
+        assert_false(client_fits_servers(&broker, "h:9092,b:9094"));
+        assert_false(client_fits_servers(&broker, "h:19094"));
+        assert_true(client_fits_servers(&controller, "b:9092"));
+}
+
 /* --- sidecar.yaml --- */
 
 static void the_operators_lines_and_earlier_options_survive(void **state)
@@ -246,6 +258,7 @@ int main(void)
                 cmocka_unit_test_teardown(sasl_takes_the_listeners_jaas_entry_or_else_the_jaas_file,
                                           tear_down),
                 cmocka_unit_test_teardown(the_operators_lines_and_earlier_options_survive, tear_down),
+                cmocka_unit_test(the_brokers_settings_are_not_used_for_another_listener),
                 cmocka_unit_test_teardown(a_damaged_block_is_not_rewritten, tear_down),
                 cmocka_unit_test_teardown(bootstrap_servers_are_stable_and_bounded, tear_down),
                 cmocka_unit_test_teardown(a_second_unit_gets_a_sidecar_of_its_own, tear_down),
