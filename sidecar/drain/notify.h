@@ -5,8 +5,9 @@
 
 /* One extension, and how often it is renewed: well before the shortest sensible TimeoutStopSec= (5 s) is
  * over. */
-#define NOTIFY_EXTEND_MS 15000
-#define NOTIFY_PERIOD_MS 2000
+#define NOTIFY_EXTEND_MS   15000
+#define NOTIFY_UNPROTECTED "UNPROTECTED STOP. " /* starts the status of such a stop */
+#define NOTIFY_PERIOD_MS   2000
 
 void notify_ready(const char *status);
 void notify_status(const char *status);

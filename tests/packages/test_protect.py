@@ -226,6 +226,12 @@ class ThreeKindsOfUnit(ProtectCase):
         self.stepdown(3, "protect", "--remove")
         self.assertEqual(config.read_text(), own)
 
+    def test_unreadable_credentials_leave_the_stop_to_the_sidecar(self):
+        self.stepdown(2, "protect")
+        self.sh(2, "chgrp root /etc/stepdown/kafka.client.properties; systemctl restart kafka")
+        self.assertEqual(self.cluster.result(2)["verdict"], "cleared")
+        self.cluster.wait_in_sync()
+
     def test_settings_that_cannot_connect_change_nothing(self):
         untouched = self.files(1)
         self.sh(1, "echo security.protocol=SSL >/root/bare.properties")

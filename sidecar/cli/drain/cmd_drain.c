@@ -18,6 +18,9 @@
 #include "drain/drain_record.h"
 #include "drain/notify.h"
 #include "drain/sidecar_config.h"
+#include "io/json_lines.h"
+
+#define NO_CONFIG "its configuration or credentials are invalid; run stepdown doctor"
 
 struct options {
         int32_t broker;
@@ -406,8 +409,29 @@ static void record_no_config(const struct options *o)
         if (!under_exec_stop() || o->status || o->undo)
                 return;
         record_none(path, "configuration");
-        if (o->record_exit)
+        if (o->record_exit) {
                 (void)!drain_record_exit(path); /* a failure was told of just now */
+                return;
+        }
+        slog_warning("stop-unprotected", "the broker stops without protection", SL_STR("why", NO_CONFIG));
+        notify_status(NOTIFY_UNPROTECTED "The hook failed: " NO_CONFIG);
+        notify_barrier();
+}
+
+/* If only the credentials are unreadable, as after a failed renewal, a running sidecar still has the previous
+ * ones and can protect the stop. Replaces @config. */
+static bool sidecar_can_stand_in(const struct options *o, struct sidecar_config *config)
+{
+        const char *path = o->target.config ? o->target.config : SIDECAR_CONFIG_DEFAULT;
+        cleanup_with(closep) int fd = -1;
+
+        sidecar_config_done(config);
+        *config = (struct sidecar_config){0};
+        if (!under_exec_stop() || o->target.bootstrap || o->target.command_config ||
+            sidecar_config_load(path, NULL, config, NULL) < 0 || config->broker_kind != BROKER_KAFKA)
+                return false;
+        fd = json_connect(o->socket ? o->socket : config->control_socket);
+        return fd >= 0;
 }
 
 enum main_exit { MAIN_NOT_EXITED, MAIN_SUCCEEDED, MAIN_FAILED };
@@ -449,7 +473,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return CLI_USAGE;
         if (main_exit(&o) == MAIN_FAILED)
                 return nothing_to_drain();
-        if (admin_load_config(self->name, &o.target, &config) < 0) {
+        if (admin_load_config(self->name, &o.target, &config) < 0 && !sidecar_can_stand_in(&o, &config)) {
                 record_no_config(&o);
                 return CLI_USAGE;
         }

@@ -249,7 +249,7 @@ static int examine(struct session *s, const char *unit)
         r = become_units_user(s->unit);
         if (r < 0 || !load_configuration(s))
                 return r;
-        /* The hook gives up if it cannot load the credentials, even though the sidecar has them. */
+        /* A running sidecar may still have the previous credentials, but would not survive a restart. */
         if (sidecar_config_log_in(&s->config, &error) < 0) {
                 findings_add(&s->findings, "credentials", FINDING_FAILED,
                              "correct client.properties, and let the unit's user read it and the files that "

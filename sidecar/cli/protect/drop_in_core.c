@@ -70,7 +70,7 @@ static bool keeps_stop_command(const struct drop_in_source *from, const char *co
         return from->outside_cgroup || !strstr(command, "kafka-server-stop");
 }
 
-static int write_stop_commands(const struct drop_in_source *from, const char *config, struct buf *out)
+static int write_stop_commands(const struct drop_in_source *from, const char *arguments, struct buf *out)
 {
         json_auto_t *own = unit_own_values(from->unit, "ExecStop");
         int r = own ? 0 : -ENOMEM;
@@ -80,7 +80,7 @@ static int write_stop_commands(const struct drop_in_source *from, const char *co
         r |= buf_printf(out,
                         "# The hook runs first, then the unit's own stop "
                         "commands.\nExecStop=\nExecStop=%s%s/stepdown/execstop%s\n",
-                        from->outside_cgroup ? "-" : "", from->libexecdir, config);
+                        from->outside_cgroup ? "-" : "", from->libexecdir, arguments);
         for (size_t i = 0; i < json_array_size(own); i++) {
                 const char *command = json_string_value(json_array_get(own, i));
 
@@ -93,21 +93,23 @@ static int write_stop_commands(const struct drop_in_source *from, const char *co
 int drop_in_for_unit(const struct drop_in_source *from, struct buf *out)
 {
         const struct protect_names *n = from->names;
-        char config[PROTECT_PATH_SIZE + 16];
+        char config[PROTECT_PATH_SIZE + 16], with_record[3 * PROTECT_PATH_SIZE];
         int r;
 
         FORMAT(config, "%s%s", n->instance ? " --config " : "", n->instance ? n->config : "");
+        /* On the command line, so that a stop is recorded even if the configuration is unreadable. */
+        FORMAT(with_record, "%s --result-file %s", config, n->record);
         /* No ordering against the sidecar: it would deadlock a stop during which the sidecar crashes. A
          * broker stops before its host's controller, because its controlled shutdown needs the quorum. */
         r = buf_printf(out,
                        HEADER "[Unit]\nWants=network-online.target %s\nAfter=network-online.target "
                               "nss-lookup.target dbus.service%s%s\n\n[Service]\n",
                        n->sidecar, from->controller[0] ? " " : "", from->controller);
-        r |= write_stop_commands(from, config, out);
+        r |= write_stop_commands(from, with_record, out);
         r |= buf_printf(
                 out,
                 "ExecStartPost=-%s/stepdown/poststart%s\nExecStopPost=-%s/stepdown drain --record-exit%s\n",
-                from->libexecdir, config, from->bindir, config);
+                from->libexecdir, config, from->bindir, with_record);
         /* TimeoutStopSec= stays the operator's: the hook extends it while it waits. */
         if (strcmp(unit_text(from->unit, "NotifyAccess"), "all") != 0)
                 r |= buf_append_str(out, "NotifyAccess=exec\n");

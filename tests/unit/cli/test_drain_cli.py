@@ -613,6 +613,7 @@ class DrainTest(SidecarCase):
         self.assertEqual(self.finish(self.drain("--wait", "--result-file", path, env=env))[0], 64)
         record = self.record()
         self.assertEqual((record["verdict"], record["why"], record["invocation_id"]), ("none", "configuration", "0123"))
+        wait_until("the unit's status says so", lambda: self.notify.with_prefix("STATUS=UNPROTECTED STOP."))
         self.assertEqual(self.finish(self.drain("--record-exit", "--result-file", path, env={**env, "EXIT_STATUS": "0"}))[0], 64)
         record = self.record()
         self.assertEqual((record["verdict"], record["why"], record["exit_status"]), ("none", "configuration", "0"))

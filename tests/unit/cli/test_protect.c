@@ -5,6 +5,7 @@
 
 #define BEGIN    "# BEGIN stepdown protect, which rewrites this block. Put your own settings outside it.\n"
 #define END      "# END stepdown protect\n"
+#define RECORD   " --result-file /var/lib/stepdown/k/last-stop.json"
 #define BROKER   "process.roles=broker\ninter.broker.listener.name=IN\nlisteners=IN://h:1\n"
 #define TLS      BROKER "listener.security.protocol.map=IN:SSL\n"
 #define SASL     BROKER "listener.security.protocol.map=IN:SASL_PLAINTEXT\n"
@@ -232,11 +233,11 @@ static const char *drop_in(bool outside_cgroup, const char *changes_literal)
 static void the_hook_runs_before_the_units_own_stop_commands(void **state)
 {
         (void)state;
-        assert_contains(
-                drop_in(false, "{}"),
-                "\nExecStop=\nExecStop=/lib/stepdown/execstop\nExecStop=-/deregister %H\nExecStartPost=");
-        assert_contains(drop_in(true, "{}"), "\nExecStop=-/lib/stepdown/execstop\nExecStop=-/deregister "
-                                             "%H\nExecStop=/kafka-server-stop.sh\n");
+        assert_contains(drop_in(false, "{}"), "\nExecStop=\nExecStop=/lib/stepdown/execstop" RECORD
+                                              "\nExecStop=-/deregister %H\nExecStartPost=");
+        assert_contains(drop_in(true, "{}"),
+                        "\nExecStop=-/lib/stepdown/execstop" RECORD "\nExecStop=-/deregister "
+                        "%H\nExecStop=/kafka-server-stop.sh\n");
 }
 
 static void the_drop_in_takes_nothing_from_the_unit(void **state)
