@@ -136,7 +136,7 @@ groups:
         annotations:
           summary: "A stop of the broker on {{ $labels.instance }} would not be protected"
           description: Run `stepdown doctor` on that host or pod. It names the cause and the fix.
-          runbook: docs/operating/kafka.md#configure-the-sidecar
+          runbook: docs/operating/kafka.md#troubleshoot
 
       - alert: StepdownDrainStalled
         expr: stepdown_drain_stalled == 1

@@ -126,6 +126,15 @@ class KafkaPods(unittest.TestCase):
         self.assertNotIn("FailedPreStopHook", [event["reason"] for event in self.plane.get("events")["items"]])
         return history
 
+    def test_the_doctor_confirms_each_pod(self):
+        for i in range(3):
+            r = self.plane.kubectl("exec", f"kafka-{i}", "-c", "stepdown-sidecar", "--", "stepdown", "doctor", "--json",
+                                   check=False)
+            self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+            report = json.loads(r.stdout)
+            results = {f["name"]: f["result"] for f in report["findings"]}
+            self.assertEqual((report["broker"], results["hook"], results["identity"]), (i, "ok", "ok"), report)
+
     def test_deleting_all_pods_restarts_them_one_at_a_time(self):
         before = self.uids()
         with KafkaLoad(self.pods, "orders", 12, rate=300) as load:
