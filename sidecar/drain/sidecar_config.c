@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "base/parse.h"
 #include "client/command_config.h"
+#include "driver/discovery.h"
 
 /* Of an answer: 300 partitions with the longest names take 180 KiB. Read as JSON it may need 90 times its
  * size, and the sidecar of a pod has 64 MiB. */
@@ -444,5 +445,26 @@ int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error)
         if (c->broker_kind == BROKER_KAFKA &&
             command_config_load(c->client_properties[0] ? c->client_properties : NULL, &why) < 0)
                 return config_problem(ret_error, "%s", why.text);
+        return 0;
+}
+
+int sidecar_config_discover(struct sidecar_config *c, char **ret_error)
+{
+        struct discovery found;
+        struct reason why;
+        char *endpoints;
+        int r = discover_stepdown(c->bootstrap_servers, &found, &why);
+
+        if (r <= 0)
+                return r < 0 ? config_problem(ret_error, "%s", why.text) : 0;
+        endpoints = strdup(found.endpoints);
+        if (!endpoints)
+                return -ENOMEM;
+        free(c->admin_endpoints);
+        c->admin_endpoints = endpoints;
+        c->broker_kind = BROKER_STEPDOWN;
+        /* In a mixed cluster, the first endpoint may be another broker's. */
+        if (c->broker_id < 0)
+                c->broker_id = found.broker;
         return 0;
 }

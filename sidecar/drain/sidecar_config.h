@@ -75,5 +75,8 @@ struct http_identity sidecar_config_identity(const struct sidecar_config *c);
 struct driver_config sidecar_config_driver(const struct sidecar_config *c);
 /* Fills the zeroed *@ret. Kafka's driver chooses its own brokers, so it gets one empty endpoint. -EINVAL. */
 int sidecar_config_endpoints(const struct sidecar_config *c, struct endpoints *ret) must_check;
+/* If bootstrap.servers are those of a Stepdown cluster, switches @c to its admin listeners, so that a command
+ * uses that cluster's own drain slot. Call it after sidecar_config_log_in(). */
+int sidecar_config_discover(struct sidecar_config *c, char **ret_error) must_check;
 /* Applies client.properties to the whole process. Call it once, before any driver exists. */
 int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error) must_check;

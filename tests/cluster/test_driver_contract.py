@@ -37,6 +37,22 @@ class Stepdown(DriverContract, unittest.TestCase):
     def bring_back(self, broker):
         self.cluster[broker].start()
 
+    def test_bootstrap_server_uses_the_controllers_slot(self):
+        config = self.cluster.dir / "kafka.yaml"
+        config.write_text(json.dumps({"broker.kind": "kafka", "bootstrap.servers": self.cluster[2].address}))
+        r = self.cluster.client("drain", "--wait", "--broker", 1, "--socket", "", "--config", config)
+        self.assertEqual((r.returncode, "broker.kind: stepdown" in r.stdout), (1, True), r)
+
+        self.succeed_with_bootstrap("drain", "--wait", "--socket", "")
+        self.assertEqual([h["broker"] for h in self.cli(1, "cluster")[1]["slot_holders"]], [2])
+        self.assertEqual(self.cli(3, "drain")[1]["state"], "waiting_for_slot")
+        self.assertNotIn("__stepdown", self.succeed_with_bootstrap("topics", "list"))
+
+    def succeed_with_bootstrap(self, *args):
+        r = self.cluster.client(*args, "--bootstrap-server", self.cluster[2].address)
+        self.assertEqual(r.returncode, 0, r)
+        return r.stdout
+
 
 class FakeRedpanda(DriverContract, unittest.TestCase):
     ids = (0, 1, 2)

@@ -269,6 +269,8 @@ int admin_load_config(const char *verb, const struct admin_target *target, struc
                 conflict = "--command-config applies to Apache Kafka: add --bootstrap-server";
         if (r == 0)
                 r = conflict ? -EINVAL : sidecar_config_log_in(ret, &error);
+        if (r == 0 && target->bootstrap)
+                r = sidecar_config_discover(ret, &error);
         if (r < 0)
                 (void)fprintf(stderr, "stepdown %s: %s\n", verb,
                               conflict ? conflict

@@ -14,10 +14,10 @@ bool versions_offer(const struct api_versions_response *r, int16_t key)
         return false;
 }
 
-/* Every Kafka broker that takes LeaderAndIsr has delegation tokens or a quorum. */
+/* Every Kafka broker that offers AlterPartition has delegation tokens or a quorum. */
 bool versions_are_stepdowns(const struct api_versions_response *r)
 {
-        return versions_offer(r, KEY_LEADER_AND_ISR) && !versions_offer(r, KEY_CREATE_DELEGATION_TOKEN) &&
+        return versions_offer(r, KEY_ALTER_PARTITION) && !versions_offer(r, KEY_CREATE_DELEGATION_TOKEN) &&
                !versions_offer(r, KEY_DESCRIBE_QUORUM);
 }
 
