@@ -291,7 +291,7 @@ def long_stages():
               slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
               slow(python("kafka", without=["test_restart", "test_faults"]) + kafka_fault_jobs()),
-              "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", may_skip=False),
+              "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-release", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),
               "fetch-clients", may_skip=False),

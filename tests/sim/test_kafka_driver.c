@@ -563,7 +563,9 @@ static bool breaks_an_invariant(uint64_t seed)
 
 static uint64_t setting(const char *name, uint64_t otherwise)
 {
-        return getenv(name) ? strtoull(getenv(name), NULL, 0) : otherwise;
+        const char *text = getenv(name);
+
+        return text ? strtoull(text, NULL, 0) : otherwise;
 }
 
 static void no_schedule_breaks_an_invariant(void **state)

@@ -21,7 +21,7 @@
 #define LOCK_POLL_MS 10
 
 /* The pause after so many unanswered requests. A process that has exited cannot learn of their responses. */
-static const int64_t pauses_ms[] = {0, 30000, 1800000, 86400000};
+static const int64_t pauses_ms[] = {0, 5000, 1800000, 86400000};
 
 static const struct {
         const char *name, *suspect;

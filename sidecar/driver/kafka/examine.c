@@ -199,7 +199,9 @@ static void examine_slot(struct exam *e, struct finding *f)
         k->slot_topic_verified = false; /* a setting may have changed */
         r = e->step->access == SLOT_READ ? slot_verify(k) : slot_create(k, true);
         if (r < 0)
-                conclude(f, FAILED, "repair the slot's topic; until then, nodes can stop at the same time",
+                conclude(f, FAILED,
+                         is_denial(r) ? "repair the slot's topic; until then, nodes can stop at the same time"
+                                      : "start the brokers that are offline, or ZooKeeper",
                          "%s", k->reply->why.text);
         else
                 examine_slot_replicas(e, f);

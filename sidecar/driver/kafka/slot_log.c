@@ -339,7 +339,7 @@ static int verify_at(struct kafka *k, const struct kafka_node *n)
 {
         struct describe_configs_request_resource resource = {
                 CONFIG_ENTITY_TOPIC, wire_str(k->topic), {NULL, -1}};
-        struct describe_configs_response res;
+        struct describe_configs_response res = {0};
         int r = kafka_probe_store(k, n, k->topic);
 
         if (r == 0)

@@ -146,8 +146,8 @@ enum member_type { TEXT, FLAG, INT32, INT64, TIME };
 struct member {
         const char *key; /* NULL ends a table */
         enum member_type type;
-        size_t offset, size;
         bool optional;
+        size_t offset, size;
 };
 
 #define FIELD_OF(s, m) .key = #m, .offset = offsetof(struct s, m), .size = sizeof(((struct s *)0)->m)
