@@ -143,6 +143,31 @@ class Logins(ClusterCase):
         cl.ca.issue("broker1")
 
 
+class JksBroker(ClusterCase):
+    brokers, sidecars, cluster_class = 1, False, SecureCluster
+
+    def test_a_broker_serves_and_verifies_with_jks_stores(self):
+        cl, broker = self.cluster, self.cluster[1]
+        cert, key = cl.ca.issue("stored")
+        store = ["-keystore", cl.dir / "broker.jks", "-storetype", "JKS", "-storepass", "secret", "-noprompt"]
+        for command in (
+            ["openssl", "pkcs12", "-export", "-in", cert, "-inkey", key, "-passout", "pass:secret",
+             "-out", cl.dir / "p12"],
+            ["keytool", "-importkeystore", "-srckeystore", cl.dir / "p12", "-srcstorepass", "secret", *store],
+            ["keytool", "-importcert", "-alias", "CARoot", "-file", cl.ca.cert, *store],
+        ):
+            subprocess.run(command, check=True, capture_output=True)
+        broker.stop()
+        reconfigure(broker, {"ssl.certificate.location": None, "ssl.key.location": None} | {
+            f"ssl.{kind}.{name}": value for kind in ("keystore", "truststore")
+            for name, value in (("type", "JKS"), ("location", str(cl.dir / "broker.jks")), ("password", "secret"))})
+        broker.start()
+        for authority, status in ((cl.ca, 0), (Authority(self.dir, "stranger"), 1)):
+            r = cl.client("topics", "list", "--bootstrap", cl.address("MUTUAL"), "--command-config",
+                          cl.properties(cl.tls_only(authority.issue("app"))))
+            self.assertEqual(r.returncode, status, r.stderr)
+
+
 class ZooKeeperAcls(ClusterCase):
     brokers, sidecars = 1, False
 
