@@ -53,7 +53,7 @@ COVERAGE = {
     "broker/server/* broker/main.c":
         unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
     "sidecar/driver/kafka/*":
-        ["kafka", "sim", *unit("sidecar/kafka_view sidecar/slot_record fuzz/kafka_driver"),
+        ["kafka", "sim", *unit("sidecar/kafka_* sidecar/slot_record fuzz/kafka_driver"),
          *jobs("kafka-all", "contract")],
     "sidecar/driver/[!k]*": unit("sidecar/* cli/drain fuzz/admin_answer") + cluster("drain_output driver_contract"),
     "sidecar/[!cdk]* sidecar/co* sidecar/drain*":

@@ -30,6 +30,10 @@ exe = executable('test_drain_hold', 'test_drain_hold.c', dependencies: [sidecar_
     link_args: ['-Wl,--wrap=clock_real_ms', '-Wl,--wrap=clock_mono_ms', '-Wl,--wrap=drain_run_query'])
 test('sidecar/drain_hold', exe, suite: 'unit', protocol: 'exitcode')
 
+exe = executable('test_kafka_blocking', 'test_kafka_blocking.c', dependencies: [sidecar_dep, client_fixture_dep],
+    link_args: '-Wl,--wrap=clock_real_ms')
+test('sidecar/kafka_blocking', exe, suite: 'unit', protocol: 'exitcode', timeout: 120)
+
 system_python = find_program('/usr/bin/python3')
 test_support = {'PYTHONPATH': meson.project_source_root() / 'tests' / 'support'}
 foreach name : ['hold', 'kubernetes', 'probes', 'redpanda', 'settings']
