@@ -42,6 +42,9 @@ RECOVERY_GUARDS = re.findall(r"#ifn?def (NO_\w+)", RECOVERY.read_text())
 DAMAGE = MODEL.with_name("damage.pml")
 DAMAGE_GUARDS = re.findall(r"#ifdef (NO_\w+)", DAMAGE.read_text())
 
+TRANSFER = MODEL.with_name("transfer.pml")
+TRANSFER_GUARDS = re.findall(r"#ifdef (NO_\w+)", TRANSFER.read_text())
+
 
 def check(name, defines, breadth_first=False, model=MODEL):
     """(errors, states, the checker's words) of one run."""
@@ -99,13 +102,19 @@ class Model(unittest.TestCase):
                 self.assertEqual(errors, int(name in RECOVERY_GUARDS), output)
                 self.assertEqual("assertion violated" in output, name in RECOVERY_GUARDS, output)
 
-    def test_damage_does_not_spread_and_needs_every_guard(self):
-        for name in ["WHOLE", *DAMAGE_GUARDS]:
+    def assert_needs_every_guard(self, model, guards, bound):
+        for name in ["WHOLE", *guards]:
             with self.subTest(name):
-                errors, states, output = check(name, ["FAULTS=5", name], model=DAMAGE)
-                print(f"damage model: {name}: {states} states, {errors} errors", flush=True)
-                self.assertEqual(errors, int(name in DAMAGE_GUARDS), output)
-                self.assertEqual("assertion violated" in output, name in DAMAGE_GUARDS, output)
+                errors, states, output = check(name, [*bound, name], model=model)
+                print(f"{model.stem} model: {name}: {states} states, {errors} errors", flush=True)
+                self.assertEqual(errors, int(name in guards), output)
+                self.assertEqual("assertion violated" in output, name in guards, output)
+
+    def test_damage_does_not_spread_and_needs_every_guard(self):
+        self.assert_needs_every_guard(DAMAGE, DAMAGE_GUARDS, ["FAULTS=5"])
+
+    def test_a_planned_leader_change_loses_nothing_and_needs_every_guard(self):
+        self.assert_needs_every_guard(TRANSFER, TRANSFER_GUARDS, [])
 
     def test_the_model_and_this_file_know_the_same_guards(self):
         self.assertEqual(set(re.findall(r"#\s*(?:ifdef|if defined\() ?\(?(NO_\w+)", MODEL.read_text())), set(BREAKS))
@@ -114,7 +123,7 @@ class Model(unittest.TestCase):
 class Document(unittest.TestCase):
     def test_what_the_document_names_exists(self):
         text = DOCUMENT.read_text()
-        for guard in [*BREAKS, *RECOVERY_GUARDS, *DAMAGE_GUARDS]:
+        for guard in [*BREAKS, *RECOVERY_GUARDS, *DAMAGE_GUARDS, *TRANSFER_GUARDS]:
             self.assertIn(f"`{guard}`", text)
         named = re.findall(r"`([\w./]+\.(?:c|h|py|pml|md))`((?: `\w+(?:\(\))?`)*)", text)
         self.assertGreater(len(named), 30)
