@@ -105,6 +105,10 @@ static json_t *status_json(const struct drain_status *s)
         if (!o)
                 return NULL;
         (void)json_object_set_new(o, "isr_needed", json_integer(s->isr_needed));
+        (void)json_object_set_new(o, "forced_moves", json_integer(s->forced.n));
+        (void)json_object_set_new(o, "records_at_risk",
+                                  s->forced.records_at_risk < 0 ? json_null()
+                                                                : json_integer(s->forced.records_at_risk));
         (void)json_object_set_new(o, "reason", json_string(s->reason));
         (void)json_object_set_new(o, "requested_by", json_string(s->requested_by));
         (void)json_object_set_new(o, "controller", json_integer(s->controller_id));

@@ -57,6 +57,8 @@ static void on_shut_down(const struct controller_shutdown_result *got, void *use
         res->error_code = got->error;
         res->slot_holder = holder_text(r, got->holder);
         res->isr_needed = got->isr_needed;
+        res->forced_moves = got->forced.n;
+        res->records_at_risk = got->forced.records_at_risk;
         res->remaining_partitions.items = items;
         res->remaining_partitions.n = (int32_t)got->n;
         api_reply(r, res);

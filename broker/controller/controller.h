@@ -172,6 +172,7 @@ struct drain_status {
         int32_t isr_remaining;  /* followed partitions whose ISR still holds it and another member */
         int32_t isr_needed;     /* of isr_remaining: below min.insync.replicas without it (D4) */
         int32_t single_replica; /* RF = 1 partitions it leads (R16) */
+        struct forced_moves forced;
         int32_t by_reason[N_DRAIN_REASONS];
         const struct drain_blocked *blocked; /* leaders first; at most DRAIN_MAX_LISTED */
         size_t n_blocked;
@@ -245,6 +246,7 @@ struct controller_shutdown_result {
                 *holder;    /* OPERATION_NOT_ATTEMPTED: of the slot. NONE: who got it earlier and
                                is not back yet, so that two would be away (D3). NULL: nobody */
         int32_t isr_needed; /* partitions below min.insync.replicas when it ends */
+        struct forced_moves forced;
 };
 typedef void (*controller_shutdown_fn)(const struct controller_shutdown_result *res, void *userdata);
 void controller_controlled_shutdown(struct controller *c, const struct controller_shutdown *r,

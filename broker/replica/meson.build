@@ -1,12 +1,14 @@
 replica_lib = static_library('replica', files(
         'fetch_answer.c', 'fetch_session.c', 'fetch_session_cache.c', 'fetch_session_parts.c', 'fetcher.c', 'fetcher_lane.c',
         'fetcher_range.c', 'fetcher_throttle.c', 'follower_core.c', 'internal_host.c', 'internal_log.c', 'leader_core.c',
-        'metadata_answer.c', 'metadata_cache.c', 'partition.c', 'partition_damage.c', 'partition_deletion.c', 'partition_fetch.c', 'partition_follow.c',
+        'metadata_answer.c', 'metadata_cache.c', 'partition.c', 'partition_ack.c',
+        'partition_damage.c', 'partition_deletion.c', 'partition_fetch.c', 'partition_follow.c',
         'partition_isr.c', 'purgatory.c', 'repair_core.c', 'repairer.c',
         'replica_cleaner.c', 'replica_control.c', 'replica_delete_records.c',
         'replica_dirs.c', 'replica_fetch.c', 'replica_flush.c', 'replica_hints.c', 'replica_isr.c',
         'replica_manager.c', 'replica_map.c', 'replica_metrics.c', 'replica_offsets.c', 'replica_produce.c',
-        'replica_producers.c', 'replica_txn.c', 'stale.c', 'throttle.c', 'throttle_core.c', 'verifier.c',
+        'replica_producers.c', 'replica_txn.c', 'stale.c', 'throttle.c', 'throttle_core.c', 'transfer_core.c',
+        'verifier.c',
     ), include_directories: inc, dependencies: [base_dep, wire_dep, client_dep, log_dep])
 replica_dep = declare_dependency(link_with: replica_lib, include_directories: inc,
     dependencies: [base_dep, wire_dep, client_dep, log_dep, threads_dep])

@@ -69,9 +69,12 @@ void partition_set_role(struct partition *p, enum replica_role role)
         if (role == REPLICA_LEADER && old != REPLICA_LEADER) {
                 p->term++;
                 note_refusal(p, KAFKA_NOT_LEADER_OR_FOLLOWER); /* by us or the leader before */
+                transfer_begin_term(&p->transfer, partition_log_end_offset(p->log));
         }
-        if (role != REPLICA_LEADER)
+        if (role != REPLICA_LEADER) {
                 leader_done(&p->leader);
+                transfer_cancel(&p->transfer);
+        }
         if (role != REPLICA_FOLLOWER)
                 p->caught_up = p->truncation_refused = false;
         if (p->internal < N_INTERNAL_TOPICS && (old == REPLICA_LEADER) != (role == REPLICA_LEADER)) {
@@ -590,6 +593,12 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         pthread_mutex_lock(&p->lock);
         ret->term = p->term;
         ret->error = partition_write_error(p, lease, acks);
+        ret->transfers = acks != -1 && p->transfer.active;
+        /* The controller may already be electing a successor that would not have this batch. */
+        ret->sealed = ret->error == KAFKA_NONE && ret->transfers &&
+                      transfer_state(&p->transfer, clock_mono_ms()) == TRANSFER_SEALED;
+        if (ret->sealed)
+                ret->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
         if (ret->error != KAFKA_NONE)
                 note_refusal(p, ret->error);
         else
@@ -601,6 +610,8 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                 partition_append_locked(p, partition_log_append_leader, data, len, ret, ret_effects);
                 if (ret->error != KAFKA_NONE)
                         note_failed_append(p, ret->error, data, len);
+                else if (acks != -1)
+                        transfer_on_unprotected_append(&p->transfer, ret->required_offset);
         }
         if (ret->error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)
                 ret->error = judge_gap(p);
@@ -614,53 +625,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
                 ret->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
-/* R76: what is acknowledged is what the high watermark has passed. */
-static bool ack_locked(const struct partition *p, uint32_t term, int64_t required_offset, bool lease,
-                       int16_t *ret_error)
-{
-        *ret_error = partition_leader_error(p, lease);
-        if (!p->log)
-                *ret_error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-        if (*ret_error != KAFKA_NONE)
-                return true;
-        /* R73: lost and regained; what was appended may have been truncated in between. */
-        if (p->term != term) {
-                *ret_error = KAFKA_NOT_LEADER_OR_FOLLOWER;
-                return true;
-        }
-        if (p->hw < required_offset)
-                return false;
-        if (leader_maximal_isr_size(&p->leader) < leader_effective_min_isr(&p->leader))
-                *ret_error = KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
-        return true;
-}
-
-bool partition_ack_state(struct partition *p, uint32_t term, int64_t required_offset, int16_t *ret_error)
-{
-        bool lease = partition_lease_valid(p), decided;
-
-        pthread_mutex_lock(&p->lock);
-        decided = ack_locked(p, term, required_offset, lease, ret_error);
-        pthread_mutex_unlock(&p->lock);
-        return decided;
-}
-
 /* --- syncs that the topic asks for --- */
-
-bool partition_sync_state(struct partition *p, uint32_t term, int64_t required_offset, int16_t *ret_error)
-{
-        bool lease = partition_lease_valid(p), decided = true;
-
-        pthread_mutex_lock(&p->lock);
-        *ret_error = partition_leader_error(p, lease);
-        if (*ret_error == KAFKA_NONE && p->term != term)
-                *ret_error = KAFKA_NOT_LEADER_OR_FOLLOWER;
-        if (*ret_error == KAFKA_NONE)
-                decided = lease ? !p->leader.syncs || p->leader.synced >= required_offset
-                                : p->hw >= required_offset;
-        pthread_mutex_unlock(&p->lock);
-        return decided;
-}
 
 bool partition_flush_due(struct partition *p, int64_t now_real_ms)
 {

@@ -18,6 +18,7 @@
 #include "replica/leader_core.h"
 #include "replica/purgatory.h"
 #include "replica/replica_manager.h"
+#include "replica/transfer_core.h"
 
 struct fetch_entry;
 
@@ -77,6 +78,7 @@ struct partition {
         int64_t refusal_ms, gap_ms;
         int64_t rejected_producer_id, rejected_ms; /* of the latest invalid batch; 0 ms: none lately */
         struct leader leader;                      /* valid while role is LEADER */
+        struct transfer transfer;                  /* likewise; inactive otherwise */
         int32_t *replicas, n_replicas;
         int32_t min_isr;
         bool syncs;     /* the topic wants every record synced before it is acknowledged */
@@ -102,11 +104,12 @@ struct partition {
 
 /* What the caller has to do after the lock is released. */
 struct partition_effects {
-        bool hw_moved;  /* check both purgatory keys */
-        bool appended;  /* check the fetch key */
-        bool settled;   /* a follower's log begins later, or ours is synced: check the produce key */
-        bool flush;     /* sync the log soon */
-        bool propose;   /* send the ISR proposal */
+        bool hw_moved; /* check both purgatory keys */
+        bool appended; /* check the fetch key */
+        bool settled;  /* a follower's log begins later, ours is synced, or a successor has fetched: check the
+                          produce key */
+        bool flush;    /* sync the log soon */
+        bool propose;  /* send the ISR proposal */
         bool retry_isr; /* send it again after a pause */
 };
 
@@ -159,8 +162,10 @@ struct partition_append {
         uint32_t term;
         int64_t base_offset, required_offset /* the HW to wait for */, log_start_offset;
         int64_t append_time_ms; /* of every record, where the topic says so; else -1 */
-        bool syncs;             /* with acks=1: partition_sync_state() is to be waited for */
-        bool replicates;        /* with acks=1: partition_ack_state() instead, because there is no lease */
+        bool syncs;             /* with acks=1: partition_leader_ack_state() is to be waited for */
+        bool transfers;  /* with acks=0 and acks=1: the same, because leadership is being transferred */
+        bool sealed;     /* rejected for that reason: see partition_sealed_until_ms() */
+        bool replicates; /* with acks=1: partition_ack_state() instead, because there is no lease */
 };
 /* @guard NULL: the request has no transactional ID. */
 void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t acks,
@@ -177,8 +182,17 @@ struct partition_ack_wait {
 };
 void partition_ack_wait(struct partition *p, int64_t required_offset, struct partition_ack_wait *ret);
 
-/* The same for who waits for the leader alone: has it synced? */
-bool partition_sync_state(struct partition *p, uint32_t term, int64_t required_offset, int16_t *ret_error);
+/* The same for acks=0 and acks=1: has the leader synced it, and does an announced successor have it? */
+bool partition_leader_ack_state(struct partition *p, uint32_t term, int64_t required_offset,
+                                int16_t *ret_error);
+
+/* --- leader: transfer (transfer_core.h) --- */
+/* false: this replica does not lead in @leader_epoch. */
+bool partition_poll_transfer(struct partition *p, int32_t leader_epoch, int32_t successor, int64_t now_ms,
+                             struct transfer_progress *ret);
+bool partition_cancel_transfer(struct partition *p, int32_t leader_epoch); /* was there one? */
+/* When the seal expires (clock_mono_ms()); 0: there is none, so the next leader is known. */
+int64_t partition_sealed_until_ms(struct partition *p);
 
 /* Sync the log. Long; no lock held. -errno: after -EIO the replica is offline. */
 int partition_flush(struct partition *p, struct partition_effects *ret) must_check;

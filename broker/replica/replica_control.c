@@ -228,6 +228,26 @@ static void report_log(struct replica_manager *m, struct partition *p, const str
         o->response->log_leader_epoch = o->assignment.leader_epoch;
 }
 
+/* Also when the request's ISR is outdated: the controller does not repeat a cancellation. */
+static void update_transfer(struct partition *p, const struct order *o)
+{
+        int32_t epoch = o->assignment.leader_epoch;
+        struct transfer_progress progress;
+
+        if (!o->state->transfers) {
+                if (partition_cancel_transfer(p, epoch))
+                        replica_check_waiting(p);
+                return;
+        }
+        o->response->log_leader_epoch = epoch;
+        /* A replica that has stopped leading accepts nothing more, but cannot tell what its successor has. */
+        o->response->transfer = (struct transfer_report){TRANSFER_REPORT_READY, o->state->successor, -1};
+        if (!partition_poll_transfer(p, epoch, o->state->successor, clock_mono_ms(), &progress))
+                return;
+        o->response->transfer.state = progress.ready ? TRANSFER_REPORT_READY : TRANSFER_REPORT_LAGGING;
+        o->response->transfer.missing = progress.missing;
+}
+
 static int16_t carry_out(struct replica_manager *m, const struct order *o)
 {
         cleanup_with(partition_unrefp) struct partition *p = NULL;
@@ -246,6 +266,8 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         o->response->damaged = atomic_load(&p->damaged);
         if (error == KAFKA_NONE && o->state->report_log)
                 report_log(m, p, o);
+        if (o->assignment.leader == m->options.broker_id)
+                update_transfer(p, o);
         if (outcome == PARTITION_REFUSED || outcome == PARTITION_UNCHANGED)
                 return error;
         replica_set_topic_id(m, p, &o->assignment.topic_id);
@@ -269,8 +291,9 @@ static void carry_out_all(struct replica_manager *m, const struct leader_and_isr
 
                 if ((o->assignment.leader == m->options.broker_id) != leaders)
                         continue;
-                say_state(m, "received LeaderAndIsr request", o->topic, o->index, &o->assignment,
-                          req->controller_id, req->controller_epoch);
+                if (!o->state->transfers) /* a poll repeats the state every few milliseconds */
+                        say_state(m, "received LeaderAndIsr request", o->topic, o->index, &o->assignment,
+                                  req->controller_id, req->controller_epoch);
                 o->response->error_code = carry_out(m, o);
                 if (o->response->error_code == KAFKA_STALE_CONTROLLER_EPOCH)
                         stale_refused(STALE_OF_LEADER);
@@ -306,6 +329,7 @@ int replica_manager_leader_and_isr(struct replica_manager *m, const struct leade
                                     orders[i].state->adding_replicas.n, m->options.broker_id);
         carry_out_all(m, req, orders, n, true);
         carry_out_all(m, req, orders, n, false);
+        ret->transfers = true;
         ret->coordinators_loading = atomic_load(&m->n_loading) > 0;
         hand_over_said(m);
         return 0;

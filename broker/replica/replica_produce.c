@@ -23,6 +23,7 @@ struct produce_status {      /* R65: one partition of the request */
         int64_t required_offset;
         bool pending;
         bool replicates;                  /* waits for the ISR, not only for the local disk */
+        bool sealed;                      /* rejected; waits until the response can name the next leader */
         struct partition_effects effects; /* of the append, until all are done */
 };
 
@@ -101,24 +102,36 @@ static void op_free(struct delayed_op *base)
         free(op);
 }
 
+static bool is_acknowledged(const struct produce_op *op, struct produce_status *s)
+{
+        int16_t error;
+        bool decided = s->replicates ? partition_ack_state(s->p, s->term, s->required_offset, &error)
+                                     : partition_leader_ack_state(s->p, s->term, s->required_offset, &error);
+
+        /* With acks=0 the wait only slows the producer down. Its batch is appended and must not be resent. */
+        if (op->acks != 0)
+                s->out->error_code = error;
+        return decided;
+}
+
 static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key *hint)
 {
         struct produce_op *op = container_of(base, struct produce_op, base);
+        int64_t sealed_until_ms = 0;
         bool all = true;
 
         (void)hint;
         for (size_t i = 0; i < op->n; i++) {
                 struct produce_status *s = &op->statuses[i];
 
-                if (s->pending && !s->replicates)
-                        s->pending =
-                                !partition_sync_state(s->p, s->term, s->required_offset, &s->out->error_code);
-                else if (s->pending)
-                        s->pending =
-                                !partition_ack_state(s->p, s->term, s->required_offset, &s->out->error_code);
+                if (s->sealed)
+                        sealed_until_ms = MAX(sealed_until_ms, partition_sealed_until_ms(s->p));
+                s->pending = s->pending && !is_acknowledged(op, s);
                 all &= !s->pending;
         }
-        return all;
+        if (all && sealed_until_ms > 0)
+                delayed_op_ripens(base, sealed_until_ms);
+        return all && sealed_until_ms == 0;
 }
 
 static bool op_is_abandoned(struct delayed_op *base)
@@ -210,7 +223,7 @@ static void op_complete(struct delayed_op *base, bool expired)
 
         (void)expired;
         for (size_t i = 0; i < op->n; i++) {
-                if (op->statuses[i].pending) {
+                if (op->statuses[i].pending && op->acks != 0) {
                         op->statuses[i].out->error_code = KAFKA_REQUEST_TIMED_OUT;
                         report_timeout(op, &op->statuses[i]);
                 }
@@ -423,8 +436,9 @@ static void append_one(struct produce_op *op, struct produce_status *s, const st
         s->required_offset = a.required_offset;
         s->replicates = op->acks == -1 || (op->acks == 1 && a.replicates);
         op->replicates |= s->replicates;
-        s->pending = a.error == KAFKA_NONE && (s->replicates || (op->acks == 1 && a.syncs));
-        if (s->pending)
+        s->pending = a.error == KAFKA_NONE && (s->replicates || a.transfers || (op->acks == 1 && a.syncs));
+        s->sealed = a.sealed;
+        if (s->pending || s->sealed)
                 op->waits[op->n_waits++].key = &s->p->produce_key;
 }
 

@@ -191,6 +191,10 @@ static void on_answer(int r, const void *response, struct arena *arena, void *us
                 return;
         if (r >= 0)
                 s->isr_needed = MAX(res->isr_needed, 0);
+        if (r >= 0 && res->forced_moves > 0) {
+                s->handover.forced_moves = res->forced_moves;
+                s->handover.records_at_risk = res->records_at_risk;
+        }
         if (r >= 0 && (res->error_code == KAFKA_OPERATION_NOT_ATTEMPTED ||
                        (res->error_code == KAFKA_NONE && res->slot_holder.len > 0))) {
                 wait_for_turn(s, res);

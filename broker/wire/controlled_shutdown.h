@@ -26,7 +26,9 @@ struct controlled_shutdown_response {
         int16_t error_code;
         WIRE_ARRAY(struct controlled_shutdown_response_remaining_partition) remaining_partitions;
         struct wire_str slot_holder; /* ours, v3+, null: who else holds the drain slot, for people */
-        int32_t isr_needed; /* ours, v3+, default 0: partitions below min.insync.replicas when it ends */
+        int32_t isr_needed;   /* ours, v3+, default 0: partitions below min.insync.replicas when it ends */
+        int32_t forced_moves; /* Stepdown's, v3+, default 0, as is the next: see struct forced_moves */
+        int64_t records_at_risk;
 };
 
 extern const struct wire_struct controlled_shutdown_response_remaining_partition_wire;

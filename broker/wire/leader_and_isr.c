@@ -17,6 +17,8 @@ static const struct wire_field leader_and_isr_request_partition_state_fields[] =
         FIELD(leader_and_isr_request_partition_state, report_log, BOOL, 4, LAST, TAG(7300), IGNORABLE),
         FIELD(leader_and_isr_request_partition_state, in_sync_epoch, INT64, 4, LAST, TAG(7301), IGNORABLE),
         FIELD(leader_and_isr_request_partition_state, unclean_epoch, INT32, 4, LAST, TAG(7302), IGNORABLE),
+        FIELD(leader_and_isr_request_partition_state, transfers, BOOL, 4, LAST, TAG(7303), IGNORABLE),
+        FIELD(leader_and_isr_request_partition_state, successor, INT32, 4, LAST, TAG(7304), IGNORABLE),
 };
 const struct wire_struct leader_and_isr_request_partition_state_wire =
         STRUCT_TABLE(leader_and_isr_request_partition_state);
@@ -60,6 +62,13 @@ static const struct wire_field log_report_fields[] = {
 };
 const struct wire_struct log_report_wire = STRUCT_TABLE(log_report);
 
+static const struct wire_field transfer_report_fields[] = {
+        FIELD(transfer_report, state, INT8, 4, LAST),
+        FIELD(transfer_report, successor, INT32, 4, LAST),
+        FIELD(transfer_report, missing, INT64, 4, LAST),
+};
+const struct wire_struct transfer_report_wire = STRUCT_TABLE(transfer_report);
+
 static const struct wire_field leader_and_isr_response_partition_error_fields[] = {
         FIELD(leader_and_isr_response_partition_error, topic_name, STRING, 0, 4, IGNORABLE),
         FIELD(leader_and_isr_response_partition_error, partition_index, INT32, 0, LAST),
@@ -68,6 +77,8 @@ static const struct wire_field leader_and_isr_response_partition_error_fields[] 
         FIELD(leader_and_isr_response_partition_error, log_leader_epoch, INT32, 4, LAST, TAG(7301),
               IGNORABLE),
         FIELD(leader_and_isr_response_partition_error, damaged, BOOL, 4, LAST, TAG(7302), IGNORABLE),
+        STRUCT(leader_and_isr_response_partition_error, transfer, transfer_report, 4, LAST, TAG(7303),
+               IGNORABLE),
 };
 const struct wire_struct leader_and_isr_response_partition_error_wire =
         STRUCT_TABLE(leader_and_isr_response_partition_error);
@@ -84,6 +95,7 @@ static const struct wire_field leader_and_isr_response_fields[] = {
         ARRAY_OF(leader_and_isr_response, partition_errors, leader_and_isr_response_partition_error, 0, 4),
         ARRAY_OF(leader_and_isr_response, topics, leader_and_isr_response_topic, 5, LAST),
         FIELD(leader_and_isr_response, coordinators_loading, BOOL, 4, LAST, TAG(7300), IGNORABLE),
+        FIELD(leader_and_isr_response, transfers, BOOL, 4, LAST, TAG(7301), IGNORABLE),
 };
 const struct wire_message leader_and_isr_response_wire =
         MESSAGE(leader_and_isr_response, "LeaderAndIsrResponse", 4, 0, 7, 4);

@@ -22,6 +22,8 @@ struct leader_and_isr_request_partition_state {
         int64_t in_sync_epoch; /* without a leader: the broker epoch that the log report refers to; 0: unknown
                                 */
         int32_t unclean_epoch; /* leader epoch of the latest unclean election; 0: none */
+        bool transfers;        /* to the leader: `successor` is to take over. false cancels a transfer */
+        int32_t successor;
 };
 
 struct leader_and_isr_request_topic_state {
@@ -52,6 +54,14 @@ extern const struct wire_struct leader_and_isr_request_topic_state_wire;
 extern const struct wire_struct leader_and_isr_request_live_leader_wire;
 extern const struct wire_message leader_and_isr_request_wire;
 
+enum { TRANSFER_REPORT_NONE, TRANSFER_REPORT_LAGGING, TRANSFER_REPORT_READY };
+
+struct transfer_report {
+        int8_t state;
+        int32_t successor;
+        int64_t missing; /* records written with acks=0 or acks=1 that it may lack; -1: unknown */
+};
+
 struct leader_and_isr_response_partition_error {
         struct wire_str topic_name; /* v0-4 */
         int32_t partition_index;
@@ -60,6 +70,7 @@ struct leader_and_isr_response_partition_error {
         struct log_report log;
         int32_t log_leader_epoch;
         bool damaged; /* the replica's log lacks records or has corrupt ones, and is being repaired */
+        struct transfer_report transfer; /* also of log_leader_epoch */
 };
 
 struct leader_and_isr_response_topic {
@@ -72,9 +83,11 @@ struct leader_and_isr_response {
         WIRE_ARRAY(struct leader_and_isr_response_partition_error) partition_errors; /* v0-4 */
         WIRE_ARRAY(struct leader_and_isr_response_topic) topics;                     /* v5+ */
         bool coordinators_loading; /* Stepdown's tagged field, v4+ */
+        bool transfers; /* likewise: this broker reports on the transfers that are announced to it */
 };
 
 extern const struct wire_struct log_report_wire;
+extern const struct wire_struct transfer_report_wire;
 extern const struct wire_struct leader_and_isr_response_partition_error_wire;
 extern const struct wire_struct leader_and_isr_response_topic_wire;
 extern const struct wire_message leader_and_isr_response_wire;

@@ -110,7 +110,8 @@ void drain_view(const struct controller *c, const struct ctx_broker *b, size_t i
                 .broker_id = b->id,
                 .factor = p->n_slots,
                 .min_isr = p->topic->min_isr,
-                .busy = writer_busy_with(c, p),
+                .busy = writer_busy_with(c, p) || p->move.state != MOVE_NONE,
+                .successor_lags = p->move.state != MOVE_NONE && p->move.missing > 0,
                 .write_failed = p->write_failed,
                 .zk_available = zk_available,
                 .deleting = p->topic->deleting,
@@ -380,6 +381,29 @@ void drain_on_moved(struct controller *c, int32_t old_leader)
                 return;
         b->drain->moved++;
         b->drain->updated_ms = clock_real_ms();
+}
+
+void drain_fill_limits(struct controller *c, const struct ctx_broker *b, struct move_facts *f)
+{
+        const struct drain *d = b->drain;
+
+        f->signalled = !list_empty(&d->shutdowns);
+        if (d->deadline_ms > 0)
+                f->deadline_ms = MAX(loop_now_ms(c->loop) + d->deadline_ms - clock_real_ms(), INT64_C(1));
+}
+
+void drain_on_forced(struct controller *c, int32_t old_leader, int64_t missing)
+{
+        const struct ctx_broker *b = ctx_broker(&c->ctx, old_leader);
+        struct forced_moves *forced = b && b->drain ? &b->drain->forced : NULL;
+
+        if (!forced)
+                return;
+        forced->n++;
+        if (missing == MOVE_UNKNOWN || forced->records_at_risk == MOVE_UNKNOWN)
+                forced->records_at_risk = MOVE_UNKNOWN; /* a partial sum would pass for the whole */
+        else
+                forced->records_at_risk += missing;
 }
 
 void drain_on_stopped(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, int16_t error)

@@ -80,7 +80,8 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
                 calloc((size_t)MAX(b->leaders_multi, 0) + 1, sizeof(*remaining));
         struct controller_shutdown_result res = {.remaining = remaining,
                                                  .holder = slot_ahead_of(c->drains->slot.cur, b->id),
-                                                 .isr_needed = b->drain->needed};
+                                                 .isr_needed = b->drain->needed,
+                                                 .forced = b->drain->forced};
 
         if (!remaining) {
                 drain_refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);

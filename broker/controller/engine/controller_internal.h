@@ -18,6 +18,7 @@
 
 #include "base/loop.h"
 #include "base/metrics.h"
+#include "base/slog.h"
 #include "controller/controller.h"
 #include "controller/engine/events.h"
 #include "controller/model/context.h"
@@ -51,6 +52,11 @@ struct writer {
         struct index_queue urgent, normal; /* elections after failures, ISR changes; everything else */
         struct index_queue doubtful; /* to be read back: a conflict, or a write whose outcome is unknown */
         struct index_queue failed;   /* marked again by the retry timer */
+        struct index_queue moving;   /* may have a pending move: moves.c, as are the next four */
+        struct loop_timer *move_timer;
+        int64_t move_due_ms;
+        size_t polled; /* LeaderAndIsr entries queued for moves, ever */
+        struct slog_gate slow_gate, forced_gate;
         int multis, reads;
         size_t writing; /* partitions in the multis in flight */
         struct loop_timer *pace;
@@ -262,7 +268,8 @@ struct writer_plan { /* what a partition is to become; in flight until it has be
         uint32_t bounces;     /* of the partition when this was decided */
         bool prefer, unclean; /* of the partition when this was decided: settled by it */
         bool makes_dir, makes_state;
-        int op; /* index of its last operation in the multi */
+        bool announced, forced; /* it completes the partition's move; without waiting for the successor */
+        int op;                 /* index of its last operation in the multi */
 };
 
 int writer_reserve(struct writer *w, size_t n) must_check;
@@ -332,8 +339,9 @@ void sender_cancel_stop(struct controller *c, struct sender *s, struct ctx_parti
 void sender_brokers_changed(struct sender *s);
 /* What brokers could not carry out, for want of memory say, they are told again. */
 void sender_tell_refused(struct controller *c);
-void sender_kick(struct sender *s);         /* send if something waits and nothing is under way */
-void sender_kick_all(struct controller *c); /* new leaders' brokers first, draining ones last (D6) */
+void sender_kick(struct sender *s);               /* send if something waits and nothing is under way */
+void sender_kick_all(struct controller *c);       /* new leaders' brokers first, draining ones last (D6) */
+bool sender_may_transfer(const struct sender *s); /* false: the broker is known to ignore announcements */
 bool sender_coordinators_loading(const struct sender *s);
 bool sender_told(const struct sender *s); /* no LeaderAndIsr waits or is under way */
 bool sender_idle(const struct sender *s);
@@ -414,4 +422,4 @@ extern struct metric controller_metric_stale[N_STALE_EPOCHS];
 extern struct metric controller_metric_elections[N_ELECTION_KINDS], controller_metric_writes,
         controller_metric_write_conflicts, controller_metric_fenced, controller_metric_sent,
         controller_metric_send_retries, controller_metric_drain_moves, controller_metric_slot_refusals,
-        controller_metric_slot_expired;
+        controller_metric_slot_expired, controller_metric_forced_moves, controller_metric_records_at_risk;

@@ -36,10 +36,21 @@ COUNTER(controller_metric_send_retries, "stepdown_controller_request_retries_tot
         "Requests to brokers that failed and were retried");
 COUNTER(controller_metric_drain_moves, "stepdown_controller_drain_moves_total",
         "Leaderships moved by drains");
+COUNTER(controller_metric_forced_moves, "stepdown_controller_forced_moves_total",
+        "Planned leader changes made before the successor had caught up");
+COUNTER(controller_metric_records_at_risk, "stepdown_controller_records_at_risk_total",
+        "Records that successors were known to lack in forced leader changes");
 COUNTER(controller_metric_slot_refusals, "stepdown_drain_slot_refusals_total",
         "Drain requests rejected because another broker holds the drain slot");
 COUNTER(controller_metric_slot_expired, "stepdown_drain_slot_expired_total",
         "Drains that lost the slot because their lease expired");
+
+static struct metric *const counters[] = {
+        &controller_metric_writes,       &controller_metric_write_conflicts, &controller_metric_fenced,
+        &controller_metric_sent,         &controller_metric_send_retries,    &controller_metric_drain_moves,
+        &controller_metric_forced_moves, &controller_metric_records_at_risk, &controller_metric_slot_refusals,
+        &controller_metric_slot_expired,
+};
 
 static int64_t read_active(void *userdata)
 {
@@ -81,10 +92,6 @@ static struct metric gauges[N_GAUGES] = {
 /* A process has one controller; in tests that have several, the last one registered is shown. */
 void controller_metrics_register(struct controller *c)
 {
-        struct metric *counters[] = {&controller_metric_writes,        &controller_metric_write_conflicts,
-                                     &controller_metric_fenced,        &controller_metric_sent,
-                                     &controller_metric_send_retries,  &controller_metric_drain_moves,
-                                     &controller_metric_slot_refusals, &controller_metric_slot_expired};
         void *userdata[N_GAUGES] = {[GAUGE_ACTIVE] = c,
                                     [GAUGE_OFFLINE] = &c->offline_partitions,
                                     [GAUGE_QUEUE] = &c->queue_length,
@@ -108,11 +115,6 @@ void controller_metrics_register(struct controller *c)
 
 bool controller_metrics_unregister(struct controller *c)
 {
-        struct metric *counters[] = {&controller_metric_writes,        &controller_metric_write_conflicts,
-                                     &controller_metric_fenced,        &controller_metric_sent,
-                                     &controller_metric_send_retries,  &controller_metric_drain_moves,
-                                     &controller_metric_slot_refusals, &controller_metric_slot_expired};
-
         if (gauges[GAUGE_ACTIVE].userdata != c)
                 return false;
         for (size_t i = 1; i < N_ELECTION_KINDS; i++)

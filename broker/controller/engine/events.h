@@ -9,6 +9,7 @@ struct ctx_broker;
 struct ctx_partition;
 struct ctx_slot;
 struct ctx_topic;
+struct move_facts;
 
 /* One-shot ZooKeeper watches, each armed with the read that consumes its change. */
 enum ctl_watch_kind {
@@ -35,6 +36,9 @@ struct controller_events {
         void (*broker_leaving)(struct controller *c, struct ctx_broker *b);
         void (*broker_down)(struct controller *c, struct ctx_broker *b);
 
+        /* Fills in how long the drain of @b can wait for a successor. */
+        void (*drain_limits)(struct controller *c, const struct ctx_broker *b, struct move_facts *f);
+        void (*move_forced)(struct controller *c, int32_t old_leader, int64_t missing); /* or MOVE_UNKNOWN */
         void (*leader_drained)(struct controller *c, int32_t old_leader); /* precedes partition_written */
         void (*partition_written)(struct controller *c, struct ctx_partition *p);
         /* A broker has responded to StopReplica. */

@@ -12,6 +12,7 @@
 #include "base/slog.h"
 #include "client/kclient.h"
 #include "controller/engine/controller_internal.h"
+#include "controller/engine/moves.h"
 #include "controller/engine/recovery.h"
 #include "wire/error.h"
 #include "wire/leader_and_isr.h"
@@ -58,6 +59,7 @@ struct sender {
         bool full_due;                /* no LeaderAndIsr was acknowledged yet */
         bool sent_brokers, sent_full; /* what the request in flight settles */
         bool coordinators_loading;    /* according to its last response */
+        bool ignores_transfers;       /* according to its last response to LeaderAndIsr */
         bool refused;                 /* of some replica the broker could not take its role */
         int64_t refusal_pause_ms, refusal_over_ms; /* loop clock: then it is told again */
         int64_t since_ms; /* loop clock: the request that is not answered yet was first sent; 0: none */
@@ -195,6 +197,11 @@ bool sender_told(const struct sender *s)
         return s->queue[KIND_LAI].count == 0 && !(s->n_items > 0 && s->kind == KIND_LAI) && !s->full_due;
 }
 
+bool sender_may_transfer(const struct sender *s)
+{
+        return !s->ignores_transfers;
+}
+
 bool sender_coordinators_loading(const struct sender *s)
 {
         return s->coordinators_loading;
@@ -320,6 +327,12 @@ static bool settle_role(struct sender *s, struct ctx_partition *p, struct ctx_sl
         return true;
 }
 
+static bool has_news(const struct leader_and_isr_response_partition_error *e)
+{
+        return e->error_code != KAFKA_NONE || e->log.integrity != LOG_UNREPORTED || e->damaged ||
+               e->transfer.state != TRANSFER_REPORT_NONE;
+}
+
 static bool settle_lai(struct sender *s, const struct leader_and_isr_response *res)
 {
         bool changed = false;
@@ -336,12 +349,9 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                 for (int32_t k = 0; k < res->topics.items[i].partition_errors.n; k++) {
                         const struct leader_and_isr_response_partition_error *e =
                                 &res->topics.items[i].partition_errors.items[k];
-                        struct ctx_partition *p = e->error_code == KAFKA_NONE &&
-                                                                  e->log.integrity == LOG_UNREPORTED &&
-                                                                  !e->damaged
-                                                          ? NULL
-                                                          : item_of(s, &res->topics.items[i].topic_id,
-                                                                    WIRE_NULL_STR, e->partition_index);
+                        struct ctx_partition *p = has_news(e) ? item_of(s, &res->topics.items[i].topic_id,
+                                                                        WIRE_NULL_STR, e->partition_index)
+                                                              : NULL;
                         struct ctx_slot *slot = p ? ctx_slot(p, s->broker->id) : NULL;
 
                         if (!slot)
@@ -349,6 +359,8 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                         slot->lai_error = e->error_code;
                         slot->damage_reported = e->damaged;
                         recovery_on_report(s->c, p, slot, e);
+                        if (e->transfer.state != TRANSFER_REPORT_NONE)
+                                moves_on_report(s->c, p, s->broker->id, e);
                 }
         for (size_t i = 0; i < s->n_items; i++) {
                 struct ctx_slot *slot = ctx_slot(s->items[i], s->broker->id);
@@ -359,6 +371,7 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                 recovery_on_damage_report(s->c, s->items[i], slot);
         }
         s->coordinators_loading = res->coordinators_loading;
+        s->ignores_transfers = !res->transfers;
         if (!s->refused)
                 s->refusal_pause_ms = 0;
         s->full_due = s->full_due && !s->sent_full;

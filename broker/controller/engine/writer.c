@@ -12,6 +12,7 @@
 
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
+#include "controller/engine/moves.h"
 #include "controller/engine/recovery.h"
 #include "wire/error.h"
 
@@ -23,7 +24,7 @@ struct batch {
 
 int writer_reserve(struct writer *w, size_t n)
 {
-        struct index_queue *queues[] = {&w->urgent, &w->normal, &w->doubtful, &w->failed};
+        struct index_queue *queues[] = {&w->urgent, &w->normal, &w->doubtful, &w->failed, &w->moving};
         int r = 0;
 
         for (size_t i = 0; i < ARRAY_SIZE(queues) && r >= 0; i++)
@@ -37,6 +38,7 @@ void writer_done(struct writer *w)
         index_queue_done(&w->normal);
         index_queue_done(&w->doubtful);
         index_queue_done(&w->failed);
+        index_queue_done(&w->moving);
         w->multis = w->reads = 0;
         w->writing = 0;
         w->unreadable = false;
@@ -101,6 +103,8 @@ int writer_init(struct controller *c)
 {
         int r = loop_add_timer(c->loop, on_retry, c, &c->writer.retry);
 
+        if (r >= 0)
+                r = moves_init(c);
         return r < 0 ? r : writer_pace_init(c);
 }
 
@@ -114,17 +118,17 @@ void writer_retry_later(struct controller *c)
 
 /* --- deciding --- */
 
-static void planned_add(struct controller *c, int32_t old_leader, int32_t new_leader, int32_t by)
+static void planned_add(struct controller *c, const struct writer_plan *pl, int32_t by)
 {
         struct ctx_broker *b;
 
-        if (old_leader == new_leader)
+        if (pl->old_leader == pl->to.leader)
                 return;
-        b = ctx_broker(&c->ctx, old_leader);
+        b = ctx_broker(&c->ctx, pl->old_leader);
         if (b)
                 b->planned -= by;
-        b = ctx_broker(&c->ctx, new_leader);
-        if (b)
+        b = ctx_broker(&c->ctx, pl->to.leader);
+        if (b && !pl->announced) /* moves.c has counted it already */
                 b->planned += by;
 }
 
@@ -157,15 +161,23 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
 {
         struct election_replica replicas[ZNODE_MAX_REPLICAS];
         struct election_input in;
+        enum move_action action;
 
-        ret->prefer = p->prefer;
         ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &in);
         election_decide(&in, &ret->to);
+        action = moves_admit(c, p, &ret->to);
+        /* The ISR must go on changing while the move waits: that is how a dead successor drops out. */
+        in.stay = action == MOVE_POLL || action == MOVE_WAIT;
+        if (in.stay)
+                election_decide(&in, &ret->to);
+        ret->announced = !in.stay && p->move.state != MOVE_NONE;
+        ret->forced = action == MOVE_FORCE;
+        ret->prefer = p->prefer && !in.stay;
         ret->unclean = p->unclean && !ret->to.reports_due;
         if (ret->to.kind != ELECTION_NONE)
                 return true;
         settle_unchanged(p);
-        p->prefer = false; /* looked at; there was nothing to do */
+        p->prefer = p->prefer && in.stay; /* otherwise there was nothing to do */
         p->unclean = p->unclean && !ret->unclean;
         if (!p->has_state)
                 return false;
@@ -181,6 +193,8 @@ static bool decide(struct controller *c, struct ctx_partition *p, struct writer_
 static bool plan(struct controller *c, struct ctx_partition *p, struct writer_plan *ret)
 {
         *ret = (struct writer_plan){.index = p->index, .old_leader = p->leader, .bounces = p->bounces};
+        if (!p->in_flight && (p->topic->deleting || p->topic->forgotten || p->unreadable))
+                moves_cancel(c, p);
         if (p->topic->deleting || p->topic->forgotten) {
                 alter_abandon(c, p, KAFKA_UNKNOWN_TOPIC_OR_PARTITION); /* one that came back from a write */
                 return false;
@@ -209,14 +223,14 @@ static bool plan(struct controller *c, struct ctx_partition *p, struct writer_pl
         ret->makes_dir = ret->makes_state && !p->dir_made;
         p->in_flight = true;
         ctx_partition_ref(p);
-        planned_add(c, ret->old_leader, ret->to.leader, +1);
+        planned_add(c, ret, +1);
         return true;
 }
 
 /* An alter item lives in its request's memory, which is not ours. */
 void writer_plan_drop(struct controller *c, struct writer_plan *pl)
 {
-        planned_add(c, pl->old_leader, pl->to.leader, -1);
+        planned_add(c, pl, -1);
         free(pl->isr);
         pl->isr = NULL;
 }
@@ -261,6 +275,7 @@ static bool drop_if_forgotten(struct controller *c, struct ctx_partition *p, str
         if (pl->alter)
                 alter_finish(c, p, pl->alter, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
         writer_plan_drop(c, pl);
+        moves_cancel(c, p);
         writer_release(c, p);
         return true;
 }
@@ -272,7 +287,7 @@ void writer_apply(struct controller *c, struct writer_plan *pl, int32_t version)
 
         if (drop_if_forgotten(c, p, pl))
                 return;
-        planned_add(c, pl->old_leader, pl->to.leader, -1);
+        planned_add(c, pl, -1);
         if (!p->has_state)
                 mark_new(p);
         p->has_state = p->dir_made = true;
@@ -283,6 +298,7 @@ void writer_apply(struct controller *c, struct writer_plan *pl, int32_t version)
         settle_written(p, pl);
         partition_set_state(c, p, p->leader >= 0 ? PARTITION_ONLINE : PARTITION_OFFLINE);
         log_written(c, p, pl);
+        moves_on_written(c, p, pl);
         if (pl->alter) {
                 sender_announce_metadata(c, p);
                 alter_finish(c, p, pl->alter, KAFKA_NONE);
@@ -501,6 +517,7 @@ static void pump_writes(struct controller *c)
                (w->urgent.count || (w->normal.count && writer_pace_open(c)))) {
                 bool all = writer_pace_open(c);
                 struct batch *b = calloc(1, sizeof(*b));
+                size_t polled = w->polled;
                 int r;
 
                 if (!b) {
@@ -508,8 +525,13 @@ static void pump_writes(struct controller *c)
                         return;
                 }
                 while (take(c, &w->urgent, b) ||
-                       (all && b->n < WRITER_PACED_PARTITIONS && take(c, &w->normal, b)))
+                       (all && b->n + (w->polled - polled) < WRITER_PACED_PARTITIONS &&
+                        take(c, &w->normal, b)))
                         continue;
+                if (w->polled != polled) { /* announcements use up the window, as writes do */
+                        writer_pace_wrote(c, 0);
+                        sender_kick_all(c);
+                }
                 if (b->n == 0) {
                         free(b);
                         continue;

@@ -600,6 +600,8 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .sick = ctx_slot_is_sick(s),
                         .health = s->broker->health.state,
                         .voice = s->broker->voice,
+                        .announced = p->move.state != MOVE_NONE && p->move.successor == s->broker_id,
+                        .slow = s->slow && p->move.state != MOVE_READY,
                         .leaving = p->finishing && s->removing,
                         .eligible = s->eligible,
                         .reports = s->broker->alive && s->broker->info.min_insync_replicas > 0,

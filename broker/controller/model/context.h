@@ -12,6 +12,7 @@
 #include "base/uuid.h"
 #include "controller/model/election_core.h"
 #include "controller/model/index_queue.h"
+#include "controller/model/move_core.h"
 #include "zk/znode.h"
 
 struct drain;
@@ -72,6 +73,7 @@ struct ctx_slot { /* one replica */
         bool damaged : 1;                /* that answer said that its log lacks records or has corrupt ones */
         bool damage_reported : 1;        /* the same of the answer that is being read */
         bool taken : 1;                  /* its leadership is being returned and is not yet counted */
+        bool slow : 1;                   /* it was too slow as the successor of the current move */
         bool bounced : 1;                /* restarted; not yet taken out of the ISR */
         bool stop_sent : 1, stopped : 1; /* drain: StopReplica queued or sent; acknowledged or given up on */
         bool stopping : 1; /* drain: between the two, or stopped and still in the ISR (counted there) */
@@ -131,6 +133,7 @@ struct ctx_partition {
         bool finishing; /* its target is in sync: what is `removing` gets no leadership and leaves the ISR */
         bool prefer;    /* hand leadership to the first replica, if that can be done now (R54) */
         bool unclean;   /* ElectLeaders asked for a leader from outside the ISR */
+        struct move move;   /* a planned leader change that has been announced to the leader */
         struct list moving; /* in controller->moving while something of its reassignment is to be done */
         int32_t *want;      /* target that is not in the topic's znode yet; NULL: none */
         int32_t n_want;

@@ -24,6 +24,9 @@ static const struct {
                                   "another joins or its broker exits"},
         [DRAIN_REASON_SINGLE_REPLICA] =
                 {"single_replica", "the partition has a single replica and goes offline with its broker"},
+        [DRAIN_REASON_SUCCESSOR_LAGS] =
+                {"successor_catching_up",
+                 "the next leader is still copying records written with acks=0 or acks=1"},
 };
 
 static const char *const state_names[N_DRAIN_STATES] = {
@@ -76,7 +79,7 @@ static void judge_led(const struct drain_partition *p, struct drain_verdict *ret
         } else if (p->write_failed) {
                 ret->reason = DRAIN_REASON_ZK_WRITE_FAILED;
         } else {
-                ret->reason = DRAIN_REASON_QUEUED;
+                ret->reason = p->successor_lags ? DRAIN_REASON_SUCCESSOR_LAGS : DRAIN_REASON_QUEUED;
         }
 }
 

@@ -10,8 +10,9 @@ struct drain_partition {
         int32_t broker_id; /* who drains */
         int32_t factor;    /* replication factor */
         int32_t min_isr;
-        bool busy;         /* queued for a write, or its write is in flight */
-        bool write_failed; /* the last write failed for good; it is tried again later */
+        bool busy;           /* queued for a write, or its write is in flight */
+        bool successor_lags; /* its move waits for the successor */
+        bool write_failed;   /* the last write failed for good; it is tried again later */
         bool zk_available;
         bool reassigning;        /* a reassignment of it goes on */
         bool deleting;           /* its topic is being deleted: not counted (kafka-semantics §2.3) */

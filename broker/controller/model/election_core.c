@@ -197,6 +197,16 @@ static void decide_offline(const struct election_input *in, struct election_resu
         }
 }
 
+/* A pending move keeps its successor, unless that one lags and another has not been tried. */
+static bool is_better_successor(const struct election_replica *a, const struct election_replica *b)
+{
+        if (a->slow != b->slow)
+                return b->slow;
+        if (a->announced != b->announced)
+                return a->announced;
+        return a->leaders < b->leaders;
+}
+
 static const struct election_replica *handover_candidate(const struct election_input *in, bool sick,
                                                          const struct election_replica **ret_silent)
 {
@@ -211,7 +221,7 @@ static const struct election_replica *handover_candidate(const struct election_i
                 if (r->voice != VOICE_HEARD) {
                         if (!silent || r->voice < silent->voice)
                                 silent = r;
-                } else if (!best || r->leaders < best->leaders) {
+                } else if (!best || is_better_successor(r, best)) {
                         best = r;
                 }
         }
@@ -290,8 +300,8 @@ static bool replace_unresponsive(const struct election_input *in, const struct e
 static void decide_alive(const struct election_input *in, const struct election_replica *leader,
                          struct election_result *ret)
 {
-        enum election_kind kind;
-        const struct election_replica *target = successor(in, leader, &kind);
+        enum election_kind kind = ELECTION_NONE;
+        const struct election_replica *target = in->stay ? NULL : successor(in, leader, &kind);
 
         if (target) {
                 ret->kind = kind;

@@ -35,6 +35,7 @@ struct election_replica {
         bool sick;
         enum health_state health; /* of its broker, which makes it sick only once that has stepped down */
         enum broker_voice voice;  /* nothing is handed over to one that has not been heard */
+        bool announced, slow;     /* it is the successor of a pending move; it was one, and kept lagging */
         /* For recovery_core.h. */
         bool eligible;   /* as the partition state records it */
         bool reports;    /* its broker sends log reports */
@@ -47,6 +48,7 @@ struct election_input {
         bool has_state; /* false: a new partition, no state znode yet */
         bool renew;     /* write a new leader epoch even if nothing else changes (undo of a drain, D2) */
         bool prefer;    /* the first replica is to lead, if it is fit for it (R54) */
+        bool stay;      /* a live leader is kept for now: its successor is still catching up */
         bool unclean;   /* unclean.leader.election.enable, or asked for by hand */
         int32_t leader, leader_epoch;
         int32_t unclean_epoch;

@@ -1,0 +1,179 @@
+/* Holds planned leader changes back until the successor has the old leader's records (model/move_core.h).
+ *
+ * The writer passes every election through moves_admit(). A partition whose move has to wait stays in
+ * `writer.moving`, and is decided again after each report and by a timer. */
+#include "controller/engine/moves.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/slog.h"
+#include "wire/leader_and_isr.h"
+
+static bool is_planned(const struct ctx_broker *leader, enum election_kind kind)
+{
+        /* A leader that has reported itself hung or isolated cannot take part. */
+        return (kind == ELECTION_DRAIN || kind == ELECTION_REASSIGN || kind == ELECTION_PREFERRED) &&
+               leader->sender && !ctx_broker_is_unresponsive(leader);
+}
+
+/* The successor counts as leader already, or the next partitions would all choose the same broker. */
+static void count(struct controller *c, const struct move *m, int32_t by)
+{
+        struct ctx_broker *b = m->state == MOVE_NONE ? NULL : ctx_broker(&c->ctx, m->successor);
+
+        if (b)
+                b->planned += by;
+}
+
+static void end(struct controller *c, struct ctx_partition *p)
+{
+        count(c, &p->move, -1);
+        p->move = (struct move){0};
+        for (uint16_t i = 0; i < p->n_slots; i++)
+                p->slots[i].slow = false;
+}
+
+static void tell_leader(struct controller *c, struct ctx_partition *p)
+{
+        const struct ctx_broker *leader = ctx_broker(&c->ctx, p->leader);
+
+        if (leader)
+                sender_push_lai(leader->sender, p);
+        c->writer.polled++;
+}
+
+void moves_cancel(struct controller *c, struct ctx_partition *p)
+{
+        if (p->move.state == MOVE_NONE)
+                return;
+        end(c, p);
+        tell_leader(c, p);
+}
+
+static void watch(struct controller *c, struct ctx_partition *p)
+{
+        struct writer *w = &c->writer;
+
+        if (p->move.state == MOVE_NONE)
+                return;
+        writer_push(&w->moving, p);
+        if (loop_timer_armed(w->move_timer) && w->move_due_ms <= p->move.due_ms)
+                return;
+        w->move_due_ms = p->move.due_ms;
+        loop_timer_arm(w->move_timer, MAX(w->move_due_ms - loop_now_ms(c->loop), INT64_C(0)), 0);
+}
+
+enum move_action moves_admit(struct controller *c, struct ctx_partition *p, const struct election_result *to)
+{
+        struct ctx_broker *leader = ctx_broker(&c->ctx, p->leader);
+        struct move_facts f = {
+                .successor = to->leader, .leader_epoch = p->leader_epoch, .now_ms = loop_now_ms(c->loop)};
+        enum move_action action;
+
+        if (!leader || !is_planned(leader, to->kind)) {
+                moves_cancel(c, p);
+                return MOVE_WRITE;
+        }
+        f.supported = sender_may_transfer(leader->sender);
+        f.silent_since_ms = sender_waits_since_ms(leader->sender);
+        if (leader->drain)
+                c->events->drain_limits(c, leader, &f);
+        count(c, &p->move, -1);
+        action = move_decide(&p->move, &f);
+        count(c, &p->move, +1);
+        if (action == MOVE_POLL)
+                tell_leader(c, p);
+        watch(c, p);
+        return action;
+}
+
+static void note_slow(struct controller *c, struct ctx_partition *p)
+{
+        struct ctx_slot *slot = ctx_slot(p, p->move.successor);
+        int64_t suppressed;
+
+        if (!slot || slot->slow)
+                return;
+        slot->slow = true;
+        ctl_log_change(c, "Leadership of partition [%s,%d] waits for broker %d: records missing:%" PRId64,
+                       p->topic->name, (int)p->number, (int)slot->broker_id, p->move.missing);
+        if (slog_gate_pass(&c->writer.slow_gate, loop_now_ms(c->loop), &suppressed))
+                slog_notice("leader-transfer-waiting",
+                            "a leader change is waiting for the successor to catch up",
+                            SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                            SL_INT("from", p->leader), SL_INT("to", slot->broker_id),
+                            SL_INT("records", p->move.missing), SL_INT("suppressed", suppressed));
+}
+
+void moves_on_report(struct controller *c, struct ctx_partition *p, int32_t from,
+                     const struct leader_and_isr_response_partition_error *e)
+{
+        int64_t now_ms = loop_now_ms(c->loop);
+
+        if (from != p->leader ||
+            !move_on_report(&p->move, e->transfer.successor, e->log_leader_epoch,
+                            e->transfer.state == TRANSFER_REPORT_READY, e->transfer.missing, now_ms))
+                return;
+        if (p->move.state == MOVE_READY) { /* the leader rejects acks=1 from now on */
+                writer_mark(c, p, WRITER_URGENT);
+                return;
+        }
+        if (move_is_slow(&p->move, now_ms))
+                note_slow(c, p);
+        watch(c, p);
+}
+
+static void report_forced(struct controller *c, const struct ctx_partition *p, int32_t old_leader)
+{
+        char records[24] = "unknown";
+        int64_t suppressed;
+
+        if (p->move.missing != MOVE_UNKNOWN) {
+                (void)snprintf(records, sizeof(records), "%" PRId64, p->move.missing);
+                metric_add(&controller_metric_records_at_risk, p->move.missing);
+        }
+        metric_add(&controller_metric_forced_moves, 1);
+        ctl_log_change(c, "Forced leadership of partition [%s,%d] from broker %d to %d: records at risk:%s",
+                       p->topic->name, (int)p->number, (int)old_leader, (int)p->leader, records);
+        if (slog_gate_pass(&c->writer.forced_gate, loop_now_ms(c->loop), &suppressed))
+                slog_warning("leader-transfer-forced",
+                             "moved leadership before the successor had caught up; records written with "
+                             "acks=0 or acks=1 may be lost",
+                             SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                             SL_INT("from", old_leader), SL_INT("to", p->leader),
+                             SL_STR("records_at_risk", records), SL_INT("suppressed", suppressed));
+        c->events->move_forced(c, old_leader, p->move.missing);
+}
+
+void moves_on_written(struct controller *c, struct ctx_partition *p, const struct writer_plan *pl)
+{
+        if (p->leader == pl->old_leader)
+                return;
+        if (pl->forced)
+                report_forced(c, p, pl->old_leader);
+        end(c, p);
+}
+
+static int on_timer(struct loop *l, void *userdata)
+{
+        struct controller *c = userdata;
+        struct writer *w = &c->writer;
+        uint32_t index;
+
+        for (size_t left = w->moving.count; left > 0 && index_queue_pop(&w->moving, &index); left--) {
+                struct ctx_partition *p = ctx_partition(&c->ctx, index);
+
+                if (p->move.state != MOVE_NONE && p->move.due_ms <= loop_now_ms(l))
+                        writer_mark(c, p, WRITER_URGENT);
+                else
+                        watch(c, p);
+                ctx_partition_unref(&c->ctx, p);
+        }
+        return 0;
+}
+
+int moves_init(struct controller *c)
+{
+        return loop_add_timer(c->loop, on_timer, c, &c->writer.move_timer);
+}

@@ -1,0 +1,50 @@
+/* The controller's side of a planned leader change: when it may be written. Pure.
+ *
+ * The controller announces the successor to the old leader, and polls until the leader reports that the
+ * successor has every record written with acks=0 or acks=1 (replica/transfer_core.h).
+ *
+ *   MOVE_NONE --> MOVE_POLLING <--> MOVE_LAGGING
+ *                      '----------> MOVE_READY          any --> MOVE_NONE: written, or no longer wanted
+ *
+ * A move is kept in memory only. A new controller cancels it with its first LeaderAndIsr and begins again. */
+#pragma once
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define MOVE_UNKNOWN ((int64_t)-1)
+
+enum move_state { MOVE_NONE, MOVE_POLLING, MOVE_LAGGING, MOVE_READY };
+
+struct move {
+        enum move_state state;
+        int32_t successor;
+        int32_t leader_epoch; /* in which it was announced */
+        int64_t since_ms;     /* of the first announcement to this leader, for any successor */
+        int64_t due_ms;       /* when to call move_decide() again */
+        int64_t missing;      /* records that the successor lacked at the last report, or MOVE_UNKNOWN */
+};
+
+struct move_facts {
+        int32_t successor, leader_epoch;
+        bool supported;          /* false: the leader is Apache Kafka or an older release */
+        int64_t silent_since_ms; /* of the leader's oldest unanswered request; 0: it has none */
+        int64_t deadline_ms;     /* of the drain that wants the move; 0: none */
+        bool signalled;          /* the leader has received SIGTERM */
+        int64_t now_ms;
+};
+
+enum move_action {
+        MOVE_WRITE,
+        MOVE_FORCE, /* write, although m->missing records are at risk */
+        MOVE_POLL,  /* send LeaderAndIsr to the leader; do not write */
+        MOVE_WAIT,
+};
+
+/* An election wants f->successor to replace a live leader. */
+enum move_action move_decide(struct move *m, const struct move_facts *f);
+/* The leader's response to a poll. false: it is outdated and was ignored. */
+bool move_on_report(struct move *m, int32_t successor, int32_t leader_epoch, bool ready, int64_t missing,
+                    int64_t now_ms);
+/* Whether the successor has lagged for so long that another one should be tried. */
+bool move_is_slow(const struct move *m, int64_t now_ms);

@@ -1,0 +1,153 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <cmocka.h>
+
+#include "controller/model/move_core.h"
+
+#define START_MS 1000
+#define HOUR_MS  3600000
+
+static struct move_facts facts_at(int64_t elapsed_ms)
+{
+        return (struct move_facts){
+                .successor = 2, .leader_epoch = 5, .supported = true, .now_ms = START_MS + elapsed_ms};
+}
+
+static enum move_action decide_at(struct move *m, int64_t elapsed_ms)
+{
+        const struct move_facts f = facts_at(elapsed_ms);
+
+        return move_decide(m, &f);
+}
+
+static struct move reported(bool ready, int64_t missing)
+{
+        struct move m = {0};
+
+        assert_int_equal(decide_at(&m, 0), MOVE_POLL);
+        assert_int_equal(decide_at(&m, 0), MOVE_WAIT);
+        assert_true(move_on_report(&m, 2, 5, ready, missing, START_MS));
+        return m;
+}
+
+static void a_move_is_written_once_the_successor_is_ready(void **state)
+{
+        struct move m = reported(false, 7);
+
+        (void)state;
+        assert_int_equal(decide_at(&m, 1), MOVE_WAIT);
+        assert_int_equal(decide_at(&m, m.due_ms - START_MS), MOVE_POLL);
+        assert_true(move_on_report(&m, 2, 5, true, 0, START_MS + 5));
+        assert_false(move_on_report(&m, 2, 5, false, 1, START_MS + 6));
+        assert_int_equal(decide_at(&m, 6), MOVE_WRITE);
+}
+
+static void a_leader_without_support_is_replaced_immediately(void **state)
+{
+        struct move m = reported(false, 7);
+        struct move_facts f = facts_at(1);
+
+        (void)state;
+        f.supported = false;
+        assert_int_equal(move_decide(&m, &f), MOVE_WRITE);
+        assert_int_equal(m.state, MOVE_NONE);
+}
+
+static void a_report_holds_for_one_successor_and_one_leader_epoch(void **state)
+{
+        struct move m = reported(true, 0);
+        struct move_facts f = facts_at(1);
+
+        (void)state;
+        f.successor = 3;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        assert_false(move_on_report(&m, 2, 5, true, 0, f.now_ms));
+        assert_true(move_on_report(&m, 3, 5, true, 0, f.now_ms));
+        f.leader_epoch = 6;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        assert_false(move_on_report(&m, 3, 5, true, 0, f.now_ms));
+}
+
+static void a_move_without_a_deadline_is_never_forced(void **state)
+{
+        struct move m = reported(false, 7);
+
+        (void)state;
+        assert_int_equal(decide_at(&m, HOUR_MS), MOVE_POLL);
+}
+
+static void a_move_is_forced_shortly_before_the_deadline(void **state)
+{
+        struct move m = reported(false, 7);
+        struct move_facts f = facts_at(56999);
+
+        (void)state;
+        f.deadline_ms = START_MS + 60000;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        f.now_ms++;
+        assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
+        assert_int_equal(m.missing, 7);
+}
+
+static void a_passed_deadline_still_gives_the_successor_a_chance(void **state)
+{
+        struct move m = {0};
+        struct move_facts f = facts_at(0);
+
+        (void)state;
+        f.deadline_ms = 1;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+}
+
+static void after_sigterm_a_move_waits_four_seconds_for_all_successors_together(void **state)
+{
+        struct move m = reported(false, 7);
+        struct move_facts f = facts_at(3999);
+
+        (void)state;
+        f.signalled = true;
+        f.successor = 3;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        f.now_ms++;
+        assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
+}
+
+static void a_leader_that_does_not_respond_leaves_the_risk_unknown(void **state)
+{
+        struct move m = {0};
+        struct move_facts f = facts_at(0);
+
+        (void)state;
+        f.silent_since_ms = f.now_ms;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        f.now_ms += 4000;
+        assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
+        assert_int_equal(m.missing, MOVE_UNKNOWN);
+}
+
+static void a_leader_that_has_stepped_down_leaves_the_risk_unknown(void **state)
+{
+        struct move m = reported(true, MOVE_UNKNOWN);
+
+        (void)state;
+        assert_int_equal(decide_at(&m, 1), MOVE_FORCE);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_move_is_written_once_the_successor_is_ready),
+                cmocka_unit_test(a_leader_without_support_is_replaced_immediately),
+                cmocka_unit_test(a_report_holds_for_one_successor_and_one_leader_epoch),
+                cmocka_unit_test(a_move_without_a_deadline_is_never_forced),
+                cmocka_unit_test(a_move_is_forced_shortly_before_the_deadline),
+                cmocka_unit_test(a_passed_deadline_still_gives_the_successor_a_chance),
+                cmocka_unit_test(after_sigterm_a_move_waits_four_seconds_for_all_successors_together),
+                cmocka_unit_test(a_leader_that_does_not_respond_leaves_the_risk_unknown),
+                cmocka_unit_test(a_leader_that_has_stepped_down_leaves_the_risk_unknown),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
