@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "api/forward.h"
 #include "api/guards.h"
+#include "api/relay.h"
 #include "api/session.h"
 #include "api/transactions.h"
 #include "base/clock.h"
@@ -307,12 +309,14 @@ static void wait_turn(struct api *a, struct net_request *net, int16_t key)
         replica_manager_hurry(a->env.replicas, net->connection);
 }
 
-/* A transactional Produce may wait for its coordinator, and the producer's next one must not overtake it. */
+/* A transactional Produce may wait for its coordinator, and one with acks=0 for a leadership transfer. The
+ * producer's next one must not overtake it. */
 static bool runs_in_turn(const struct api_handler *handler, const struct wire_request_header *h,
                          const struct net_request *net, size_t header_len)
 {
         if (handler->key == KEY_PRODUCE)
-                return api_produce_is_transactional(h, net->frame.data + header_len,
+                return ((const struct api_session *)*net->session)->produces_in_turn ||
+                       api_produce_is_transactional(h, net->frame.data + header_len,
                                                     net->frame.len - header_len);
         return handler->when == API_IN_TURN;
 }
@@ -399,11 +403,14 @@ int api_new(const struct api_env *env, struct api **ret)
         list_init(&a->control_queue);
         a->control_paused = true;
         strays_init(&a->strays);
+        strays_init(&a->insisting);
+        forward_metrics_register();
         session_metrics_register();
         guard_metrics_register();
         a->latency = calloc(api_n_handlers, sizeof(*a->latency));
         a->labels = calloc(api_n_handlers, sizeof(*a->labels));
-        if (!a->latency || !a->labels || auto_create_init(&a->auto_create) < 0)
+        if (!a->latency || !a->labels || auto_create_init(&a->auto_create) < 0 ||
+            relay_new(env->control_loop, env->metadata, &a->relay) < 0)
                 return -ENOMEM;
         for (size_t i = 0; i < api_n_handlers; i++) {
                 const struct wire_api *d = wire_api_find(api_handlers[i].key);
@@ -424,11 +431,13 @@ struct api *api_free(struct api *a)
         if (!a)
                 return NULL;
         api_control_drop(a);
+        relay_free(a->relay);
         for (size_t i = 0; a->latency && a->labels && i < api_n_handlers; i++)
                 if (a->latency[i].name)
                         metrics_unregister(&a->latency[i]);
         auto_create_done(&a->auto_create);
         strays_done(&a->strays);
+        strays_done(&a->insisting);
         (void)pthread_mutex_destroy(&a->lock);
         free(a->latency);
         free(a->labels);

@@ -47,6 +47,7 @@ struct api_env {
         bool auto_create_topics;
         int64_t memory_limit_bytes; /* of the broker; 0: unknown */
         int64_t slow_request_ms;    /* an answer that takes longer is reported */
+        int64_t forwarding_ms;      /* see forward_core.h */
 
         /* Ask the active controller, wherever it is, to create these topics; nobody waits for the answer (the
          * client asks for the metadata again). @req is valid during the call. [any thread] */
@@ -98,6 +99,9 @@ DEFINE_FREEP(struct api, api_free)
  * api is born holding them back. */
 void api_control_pause(struct api *a);
 void api_control_resume(struct api *a);
+
+/* Until when (clock_mono_ms()) a stopping broker should stay for clients that have not left it yet. */
+int64_t api_linger_until_ms(struct api *a);
 
 /* on_request of the net servers (struct net_ops). @userdata: struct api. */
 void api_on_request(struct net_request *r, void *userdata);

@@ -4,7 +4,9 @@
 
 #include <errno.h>
 
+#include "api/forward.h"
 #include "api/guards.h"
+#include "api/session.h"
 #include "api/transactions.h"
 #include "base/clock.h"
 #include "log/segment.h"
@@ -30,7 +32,7 @@ static void note_refusal(struct api_request *r, struct wire_str topic, int32_t p
 {
         if (topic.len > 0 &&
             (error == KAFKA_NOT_LEADER_OR_FOLLOWER || error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION))
-                strays_refused(&r->api->strays, r->net->peer, topic, partition, clock_mono_ms());
+                (void)strays_refused(&r->api->strays, r->net->peer, topic, partition, clock_mono_ms());
 }
 
 static void note_produce_refusals(struct api_request *r, const struct produce_response *res)
@@ -55,10 +57,8 @@ static void note_fetch_refusals(struct api_request *r, const struct fetch_respon
         }
 }
 
-static void on_produced(struct replica_response *res, void *userdata)
+static void finish_produce(struct api_request *r, struct replica_response *res)
 {
-        struct api_request *r = userdata;
-
         if (res && res->failed) {
                 struct produce_response *body = (struct produce_response *)res->body;
 
@@ -69,12 +69,28 @@ static void on_produced(struct replica_response *res, void *userdata)
                 reply_with(r, res);
                 return;
         }
+        (void)atomic_fetch_sub(&r->session->n_silent, 1);
         /* acks=0 has no response; closing the connection is the only way to tell of a failure (R46). */
         if (!res || res->failed || r->denied.n > 0)
                 api_abort(r);
         else
                 api_reply_nothing(r);
         (void)replica_response_free(res);
+}
+
+/* A producer with acks=0 requests metadata when its connection ends. What it has sent until then is still
+ * read and forwarded. */
+static void on_forwarded(struct api_request *r, struct replica_response *res)
+{
+        if (r->silent)
+                net_request_end_output(r->net);
+        finish_produce(r, res);
+}
+
+static void on_produced(struct replica_response *res, void *userdata)
+{
+        if (!res || !forward_produce(userdata, res, on_forwarded))
+                finish_produce(userdata, res);
 }
 
 #define MIN_PART_BYTES 4096 /* fewer are copied */
@@ -213,6 +229,8 @@ static void produce_guarded(struct api_request *r, const struct txn_guard *guard
 {
         struct replica_call call = call_of(r, on_produced);
 
+        if (r->silent)
+                (void)atomic_fetch_add(&r->session->n_silent, 1);
         call.guards = guards;
         call.should_pause = should_pause;
         call.pause = pause_produce;
@@ -240,16 +258,20 @@ static int resolve_topic_ids(struct api_request *r, struct produce_request *req)
 void api_handle_produce(struct api_request *r)
 {
         const struct produce_request *req = r->body;
+        struct api_session *session = r->session;
 
         if (r->header.api_version >= PRODUCE_TOPIC_ID_VERSION && resolve_topic_ids(r, r->body) < 0) {
                 api_abort(r);
                 return;
         }
         r->silent = req->acks == 0;
-        if (req->transactional_id.len > 0)
+        if (req->transactional_id.len > 0) {
                 api_guard_produce(r, produce_guarded);
-        else
-                produce_guarded(r, NULL);
+                return;
+        }
+        produce_guarded(r, NULL);
+        if (atomic_load(&session->n_silent) > 0)
+                session->produces_in_turn = true;
 }
 
 /* The call may have answered, and @r be gone, when it returns; the input is ours. */

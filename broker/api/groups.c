@@ -1,11 +1,14 @@
 /* The group APIs, which run on the coordinator's loop. */
 #include "api/request.h"
 
+#include "api/forward.h"
 #include "api/guards.h"
 #include "group/coordinator.h"
 
 static void on_done(struct group_request *q)
 {
+        if (!q->call.failed && forward_group_call(q->userdata, &q->call))
+                return;
         if (!q->call.failed)
                 filter_groups(q->userdata, &q->call);
         api_reply(q->userdata, q->call.failed ? NULL : q->call.response);

@@ -80,7 +80,10 @@ struct api {
         bool control_busy, control_running, control_paused;
         struct api_commander commander; /* control loop only */
         struct slog_gate refusals, freed, slow, failed_logins, denials, dir_moves, deferrals, too_early;
-        struct strays strays; /* [any thread] */
+        struct strays strays;    /* [any thread] */
+        struct strays insisting; /* [any thread] forward.c, as are the next four */
+        struct relay *relay;
+        _Atomic int64_t produced_ms, heartbeat_ms, stray_ms;
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */
 };

@@ -16,7 +16,9 @@ struct api_session {
         enum sasl_mechanism mechanism;
         struct sasl_users users;
         struct sasl_exchange *exchange;
-        int64_t expires_ms; /* 0: never */
+        int64_t expires_ms;    /* 0: never */
+        _Atomic int n_silent;  /* Produce requests with acks=0 that have not ended */
+        bool produces_in_turn; /* one of them has outlasted its handler; connection's loop */
 };
 
 /* Creates the session if needed. false: the frame is no Kafka request, or cannot be served, and is dealt

@@ -42,19 +42,22 @@ void strays_done(struct strays *s)
         pthread_mutex_destroy(&s->lock);
 }
 
-void strays_refused(struct strays *s, const char *peer, struct wire_str topic, int32_t partition,
-                    int64_t now_ms)
+int64_t strays_refused(struct strays *s, const char *peer, struct wire_str topic, int32_t partition,
+                       int64_t now_ms)
 {
         uint64_t who = hash_of(peer, topic, partition);
         struct stray *slot = slot_of(s, who);
+        int64_t refused_ms;
 
         pthread_mutex_lock(&s->lock);
         if (slot->who != who || now_ms - slot->last_ms >= FORGET_MS)
                 *slot = (struct stray){.who = who, .first_ms = now_ms};
         slot->last_ms = now_ms;
-        if (now_ms - slot->first_ms >= PATIENCE_MS)
+        refused_ms = now_ms - slot->first_ms;
+        if (refused_ms >= PATIENCE_MS)
                 s->seen_ms = now_ms;
         pthread_mutex_unlock(&s->lock);
+        return refused_ms;
 }
 
 bool strays_any(const struct strays *s, int64_t now_ms)

@@ -29,9 +29,10 @@ struct strays {
 
 void strays_init(struct strays *s); /* @s is zero: most of it never becomes memory */
 void strays_done(struct strays *s);
-/* @peer's request for this partition was refused, for another broker leads it. */
-void strays_refused(struct strays *s, const char *peer, struct wire_str topic, int32_t partition,
-                    int64_t now_ms);
+/* @peer's request for this partition was refused, for another broker leads it. Returns for how long it
+ * has been refused. */
+int64_t strays_refused(struct strays *s, const char *peer, struct wire_str topic, int32_t partition,
+                       int64_t now_ms);
 /* May strays_take() have a reason to say true? */
 bool strays_any(const struct strays *s, int64_t now_ms);
 /* Is @peer to hear that nobody leads this partition? True once; then only after as long again. */

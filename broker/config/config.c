@@ -243,6 +243,9 @@ static const struct config_row rows[] = {
          .help = "Controlled shutdown attempts before the broker exits anyway."},
         {"controlled.shutdown.retry.backoff.ms", CONFIG_DURATION_MS, AT(controlled_shutdown_retry_backoff_ms),
          "5000", 0, DAY_MS, .help = "Delay between controlled shutdown attempts."},
+        {"leader.forwarding.ms", CONFIG_DURATION_MS, AT(leader_forwarding_ms), "7000", 0, 60000,
+         .help = "For how long after a planned leader change the old leader forwards or redirects clients "
+                 "that still use it, and delays its own exit for them; 0: not at all."},
 
         {"drain.slot.lease.ms", CONFIG_DURATION_MS, AT(drain_slot_lease_ms), "600000", 1000, DAY_MS,
          .help = "Lease on the drain slot, counted from the last drain request, or from when the broker "

@@ -63,7 +63,7 @@ struct broker_config {
 
         bool controlled_shutdown_enable;
         int32_t controlled_shutdown_max_retries;
-        int64_t controlled_shutdown_retry_backoff_ms;
+        int64_t controlled_shutdown_retry_backoff_ms, leader_forwarding_ms;
 
         int64_t replica_lag_time_max_ms, replica_fetch_wait_max_ms, replica_fetch_backoff_ms;
         int32_t replica_fetch_max_bytes, replica_fetch_response_max_bytes, replica_fetch_min_bytes,

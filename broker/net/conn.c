@@ -144,6 +144,9 @@ static int conn_update_events(struct net_conn *c)
 
         if (conn_is_open_to(c) && c->stash.len == 0)
                 events |= EPOLLIN;
+        else if (c->output_ended)
+                events |=
+                        EPOLLET; /* the peer's close is a hang-up now, which must not wake us over and over */
         else if (c->state == CONN_OPEN && !list_linked(&c->ending_node))
                 events |= EPOLLRDHUP; /* a peer that leaves must be noticed although nothing is read */
         if (sending)
@@ -234,8 +237,9 @@ static int conn_on_ready(struct loop *l, int fd, uint32_t events, void *userdata
                 conn_ending(c);
         conn_work(c, events & EPOLLIN, false);
         /* Hang-ups are reported whether asked for or not; with reading paused nothing else would consume
-         * them. */
-        if (c->state != CONN_CLOSED && events & (EPOLLERR | EPOLLHUP) && !(events & EPOLLIN))
+         * them. After our own shutdown, a hang-up is only the end of an input that is still to be read. */
+        if (c->state != CONN_CLOSED && events & (c->output_ended ? EPOLLERR : EPOLLERR | EPOLLHUP) &&
+            !(events & EPOLLIN))
                 conn_close(c, CLOSE_ERROR);
         return 0;
 }

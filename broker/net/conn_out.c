@@ -88,6 +88,10 @@ void conn_collect(struct net_conn *c, bool end_of_pass, bool from_task)
 
 static void conn_retire(struct net_conn *c, struct net_request *r)
 {
+        if (r->ends_output && !c->output_ended) {
+                (void)shutdown(c->fd, SHUT_WR); /* it fails only if the connection is broken already */
+                c->output_ended = true;
+        }
         list_remove(&r->node);
         c->n_requests--;
         (void)request_free(r);
@@ -108,7 +112,7 @@ static int conn_skip_silent(struct net_conn *c)
 {
         struct net_request *r;
 
-        while ((r = conn_head(c)) && r->response.len == 0) {
+        while ((r = conn_head(c)) && (r->response.len == 0 || c->output_ended)) {
                 if (r->outcome == REQUEST_ABORTED)
                         return CONN_FAIL(CLOSE_ABORTED);
                 conn_retire(c, r);
@@ -199,6 +203,11 @@ void net_request_make_last(struct net_request *r)
         if (r->conn->state == CONN_OPEN)
                 conn_set_state(r->conn, CONN_DRAINING);
         conn_ending(r->conn);
+}
+
+void net_request_end_output(struct net_request *r)
+{
+        r->ends_output = true;
 }
 
 void net_request_mark_urgent(struct net_request *r)

@@ -64,7 +64,7 @@ struct net_request {
         void (*resume)(void *userdata); /* while it is yielded */
         void *resume_userdata;
         int outcome;
-        bool collected, waits;
+        bool collected, waits, ends_output;
 };
 
 struct net_limits {
@@ -127,6 +127,9 @@ int net_server_connections(const struct net_server *s); /* [any thread] */
 void net_request_authenticated(struct net_request *r);
 /* Inside on_request(): read nothing more, and close the connection when its answers have left. */
 void net_request_make_last(struct net_request *r);
+/* [any thread] Before @r is answered: once its answer has left, shut down the sending half of the connection.
+ * Requests are still read and handled until the peer closes it; their responses are discarded. */
+void net_request_end_output(struct net_request *r);
 /* Inside on_request(): is the answer to @r the next to leave? */
 bool net_request_is_next(const struct net_request *r);
 /* Instead of answering, inside on_request(): hand @r on once more when it is the next. For

@@ -156,6 +156,7 @@ struct net_conn {
         /* output */
         struct list requests; /* net_request.node, in order of arrival, until the answer has left */
         int n_requests;
+        bool output_ended;           /* see net_request_end_output() */
         _Atomic size_t unsent_bytes; /* memory of responses not yet handed to the kernel */
         _Atomic uint64_t urgent_id;  /* of its latest urgent request */
         _Atomic bool gone;           /* closed; for handlers */

@@ -73,6 +73,8 @@ void partition_set_role(struct partition *p, enum replica_role role)
         }
         if (role != REPLICA_LEADER) {
                 leader_done(&p->leader);
+                if (p->transfer.active)
+                        atomic_store(p->env->transfer_ms, clock_mono_ms());
                 transfer_cancel(&p->transfer);
         }
         if (role != REPLICA_FOLLOWER)

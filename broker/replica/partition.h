@@ -35,6 +35,7 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         atomic_bool leadership_doubtful; /* see replica_manager_doubt_leadership() */
         atomic_bool *consumed;           /* set with any partition's consumed_offset. NULL allowed */
         _Atomic int32_t *n_loading;      /* partitions with `loading` set */
+        _Atomic int64_t *transfer_ms;    /* see replica_manager_transfer_ms() */
         void *userdata;
 };
 

@@ -77,8 +77,10 @@ bool partition_poll_transfer(struct partition *p, int32_t leader_epoch, int32_t 
 
         pthread_mutex_lock(&p->lock);
         leads = p->role == REPLICA_LEADER && p->leader_epoch == leader_epoch;
-        if (leads)
+        if (leads) {
+                atomic_store(p->env->transfer_ms, now_ms);
                 *ret = transfer_poll(&p->transfer, &p->leader, successor, now_ms);
+        }
         pthread_mutex_unlock(&p->lock);
         return leads;
 }

@@ -19,6 +19,11 @@ static void add_endpoint(struct replica_manager *m, struct replica_hints *hints,
                 hints->n++;
 }
 
+int64_t replica_manager_transfer_ms(struct replica_manager *m)
+{
+        return atomic_load(&m->transfer_ms);
+}
+
 void replica_hint(struct replica_manager *m, struct wire_str topic, int32_t index, struct partition *p,
                   int16_t error, struct replica_hints *hints, int32_t *ret_leader_id,
                   int32_t *ret_leader_epoch)

@@ -66,6 +66,7 @@ struct replica_manager {
         atomic_bool closed;         /* serve nobody */
         _Atomic int64_t broker_epoch;
         _Atomic int32_t n_loading;
+        _Atomic int64_t transfer_ms;
         int32_t controller_epoch; /* control thread: the highest seen */
         struct buf said;          /* control thread: lines of the state-change log, not yet handed over */
         int64_t said_ms;          /* when its first line came */

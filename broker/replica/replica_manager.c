@@ -406,6 +406,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
                                         .damage_changed = damage_changed,
                                         .consumed = &m->consumed,
                                         .n_loading = &m->n_loading,
+                                        .transfer_ms = &m->transfer_ms,
                                         .userdata = m};
         m->offline_task = (struct loop_task){.fn = on_offline, .userdata = m};
         m->disks_task = (struct loop_task){.fn = on_disks, .userdata = m};

@@ -126,6 +126,9 @@ void replica_manager_depose(struct replica_manager *m, const char *topic, int32_
 /* While @doubtful, other brokers may lead this broker's partitions although no LeaderAndIsr has said so. [any
  * thread] */
 void replica_manager_doubt_leadership(struct replica_manager *m, bool doubtful);
+/* When this broker last took part in a planned transfer of its leadership (clock_mono_ms()); 0: never. [any
+ * thread] */
+int64_t replica_manager_transfer_ms(struct replica_manager *m);
 /* A log directory returned an I/O error: write the checkpoints soon, which takes a failed directory out of
  * service even if no client writes to it. [any thread] */
 void replica_manager_check_dirs(struct replica_manager *m);
@@ -190,7 +193,8 @@ struct replica_call {
          */
         bool (*should_pause)(void *userdata);
         void (*pause)(void (*resume)(void *op), void *op, void *userdata);
-        /* Produce, before on_done: the request and its records are no longer needed. May be NULL. */
+        /* Produce, before on_done: the request and its records are no longer needed. Not called if a
+         * partition has another leader, to which the caller may forward it. May be NULL. */
         void (*on_appended)(void *userdata);
         uint64_t connection;
         bool may_lend; /* can it send records out of files? */

@@ -40,7 +40,8 @@ struct produce_op {
         size_t n_appended;
         int32_t topic, partition; /* of the next append, in the request */
         int16_t acks;
-        bool replicates; /* some partition does */
+        bool replicates;  /* some partition does */
+        bool misdirected; /* some partition was rejected because this broker does not lead it */
 };
 
 /* --- responses --- */
@@ -445,13 +446,15 @@ static void append_one(struct produce_op *op, struct produce_status *s, const st
 static void append_next(struct produce_op *op)
 {
         const struct produce_request_topic *topics = op->request->topic_data.items;
+        struct produce_status *s = &op->statuses[op->n_appended++];
 
         while (op->partition >= topics[op->topic].partition_data.n) {
                 op->topic++;
                 op->partition = 0;
         }
-        append_one(op, &op->statuses[op->n_appended++], &topics[op->topic].topic_id,
+        append_one(op, s, &topics[op->topic].topic_id,
                    &topics[op->topic].partition_data.items[op->partition++]);
+        op->misdirected |= s->out->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER;
 }
 
 static void refuse_rest(struct produce_op *op, int16_t error)
@@ -467,7 +470,7 @@ static void await_acks(struct produce_op *op)
         int32_t timeout_ms = op->replicates ? op->request->timeout_ms : INT32_MAX;
 
         op->request = NULL;
-        if (op->call.on_appended)
+        if (op->call.on_appended && !op->misdirected)
                 op->call.on_appended(op->call.userdata);
         if (op->n_waits == 0) { /* R64: acks 0 and 1, or nothing was appended */
                 op_complete(&op->base, false);

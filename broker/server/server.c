@@ -429,6 +429,7 @@ void server_fill_api_env(struct server *s, struct api_env *ret)
                 .auto_create_topics = s->config->auto_create_topics,
                 .memory_limit_bytes = s->config->memory_limit_bytes,
                 .slow_request_ms = s->config->slow_request_ms,
+                .forwarding_ms = s->config->leader_forwarding_ms,
                 .auto_create = server_auto_create,
                 .want_topic = want_topic,
                 .prepare_topics = prepare_topics,

@@ -15,6 +15,7 @@
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
+#include "base/clock.h"
 #include "base/slog.h"
 #include "base/systemd_jobs.h"
 #include "wire/controlled_shutdown.h"
@@ -93,6 +94,21 @@ static void record(struct server *s, const char *verdict, int32_t left)
         handover_record_end(&s->handover, &e);
 }
 
+/* Each request that shows a client to be still on its way can extend the wait. */
+static void linger(struct server *s, int64_t at_least_ms)
+{
+        int64_t wait_ms = MAX(api_linger_until_ms(s->api) - clock_mono_ms(), at_least_ms);
+
+        if (wait_ms <= 0) {
+                server_take_down(s);
+                return;
+        }
+        s->lingering = true;
+        (void)sd_notify(
+                0, "EXTEND_TIMEOUT_USEC=15000000\nSTATUS=Waiting for clients to move to the new leaders");
+        loop_timer_arm(s->handover_timer, wait_ms, 0);
+}
+
 static void finish_handover(struct server *s, bool complete)
 {
         int32_t left = leaders_left(s);
@@ -110,9 +126,8 @@ static void finish_handover(struct server *s, bool complete)
         record(s, complete ? "drained" : "incomplete", left);
         /* Clients request metadata about 100 ms after an error. If their only connection is closed by then,
          * librdkafka stalls for up to two seconds. */
-        s->lingering = complete && s->led_at_stop > left;
-        if (s->lingering)
-                loop_timer_arm(s->handover_timer, LINGER_MS, 0);
+        if (complete)
+                linger(s, s->led_at_stop > left ? LINGER_MS : 0);
         else
                 server_take_down(s);
 }
@@ -287,7 +302,7 @@ static int on_handover_timer(struct loop *l, void *userdata)
         if (s->state != SERVER_HANDING_OVER)
                 return 0;
         if (s->lingering) {
-                server_take_down(s);
+                linger(s, 0);
                 return 0;
         }
         if (no_quorum(s)) {
@@ -342,9 +357,13 @@ static void leave_while_loading(struct server *s)
 
 void server_stop(struct server *s, const char *why)
 {
-        if (s->state >= SERVER_STOPPING || s->lingering)
+        if (s->state >= SERVER_STOPPING)
                 return;
         slog_notice("server-stop", "shutdown requested", SL_STR("why", why));
+        if (s->lingering) {
+                server_take_down(s);
+                return;
+        }
         if (s->loading)
                 leave_while_loading(s);
         if (s->state == SERVER_HANDING_OVER) {

@@ -9,3 +9,5 @@ exe = executable('api_test_auto_create', 'test_auto_create.c', dependencies: [ap
 test('api/auto_create', exe, suite: 'unit', protocol: 'exitcode')
 exe = executable('api_test_strays', 'test_strays.c', dependencies: [api_dep, cmocka_dep])
 test('api/strays', exe, suite: 'unit', protocol: 'exitcode')
+exe = executable('api_test_forward_core', 'test_forward_core.c', dependencies: [api_dep, cmocka_dep])
+test('api/forward_core', exe, suite: 'unit', protocol: 'exitcode')

@@ -1,0 +1,180 @@
+"""Planned leader changes hand over the records that were written with acks=0 and acks=1.
+
+Broker 2 is the successor. Its disk hangs for one topic, so it lags while it keeps responding to the controller.
+"""
+
+import json
+import signal
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from harness import PATIENT, DrainCase
+from kafka_link import Link
+
+RECORDS = 5
+LEADER, SUCCESSOR, BYSTANDER = 1, 2, 3
+
+
+class LaggingSuccessor(DrainCase):
+    sidecars = False
+    config = {**PATIENT, "leadership.return.enable": False, "leader.forwarding.ms": 0}
+
+    @classmethod
+    def setUpClass(cls):
+        shim = c.find_build() / "tests" / "support" / "libio_fault.so"
+        if not shim.exists():
+            raise unittest.SkipTest("this build is sanitized: nothing can be preloaded")
+        super().setUpClass()
+        cls.fault = cls.dir / "io-fault"
+        cls.cluster[SUCCESSOR].env = {"LD_PRELOAD": str(shim), "IO_FAULT": str(cls.fault)}
+        cls.cluster[SUCCESSOR].stop()
+
+    def setUp(self):
+        super().setUp()
+        self.topic = self.id().rpartition(".")[2]
+        self.addCleanup(self.tool, "topics", "delete", self.topic)
+
+    def tearDown(self):
+        self.fault.unlink(missing_ok=True)
+        super().tearDown()
+
+    def tool(self, *args):
+        r = self.cluster.client(*args, "--bootstrap", self.cluster.bootstrap)
+        self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+
+    def reassign(self, replicas):
+        plan = self.dir / "plan.json"
+        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": self.topic, "partition": 0, "replicas": replicas}]}))
+        self.tool("reassign", "--manual-assignment-json-file", plan, "--execute")
+
+    def leader(self):
+        return c.wait_for("a controller responds", lambda: self.cluster.partitions(self.topic))[0]["leader"]
+
+    def create(self, replicas=(LEADER, SUCCESSOR)):
+        self.place(self.topic, [replicas], min_isr=1)
+        self.cluster.wait_in_sync()
+
+    def write_ahead_of_successor(self):
+        self.fault.write_text(f"hang:/{self.topic}-0/")
+        with Link(self.cluster[LEADER], 60) as link:
+            link.send(0, 9, k.produce_body(9, [(self.topic, [(0, k.batch())])], acks=0))
+            for offset in range(1, RECORDS):
+                answer = link.produce(self.topic, k.batch(), acks=1)
+                self.assertEqual((answer["error"], answer["base_offset"]), (0, offset))
+
+    def waits_logged(self):
+        line = f"[{self.topic},0] waits for broker {SUCCESSOR}"
+        return sum((b.dir / "data" / "state-change.log").read_text().count(line) for b in self.cluster.brokers)
+
+    def wait_until_move_waits(self, times=1):
+        c.wait_for("the move waits or is made", lambda: self.waits_logged() >= times or self.leader() != LEADER)
+        self.assertEqual(self.leader(), LEADER)
+
+    def assert_handed_over(self, to=SUCCESSOR, records=RECORDS):
+        self.fault.unlink(missing_ok=True)
+        c.wait_for("leadership has moved", lambda: self.leader() == to)
+        with Link(self.cluster[to], 60) as link:
+            c.wait_for("the successor serves", lambda: link.offset(self.topic, -1)[0] == 0)
+            self.assertEqual(link.offset(self.topic, -1)[2], records)
+
+    def start_drain(self, **body):
+        self.assertLess(self.drain(LEADER, **body)[0], 300)
+        self.addCleanup(self.undo, LEADER)
+
+    def test_a_drain_waits_only_for_the_lagging_partition(self):
+        self.create()
+        self.place("other", [[LEADER, BYSTANDER]], min_isr=1)
+        self.addCleanup(self.tool, "topics", "delete", "other")
+        self.write_ahead_of_successor()
+        self.start_drain()
+        self.wait_until_move_waits()
+        c.wait_for("the other partition has moved", lambda: self.leaders(BYSTANDER, "other"))
+        status = self.drain_status(LEADER)
+        self.assertEqual((status["state"], [b["reason"] for b in status["blocked"] if b["leads"]]),
+                         ("draining", ["successor_catching_up"]))
+        self.assert_handed_over()
+        status = self.wait_drained(LEADER)
+        self.assertEqual((status["forced_moves"], status["records_at_risk"]), (0, 0))
+
+    def test_a_write_during_the_wait_is_acknowledged_and_handed_over(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.start_drain()
+        self.wait_until_move_waits()
+        with Link(self.cluster[LEADER], 60) as link:
+            before = self.cluster[LEADER].log_bytes(self.topic)
+            link.send(0, 9, k.produce_body(9, [(self.topic, [(0, k.batch())])], acks=1))
+            c.wait_for("the record is appended", lambda: self.cluster[LEADER].log_bytes(self.topic) > before)
+            self.assert_handed_over(records=RECORDS + 1)
+            self.assertEqual(k.produce_answer(9, link.receive(0, 9)[1])[0][self.topic, 0][0]["error"], 0)
+
+    def test_a_drain_chooses_another_successor_if_there_is_one(self):
+        self.create((LEADER, SUCCESSOR, BYSTANDER))
+        self.place("ballast", [[BYSTANDER]] * 3, min_isr=1)  # so that the lagging replica is chosen first
+        self.addCleanup(self.tool, "topics", "delete", "ballast")
+        self.write_ahead_of_successor()
+        self.start_drain()
+        c.wait_for("leadership has moved", lambda: self.leader() != LEADER)
+        self.assert_handed_over(to=BYSTANDER)
+
+    def test_a_cancelled_drain_acknowledges_without_the_successor_again(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.drain(LEADER)
+        self.wait_until_move_waits()
+        self.undo(LEADER)
+        with Link(self.cluster[LEADER], 20) as link:
+            self.assertEqual(link.produce(self.topic, k.batch(), acks=1)["error"], 0)
+
+    def test_a_reassignment_waits(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.reassign([SUCCESSOR])
+        self.wait_until_move_waits()
+        self.assert_handed_over()
+
+    def test_a_preferred_election_waits(self):
+        self.create()
+        self.reassign([SUCCESSOR, LEADER])
+        c.wait_for("the order has changed", lambda: self.cluster.partitions(self.topic)[0]["replicas"][0] == SUCCESSOR)
+        self.write_ahead_of_successor()
+        with Link(self.cluster.controller()) as link:
+            link.send(43, 0, k.array([k.string(self.topic) + k.array([k.i32(0)])]) + k.i32(60000))
+            self.wait_until_move_waits()
+            self.assert_handed_over()
+
+    def test_the_next_controller_waits_too(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.start_drain()
+        self.wait_until_move_waits()
+        with c.ZooKeeperClient(self.cluster.zookeeper) as zk:
+            zk.delete("/controller")
+        self.wait_until_move_waits(times=2)
+        self.assert_handed_over()
+
+    def test_a_move_forced_by_the_deadline_reports_the_records_at_risk(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.start_drain(deadline_ms=1000)
+        status = c.wait_for("the move is forced", lambda: (s := self.drain_status(LEADER)) and s["forced_moves"] and s)
+        self.assertEqual((status["forced_moves"], self.leader()), (1, SUCCESSOR))
+        self.assertIn(status["records_at_risk"], (RECORDS, None))  # None: the leader stalled before its first report
+        self.assertIn("leader-transfer-forced", self.cluster.controller().log)
+
+    def test_a_move_forced_by_sigterm_is_in_the_brokers_record(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.cluster[LEADER].signal(signal.SIGTERM)
+        c.wait_for("the move is forced", lambda: self.leader() == SUCCESSOR)
+        self.assertGreater(self.waits_logged(), 0)
+        self.fault.unlink()
+        c.wait_for("the broker has stopped", lambda: not self.cluster[LEADER].running())
+        record = json.loads((self.cluster[LEADER].dir / "data" / "last-handover.json").read_text())
+        self.assertEqual((record["forced_moves"], record["records_at_risk"]), (1, RECORDS))
+        self.start_stopped()
+
+
+if __name__ == "__main__":
+    unittest.main()
