@@ -1,0 +1,95 @@
+"""Eight applications, each with a default producer and a default group consumer of one client library.
+
+An application is started with CLIENT BOOTSTRAP TOPIC [tuned]. It sends "NUMBER:MILLISECONDS" every 10 ms, and prints
+"EVENT MILLISECONDS TEXT" for each record that was `acked` or `consumed`, and for each `error` that reaches it. With
+PACED_TRACE=1 in the environment, sarama and franz-go write their own logs to standard error.
+"""
+
+import collections
+import functools
+import os
+import subprocess
+import time
+from pathlib import Path
+
+import cluster as c
+import downloads
+from kraft_cluster import output_of
+
+HERE = Path(__file__).resolve().parent
+CLIENTS = ("java", "confluent-kafka", "aiokafka", "kafka-python", "kafkajs", "franz-go", "sarama", "kafka-go")
+Event = collections.namedtuple("Event", "kind at_ms text")
+
+
+def now_ms():
+    return time.time_ns() // 1_000_000
+
+
+@functools.cache
+def launchers():
+    """{client: (command, environment)}"""
+    installed = downloads.directory_from(HERE.parent / "clients" / "install")
+    jars = f"{downloads.kafka_jars('--4.4')}/*"
+    path = {"PATH": f"{os.environ['PATH']}:{installed}/toolchains/bin"}
+    output_of("javac", "-proc:none", "-cp", jars, "-d", installed / "java", HERE / "PacedApp.java")
+    python = (["/usr/bin/python3", "-B", HERE / "paced_app.py"],
+              {"PYTHONPATH": f"{installed}/python:{downloads.confluent_kafka()}"})
+    return {
+        "java": (["java", "-XX:TieredStopAtLevel=1", "-cp", f"{installed}/java:{jars}", "PacedApp"], {}),
+        "kafkajs": (["node", HERE / "paced_app.js"], path | {"NODE_PATH": f"{installed}/kafkajs/node_modules"}),
+        **dict.fromkeys(("confluent-kafka", "aiokafka", "kafka-python"), python),
+        **dict.fromkeys(("franz-go", "sarama", "kafka-go"), ([installed / "go-paced"], {})),
+    }
+
+
+class App:
+    def __init__(self, cluster, client, topic, tuned):
+        command, env = launchers()[client]
+        self.cluster, self.client, self.topic = cluster, client, topic
+        self.output, self.log = cluster.dir / f"{topic}.events", cluster.dir / f"{topic}.log"
+        with self.output.open("wb") as output, self.log.open("wb") as log:
+            self.process = subprocess.Popen([*command, client, cluster.bootstrap, topic, *(["tuned"] if tuned else [])],
+                                            stdin=subprocess.DEVNULL, stdout=output, stderr=log, env=os.environ | env)
+
+    def close(self):
+        self.process.kill()
+        self.process.wait()
+
+    def events(self):
+        if self.process.poll() is not None:
+            raise c.ClusterError(f"{self.client} has exited: {self.log.read_text()[-2000:]}")
+        lines = (line.split(" ", 2) for line in self.output.read_text().split("\n")[:-1])
+        return [Event(kind, int(at_ms), text) for kind, at_ms, text in lines]
+
+    def wait_until_current(self):
+        """Until it has consumed a record that was sent after this call."""
+        since_ms = now_ms()
+        c.wait_for(f"{self.client} consumes", lambda: delays(self.events(), "consumed", since_ms, now_ms()), 120, 0.5)
+
+    def figures(self, quiet_ms, begin_ms, end_ms):
+        """Of the records sent in the quiet period before @begin_ms, and of those sent from then until @end_ms."""
+        events = self.events()
+        self.close()  # or kcat would never reach the end of all partitions
+        stored = collections.Counter(output_of("kcat", "-b", self.cluster.bootstrap, "-t", self.topic, "-Ceq").split())
+        acked = {e.text for e in events if e.kind == "acked" and sent_ms(e) < end_ms}
+        errors = [e.text for e in events if e.kind == "error" and e.at_ms >= begin_ms]
+        return {
+            "acked": len(acked),
+            "lost": len(acked - set(stored)),
+            "unread": len(acked & set(stored) - {e.text for e in events if e.kind == "consumed"}),
+            "duplicates": sum(n > 1 for n in stored.values()),
+            "errors": len(errors),
+            "quiet_ms": max(delays(events, "consumed", quiet_ms, begin_ms - 2000)),
+            "ack_ms": max(delays(events, "acked", begin_ms - 2000, end_ms)),
+            "longest_ms": max(delays(events, "consumed", begin_ms - 2000, end_ms)),
+        }, errors
+
+
+def sent_ms(event):
+    return int(event.text.partition(":")[2])
+
+
+def delays(events, kind, from_ms, until_ms):
+    """For each record sent in that period. One that is consumed again after a rebalance counts the first time."""
+    first = {e.text: e for e in reversed(events) if e.kind == kind}
+    return [e.at_ms - sent_ms(e) for e in first.values() if from_ms <= sent_ms(e) < until_ms]
