@@ -114,6 +114,34 @@ static void tell_rights(struct api_request *r, const struct metadata_request *re
                                 api_topic_rights(r, res->topics.items[i].name);
 }
 
+static bool leads_any(const struct metadata_response *res, int32_t broker_id)
+{
+        for (int32_t i = 0; i < res->topics.n; i++)
+                for (int32_t k = 0; k < res->topics.items[i].partitions.n; k++)
+                        if (res->topics.items[i].partitions.items[k].leader_id == broker_id)
+                                return true;
+        return false;
+}
+
+/* A client closes its connections to a broker that Metadata omits. Several clients otherwise notice the exit
+ * only when they next use the connection, after leadership has returned, and then back off for seconds. */
+static void omit_drained(struct api_request *r, struct metadata_response *res)
+{
+        int64_t now_ms = clock_mono_ms();
+        int32_t kept = 0;
+
+        for (int32_t i = 0; i < res->brokers.n; i++) {
+                int32_t id = res->brokers.items[i].node_id;
+                struct metadata_broker b;
+
+                if (!metadata_cache_broker(r->api->env.metadata, id, &b) || b.drained_ms == 0 ||
+                    now_ms >= b.drained_ms + r->api->env.forwarding_ms || leads_any(res, id))
+                        res->brokers.items[kept++] = res->brokers.items[i];
+        }
+        if (kept > 0)
+                res->brokers.n = kept;
+}
+
 /* librdkafka 2.10 and later discard all their brokers, sometimes for good, if a response has topics but no
  * brokers (librdkafka#5301). After a disconnect, every client keeps its metadata and tries another broker. */
 static void turn_away(struct api_request *r)
@@ -149,6 +177,8 @@ void api_handle_metadata(struct api_request *r)
                 create_missing(r, res);
         if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
                 metadata_admit_filling(res);
+        if (req->topics.n > 0) /* tools find the brokers by asking for all topics or none */
+                omit_drained(r, res);
         tell_rights(r, req, res);
         if (strays_any(&r->api->strays, clock_mono_ms())) {
                 for (int32_t i = 0; i < res->topics.n; i++)

@@ -251,6 +251,9 @@ static const struct config_row rows[] = {
          .help = "Lease on the drain slot, counted from the last drain request, or from when the broker "
                  "stopped or returned, until it is in sync."},
 
+        {"replica.selector.class", CONFIG_STRING, AT(replica_selector), "",
+         .help = "RackAwareReplicaSelector, with or without Kafka's package name, sends consumers to an "
+                 "in-sync replica in their client.rack; empty: consumers read from leaders."},
         {"replica.lag.time.max.ms", CONFIG_DURATION_MS, AT(replica_lag_time_max_ms), "30000", 100, DAY_MS,
          .help = "A follower that has not caught up for this long leaves the ISR."},
         {"replica.fetch.wait.max.ms", CONFIG_DURATION_MS, AT(replica_fetch_wait_max_ms), "500", 1, 60000,

@@ -25,7 +25,7 @@ struct coordinator_topic_config {
 struct broker_config {
         int32_t broker_id;
         char *broker_name; /* "": broker_id was given */
-        char *rack;
+        char *rack, *replica_selector;
         char default_host[256]; /* advertised for a listener without a host; "": that is an error */
         char *listeners, *advertised_listeners;
         char *listener_protocol_map, *inter_broker_listener, *inter_broker_protocol, *inter_broker_accepted,

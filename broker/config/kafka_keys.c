@@ -80,8 +80,7 @@ static const struct key_group groups[] = {
          "zookeeper.clientCnxnSocket password.encoder.*",
          NULL, "it configures a Java library"},
         {"group.share.* remote.* log.local.retention.* "
-         "delegation.token.* sasl.kerberos.* sasl.oauthbearer.* sasl.login.* zookeeper.ssl.* "
-         "replica.selector.class",
+         "delegation.token.* sasl.kerberos.* sasl.oauthbearer.* sasl.login.* zookeeper.ssl.*",
          NULL, "it tunes a feature that Stepdown lacks"},
         {"port host.name advertised.port advertised.host.name", NULL, "Kafka 3.0 removed it; use listeners"},
 };

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "base/clock.h"
 #include "log/txn_index.h"
 
 /* While memory for answers is short followers may use this much more: without them nothing is committed. */
@@ -117,6 +118,51 @@ static void read_all(struct fetch_op *op, struct reading *rd)
 
 /* --- saying it --- */
 
+static bool follows_transfer(const struct fetch_op *op)
+{
+        int64_t transfer_ms = atomic_load(&op->m->transfer_ms);
+
+        return op->replica_id == -1 && transfer_ms > 0 &&
+               clock_mono_ms() < transfer_ms + op->m->options.forwarding_ms;
+}
+
+/* Whether to name the leader as the preferred replica instead of returning an error, which some clients
+ * answer with a backoff of seconds. */
+static bool may_redirect(const struct fetch_op *op, const struct fetch_part *part)
+{
+        /* The consumer must learn the new epoch, or the leader would reject it too. */
+        if (part->state.error != KAFKA_NOT_LEADER_OR_FOLLOWER)
+                return false;
+        if (op->has_rack && op->m->options.selects_replicas)
+                return true;
+        /* A client without leader epochs may keep its preferred replica for minutes, even after that broker
+         * has failed. */
+        return op->keeps_epoch && part->fetch.current_leader_epoch >= 0 && follows_transfer(op);
+}
+
+static void name_leader(struct fetch_op *op, const struct fetch_part *part, struct replica_hints *hints,
+                        struct fetch_response_partition *out)
+{
+        struct replica_hints only_leader = {.leaders = true};
+        bool redirects = may_redirect(op, part);
+        int32_t leader, epoch;
+
+        replica_hint(op->m, part->topic->name, part->index, part->p, part->state.error,
+                     redirects ? &only_leader : hints, &leader, &epoch);
+        if (leader < 0)
+                return;
+        if (redirects) {
+                out->error_code = KAFKA_NONE;
+                out->preferred_read_replica = leader;
+                return;
+        }
+        out->current_leader.leader_id = leader;
+        out->current_leader.leader_epoch = epoch;
+        /* Both errors are true of an old leader, but some clients follow the hint only with this one. */
+        if (leader != op->m->options.broker_id && follows_transfer(op))
+                out->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
+}
+
 static void fill_partition(struct fetch_op *op, const struct fetch_part *part, const struct buf *records,
                            struct replica_hints *hints, struct fetch_response_partition *out)
 {
@@ -136,8 +182,9 @@ static void fill_partition(struct fetch_op *op, const struct fetch_part *part, c
                                                                      : records->data + part->read_at,
                                            .len = (int32_t)part->read_n};
         if (replica_error_has_hint(s->error))
-                replica_hint(op->m, part->topic->name, part->index, part->p, s->error, hints,
-                             &out->current_leader.leader_id, &out->current_leader.leader_epoch);
+                name_leader(op, part, hints, out);
+        else if (s->redirects)
+                out->preferred_read_replica = s->read_replica;
 }
 
 static int compare_first_offsets(const void *a, const void *b)
@@ -258,7 +305,8 @@ static int fill_all(struct fetch_op *op, struct reading *rd, struct fetch_respon
 static int build(struct fetch_op *op, struct replica_response *r)
 {
         struct fetch_response *body = arena_alloc(&r->arena, 1, sizeof(*body));
-        struct replica_hints hints = {.leaders = op->call.version >= 12, .endpoints = op->call.version >= 16};
+        struct replica_hints hints = {.leaders = op->call.version >= 12,
+                                      .endpoints = op->call.version >= FETCH_ENDPOINTS_VERSION};
         struct fetch_response_partition *outs;
         struct reading rd = {.r = r};
         int ret;

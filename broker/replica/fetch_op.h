@@ -8,6 +8,9 @@
 #include "replica/replica_internal.h"
 #include "wire/fetch.h"
 
+#define FETCH_READ_REPLICA_VERSION 11 /* KIP-392 */
+#define FETCH_ENDPOINTS_VERSION    16 /* KIP-951 */
+
 struct fetch_topic {
         struct uuid id;
         struct wire_str name; /* may be null from v13 on */
@@ -42,6 +45,9 @@ struct fetch_op {
         size_t max_bytes;
         int32_t max_wait_ms;
         bool read_committed;
+        bool has_rack;    /* a consumer that names one, and so is prepared to read from followers */
+        bool keeps_epoch; /* see struct partition_fetch */
+        struct near_brokers near;
 
         struct buf aborted; /* struct aborted_txn of all partitions that were read */
 

@@ -231,6 +231,7 @@ static int take_due(struct fetch_op *op)
                 if (!sp->taken) {
                         sp->part.fetch.replica_epoch = op->replica_epoch;
                         sp->part.fetch.read_committed = op->read_committed;
+                        sp->part.fetch.near = op->near;
                         if (sp->part.state.error != KAFKA_NONE)
                                 look_for(op, sp);
                 }
@@ -318,7 +319,8 @@ bool fetch_session_at_rest(const struct fetch_op *op)
 
 static bool says_something(const struct fetch_part *part)
 {
-        return part->state.error != KAFKA_NONE || part->state.diverging_epoch >= 0 || part->read_n > 0;
+        return part->state.error != KAFKA_NONE || part->state.diverging_epoch >= 0 || part->state.redirects ||
+               part->read_n > 0;
 }
 
 bool fetch_session_has_news(const struct fetch_op *op, const struct fetch_part *part)

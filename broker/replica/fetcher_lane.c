@@ -427,6 +427,7 @@ static void on_partition(struct fetch_entry *e, const struct fetch_response_part
                 /* If this fails, fetch_entry_sync() holds the next fetch back. */
                 if (a->records.len > 0 && partition_flush_due(e->p, clock_real_ms()))
                         replica_flush_now(e->f->owner->m, e->p);
+                (void)purgatory_check(&e->p->fetch_key); /* consumers in this rack */
                 e->has_position = action == FOLLOWER_APPEND && !moves;
                 e->leader_hw = action == FOLLOWER_APPEND ? a->high_watermark : -1;
                 next_step(e, action, moves || e->probing);

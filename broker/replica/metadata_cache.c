@@ -209,8 +209,13 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
                 return -ENOMEM;
         for (int32_t i = 0; i < n; i++) {
                 const struct update_metadata_request_live_broker *b = &req->live_brokers.items[i];
+                const struct metadata_broker *before = metadata_find_broker(m, b->id);
 
                 brokers[i].id = b->id;
+                brokers[i].draining = b->draining;
+                if (b->drained)
+                        brokers[i].drained_ms =
+                                before && before->drained_ms > 0 ? before->drained_ms : clock_mono_ms();
                 copy_text(brokers[i].rack, sizeof(brokers[i].rack), b->rack);
                 set_endpoint(m, b, version, &brokers[i]);
         }
@@ -521,6 +526,24 @@ int32_t metadata_cache_brokers(struct metadata_cache *m, struct metadata_broker 
                 memcpy(ret, m->brokers, (size_t)MIN(n, max) * sizeof(*ret));
         pthread_rwlock_unlock(&m->lock);
         return n;
+}
+
+int metadata_cache_rack(struct metadata_cache *m, struct wire_str rack, struct arena *a, const int32_t **ret,
+                        int32_t *ret_n)
+{
+        int32_t *ids, n = 0;
+
+        pthread_rwlock_rdlock(&m->lock);
+        ids = arena_alloc(a, (size_t)m->n_brokers + 1, sizeof(*ids));
+        for (int32_t i = 0; ids && i < m->n_brokers; i++)
+                if (!m->brokers[i].draining && wire_str_equal(rack, m->brokers[i].rack))
+                        ids[n++] = m->brokers[i].id;
+        pthread_rwlock_unlock(&m->lock);
+        if (!ids)
+                return -ENOMEM;
+        *ret = ids;
+        *ret_n = n;
+        return 0;
 }
 
 bool metadata_cache_endpoint(struct metadata_cache *m, int32_t id, const char *listener, struct arena *a,

@@ -24,6 +24,9 @@ struct metadata_broker {
         char host[METADATA_HOST_SIZE];
         int32_t port;
         bool several_listeners;
+        bool draining;      /* only a Stepdown controller reports it */
+        int64_t drained_ms; /* clock_mono_ms(): since when it has been draining and led nothing; 0: it has not
+                             */
         char rack[METADATA_RACK_SIZE]; /* "": none */
 };
 
@@ -80,6 +83,9 @@ bool metadata_cache_endpoint(struct metadata_cache *m, int32_t id, const char *l
                              struct wire_str *ret_host, int32_t *ret_port);
 /* At most @max brokers, ascending by id; returns how many there are. */
 int32_t metadata_cache_brokers(struct metadata_cache *m, struct metadata_broker *ret, int32_t max);
+/* The IDs of the live brokers in @rack that are not draining, in @a. -ENOMEM. */
+int metadata_cache_rack(struct metadata_cache *m, struct wire_str rack, struct arena *a, const int32_t **ret,
+                        int32_t *ret_n) must_check;
 int32_t metadata_cache_controller_id(struct metadata_cache *m); /* -1: unknown */
 /* The controller's listener; false when it is unknown or not alive. */
 bool metadata_cache_controller(struct metadata_cache *m, struct metadata_broker *ret);

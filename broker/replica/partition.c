@@ -322,6 +322,7 @@ static void take_assignment(struct partition *p, const struct partition_assignme
         p->replicas = replicas;
         p->n_replicas = a->n_replicas;
         partition_changed(p);
+        p->in_isr = ids_contain(a->isr, a->n_isr, p->env->broker_id);
         p->leader_id = a->leader;
         p->leader_epoch = a->leader_epoch;
         p->partition_epoch = a->partition_epoch;

@@ -17,6 +17,7 @@
 #include "replica/follower_core.h"
 #include "replica/leader_core.h"
 #include "replica/purgatory.h"
+#include "replica/read_replica_core.h"
 #include "replica/replica_manager.h"
 #include "replica/transfer_core.h"
 
@@ -25,6 +26,7 @@ struct fetch_entry;
 struct partition_env { /* the same for all partitions of a broker; outlives them */
         int32_t broker_id;
         int64_t lag_max_ms, confirmation_ms;
+        bool selects_replicas;               /* leaders send consumers to a follower in their rack */
         bool (*lease_valid)(void *userdata); /* NULL: always (F2) */
         /* A replica has gone offline. Called under its lock: only to post. NULL allowed. */
         void (*went_offline)(void *userdata);
@@ -84,6 +86,7 @@ struct partition {
         int32_t min_isr;
         bool syncs;     /* the topic wants every record synced before it is acknowledged */
         bool caught_up; /* follower: reached the leader's HW since it follows */
+        bool in_isr;    /* follower: as the controller last said */
         bool adding;    /* a reassignment is adding this replica */
         bool loading;   /* leader: its coordinator is not serving yet */
         /* Truncation below the high watermark: follower_may_truncate(). */
@@ -220,6 +223,8 @@ struct partition_fetch {
         int64_t offset, log_start_offset; /* where a follower's own log begins; -1: not told */
         bool repeated;                    /* known from an earlier request of the session */
         bool read_committed;
+        bool keeps_epoch; /* a consumer that may follow redirections without learning the new leader epoch */
+        struct near_brokers near; /* of the request that is being served */
 };
 struct partition_fetch_state {
         int16_t error;
@@ -228,6 +233,8 @@ struct partition_fetch_state {
         int64_t bytes;           /* that a read would find */
         int32_t diverging_epoch; /* -1: none */
         int64_t diverging_end_offset;
+        bool redirects; /* the consumer is to read from `read_replica` instead */
+        int32_t read_replica;
         uint32_t changes; /* the partition's count that this is the state of */
         bool throttled;   /* for a follower that is not in sync, of a partition whose throttle counts here */
         bool at_rest;     /* nothing to read, nothing to commit, nobody to take into the ISR: until the next
@@ -257,6 +264,8 @@ struct partition_position {
 };
 /* Where to fetch from as a follower in @leader_epoch; false when it isn't that any more. */
 bool partition_follow_position(struct partition *p, int32_t leader_epoch, struct partition_position *ret);
+/* UpdateMetadata of @leader_epoch. true: that has changed whether this follower serves consumers. */
+bool partition_note_isr(struct partition *p, int32_t leader_epoch, bool in_isr);
 /* Fill in the offsets and the epoch of @ret. The partition has a log and no leader. */
 void partition_report_log(struct partition *p, struct log_report *ret);
 struct partition_answer {

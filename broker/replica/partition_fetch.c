@@ -53,6 +53,25 @@ static int64_t read_bound(const struct partition *p, const struct partition_fetc
         return f->read_committed ? partition_log_stable_offset(p->log, p->hw) : p->hw;
 }
 
+/* A consumer needs the new epoch only to detect a truncation of what it has read, and that takes an unclean
+ * election. */
+static int16_t reader_epoch_error(const struct partition *p, const struct partition_fetch *f)
+{
+        if (f->keeps_epoch && f->current_leader_epoch >= p->unclean_epoch &&
+            f->current_leader_epoch <= p->leader_epoch)
+                return KAFKA_NONE;
+        return partition_epoch_error(p, f->current_leader_epoch);
+}
+
+/* A follower serves up to its high watermark. Out of the ISR, or without the lease that says so, it may fall
+ * behind without limit. Only the leader can tell whether an offset is out of range. */
+static bool follower_serves(const struct partition *p, const struct partition_fetch *f, bool lease)
+{
+        return p->role == REPLICA_FOLLOWER && is_near(f->near, p->env->broker_id) && p->in_isr && lease &&
+               p->leader_id >= 0 && f->offset >= partition_log_start_offset(p->log) &&
+               f->offset <= partition_log_end_offset(p->log);
+}
+
 /* KAFKA-5758: what is wrong with one partition is that partition's error. */
 static int16_t check_reader(const struct partition *p, const struct partition_fetch *f, bool lease)
 {
@@ -60,9 +79,8 @@ static int16_t check_reader(const struct partition *p, const struct partition_fe
 
         if (p->role == REPLICA_OFFLINE)
                 return KAFKA_STORAGE_ERROR;
-        error = p->role == REPLICA_NONE ? KAFKA_NOT_LEADER_OR_FOLLOWER
-                                        : partition_epoch_error(p, f->current_leader_epoch);
-        if (error != KAFKA_NONE)
+        error = p->role == REPLICA_NONE ? KAFKA_NOT_LEADER_OR_FOLLOWER : reader_epoch_error(p, f);
+        if (error != KAFKA_NONE || follower_serves(p, f, lease))
                 return error;
         /* kafka-replica-verification compares every replica up to its own high watermark. */
         if (f->replica_id == DEBUGGING_CONSUMER_ID && p->role == REPLICA_FOLLOWER)
@@ -134,6 +152,12 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         if (f->offset < ret->log_start_offset || f->offset > partition_log_end_offset(p->log)) {
                 ret->error = KAFKA_OFFSET_OUT_OF_RANGE;
                 return;
+        }
+        if (p->env->selects_replicas && p->role == REPLICA_LEADER && f->near.n > 0) {
+                ret->read_replica = read_replica_select(&p->leader, f->near, f->offset);
+                ret->redirects = ret->read_replica != p->env->broker_id;
+                if (ret->redirects)
+                        return;
         }
         bound = read_bound(p, f);
         if (f->offset < bound)

@@ -24,6 +24,20 @@ bool partition_follows_before(struct partition *p, int32_t leader_epoch)
         return outdated;
 }
 
+bool partition_note_isr(struct partition *p, int32_t leader_epoch, bool in_isr)
+{
+        bool changed;
+
+        pthread_mutex_lock(&p->lock);
+        changed = follows(p, leader_epoch) && p->in_isr != in_isr;
+        if (changed) {
+                p->in_isr = in_isr;
+                partition_changed(p);
+        }
+        pthread_mutex_unlock(&p->lock);
+        return changed;
+}
+
 bool partition_follow_position(struct partition *p, int32_t leader_epoch, struct partition_position *ret)
 {
         bool ok;
@@ -228,6 +242,7 @@ int partition_follow_answer(struct partition *p, int32_t leader_epoch, const str
         pthread_mutex_lock(&p->lock);
         if (follows(p, leader_epoch)) {
                 r = answer_locked(p, a, ret_action);
+                partition_changed(p);
                 if (is_fatal(r))
                         partition_go_offline(p, r);
         }

@@ -327,6 +327,7 @@ int replica_manager_leader_and_isr(struct replica_manager *m, const struct leade
                 orders[i].assignment.adding =
                         ids_contain(orders[i].state->adding_replicas.items,
                                     orders[i].state->adding_replicas.n, m->options.broker_id);
+        atomic_store(&m->controller_transfers, req->transfers);
         carry_out_all(m, req, orders, n, true);
         carry_out_all(m, req, orders, n, false);
         ret->transfers = true;
@@ -505,6 +506,19 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
                     SL_STR("code", kafka_error_name(error)));
 }
 
+/* A follower receives no LeaderAndIsr when its leader changes the ISR. */
+static void note_isr(struct replica_manager *m, struct wire_str topic,
+                     const struct update_metadata_request_partition_state *s)
+{
+        cleanup_with(partition_unrefp) struct partition *p = NULL;
+        int32_t self = m->options.broker_id;
+
+        if (s->leader != self && ids_contain(s->replicas.items, s->replicas.n, self))
+                p = replica_find(m, topic, s->partition_index);
+        if (p && partition_note_isr(p, s->leader_epoch, ids_contain(s->isr.items, s->isr.n, self)))
+                replica_check_waiting(p);
+}
+
 int replica_manager_update_metadata(struct replica_manager *m, const struct update_metadata_request *req,
                                     int16_t version, struct update_metadata_response *ret)
 {
@@ -529,6 +543,7 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
                 for (int32_t j = 0; j < t->partition_states.n; j++) {
                         say_metadata(m, req, t->topic_name, &t->partition_states.items[j]);
                         drop_stray(m, t, &t->partition_states.items[j]);
+                        note_isr(m, t->topic_name, &t->partition_states.items[j]);
                 }
         }
         hand_over_said(m);

@@ -16,7 +16,8 @@
 #define MAX_WAITS     (1024 * 1024)
 #define MAX_KEY_WAITS (16 * 1024)
 
-#define TELL_FOLLOWER_MS 50 /* see note_move() */
+#define TELL_FOLLOWER_MS     50 /* see note_move() */
+#define TELL_READ_REPLICA_MS 2  /* its consumers wait for the high watermark */
 
 /* A follower who has everything and is in sync waits for as long as he likes, within reason. The others are
  * to be taken into the ISR one day, which a request of theirs brings about. */
@@ -67,7 +68,7 @@ static bool must_answer(struct fetch_op *op, const struct fetch_part *part)
 {
         const struct partition_fetch_state *s = &part->state;
 
-        return s->error != KAFKA_NONE || s->diverging_epoch >= 0 ||
+        return s->error != KAFKA_NONE || s->diverging_epoch >= 0 || s->redirects ||
                (s->bytes > 0 && s->bytes >= (int64_t)part->max_bytes && !held_back(op, part));
 }
 
@@ -117,7 +118,8 @@ static bool is_satisfied_by(struct fetch_op *op, const struct purgatory_key *hin
 static void note_move(struct fetch_op *op, const struct fetch_part *part)
 {
         if (op->replica_id >= 0 && op->session && op->tell_ms == 0 && fetch_session_has_moved(part))
-                op->tell_ms = clock_mono_ms() + TELL_FOLLOWER_MS;
+                op->tell_ms = clock_mono_ms() +
+                              (op->m->options.selects_replicas ? TELL_READ_REPLICA_MS : TELL_FOLLOWER_MS);
 }
 
 /* R70: only bytes of the partitions in this fetch count, and of each only what it may carry. */
@@ -258,7 +260,9 @@ static void take_part(struct fetch_op *op, struct fetch_topic *topic,
                                              .last_fetched_epoch = from->last_fetched_epoch,
                                              .offset = from->fetch_offset,
                                              .log_start_offset = from->log_start_offset,
-                                             .read_committed = op->read_committed};
+                                             .read_committed = op->read_committed,
+                                             .keeps_epoch = op->keeps_epoch,
+                                             .near = op->near};
         to->state = (struct partition_fetch_state){.hw = -1,
                                                    .stable_offset = -1,
                                                    .log_start_offset = -1,
@@ -293,6 +297,18 @@ static int take_request(struct fetch_op *op, const struct fetch_request *req)
         return 0;
 }
 
+/* Only a controller that records unclean elections makes it safe to serve an older epoch. */
+static bool keeps_epoch(const struct fetch_op *op)
+{
+        const struct replica_options *o = &op->m->options;
+
+        if (op->replica_id != -1 || !atomic_load(&op->m->controller_transfers))
+                return false;
+        return (op->has_rack && o->selects_replicas) ||
+               (o->forwarding_ms > 0 && op->call.version >= FETCH_READ_REPLICA_VERSION &&
+                op->call.version < FETCH_ENDPOINTS_VERSION);
+}
+
 static int op_new(struct replica_manager *m, const struct fetch_request *req, const struct replica_call *call,
                   struct fetch_op **ret)
 {
@@ -316,7 +332,13 @@ static int op_new(struct replica_manager *m, const struct fetch_request *req, co
         op->max_wait_ms = req->max_wait_ms;
         op->max_bytes = (size_t)MAX(MIN(req->max_bytes, m->options.fetch_max_bytes), 0);
         op->min_bytes = MIN((int64_t)req->min_bytes, (int64_t)op->max_bytes); /* more cannot come */
-        r = take_request(op, req);
+        op->has_rack = op->replica_id == -1 && req->rack_id.len > 0;
+        op->keeps_epoch = keeps_epoch(op);
+        r = op->has_rack
+                    ? metadata_cache_rack(m->metadata, req->rack_id, &op->arena, &op->near.ids, &op->near.n)
+                    : 0;
+        if (r == 0)
+                r = take_request(op, req);
         if (r < 0) {
                 delayed_op_unref(&op->base);
                 return r;

@@ -67,9 +67,10 @@ struct replica_manager {
         _Atomic int64_t broker_epoch;
         _Atomic int32_t n_loading;
         _Atomic int64_t transfer_ms;
-        int32_t controller_epoch; /* control thread: the highest seen */
-        struct buf said;          /* control thread: lines of the state-change log, not yet handed over */
-        int64_t said_ms;          /* when its first line came */
+        atomic_bool controller_transfers; /* according to its latest LeaderAndIsr */
+        int32_t controller_epoch;         /* control thread: the highest seen */
+        struct buf said; /* control thread: lines of the state-change log, not yet handed over */
+        int64_t said_ms; /* when its first line came */
 
         pthread_rwlock_t map_lock; /* the four maps */
         struct map *partitions;    /* topic name, 4 bytes of index -> struct partition (a reference) */

@@ -400,6 +400,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
         m->env = (struct partition_env){.broker_id = o->broker_id,
                                         .lag_max_ms = o->replica_lag_time_max_ms,
                                         .confirmation_ms = o->confirmation_ms,
+                                        .selects_replicas = o->selects_replicas,
                                         .lease_valid = lease_valid,
                                         .went_offline = went_offline,
                                         .internal_changed = ops->internal_changed ? internal_changed : NULL,

@@ -45,6 +45,8 @@ struct replica_options { /* names are Kafka's */
         bool unclean_leader_election; /* for topics without a configuration of their own */
         int64_t replica_lag_time_max_ms;
         int64_t confirmation_ms; /* see struct leader */
+        int64_t forwarding_ms;   /* after a transfer, consumers are redirected for so long */
+        bool selects_replicas;   /* replica.selector.class is the rack-aware selector */
         int32_t replica_fetch_wait_max_ms, replica_fetch_min_bytes;
         int32_t replica_fetch_max_bytes;          /* a partition */
         int32_t replica_fetch_response_max_bytes; /* a response */

@@ -75,6 +75,21 @@ static void on_damage_changed(void *userdata)
         dir_report_damage(s->dir_report);
 }
 
+/* Another class is no error: a server.properties that names one has always been accepted. */
+static bool selects_replicas(const struct broker_config *c)
+{
+        const char *dot = strrchr(c->replica_selector, '.'), *name = dot ? dot + 1 : c->replica_selector;
+
+        if (strcmp(name, "RackAwareReplicaSelector") == 0)
+                return true;
+        if (is_set(name))
+                slog_warning("replica-selector-ignored",
+                             "Stepdown cannot load Java plugins, so consumers read from leaders; set "
+                             "replica.selector.class to RackAwareReplicaSelector or remove it",
+                             SL_STR("class", c->replica_selector));
+        return false;
+}
+
 static int start_replicas(struct server *s)
 {
         const struct broker_config *c = s->config;
@@ -96,6 +111,8 @@ static int start_replicas(struct server *s)
         o.unclean_leader_election = c->unclean_leader_election;
         if (c->zookeeper_outage_policy == OUTAGE_SERVE)
                 o.confirmation_ms = c->zookeeper_session_timeout_ms * 2 / 3; /* as long as the lease */
+        o.forwarding_ms = c->leader_forwarding_ms;
+        o.selects_replicas = selects_replicas(c);
         o.replica_lag_time_max_ms = c->replica_lag_time_max_ms;
         o.replica_fetch_wait_max_ms = (int32_t)c->replica_fetch_wait_max_ms;
         o.replica_fetch_min_bytes = c->replica_fetch_min_bytes;

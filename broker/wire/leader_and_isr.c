@@ -50,6 +50,7 @@ static const struct wire_field leader_and_isr_request_fields[] = {
                  0, 1),
         ARRAY_OF(leader_and_isr_request, topic_states, leader_and_isr_request_topic_state, 2, LAST),
         ARRAY_OF(leader_and_isr_request, live_leaders, leader_and_isr_request_live_leader, 0, LAST),
+        FIELD(leader_and_isr_request, transfers, BOOL, 4, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_message leader_and_isr_request_wire =
         MESSAGE(leader_and_isr_request, "LeaderAndIsrRequest", 4, 0, 7, 4);

@@ -47,6 +47,7 @@ struct leader_and_isr_request {
         WIRE_ARRAY(struct leader_and_isr_request_partition_state) ungrouped_partition_states; /* v0-1 */
         WIRE_ARRAY(struct leader_and_isr_request_topic_state) topic_states;                   /* v2+ */
         WIRE_ARRAY(struct leader_and_isr_request_live_leader) live_leaders;
+        bool transfers; /* Stepdown's tagged field, v4+: this controller announces planned leader changes */
 };
 
 extern const struct wire_struct leader_and_isr_request_partition_state_wire;

@@ -40,6 +40,8 @@ static const struct wire_field update_metadata_request_live_broker_fields[] = {
         ARRAY_OF(update_metadata_request_live_broker, endpoints, update_metadata_request_endpoint, 1, LAST,
                  IGNORABLE),
         FIELD(update_metadata_request_live_broker, rack, STRING, 2, LAST, NULL_FROM(0), IGNORABLE),
+        FIELD(update_metadata_request_live_broker, draining, BOOL, 6, LAST, TAG(7300), IGNORABLE),
+        FIELD(update_metadata_request_live_broker, drained, BOOL, 6, LAST, TAG(7301), IGNORABLE),
 };
 const struct wire_struct update_metadata_request_live_broker_wire =
         STRUCT_TABLE(update_metadata_request_live_broker);

@@ -11,6 +11,7 @@ import cluster as c
 import kafka_wire as k
 from harness import PATIENT, DrainCase
 from kafka_link import Link
+from zk_client import ZooKeeperClient
 
 RECORDS = 5
 LEADER, SUCCESSOR, BYSTANDER = 1, 2, 3
@@ -149,7 +150,7 @@ class LaggingSuccessor(DrainCase):
         self.write_ahead_of_successor()
         self.start_drain()
         self.wait_until_move_waits()
-        with c.ZooKeeperClient(self.cluster.zookeeper) as zk:
+        with ZooKeeperClient(self.cluster.zookeeper) as zk:
             zk.delete("/controller")
         self.wait_until_move_waits(times=2)
         self.assert_handed_over()

@@ -36,8 +36,9 @@ class Link:
         answers, _ = k.produce_answer(version, self.ask(0, version, body))
         return answers[(topic, partition)][0]
 
-    def fetch(self, topic, offset, version=11, limit=1 << 20, partition=0, **more):
-        _, parts = k.fetch_answer(version, self.ask(1, version, k.fetch_body(version, [(topic, [(partition, offset, limit)])], **more)))
+    def fetch(self, topic, offset, version=11, limit=1 << 20, partition=0, epoch=-1, **more):
+        body = k.fetch_body(version, [(topic, [(partition, offset, limit, epoch)])], **more)
+        _, parts = k.fetch_answer(version, self.ask(1, version, body))
         return parts[0][2]
 
     def offset(self, topic, timestamp, version=7, partition=0):

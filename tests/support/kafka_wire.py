@@ -277,7 +277,8 @@ def produce_answer(version, r):
 
 
 def fetch_body(
-    version, topics, max_wait=0, min_bytes=1, max_bytes=1 << 20, replica=-1, isolation=0, session=(0, -1), cluster=None
+    version, topics, max_wait=0, min_bytes=1, max_bytes=1 << 20, replica=-1, isolation=0, session=(0, -1), cluster=None,
+    rack="",
 ):
     """@topics: [(name or id, [(partition, offset, max bytes[, leader epoch])])]"""
     f = is_flexible(1, version)
@@ -304,13 +305,13 @@ def fetch_body(
             [(t if version >= 13 else string(t, f)) + array([partition(*p) for p in parts], f) + tags(f) for t, parts in topics], f
         )
         + (array([], f) if version >= 7 else b"")
-        + (string("", f) if version >= 11 else b"")
+        + (string(rack, f) if version >= 11 else b"")
         + tags(f)
     )
 
 
 def fetch_answer(version, r):
-    """(error of all, [(topic, partition, {error, hw, lso, aborted, records, tags})])"""
+    """(error of all, [(topic, partition, {error, hw, lso, aborted, records, tags, preferred})])"""
     out = []
     r.i32()
     error = r.i16() if version >= 7 else 0
@@ -322,11 +323,11 @@ def fetch_answer(version, r):
         if version >= 5:
             r.i64()
         aborted = r.array(lambda: (r.i64(), r.i64(), r.tags()))
-        if version >= 11:
-            r.i32()
+        preferred = r.i32() if version >= 11 else -1
         records = r.bytes()
         t = r.tags()
-        out.append((topic, p, {"error": e, "hw": hw, "lso": lso, "aborted": aborted, "records": records, "tags": t}))
+        out.append((topic, p, {"error": e, "hw": hw, "lso": lso, "aborted": aborted, "records": records, "tags": t,
+                               "preferred": preferred}))
 
     def topic():
         name = r.take(16) if version >= 13 else r.string()

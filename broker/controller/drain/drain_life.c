@@ -46,6 +46,7 @@ static int drain_make(struct controller *c, struct ctx_broker *b, const struct s
         atomic_fetch_add(&c->n_drains, 1);
         drain_history_begin(c, d);
         voice_ask_all(c, b);
+        sender_announce_brokers(c); /* so that consumers stop reading from its followers */
         return 0;
 }
 
@@ -112,8 +113,10 @@ void drain_end(struct controller *c, struct ctx_broker *b, bool rejoin, enum dra
                 writer_mark(c, p, WRITER_NORMAL);
         }
         free(d);
-        if (rejoin)
+        if (rejoin) {
                 leader_return_on_back(c, b);
+                sender_announce_brokers(c);
+        }
         drain_publish_gauges(c);
         drain_schedule(c);
 }

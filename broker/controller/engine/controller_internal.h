@@ -350,6 +350,7 @@ size_t sender_untold(const struct sender *s);          /* partitions of which it
 /* LeaderAndIsr to the replicas of @p, UpdateMetadata to all. @old_leader: who led it before, or -1. */
 void sender_announce(struct controller *c, struct ctx_partition *p, int32_t old_leader);
 void sender_announce_metadata(struct controller *c, struct ctx_partition *p);
+void sender_announce_brokers(struct controller *c); /* the list of live brokers, to all */
 
 struct sender_mark {
         int32_t broker_id;

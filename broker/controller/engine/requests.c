@@ -153,6 +153,7 @@ int request_lai(struct controller *c, const struct ctx_broker *to, struct ctx_pa
         ret->controller_id = c->o.broker_id;
         ret->controller_epoch = c->epoch;
         ret->broker_epoch = to->epoch;
+        ret->transfers = true;
         ret->type = full ? LAI_TYPE_FULL : 0;
         for (size_t i = 0; i < n; i++) {
                 if (i == 0 || sorted[i]->topic != sorted[i - 1]->topic)
@@ -188,6 +189,8 @@ static int fill_broker(const struct ctx_broker *b, struct arena *a,
         ret->id = b->id;
         ret->v0_host = wire_str("");
         ret->rack = wire_str(b->info.rack);
+        ret->draining = b->drain != NULL;
+        ret->drained = ret->draining && b->leaders == 0;
         ret->endpoints.items = arena_alloc(a, b->info.n_endpoints + 1, sizeof(*ret->endpoints.items));
         if (!ret->endpoints.items)
                 return -ENOMEM;

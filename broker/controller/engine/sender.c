@@ -708,6 +708,14 @@ void sender_kick_all(struct controller *c)
         }
 }
 
+void sender_announce_brokers(struct controller *c)
+{
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                if (b->sender)
+                        sender_brokers_changed(b->sender);
+        sender_kick_all(c);
+}
+
 void sender_announce_metadata(struct controller *c, struct ctx_partition *p)
 {
         size_t cursor = 0;

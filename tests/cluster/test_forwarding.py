@@ -1,0 +1,140 @@
+"""What the old leader and coordinator do for clients that still use them after a planned leader change."""
+
+import signal
+import socket
+import time
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from group_link import NOT_COORDINATOR, GroupLink, serving_coordinator
+from harness import PATIENT, DrainCase, is_closed
+from kafka_link import Link
+
+NOT_LEADER, FENCED_EPOCH = 6, 74
+
+
+class Case(DrainCase):
+    sidecars = False
+
+    def setUp(self):
+        super().setUp()
+        self.topic = self.id().rpartition(".")[2]
+        self.place(self.topic, [[1, 2]], min_isr=1)
+        self.cluster.wait_in_sync()
+        self.link = self.enterContext(Link(self.cluster[1], 60))
+
+    def hand_over(self, broker=1):
+        self.drain(broker)
+        self.addCleanup(self.undo, broker)
+        self.wait_drained(broker)
+
+    def produce(self, batch=None, **more):
+        return self.link.produce(self.topic, batch or k.batch(), **more)
+
+    def send_without_acks(self, value):
+        self.link.send(0, 9, k.produce_body(9, [(self.topic, [(0, k.batch([value]))])], acks=0))
+
+
+class Forwarding(Case):
+    config = {**PATIENT, "leader.forwarding.ms": 60000, "offsets.topic.num.partitions": 1}
+
+    def stored(self):
+        with Link(self.cluster[2], 60) as link:
+            return link.fetch(self.topic, 0)["records"]
+
+    def test_a_producer_gets_the_error_first_and_is_forwarded_if_it_insists(self):
+        self.hand_over()
+        self.assertEqual(self.produce(acks=1)["error"], NOT_LEADER)
+        answer = c.wait_for("a write is forwarded", lambda: (a := self.produce(acks=1))["error"] == 0 and a)
+        self.assertEqual((answer["base_offset"], self.produce(acks=-1)["base_offset"]), (0, 1))
+        self.assertEqual(k.batches(self.stored()), [(0, 1), (1, 1)])
+        # These can follow the leader hint, or depend on seeing every error.
+        self.assertEqual(self.produce(version=10)["error"], NOT_LEADER)
+        self.assertEqual(self.produce(k.batch(producer=(7, 0, 0)))["error"], NOT_LEADER)
+
+    def test_records_without_acks_arrive_in_order_although_the_connection_ends(self):
+        values = [b"<%d>" % n for n in range(300)]
+        self.hand_over()
+        self.send_without_acks(values[0])
+        self.assertTrue(is_closed(self.link.s))
+        for value in values[1:]:
+            self.send_without_acks(value)
+        self.link.s.shutdown(socket.SHUT_WR)
+        stored = c.wait_for("all have arrived", lambda: values[-1] in (s := self.stored()) and s)
+        self.assertEqual(len(k.batches(stored)), len(values))
+        self.assertEqual(sorted(values, key=stored.index), values)
+
+    def test_a_commit_is_forwarded_if_the_member_insists_and_a_heartbeat_is_not(self):
+        old = serving_coordinator(self.cluster, "g")
+        with GroupLink(old, "g") as link:
+            member = link.join_alone(self.topic)
+            self.hand_over(old.id)
+            self.assertEqual(link.commit(self.topic, {0: 5}, *member), NOT_COORDINATOR)
+            c.wait_for("a commit is forwarded", lambda: link.commit(self.topic, {0: 5}, *member) == 0)
+            self.assertEqual(link.commit(self.topic, {0: 6}, member[0], "stranger"), NOT_COORDINATOR)
+            self.assertEqual(link.heartbeat(*member), NOT_COORDINATOR)
+        with GroupLink(serving_coordinator(self.cluster, "g"), "g") as link:
+            self.assertEqual(link.committed(self.topic), (0, 5))
+
+    def test_a_consumer_with_leader_epochs_is_redirected_without_an_error(self):
+        self.hand_over()
+        answer = self.link.fetch(self.topic, 0, version=12, epoch=0)
+        self.assertEqual((answer["error"], answer["preferred"]), (0, 2))
+        for version, epoch in ((11, -1), (10, 0)):
+            self.assertIn(self.link.fetch(self.topic, 0, version=version, epoch=epoch)["error"], (NOT_LEADER, FENCED_EPOCH))
+
+    def test_a_redirected_consumer_keeps_its_epoch_until_an_unclean_election(self):
+        def error_at(broker, version=12):
+            with Link(self.cluster[broker], 60) as link:
+                return link.fetch(self.topic, 0, version=version, epoch=0)["error"]
+
+        self.hand_over()
+        self.assertEqual((error_at(2), error_at(2, version=10)), (0, FENCED_EPOCH))
+        with Link(self.cluster[2], 60) as link:
+            self.assertEqual(link.produce(self.topic, k.batch())["error"], 0)
+        self.cluster[2].kill(missed=True)
+        self.doCleanups()
+        command = ("unclean-election", "--topic", self.topic, "--partition", 0, "--bootstrap", self.cluster[1].address)
+        c.wait_for("the outdated replica leads", lambda: self.cluster.client(*command) and self.leaders(1, self.topic))
+        c.wait_for("it fences the consumer", lambda: error_at(1) == FENCED_EPOCH)
+
+    def test_a_clients_metadata_omits_a_drained_broker_that_leads_nothing(self):
+        def listed(topics):
+            with Link(self.cluster[3], 60) as link:
+                return 1 in link.metadata(topics)["brokers"]
+
+        self.place("single", [[1]], min_isr=1)
+        self.hand_over()
+        self.assertTrue(listed([self.topic]))
+        self.cluster.client("topics", "delete", "single", "--bootstrap", self.cluster.bootstrap)
+        c.wait_for("it is omitted", lambda: not listed([self.topic]))
+        self.assertTrue(listed(None) and listed([]))
+        self.doCleanups()
+        c.wait_for("it is listed again", lambda: listed([self.topic]))
+
+    def test_a_stopping_coordinator_stays_for_the_next_heartbeat(self):
+        old = serving_coordinator(self.cluster, "slow")
+        with GroupLink(old, "slow") as link:
+            member = link.join_alone(self.topic)
+            start = time.monotonic()
+            self.assertEqual(link.heartbeat(*member), 0)
+            old.signal(signal.SIGTERM)
+            self.assertTrue(is_closed(link.s))
+            self.assertGreater(time.monotonic() - start, 3)
+        c.wait_for("it has stopped", lambda: not old.running())
+
+
+class Disabled(Case):
+    config = {**PATIENT, "leader.forwarding.ms": 0}
+
+    def test_the_old_leader_only_rejects(self):
+        self.hand_over()
+        self.assertIn(self.link.fetch(self.topic, 0, version=12, epoch=0)["error"], (NOT_LEADER, FENCED_EPOCH))
+        self.send_without_acks(b"v")
+        self.assertTrue(is_closed(self.link.s))
+        self.assertEqual(self.cluster[1].metric("stepdown_forwarded_total"), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
