@@ -19,7 +19,7 @@ struct classic_member {
         WIRE_ARRAY(struct join_group_request_protocol) protocols; /* by preference, without duplicates */
         int32_t session_timeout_ms, rebalance_timeout_ms;
         struct buf assignment;
-        int64_t session_end_ms;
+        struct member_session session;
         struct group_part *join, *sync; /* waiting requests, which keep the session alive */
         bool owes_sync;
 };

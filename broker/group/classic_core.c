@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "group/silence.h"
 #include "wire/sync_group.h"
 
 static const struct {
@@ -46,8 +47,7 @@ static void set_state(struct group *g, enum classic_state to)
 
 void classic_renew_session(struct group *g, struct classic_member *m)
 {
-        m->session_end_ms = group_env(g)->now_ms + m->session_timeout_ms;
-        group_wake_by(g, m->session_end_ms);
+        silence_renew(g, m->id, &m->session, m->session_timeout_ms);
 }
 
 static void start_phase(struct group *g)
@@ -229,16 +229,16 @@ void classic_on_timer(struct group *g)
         /* Marked first, because the first removal starts a rebalance, which clears owes_sync. */
         map_for_each (struct classic_member, m, c->members)
                 if (m->owes_sync && now_ms >= c->phase_end_ms)
-                        m->session_end_ms = -1;
+                        m->session.end_ms = -1;
         map_for_each (struct classic_member, m, c->members) {
                 if (m->join || m->sync)
                         continue;
-                if (m->session_end_ms <= now_ms)
+                if (m->session.end_ms <= now_ms)
                         expire_member(g, m,
-                                      m->session_end_ms < 0 ? "no SyncGroup within the rebalance timeout"
+                                      m->session.end_ms < 0 ? "no SyncGroup within the rebalance timeout"
                                                             : "session timeout");
                 else
-                        group_wake_by(g, m->session_end_ms);
+                        group_wake_by(g, m->session.end_ms);
         }
         classic_advance(g);
         if (c->phase_end_ms > now_ms)

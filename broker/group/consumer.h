@@ -33,7 +33,8 @@ struct consumer_member {
         struct member_metadata_value metadata;
         struct partition_set target;
         struct member_progress progress;
-        int64_t session_end_ms, revoke_end_ms;
+        struct member_session session;
+        int64_t revoke_end_ms;
 };
 
 struct consumer {
@@ -69,7 +70,7 @@ void consumer_subscriptions(struct group *g, struct map *names);
 
 /* consumer_core.c */
 const char *consumer_state_name(const struct consumer *c);
-void consumer_start_session(struct group *g, struct consumer_member *m);
+void consumer_activate(struct group *g); /* after the replay: pending revocations start anew */
 /* Moves @m toward its target. @owned: what it reports to own; NULL if unchanged. Returns whether its
  * assignment changed. */
 bool consumer_reconcile(struct group *g, struct consumer_member *m, const struct partition_set *owned);

@@ -21,12 +21,11 @@ static void start_revocation(struct group *g, struct consumer_member *m)
         group_wake_by(g, m->revoke_end_ms);
 }
 
-void consumer_start_session(struct group *g, struct consumer_member *m)
+void consumer_activate(struct group *g)
 {
-        m->session_end_ms = group_env(g)->now_ms + group_env(g)->options.consumer_session_timeout_ms;
-        group_wake_by(g, m->session_end_ms);
-        if (m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms == 0)
-                start_revocation(g, m);
+        map_for_each (struct consumer_member, m, g->consumer->members)
+                if (m->progress.state == MEMBER_UNREVOKED)
+                        start_revocation(g, m);
 }
 
 static bool may_own_any(const struct partition_set *owned, struct partition_set set)
@@ -113,8 +112,8 @@ void consumer_evict(struct group *g, struct consumer_member *m, const char *reas
 void consumer_on_timer(struct group *g)
 {
         map_for_each (struct consumer_member, m, g->consumer->members) {
-                bool revoking = m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms < m->session_end_ms;
-                int64_t deadline_ms = revoking ? m->revoke_end_ms : m->session_end_ms;
+                bool revoking = m->progress.state == MEMBER_UNREVOKED && m->revoke_end_ms < m->session.end_ms;
+                int64_t deadline_ms = revoking ? m->revoke_end_ms : m->session.end_ms;
 
                 if (deadline_ms > group_env(g)->now_ms) {
                         group_wake_by(g, deadline_ms);

@@ -2,6 +2,7 @@
 #include "group/classic.h"
 #include "group/consumer.h"
 #include "group/requests.h"
+#include "group/silence.h"
 #include "wire/consumer_group_heartbeat.h"
 
 /* librdkafka can omit the rebalance timeout and its partitions when it rejoins right after leaving. Rejecting
@@ -228,12 +229,14 @@ static void leave(struct group *g, struct consumer_member *m, struct group_call 
 
         res->member_id = req->member_id;
         res->member_epoch = req->member_epoch;
-        if (req->member_epoch == EPOCH_LEAVE)
+        if (req->member_epoch == EPOCH_LEAVE) {
                 consumer_evict(g, m, "member left");
-        else
-                consumer_store_progress(g, m,
-                                        &(struct member_progress){.epoch = EPOCH_LEAVE_STATIC,
-                                                                  .assigned = m->progress.assigned});
+                return;
+        }
+        consumer_store_progress(
+                g, m,
+                &(struct member_progress){.epoch = EPOCH_LEAVE_STATIC, .assigned = m->progress.assigned});
+        silence_begin(g, &m->session);
 }
 
 static void send_assignment(struct group_call *call, struct partition_set assigned)
@@ -274,7 +277,7 @@ static void beat(struct group *g, struct consumer_member *m, struct group_call *
         consumer_update_target(g);
         if (consumer_reconcile(g, m, owned) || resent || req->member_epoch != m->progress.epoch)
                 send_assignment(call, m->progress.assigned);
-        consumer_start_session(g, m);
+        silence_renew(g, m->id, &m->session, group_env(g)->options.consumer_session_timeout_ms);
         res->member_id = group_call_copy(call, id);
         res->member_epoch = m->progress.epoch;
         res->heartbeat_interval_ms = (int32_t)group_env(g)->options.consumer_heartbeat_interval_ms;

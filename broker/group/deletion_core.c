@@ -4,6 +4,7 @@
 #include "group/offsets.h"
 #include "group/pending.h"
 #include "group/requests.h"
+#include "group/silence.h"
 #include "wire/consumer_protocol.h"
 #include "wire/offset_delete.h"
 
@@ -51,6 +52,7 @@ int16_t handle_delete(struct shard *s, struct group *g, struct group_part *p)
         pending_delete(s, g->id, NULL);
         classic_delete(g);
         consumer_delete(g);
+        silence_store(g);
         return KAFKA_NONE;
 }
 

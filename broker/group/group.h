@@ -8,6 +8,11 @@
 
 #define MEMBER_OVERHEAD_BYTES 512 /* the struct and its map entries */
 
+struct member_session {
+        int64_t end_ms;
+        bool silent; /* see silence.h */
+};
+
 struct group {
         struct shard *shard;
         struct wire_str id;
@@ -17,12 +22,19 @@ struct group {
         struct topic_offsets **topics; /* sorted by wire_str_compare() */
         int32_t n_topics;
         int64_t changed_real_ms;  /* of the last membership change; offset retention starts no earlier */
+        struct map *silences;     /* member ID -> struct member_silence_value, as in the log; may be NULL */
+        int64_t silence_due_ms;   /* when to write them next; 0: never */
         struct wheel_timer timer; /* due no later than the earliest deadline of the group or its members */
 };
 
 static inline struct group_env *group_env(const struct group *g)
 {
         return g->shard->env;
+}
+
+static inline bool group_has_silences(const struct group *g)
+{
+        return g->silences && map_count(g->silences) > 0;
 }
 
 static inline void *find_named(const struct map *m, struct wire_str name)
@@ -65,8 +77,8 @@ void shard_write(struct shard *s, enum group_record_type type, const void *key, 
                  int16_t version);
 
 struct group *group_get(struct shard *s, struct wire_str id); /* finds or creates it; NULL on failure */
-void group_free_if_unused(struct group *g);                   /* if it has neither a protocol nor offsets */
-size_t group_size(const struct group *g);                     /* its members; @g may be NULL */
+void group_free_if_unused(struct group *g); /* if it has no protocol, offsets or silence record */
+size_t group_size(const struct group *g);   /* its members; @g may be NULL */
 void group_wake_by(struct group *g, int64_t deadline_ms);
 /* Logs and counts a rebalance. */
 void group_note_rebalance(struct group *g, const char *reason, struct wire_str member_id);

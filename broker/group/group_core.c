@@ -100,7 +100,10 @@ const struct record_format *group_record_format(int type)
                 [RECORD_MEMBER_TARGET] = {&group_member_key_wire, &member_target_value_wire},
                 [RECORD_MEMBER_ASSIGNMENT] = {&group_member_key_wire, &member_assignment_value_wire},
         };
+        static const struct record_format silence = {&group_member_key_wire, &member_silence_value_wire};
 
+        if (type == RECORD_SILENCE)
+                return &silence;
         return type >= 0 && type < N_GROUP_RECORD_TYPES && formats[type].key ? &formats[type] : NULL;
 }
 
@@ -167,12 +170,13 @@ struct group *group_get(struct shard *s, struct wire_str id)
 
 void group_free_if_unused(struct group *g)
 {
-        if (!g || g->classic || g->consumer || g->n_topics > 0)
+        if (!g || g->classic || g->consumer || g->n_topics > 0 || group_has_silences(g))
                 return;
         group_env(g)->n_groups--;
         group_env(g)->bytes -= GROUP_OVERHEAD_BYTES + 2 * g->id.len;
         timer_wheel_cancel(&group_env(g)->timers, &g->timer);
         remove_named(g->shard->groups, g->id, g);
+        map_free(g->silences);
         free(g->topics);
         free(g);
 }

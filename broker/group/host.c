@@ -26,6 +26,7 @@ void group_host_flush(struct internal_host *h)
 {
         struct shard *s = h->shard;
         int16_t error = KAFKA_UNKNOWN_SERVER_ERROR;
+        bool wrote = s->records.len > 0;
 
         if (!s->failed)
                 error = internal_log_append(h->log, s->transaction, (struct record_spec *)s->records.data,
@@ -39,8 +40,9 @@ void group_host_flush(struct internal_host *h)
                 struct group_part *p = list_entry(s->replies.next, struct group_part, wait.node);
 
                 list_remove(&p->wait.node);
-                /* A heartbeat reveals nothing that could be lost, and must not wait for a slow follower. */
-                if (p->call->key == KEY_HEARTBEAT)
+                /* Unless it ends a silence, a heartbeat reveals nothing that could be lost, and must not wait
+                 * for a slow follower. */
+                if (p->call->key == KEY_HEARTBEAT && !wrote)
                         group_part_finish(p, KAFKA_NONE);
                 else
                         internal_host_hold(h, &p->wait, s->env->options.commit_timeout_ms);

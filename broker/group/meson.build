@@ -22,5 +22,6 @@ group_lib = static_library('group', files(
         'regex_core.c',
         'replay_core.c',
         'shard_core.c',
+        'silence_core.c',
     ), include_directories: inc, dependencies: [replica_dep, pcre2_dep])
 group_dep = declare_dependency(link_with: group_lib, dependencies: [replica_dep, pcre2_dep])

@@ -5,6 +5,7 @@
 #include "group/consumer.h"
 #include "group/offsets.h"
 #include "group/pending.h"
+#include "group/silence.h"
 #include "wire/cursor.h"
 
 /* Every key begins with the group ID. */
@@ -32,6 +33,8 @@ static void apply(struct group *g, enum group_record_type type, const union key 
 {
         if (type <= RECORD_OFFSET) {
                 offsets_apply(g, key->offset.topic, key->offset.partition, value);
+        } else if (type == RECORD_SILENCE) {
+                silence_replay(g, key->member.member_id, value);
         } else if (type == RECORD_CLASSIC_GROUP) {
                 if (value)
                         consumer_free(g);

@@ -45,7 +45,7 @@ void shard_clear_records(struct shard *s);
 
 /* Applies one record of the log. Unknown record types are ignored. -EBADMSG: malformed and skipped. */
 int shard_replay(struct shard *s, const struct record_batch *b, const struct record *r) must_check;
-/* Ends the replay. Every member starts a full session. */
+/* Ends the replay. Every member starts a full session, unless it was silent before (silence.h). */
 void shard_activate(struct shard *s);
 
 /* @p appears in `replies` after this or a later event. */

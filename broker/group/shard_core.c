@@ -4,6 +4,7 @@
 #include "group/offsets.h"
 #include "group/pending.h"
 #include "group/requests.h"
+#include "group/silence.h"
 
 static const struct {
         int16_t (*handle)(struct shard *s, struct group *g, struct group_part *p);
@@ -42,6 +43,7 @@ struct shard *shard_free(struct shard *s, struct list *unanswered)
                 classic_free(g);
                 consumer_free(g);
                 offsets_free(g);
+                silence_free(g);
                 group_free_if_unused(g);
         }
         list_splice_back(unanswered, &s->replies);
@@ -55,12 +57,9 @@ struct shard *shard_free(struct shard *s, struct list *unanswered)
 void shard_activate(struct shard *s)
 {
         map_for_each (struct group, g, s->groups) {
-                if (g->classic)
-                        map_for_each (struct classic_member, m, g->classic->members)
-                                classic_renew_session(g, m);
                 if (g->consumer)
-                        map_for_each (struct consumer_member, m, g->consumer->members)
-                                consumer_start_session(g, m);
+                        consumer_activate(g);
+                silence_activate(g);
         }
 }
 
@@ -82,6 +81,7 @@ struct shard *shard_run_timer(struct group_env *env)
 {
         struct wheel_timer *t = timer_wheel_take_due(&env->timers, env->now_ms);
         struct group *g;
+        struct shard *s;
 
         if (!t)
                 return NULL;
@@ -90,5 +90,8 @@ struct shard *shard_run_timer(struct group_env *env)
                 classic_on_timer(g);
         if (g->consumer)
                 consumer_on_timer(g);
-        return g->shard;
+        silence_on_timer(g);
+        s = g->shard;
+        group_free_if_unused(g);
+        return s;
 }

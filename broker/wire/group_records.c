@@ -104,3 +104,9 @@ static const struct wire_field member_target_value_fields[] = {
 };
 const struct wire_message member_target_value_wire =
         MESSAGE(member_target_value, "ConsumerGroupTargetAssignmentMemberValue", -1, 0, 0, 0);
+
+static const struct wire_field member_silence_value_fields[] = {
+        FIELD(member_silence_value, remaining_ms, INT32, 0, LAST),
+};
+const struct wire_message member_silence_value_wire =
+        MESSAGE(member_silence_value, "MemberSilenceValue", -1, 0, 0, 0);

@@ -14,6 +14,9 @@ enum group_record_type {
         RECORD_MEMBER_TARGET = 7,     /* group_member_key, member_target_value */
         RECORD_MEMBER_ASSIGNMENT = 8, /* group_member_key, member_assignment_value */
         N_GROUP_RECORD_TYPES,
+        /* Stepdown's own: group_member_key, member_silence_value. Other brokers skip unknown types (KIP-915).
+         */
+        RECORD_SILENCE = 7300,
 };
 
 struct offset_commit_key {
@@ -118,3 +121,9 @@ struct member_target_value {
 };
 
 extern const struct wire_message member_target_value_wire;
+
+struct member_silence_value {
+        int32_t remaining_ms; /* of the member's session */
+};
+
+extern const struct wire_message member_silence_value_wire;

@@ -42,6 +42,22 @@ static void keep_alive(struct rig *r, const struct join_group_response *m, int64
         }
 }
 
+static void a_crashed_member_expires_although_the_coordinator_keeps_moving(void **state)
+{
+        struct pair p = stable_pair(*state, true);
+        int64_t ms = 0;
+
+        while (rig_error(rig_heartbeat(*state, p.leader->member_id, 1)) == KAFKA_NONE &&
+               ms < 10 * RIG_SESSION_MS) {
+                rig_advance(*state, 500);
+                ms += 500;
+                if (ms % 5000 == 0)
+                        rig_move(*state, true);
+        }
+        assert_error(rig_heartbeat(*state, p.leader->member_id, 1), KAFKA_REBALANCE_IN_PROGRESS);
+        assert_in_range(ms, RIG_SESSION_MS, 2 * RIG_SESSION_MS);
+}
+
 static void each_new_member_extends_the_initial_delay(void **state)
 {
         struct group_call *first = join(*state, 3, NOBODY, NULL);
@@ -164,6 +180,7 @@ static void joins_past_a_limit_leave_the_group_undisturbed(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                rig_test(a_crashed_member_expires_although_the_coordinator_keeps_moving),
                 rig_test(each_new_member_extends_the_initial_delay),
                 rig_test(an_unused_member_id_expires),
                 rig_test(a_silent_member_is_removed_at_its_session_timeout),

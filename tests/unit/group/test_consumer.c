@@ -77,6 +77,62 @@ static void a_static_member_returns_without_a_rebalance(void **state)
         assert_int_equal(static_beat(*state, "x", 1)->error_code, KAFKA_FENCED_INSTANCE_ID);
 }
 
+/* Moves the coordinator every @pause_ms while "y" stays alive. Returns when "y" has all partitions. */
+static int64_t time_until_takeover(struct rig *r, int64_t pause_ms)
+{
+        const struct consumer_group_heartbeat_response *res = beat(r, "y", 0, 0);
+        int64_t elapsed_ms = 0;
+
+        while (rig_mask(res->assignment) != ALL && elapsed_ms < 10 * RIG_SESSION_MS) {
+                rig_advance(r, 500);
+                elapsed_ms += 500;
+                if (elapsed_ms % pause_ms == 0)
+                        rig_move(r, true);
+                res = beat(r, "y", res->member_epoch, 0);
+                assert_int_equal(res->error_code, KAFKA_NONE);
+        }
+        return elapsed_ms;
+}
+
+static void a_static_member_that_left_expires_although_the_coordinator_keeps_moving(void **state)
+{
+        static_beat(*state, "x", 0);
+        static_beat(*state, "x", -2);
+        assert_in_range(time_until_takeover(*state, 2000), RIG_SESSION_MS, 2 * RIG_SESSION_MS);
+}
+
+static void a_crashed_member_expires_although_the_coordinator_keeps_moving(void **state)
+{
+        beat(*state, "x", 0, 0);
+        assert_in_range(time_until_takeover(*state, 5000), RIG_SESSION_MS, 2 * RIG_SESSION_MS);
+}
+
+static void a_silent_member_that_returns_has_a_full_session_after_the_next_move(void **state)
+{
+        beat(*state, "x", 0, 0);
+        rig_move(*state, true);
+        for (int64_t ms = 1000; ms < RIG_SESSION_MS; ms += 1000)
+                rig_advance(*state, 1000);
+        assert_int_equal(beat(*state, "x", 1, ALL)->error_code, KAFKA_NONE);
+        rig_move(*state, true);
+        rig_advance(*state, RIG_SESSION_MS - 1);
+        assert_int_equal(beat(*state, "x", 1, ALL)->error_code, KAFKA_NONE);
+}
+
+static void a_move_of_a_live_group_writes_nothing(void **state)
+{
+        struct rig *r = *state;
+        size_t bytes;
+
+        beat(r, "x", 0, 0);
+        bytes = r->log.len;
+        rig_move(r, true);
+        rig_advance(r, 3000);
+        beat(r, "x", 1, ALL);
+        rig_advance(r, 3000);
+        assert_int_equal(r->log.len, bytes);
+}
+
 static void a_regex_follows_new_topics_and_partitions(void **state)
 {
         struct consumer_group_heartbeat_request req = rig_beat_request(*state, wire_str("x"), 0, 0);
@@ -133,6 +189,10 @@ int main(void)
                 rig_test(the_previous_epoch_is_accepted_only_for_partitions_still_held),
                 rig_test(a_member_that_does_not_revoke_is_removed_at_the_rebalance_timeout),
                 rig_test(a_static_member_returns_without_a_rebalance),
+                rig_test(a_static_member_that_left_expires_although_the_coordinator_keeps_moving),
+                rig_test(a_crashed_member_expires_although_the_coordinator_keeps_moving),
+                rig_test(a_silent_member_that_returns_has_a_full_session_after_the_next_move),
+                rig_test(a_move_of_a_live_group_writes_nothing),
                 rig_test(a_regex_follows_new_topics_and_partitions),
                 rig_test(a_join_without_timeout_and_partitions_is_accepted),
                 rig_test(only_an_empty_group_changes_its_protocol),
