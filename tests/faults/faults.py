@@ -37,6 +37,13 @@ FAULTS = {
     "partition": (3, {"lose": ("zookeeper", "one-broker", "brokers", "both"), "length": tuple(SECONDS)}),
     "disturb": (1, {"event": ("pause", "lose_session", "move_controller")}),
 }
+# Steps in which no broker fails, so that no record may be lost whatever its acks setting.
+PLANNED = {
+    "stop": (2, {"by": ("drain", "sigterm"), "disk": ("intact",)}),
+    "restart": (2, {"count": ("one", "two", "all")}),
+    "reassign": (2, {"during": ("nothing",)}),
+    "drain_and_undo": (2, {"controller": ("stays", "moves")}),
+}
 
 
 def plan(seed, length, table=FAULTS):
@@ -129,6 +136,16 @@ class Faults:
             broker.start()
 
         concurrently(restart_one, self.choose(count))
+
+    def drain_and_undo(self, controller):
+        with ThreadPoolExecutor(1) as pool:
+            drained = pool.submit(self.life.drain_and_return)
+            if controller == "moves":
+                time.sleep(self.rng.uniform(0, 0.05))
+                self.life.move_controller()
+            drained.result()
+        self.cluster.wait_in_sync()
+        self.life.elect_preferred()
 
     def shutdown(self, by, disk):
         brokers = self.choose("all")

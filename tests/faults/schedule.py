@@ -1,4 +1,4 @@
-"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS [--sick]
+"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS [MODE]
 
 Prints each step and writes DIRECTORY/result.json.
 """
@@ -13,15 +13,22 @@ from pathlib import Path
 
 import cluster as c
 from controller_history import History
-from faults import FAULTS, SESSION_S, Faults, describe, plan
+from faults import FAULTS, PLANNED, SESSION_S, Faults, describe, plan
 from life import Elections
 from loaded_cluster import LoadedCluster, require
 from network import NamespacedCluster
 from sickness import SICKNESS, Sickness, VulnerableCluster
 from transactions import Transactions
-from workloads import MIN_ISR, Commits, Idle, Stream
+from workloads import MIN_ISR, Commits, Idle, LeaderAcks, Stream
 
 WORKLOADS = (Stream, Idle, Commits, Transactions)
+# mode: (table of steps, their class, the cluster's class, workloads)
+MODES = {
+    "faults": (FAULTS, Faults, NamespacedCluster, WORKLOADS),
+    "sick": (SICKNESS, Sickness, VulnerableCluster, WORKLOADS),
+    "planned": (PLANNED, Faults, NamespacedCluster, (*WORKLOADS, LeaderAcks)),
+}
+
 
 def broker_config(broker):
     return {
@@ -42,10 +49,10 @@ def note(text):
 
 
 class Schedule:
-    def __init__(self, directory, sick):
-        self.table, self.faults_class = (SICKNESS, Sickness) if sick else (FAULTS, Faults)
-        self.cluster = (VulnerableCluster if sick else NamespacedCluster)(directory)
-        self.loaded = LoadedCluster(self.cluster, WORKLOADS)
+    def __init__(self, directory, mode):
+        self.table, self.faults_class, cluster_class, workloads = MODES[mode]
+        self.cluster = cluster_class(directory)
+        self.loaded = LoadedCluster(self.cluster, workloads)
         self.failures, self.steps, self.leader_changes = [], 0, 0
 
     @contextlib.contextmanager
@@ -98,11 +105,11 @@ class Schedule:
         }
 
 
-def main(directory, seed, length, *flags):
+def main(directory, seed, length, mode="faults"):
     if len(Path("/proc/net/route").read_text().splitlines()) > 1:
         sys.exit("schedule.py needs an empty network namespace: use tests/faults/run")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that a frozen disk is thawed
-    schedule = Schedule(Path(directory), "--sick" in flags)
+    schedule = Schedule(Path(directory), mode)
     with contextlib.closing(schedule.loaded):
         schedule.run(int(seed), int(length))
     (Path(directory) / "result.json").write_text(json.dumps(schedule.figures()))

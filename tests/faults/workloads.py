@@ -98,6 +98,33 @@ class Stream(Workload):
             self.load.__exit__()
 
 
+class LeaderAcks(Workload):
+    """A producer with acks=1. Its retries may repeat and reorder records, but none may be missing."""
+
+    topic = "leader-acks"
+    load = None
+
+    def start(self):
+        super().start()
+        self.load = Load(self.cluster, self.topic, PARTITIONS, rate=2000, size=Stream.payload.size, acks=1, linger=0,
+                         delivery_timeout=600, drain_timeout=30)
+        self.load.wait_acked(20)
+
+    def expect_progress(self):
+        self.load.wait_acked(20)
+
+    def verify(self):
+        totals = self.load.finish()
+        self.acked = totals["acked"]
+        self.record_loss(max(self.acked - len(set(Stream.payload.iter_unpack(self.read_all("%s")))), totals["lost"]))
+        if totals["failed"]:
+            raise c.ClusterError(f"{self.topic}: {totals['failed']} records were not acknowledged")
+
+    def close(self):
+        if self.load:
+            self.load.__exit__()
+
+
 class Idle(Workload):
     """A topic that is written only between faults, so that no append helps its replicas to converge."""
 
