@@ -1,8 +1,9 @@
 """Run a rolling restart of three brokers under load, and verify that no message is lost.
 
-Clients produce (acks=all, idempotent) numbered messages and consume them in a group. Each broker is
-restarted with `systemctl restart`, which waits until the broker has transferred its leadership.
-The demo fails unless every acknowledged message is consumed in order.
+Clients produce (acks=all, idempotent) numbered messages and consume them in a group. A second
+producer writes with acks=1. Each broker is restarted with `systemctl restart`, which waits until
+the broker has transferred its leadership. The demo fails unless every acknowledged message is
+consumed, and those of the idempotent producer in order.
 
 The brokers run in systemd containers, which requires root. Otherwise they run as plain processes.
 """
@@ -24,7 +25,7 @@ import cluster as c
 from host_cluster import HOSTS, HostsCluster, run
 from secure_cluster import SecureCluster
 
-TOPIC = "orders"
+TOPIC, ACKS_1_TOPIC = "orders", "clicks"
 NO_RECORD = {"verdict": "no record", "remaining": -1}
 
 
@@ -132,7 +133,8 @@ class SecureProcessCluster(ProcessCluster):
     def up(self):
         super().up()
         self.cluster.allow("alice", "Read", "--group", "demo")
-        self.cluster.allow("alice", "Create,Read,Write", "--topic", TOPIC)
+        for topic in (TOPIC, ACKS_1_TOPIC):
+            self.cluster.allow("alice", "Create,Read,Write", "--topic", topic)
         os.environ["STEPDOWN_COMMAND_CONFIG"] = str(self.cluster.properties(self.cluster.login("alice"), "alice"))
 
     def how_to(self):
@@ -144,13 +146,13 @@ class SecureProcessCluster(ProcessCluster):
 
 
 class Load:
-    def __init__(self, build, bootstrap, directory, partitions, rate):
-        self.stats_file = directory / "load.json"
-        self.log = open(directory / "load.log", "w+", encoding="utf-8")
+    def __init__(self, build, bootstrap, directory, topic, options):
+        self.stats_file = directory / f"{topic}.json"
+        self.log = open(directory / f"{topic}.log", "w+", encoding="utf-8")
         self.process = subprocess.Popen(
             [
-                *(str(build / "tests" / "support" / "loadgen"), "--bootstrap", bootstrap, "--topic", TOPIC, "--group", "demo"),
-                *("--partitions", str(partitions), "--rate", str(rate), "--stats-file", str(self.stats_file)),
+                *(str(build / "tests" / "support" / "loadgen"), "--bootstrap", bootstrap, "--topic", topic),
+                *(*options, "--stats-file", str(self.stats_file)),
             ],
             stdin=subprocess.DEVNULL,
             stdout=self.log,
@@ -197,6 +199,7 @@ class Demo:
         self.o = options
         self.display = Display()
         self.rows = []
+        self.loads = []
         self.started = time.monotonic()
 
     def prepare(self):
@@ -218,7 +221,8 @@ class Demo:
     def view(self, phase):
         """One look at everything, shown as a block or a line."""
         v = self.cluster.get("/v1/cluster") or {"brokers": [], "controller": "?", "under_replicated": "?"}
-        s = self.load.stats()
+        stats = [load.stats() for load in self.loads]
+        s = {key: sum(x.get(key, 0) for x in stats) for key in ("acked", "consumed", "failed")}
         by_id = {b["id"]: b for b in v["brokers"]}
         lines = [f"  {phase}", f"  acknowledged {s.get('acked', 0):>9,}   consumed {s.get('consumed', 0):>9,}   failed {s.get('failed', 0)}"]
         plain = []
@@ -325,17 +329,25 @@ class Demo:
 
         c.wait_for(f"broker {i} has registered again", back, 60, 0.1)
 
+    def start_load(self, topic, *options):
+        self.note(f"creating topic {topic}: 12 partitions, 3 replicas, min.insync.replicas 2")
+        run(
+            *(self.build / "broker" / "cli" / "stepdown", "topics", "create", "--topic", topic, "--partitions", 12),
+            *("--replication-factor", 3, "--config", "min.insync.replicas=2", "--bootstrap", self.cluster.bootstrap),
+        )
+        options = ("--partitions", "12", "--rate", str(self.o.rate), *options)
+        self.loads.append(Load(self.build, self.cluster.bootstrap, self.dir, topic, options))
+        return self.loads[-1]
+
     def run(self):
         self.prepare()
         self.note(f"starting ZooKeeper and {self.cluster.kind}")
         self.cluster.up()
-        self.note("creating topic " + TOPIC + ": 12 partitions, 3 replicas, min.insync.replicas 2")
-        run(
-            *(self.build / "broker" / "cli" / "stepdown", "topics", "create", "--topic", TOPIC, "--partitions", 12),
-            *("--replication-factor", 3, "--config", "min.insync.replicas=2", "--bootstrap", self.cluster.bootstrap),
-        )
-        self.load = Load(self.build, self.cluster.bootstrap, self.dir, 12, self.o.rate)
-        self.load.wait_flowing()
+        self.load = self.start_load(TOPIC, "--group", "demo")
+        if not self.o.unclean:  # a killed leader takes such records with it
+            self.start_load(ACKS_1_TOPIC, "--acks", "1")
+        for load in self.loads:
+            load.wait_flowing()
         if self.o.all_at_once:
             self.restart_all()
         else:
@@ -343,7 +355,9 @@ class Demo:
                 self.epochs = {b["id"]: b["epoch"] for b in self.cluster.get("/v1/cluster")["brokers"]}
                 self.roll(i)
         self.note("all brokers restarted; consuming the remaining messages")
-        totals = self.load.finish()
+        totals, *others = (load.finish() for load in self.loads)
+        for key in ("acked", "lost", "failed"):
+            totals[key] = str(sum(int(t[key]) for t in (totals, *others)))
         return self.conclude(totals)
 
     def conclude(self, t):
@@ -369,8 +383,8 @@ class Demo:
     def clean_up(self, keep):
         if not hasattr(self, "cluster"):
             return
-        if hasattr(self, "load"):
-            self.load.kill()
+        for load in self.loads:
+            load.kill()
         if keep:
             save = {"kind": type(self.cluster).__name__, "build": str(self.build)}
             (self.dir / "demo.json").write_text(json.dumps(save))
