@@ -156,6 +156,14 @@ groups:
           description: The field `unprotected` in last-stop.json on that host gives the reason.
           runbook: docs/operating/troubleshooting.md#a-stop-was-unprotected
 
+      - alert: StepdownLeaderChangeForced
+        expr: increase(stepdown_controller_forced_moves_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The controller on {{ $labels.instance }} moved leadership to a replica that had not caught up"
+          description: Records written with acks=0 or acks=1 may be lost. See the event leader-transfer-forced.
+          runbook: docs/operating/clients.md#no-record-is-lost
+
       - alert: StepdownDrainIncomplete
         expr: sum by (job, instance, verdict) (increase(stepdown_drains_total{verdict=~"incomplete|no-controller"}[15m])) > 0
         labels: {severity: warning}

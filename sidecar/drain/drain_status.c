@@ -161,6 +161,11 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "may_extend", json_boolean(s->may_extend));
         bad |= set(o, "before_stop", json_boolean(s->before_stop));
         bad |= set(o, "unprotected", unprotected ? json_string(unprotected) : json_null());
+        bad |= set(o, "forced_moves", s->forced.reported ? json_integer(s->forced.count) : json_null());
+        bad |= set(o, "records_at_risk",
+                   s->forced.reported && s->forced.records_at_risk != DRAIN_UNKNOWN
+                           ? json_integer(s->forced.records_at_risk)
+                           : json_null());
         bad |= set(o, "started_at", time_to_json(s->started_real_ms));
         bad |= set(o, "ended_at", time_to_json(s->ended_real_ms));
         return bad;
@@ -263,7 +268,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
             read_ms(o, "rate", &ret->rate_milli) < 0 || read_ms(o, "seconds", &ret->elapsed_ms) < 0 ||
             read_ms(o, "deadline_in_seconds", &ret->deadline_in_ms) < 0 ||
             read_time(o, "started_at", &ret->started_real_ms) < 0 ||
-            read_time(o, "ended_at", &ret->ended_real_ms) < 0)
+            read_time(o, "ended_at", &ret->ended_real_ms) < 0 || forced_moves_from_json(o, &ret->forced) < 0)
                 return -EBADMSG;
         return 0;
 }
@@ -417,6 +422,11 @@ static void add_verdict(struct line *l, const struct drain_status *s)
                                                        : "Drain undone");
                 break;
         }
+        if (s->forced.count > 0 && s->forced.records_at_risk == DRAIN_UNKNOWN)
+                add(l, "; %" PRId64 " forced, records at risk: unknown", s->forced.count);
+        else if (s->forced.count > 0)
+                add(l, "; %" PRId64 " forced, records at risk: %" PRId64, s->forced.count,
+                    s->forced.records_at_risk);
         if (s->rf1_led > 0)
                 add(l, "; %" PRId32 " with a single replica stay%s", s->rf1_led, s->rf1_led == 1 ? "s" : "");
         if (s->why == DRAIN_WHY_SLOT && s->slot.held) {

@@ -3,8 +3,8 @@
  *
  * Members of the JSON object (docs/reference/admin-api.md): drain_id broker epoch state verdict why message
  * remaining initial moved leaders rf1_led blocked blocked_total controller rate seconds deadline_in_seconds
- * stalled reason requested_by started_at ended_at slot intent affected_topics before_stop unprotected. A
- * count that is not known is null, never 0 (L1). */
+ * stalled reason requested_by started_at ended_at slot intent affected_topics before_stop unprotected
+ * forced_moves records_at_risk. A count that is not known is null, never 0 (L1). */
 #pragma once
 
 #include <jansson.h>
@@ -34,6 +34,7 @@ struct drain_status {
         size_t n_blocked;
         struct blocked_partition blocked[BLOCKED_MAX];
         struct affected_topics affected;
+        struct forced_moves forced;
 };
 
 /* NULL on out of memory. */

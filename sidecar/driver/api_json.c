@@ -209,6 +209,17 @@ int api_parse_slot(const json_t *o, struct slot_info *ret)
         return ret->held || json_is_null(v) ? 0 : -EBADMSG;
 }
 
+int forced_moves_from_json(const json_t *o, struct forced_moves *ret)
+{
+        struct forced_moves f = {.reported = true};
+
+        if (get_int(o, "forced_moves", DRAIN_UNKNOWN, INT64_MAX, DRAIN_UNKNOWN, &f.count) < 0 ||
+            get_int(o, "records_at_risk", DRAIN_UNKNOWN, INT64_MAX, DRAIN_UNKNOWN, &f.records_at_risk) < 0)
+                return -EBADMSG;
+        *ret = f.count == DRAIN_UNKNOWN ? (struct forced_moves){0} : f;
+        return 0;
+}
+
 int api_parse_drain(const char *body, size_t len, int32_t broker,
                     struct blocked_partition blocked[BLOCKED_MAX], struct drain_answer *ret)
 {
@@ -233,6 +244,7 @@ int api_parse_drain(const char *body, size_t len, int32_t broker,
             get_int(o, "epoch", DRAIN_UNKNOWN, INT64_MAX, DRAIN_UNKNOWN, &a.epoch) < 0 ||
             get_int(o, "controller_epoch", DRAIN_UNKNOWN, INT64_MAX, DRAIN_UNKNOWN, &a.generation) < 0 ||
             get_text(o, "drain_id", a.drain_id, sizeof(a.drain_id)) < 0 ||
+            forced_moves_from_json(o, &a.forced) < 0 ||
             parse_blocked(o, "blocked", blocked, &a.n_blocked) < 0 ||
             (a.n_blocked == 0 && parse_blocked(o, "rf1", blocked, &a.n_blocked) < 0))
                 return -EBADMSG;

@@ -27,3 +27,6 @@ void api_parse_affected(const char *body, size_t len, struct affected_topics *re
 bool api_parse_cause(const char *body, size_t len, char *out, size_t size);
 bool api_parse_pending(const char *body, size_t len);                  /* of DRIVER_UPKEEP */
 int api_parse_slot(const json_t *o, struct slot_info *ret) must_check; /* -EBADMSG: it is no such member */
+
+/* Reads the members forced_moves and records_at_risk of @o. -EBADMSG if they are present and invalid. */
+int forced_moves_from_json(const json_t *o, struct forced_moves *ret) must_check;

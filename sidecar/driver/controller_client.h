@@ -34,6 +34,13 @@ struct slot_info {
         char drain_id[DRAIN_TEXT_MAX], state[32];
 };
 
+/* Leader changes that did not wait for their successor. Only this release's controller reports them. */
+struct forced_moves {
+        bool reported;
+        int64_t count;
+        int64_t records_at_risk; /* DRAIN_UNKNOWN if an old leader did not say */
+};
+
 struct drain_answer {
         int32_t broker, controller; /* controller: -1 if not told */
         int64_t epoch, generation;  /* DRAIN_UNKNOWN if not told */
@@ -47,6 +54,7 @@ struct drain_answer {
         size_t n_blocked;
         const struct blocked_partition *blocked;
         const struct affected_topics *affected; /* NULL if not reported */
+        struct forced_moves forced;
 };
 
 #define INVOCATION_ID_SIZE 33

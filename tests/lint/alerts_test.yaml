@@ -55,6 +55,22 @@ tests:
               runbook: docs/operating/troubleshooting.md#a-stop-was-unprotected
       - {eval_time: 70m, alertname: StepdownStoppedUnprotected, exp_alerts: []}
 
+  - name: a leader change is forced
+    interval: 1m
+    input_series:
+      - {series: 'stepdown_controller_forced_moves_total{job="a", instance="b1:9644"}', values: '0x5 3x30'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: StepdownLeaderChangeForced, exp_alerts: []}
+      - eval_time: 8m
+        alertname: StepdownLeaderChangeForced
+        exp_alerts:
+          - exp_labels: {severity: warning, job: a, instance: 'b1:9644'}
+            exp_annotations:
+              summary: The controller on b1:9644 moved leadership to a replica that had not caught up
+              description: Records written with acks=0 or acks=1 may be lost. See the event leader-transfer-forced.
+              runbook: docs/operating/clients.md#no-record-is-lost
+      - {eval_time: 30m, alertname: StepdownLeaderChangeForced, exp_alerts: []}
+
   - name: a drain ends with leaders left
     interval: 1m
     input_series:

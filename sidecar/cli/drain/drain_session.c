@@ -563,6 +563,7 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
                 st->state = phases[a->state];
                 st->remaining = a->state == CONTROLLER_NONE ? DRAIN_UNKNOWN : a->remaining;
                 st->moved = a->moved;
+                st->forced = a->forced;
                 st->rf1_led = a->rf1_led;
                 st->blocked_total = a->blocked_total;
                 st->n_blocked = a->n_blocked;

@@ -65,6 +65,28 @@ static void L1_an_unknown_count_is_null(void **state)
         json_decref(o);
 }
 
+static void forced_moves_are_recorded_and_shown(void **state)
+{
+        struct drain_status s = sample(), back;
+        json_t *o = drain_status_to_json(&s);
+        char line[512];
+
+        (void)state;
+        assert_true(json_is_null(json_object_get(o, "forced_moves")));
+        assert_true(json_is_null(json_object_get(o, "records_at_risk")));
+        json_decref(o);
+        s.state = DRAIN_DRAINED;
+        for (int known = 0; known < 2; known++) {
+                s.forced = (struct forced_moves){true, 2, known ? 17 : DRAIN_UNKNOWN};
+                o = drain_status_to_json(&s);
+                assert_int_equal(drain_status_from_json(o, &back), 0);
+                json_decref(o);
+                drain_status_line(&back, line, sizeof(line));
+                assert_non_null(strstr(line, known ? "2 forced, records at risk: 17"
+                                                   : "2 forced, records at risk: unknown"));
+        }
+}
+
 static void an_object_with_a_member_missing_is_refused(void **state)
 {
         struct drain_status s = sample(), back;
@@ -82,7 +104,8 @@ static void an_object_with_a_member_missing_is_refused(void **state)
                 assert_int_equal(json_object_del(copy, key), 0);
                 /* Older sidecars and their records lack these. */
                 if (strcmp(key, "intent") == 0 || strcmp(key, "affected_topics") == 0 ||
-                    strcmp(key, "unprotected") == 0)
+                    strcmp(key, "unprotected") == 0 || strcmp(key, "forced_moves") == 0 ||
+                    strcmp(key, "records_at_risk") == 0)
                         assert_int_equal(drain_status_from_json(copy, &back), 0);
                 else
                         assert_int_equal(drain_status_from_json(copy, &back), -EBADMSG);
@@ -187,6 +210,7 @@ int main(void)
         static const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_status_survives_json),
                 cmocka_unit_test(L1_an_unknown_count_is_null),
+                cmocka_unit_test(forced_moves_are_recorded_and_shown),
                 cmocka_unit_test(an_object_with_a_member_missing_is_refused),
                 cmocka_unit_test(the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_up),
                 cmocka_unit_test(an_undo_that_nobody_confirmed_is_not_called_one),
