@@ -140,6 +140,19 @@ static bool may_redirect(const struct fetch_op *op, const struct fetch_part *par
         return op->keeps_epoch && part->fetch.current_leader_epoch >= 0 && follows_transfer(op);
 }
 
+/* A client that does not know the preferred replica falls back to this broker without requesting metadata,
+ * so its second attempt must get the error. A collision in the table costs one more redirect. */
+static bool is_first_redirect(const struct fetch_op *op, const struct fetch_part *part, int32_t epoch)
+{
+        const uint64_t multiplier = UINT64_C(0x9e3779b97f4a7c15);
+        uint64_t hash = (op->call.connection + 1) * multiplier;
+
+        hash = (hash ^ (uintptr_t)part->p) * multiplier;
+        hash = (hash ^ (uint32_t)epoch) * multiplier;
+        return atomic_exchange(&op->m->redirected[(hash >> 32) % ARRAY_SIZE(op->m->redirected)], hash) !=
+               hash;
+}
+
 static void name_leader(struct fetch_op *op, const struct fetch_part *part, struct replica_hints *hints,
                         struct fetch_response_partition *out)
 {
@@ -151,11 +164,15 @@ static void name_leader(struct fetch_op *op, const struct fetch_part *part, stru
                      redirects ? &only_leader : hints, &leader, &epoch);
         if (leader < 0)
                 return;
-        if (redirects) {
+        if (redirects && is_first_redirect(op, part, epoch)) {
                 out->error_code = KAFKA_NONE;
                 out->preferred_read_replica = leader;
                 return;
         }
+        /* Older responses cannot carry the leader's address. kafka-python follows the hint anyway, and raises
+         * an exception if it does not know that broker. Kafka starts at version 16 too. */
+        if (op->call.version < 16)
+                return;
         out->current_leader.leader_id = leader;
         out->current_leader.leader_epoch = epoch;
         /* Both errors are true of an old leader, but some clients follow the hint only with this one. */

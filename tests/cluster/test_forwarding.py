@@ -81,6 +81,8 @@ class Forwarding(Case):
         self.hand_over()
         answer = self.link.fetch(self.topic, 0, version=12, epoch=0)
         self.assertEqual((answer["error"], answer["preferred"]), (0, 2))
+        # A consumer that comes back does not know broker 2, and needs the error to request metadata.
+        self.assertEqual(self.link.fetch(self.topic, 0, version=12, epoch=0)["error"], NOT_LEADER)
         for version, epoch in ((11, -1), (10, 0)):
             self.assertIn(self.link.fetch(self.topic, 0, version=version, epoch=epoch)["error"], (NOT_LEADER, FENCED_EPOCH))
 
@@ -107,7 +109,7 @@ class Forwarding(Case):
         self.place("single", [[1]], min_isr=1)
         self.hand_over()
         self.assertTrue(listed([self.topic]))
-        self.cluster.client("topics", "delete", "single", "--bootstrap", self.cluster.bootstrap)
+        self.cluster.client("topics", "delete", "--topic", "single", "--bootstrap", self.cluster.bootstrap, check=True)
         c.wait_for("it is omitted", lambda: not listed([self.topic]))
         self.assertTrue(listed(None) and listed([]))
         self.doCleanups()

@@ -95,8 +95,8 @@ class Redirect(ClusterCase):
                 self.assertEqual(self.produce(version, topic_id if version >= 13 else "moved", p), expected, version)
             for version in range(16, versions[FETCH] + 1):
                 self.assertEqual(self.fetch(version, topic_id, p), expected, version)
-            # Fetch has the leader since 12, the endpoint since 16; older ones say nothing that would be in the way
-            self.assertEqual(self.fetch(13, topic_id, p), (NOT_LEADER, refused[p], []))
+            # Only versions that can carry the leader's address name the leader.
+            self.assertEqual(self.fetch(13, topic_id, p), (NOT_LEADER, None, []))
             self.assertEqual(self.produce(9, "moved", p), (NOT_LEADER, None, []))
         self.undo(1)
         self.cluster.wait_in_sync()
