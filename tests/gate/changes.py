@@ -43,6 +43,9 @@ COVERAGE = {
     "broker/*health*.[ch]": cluster("health"),
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),
     "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
+    "broker/*transfer_core* broker/*/move* broker/replica/partition_ack.c": cluster("transfer"),
+    "broker/api/forward* broker/api/relay* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
+        cluster("forwarding follower_reads"),
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],
     "broker/txn/*": unit("txn/* fuzz/transactions") + cluster("transactions"),
     "broker/controller/*": ["sim", *unit("controller/*"), *cluster("check drain recovery replication return slot")],

@@ -70,6 +70,7 @@ DEFERRED = {
     "cluster/test_sessions": ["History", "GivesUp"],
     "faults/test_faults": [
         "FixedSchedules.test_the_other_schedules",
+        "FixedSchedules.test_planned_operations_lose_no_record_written_with_acks_1",
         "FixedSchedules.test_one_sick_broker_costs_no_record_and_the_cluster_heals",
     ],
     "peers/test_kafka_peer": [
