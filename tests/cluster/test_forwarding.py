@@ -32,6 +32,10 @@ class Case(DrainCase):
     def produce(self, batch=None, **more):
         return self.link.produce(self.topic, batch or k.batch(), **more)
 
+    def listed(self, topics):
+        with Link(self.cluster[3], 60) as link:
+            return 1 in link.metadata(topics)["brokers"]
+
     def send_without_acks(self, value):
         self.link.send(0, 9, k.produce_body(9, [(self.topic, [(0, k.batch([value]))])], acks=0))
 
@@ -86,6 +90,15 @@ class Forwarding(Case):
         for version, epoch in ((11, -1), (10, 0)):
             self.assertIn(self.link.fetch(self.topic, 0, version=version, epoch=epoch)["error"], (NOT_LEADER, FENCED_EPOCH))
 
+    def test_metadata_lists_a_drained_broker_that_leads_a_single_replica(self):
+        self.place("single", [[1]], min_isr=1)
+        self.hand_over()
+        self.assertTrue(self.listed([self.topic]))
+
+
+class UncleanElection(Case):
+    config = Forwarding.config
+
     def test_a_redirected_consumer_keeps_its_epoch_until_an_unclean_election(self):
         def error_at(broker, version=12):
             with Link(self.cluster[broker], 60) as link:
@@ -96,24 +109,26 @@ class Forwarding(Case):
         with Link(self.cluster[2], 60) as link:
             self.assertEqual(link.produce(self.topic, k.batch())["error"], 0)
         self.cluster[2].kill(missed=True)
+        c.wait_for("another broker is the controller", lambda: (b := self.cluster.controller()) and b.id != 2)
         self.doCleanups()
         command = ("unclean-election", "--topic", self.topic, "--partition", 0, "--bootstrap", self.cluster[1].address)
         c.wait_for("the outdated replica leads", lambda: self.cluster.client(*command) and self.leaders(1, self.topic))
         c.wait_for("it fences the consumer", lambda: error_at(1) == FENCED_EPOCH)
 
-    def test_a_clients_metadata_omits_a_drained_broker_that_leads_nothing(self):
-        def listed(topics):
-            with Link(self.cluster[3], 60) as link:
-                return 1 in link.metadata(topics)["brokers"]
 
-        self.place("single", [[1]], min_isr=1)
+class Leaving(Case):
+    config = Forwarding.config
+
+    def test_a_clients_metadata_omits_a_drained_broker_that_leads_nothing(self):
         self.hand_over()
-        self.assertTrue(listed([self.topic]))
-        self.cluster.client("topics", "delete", "--topic", "single", "--bootstrap", self.cluster.bootstrap, check=True)
-        c.wait_for("it is omitted", lambda: not listed([self.topic]))
-        self.assertTrue(listed(None) and listed([]))
+        c.wait_for("it is omitted", lambda: not self.listed([self.topic]))
+        self.assertTrue(self.listed(None) and self.listed([]))
         self.doCleanups()
-        c.wait_for("it is listed again", lambda: listed([self.topic]))
+        c.wait_for("it is listed again", lambda: self.listed([self.topic]))
+
+
+class StoppingCoordinator(Case):
+    config = Forwarding.config
 
     def test_a_stopping_coordinator_stays_for_the_next_heartbeat(self):
         old = serving_coordinator(self.cluster, "slow")
