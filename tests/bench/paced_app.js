@@ -1,3 +1,4 @@
+/* eslint-env node */
 // The kafkajs application of the restart benchmark; see paced_apps.py.
 const { Kafka, logLevel } = require('kafkajs');
 

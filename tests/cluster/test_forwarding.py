@@ -88,7 +88,8 @@ class Forwarding(Case):
         # A consumer that comes back does not know broker 2, and needs the error to request metadata.
         self.assertEqual(self.link.fetch(self.topic, 0, version=12, epoch=0)["error"], NOT_LEADER)
         for version, epoch in ((11, -1), (10, 0)):
-            self.assertIn(self.link.fetch(self.topic, 0, version=version, epoch=epoch)["error"], (NOT_LEADER, FENCED_EPOCH))
+            answer = self.link.fetch(self.topic, 0, version=version, epoch=epoch)
+            self.assertIn(answer["error"], (NOT_LEADER, FENCED_EPOCH))
 
     def test_metadata_lists_a_drained_broker_that_leads_a_single_replica(self):
         self.place("single", [[1]], min_isr=1)

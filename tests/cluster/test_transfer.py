@@ -46,7 +46,8 @@ class LaggingSuccessor(DrainCase):
 
     def reassign(self, replicas):
         plan = self.dir / "plan.json"
-        plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": self.topic, "partition": 0, "replicas": replicas}]}))
+        partition = {"topic": self.topic, "partition": 0, "replicas": replicas}
+        plan.write_text(json.dumps({"version": 1, "partitions": [partition]}))
         self.tool("reassign", "--manual-assignment-json-file", plan, "--execute")
 
     def leader(self):
