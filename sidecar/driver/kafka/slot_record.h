@@ -76,7 +76,7 @@ static inline bool slot_drain_is_open(const struct slot_drain *d)
 
 /* Iterates over the drains that hold the slot. */
 #define slot_for_each_holder(h, s)                                                                           \
-        for (struct slot_drain *h = (s)->drains; h < (s)->drains + (s)->n_drains; h++)                       \
+        for (struct slot_drain * (h) = (s)->drains; (h) < (s)->drains + (s)->n_drains; (h)++)                \
                 if (slot_drain_is_open(h))
 
 /* The first holder, or NULL if the slot is free. */
