@@ -89,7 +89,9 @@ class Image(unittest.TestCase):
         operations = (c.ROOT / "docs" / "operating" / "install.md").read_text(encoding="utf-8")
         stage = containerfile.partition(" AS stepdown\n")[2]
         packages = re.search(r"apt-get install -y --no-install-recommends\s+([^&]*)&&", stage)[1]
-        self.assertEqual(set(packages.split()), set(re.search(r"(?m)^# apt-get install (.*)$", operations)[1].split()))
+        required = set(re.search(r"(?m)^# apt-get install (.*)$", operations)[1].split())
+        # A host installs the Kerberos plugin if it needs it. Nobody can add it to a running pod.
+        self.assertEqual(set(packages.split()), required | {"libsasl2-modules-gssapi-mit"})
 
 
 class Contents(unittest.TestCase):
