@@ -123,6 +123,14 @@ static bool leads_any(const struct metadata_response *res, int32_t broker_id)
         return false;
 }
 
+static bool has_partitions(const struct metadata_response *res)
+{
+        for (int32_t i = 0; i < res->topics.n; i++)
+                if (res->topics.items[i].partitions.n > 0)
+                        return true;
+        return false;
+}
+
 /* A client closes its connections to a broker that Metadata omits. Several clients otherwise notice the exit
  * only when they next use the connection, after leadership has returned, and then back off for seconds. */
 static void omit_drained(struct api_request *r, struct metadata_response *res)
@@ -135,7 +143,8 @@ static void omit_drained(struct api_request *r, struct metadata_response *res)
                 struct metadata_broker b;
 
                 if (!metadata_cache_broker(r->api->env.metadata, id, &b) || b.drained_ms == 0 ||
-                    now_ms >= b.drained_ms + r->api->env.forwarding_ms || leads_any(res, id))
+                    now_ms >= b.drained_ms + r->api->env.forwarding_ms || leads_any(res, id) ||
+                    id == res->controller_id)
                         res->brokers.items[kept++] = res->brokers.items[i];
         }
         if (kept > 0)
@@ -177,7 +186,8 @@ void api_handle_metadata(struct api_request *r)
                 create_missing(r, res);
         if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
                 metadata_admit_filling(res);
-        if (req->topics.n > 0) /* tools find the brokers by asking for all topics or none */
+        /* Tools find the brokers by asking for all topics, for none, or for one that does not exist. */
+        if (req->topics.n > 0 && has_partitions(res))
                 omit_drained(r, res);
         tell_rights(r, req, res);
         if (strays_any(&r->api->strays, clock_mono_ms())) {

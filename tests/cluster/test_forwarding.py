@@ -32,9 +32,9 @@ class Case(DrainCase):
     def produce(self, batch=None, **more):
         return self.link.produce(self.topic, batch or k.batch(), **more)
 
-    def listed(self, topics):
+    def listed(self, topics, broker=1):
         with Link(self.cluster[3], 60) as link:
-            return 1 in link.metadata(topics)["brokers"]
+            return broker in link.metadata(topics)["brokers"]
 
     def send_without_acks(self, value):
         self.link.send(0, 9, k.produce_body(9, [(self.topic, [(0, k.batch([value]))])], acks=0))
@@ -121,11 +121,13 @@ class Leaving(Case):
     config = Forwarding.config
 
     def test_a_clients_metadata_omits_a_drained_broker_that_leads_nothing(self):
-        self.hand_over()
-        c.wait_for("it is omitted", lambda: not self.listed([self.topic]))
-        self.assertTrue(self.listed(None) and self.listed([]))
+        broker = 2 if self.cluster.controller().id == 1 else 1  # the controller is always listed
+        self.hand_over(broker)
+        c.wait_for("it is omitted", lambda: not self.listed([self.topic], broker))
+        for topics in (None, [], [""]):
+            self.assertTrue(self.listed(topics, broker), topics)
         self.doCleanups()
-        c.wait_for("it is listed again", lambda: self.listed([self.topic]))
+        c.wait_for("it is listed again", lambda: self.listed([self.topic], broker))
 
 
 class StoppingCoordinator(Case):
