@@ -171,7 +171,7 @@ static void name_leader(struct fetch_op *op, const struct fetch_part *part, stru
         }
         /* Older responses cannot carry the leader's address. kafka-python follows the hint anyway, and raises
          * an exception if it does not know that broker. Kafka starts at version 16 too. */
-        if (op->call.version < 16)
+        if (op->call.version < FETCH_ENDPOINTS_VERSION)
                 return;
         out->current_leader.leader_id = leader;
         out->current_leader.leader_epoch = epoch;
@@ -322,7 +322,7 @@ static int fill_all(struct fetch_op *op, struct reading *rd, struct fetch_respon
 static int build(struct fetch_op *op, struct replica_response *r)
 {
         struct fetch_response *body = arena_alloc(&r->arena, 1, sizeof(*body));
-        struct replica_hints hints = {.leaders = op->call.version >= 12,
+        struct replica_hints hints = {.leaders = op->call.version >= FETCH_ENDPOINTS_VERSION,
                                       .endpoints = op->call.version >= FETCH_ENDPOINTS_VERSION};
         struct fetch_response_partition *outs;
         struct reading rd = {.r = r};

@@ -56,11 +56,17 @@ static void send_request(struct doctor *d, enum driver_op op, const struct drain
         finish(d);
 }
 
+/* NULL if the request failed or the body is not JSON. */
+static json_t *load_body(const struct http_reply *reply)
+{
+        if (reply->error != 0 || reply->status != DRIVER_OK)
+                return NULL;
+        return json_loadb(reply->body, reply->body_len, 0, NULL);
+}
+
 static void on_examined(const struct http_reply *reply, void *userdata)
 {
-        json_auto_t *body = reply->error == 0 && reply->status == DRIVER_OK
-                                    ? json_loadb(reply->body, reply->body_len, 0, NULL)
-                                    : NULL;
+        json_auto_t *body = load_body(reply);
         struct doctor *d = userdata;
         struct reason why;
 
@@ -108,9 +114,7 @@ static void test_rights(struct doctor *d)
 
 static void on_checked(const struct http_reply *reply, void *userdata)
 {
-        json_auto_t *body = reply->error == 0 && reply->status == DRIVER_OK
-                                    ? json_loadb(reply->body, reply->body_len, 0, NULL)
-                                    : NULL;
+        json_auto_t *body = load_body(reply);
         struct doctor *d = userdata;
         struct reason why;
 
