@@ -12,7 +12,7 @@ import cluster as c
 from benchmark import Benchmark
 from kraft_cluster import java, output_of
 from paced_producers import PRODUCERS
-from processes import cpu_seconds, status
+from processes import cpu_seconds, peak_rss_mb
 from secure_cluster import write_properties
 
 RECORD_BYTES = 1000
@@ -59,8 +59,7 @@ class Cost(Benchmark):
         topic, mb = f"cost{number}", self.args.records * RECORD_BYTES / 1e6
         self.create(topic, [[1, 2, 3], [2, 3, 1], [3, 1, 2]] * 4)
         figures = self.produce(topic, mb) | self.fetch(topic, mb)
-        peak_kib = max(int(status(b.pid())["VmHWM"].split()[0]) for b in self.cluster.brokers)
-        return figures | {"peak_rss_mb": peak_kib * 1024 / 1e6}
+        return figures | {"peak_rss_mb": peak_rss_mb(b.pid() for b in self.cluster.brokers)}
 
 
 class Stall(Benchmark):

@@ -37,6 +37,11 @@ def rss_kib(pid):
     return int(status(pid).get("VmRSS", "0 kB").split()[0])
 
 
+def peak_rss_mb(pids):
+    """The peak resident memory of the largest of the processes."""
+    return max(int(status(pid)["VmHWM"].split()[0]) for pid in pids) * 1024 / 1e6
+
+
 def is_frozen(pid):
     """Has SIGSTOP reached all of its threads?"""
     try:
