@@ -50,6 +50,14 @@ static void want_topic(enum internal_topic topic, void *userdata)
         (void)userdata;
 }
 
+/* There is no ZooKeeper here, so the coordinator serves version 0 too. */
+static void zk_offsets(struct group_request *q, void *userdata)
+{
+        struct fuzz_core *c = userdata;
+
+        group_coordinator_submit(c->groups, q);
+}
+
 static int prepare_topics(const struct api_topic *topics, size_t n, void (*fn)(void *fn_userdata),
                           void *fn_userdata, void *userdata)
 {
@@ -252,6 +260,7 @@ static void open_api(struct fuzz_core *c)
         struct api_env env = {.auto_create_topics = true,
                               .auto_create = auto_create,
                               .want_topic = want_topic,
+                              .zk_offsets = zk_offsets,
                               .prepare_topics = prepare_topics,
                               .describe_configs = describe_configs,
                               .ask_controller = ask_controller,
