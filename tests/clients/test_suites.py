@@ -46,6 +46,7 @@ def only_lost_races(number, output):
 def setUpModule():
     java("")  # downloads what is missing
     confluent_kafka()
+    os.environ.pop("CI", None)  # librdkafka's suite would skip 0055, which changes the counts
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
         raise unittest.SkipTest("creating a network namespace needs root")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
