@@ -296,7 +296,9 @@ class BrokerAndController(ProtectCase):
         self.sh(1, "systemctl stop kafka")
         record = self.cluster.result(1)
         self.assertEqual((record["verdict"], record["broker"]), ("cleared", 1), record)
-        self.assertEqual(len(self.processes()[0].split()), 1, "exactly the controller keeps running")
+        # A process that has exited keeps its name until it is reaped, but not its command line.
+        self.assertEqual(self.sh(1, "pgrep -u kafka -f 'kafka[.]Kafka'"),
+                         self.sh(1, "systemctl show -P MainPID kraft"), "exactly the controller keeps running")
 
 
 if __name__ == "__main__":
