@@ -139,6 +139,10 @@ bool leader_is_confirmed(const struct leader *l, int64_t now_ms)
  * has fetched since his pause was over. */
 static bool about_to_join(const struct leader_replica *r, int64_t now_ms)
 {
+        /* A draining broker cannot join, and StopReplica ends its fetches without notice to the leader.
+         * Waiting for it would then delay acknowledgements until the first tick after JOIN_WINDOW_MS. */
+        if (r->draining)
+                return false;
         if (!r->assigned || r->last_fetch_ms < r->propose_at_ms || now_ms - r->last_fetch_ms > JOIN_WINDOW_MS)
                 return false;
         return r->last_fetch_ms - r->last_caught_up_ms <= JOIN_WINDOW_MS; /* else the writers are faster */
@@ -351,6 +355,7 @@ static void update_progress(const struct leader *l, struct leader_replica *r, co
                 r->last_caught_up_ms = MAX(r->last_caught_up_ms, r->last_fetch_ms);
         r->leo = f->offset;
         r->log_start = f->log_start;
+        r->draining = f->draining;
         r->last_fetch_leader_leo = l->leo;
         r->last_fetch_ms = r->confirmed_ms = f->now_ms;
         r->broker_epoch = f->broker_epoch; /* with the offset, from the same request (KAFKA-15221) */

@@ -24,6 +24,7 @@ struct leader_replica { /* the leader itself has one, too */
         bool assigned;    /* in the replica list; false: only named by the ISR (KAFKA-10301) */
         bool in_isr;      /* committed */
         bool in_proposal; /* in the proposed ISR while one is in flight */
+        bool draining;    /* at the time of its latest fetch */
         int64_t leo, last_fetch_leader_leo, last_fetch_ms, last_caught_up_ms;
         int64_t confirmed_ms;   /* when it last fetched in this leader epoch */
         int64_t log_start;      /* where its log begins, as it said last */
@@ -81,6 +82,7 @@ struct leader_fetch {
         int32_t follower_id;
         int64_t offset, log_start, broker_epoch, now_ms;
         bool repeated; /* not said now, but by an earlier request of its session (KIP-227) */
+        bool draining; /* the controller has announced a drain of the follower's broker */
 };
 /* A follower asks for @offset, whose history agrees with ours (never call it for a diverging fetch:
  * KAFKA-13141). -ENOENT: not a replica of this partition. -ESTALE: sent in an earlier registration of the

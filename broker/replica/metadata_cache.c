@@ -525,6 +525,13 @@ bool metadata_cache_broker(struct metadata_cache *m, int32_t id, struct metadata
         return b;
 }
 
+bool metadata_cache_is_draining(struct metadata_cache *m, int32_t id)
+{
+        struct metadata_broker b;
+
+        return metadata_cache_broker(m, id, &b) && b.draining;
+}
+
 int32_t metadata_cache_brokers(struct metadata_cache *m, struct metadata_broker *ret, int32_t max)
 {
         int32_t n;

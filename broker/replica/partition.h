@@ -223,6 +223,7 @@ struct partition_fetch {
         int32_t current_leader_epoch, last_fetched_epoch;
         int64_t offset, log_start_offset; /* where a follower's own log begins; -1: not told */
         bool repeated;                    /* known from an earlier request of the session */
+        bool draining;                    /* the follower's broker, at the time of this request */
         bool read_committed;
         bool keeps_epoch; /* a consumer that may follow redirections without learning the new leader epoch */
         struct near_brokers near; /* of the request that is being served */

@@ -189,7 +189,8 @@ void partition_fetch_begin(struct partition *p, const struct partition_fetch *f,
                                           .log_start = f->log_start_offset,
                                           .broker_epoch = f->replica_epoch,
                                           .now_ms = now_ms,
-                                          .repeated = f->repeated};
+                                          .repeated = f->repeated,
+                                          .draining = f->draining};
 
                 p->leader.may_commit = lease;
                 if (leader_on_fetch(&p->leader, &lf, &e) < 0)

@@ -366,6 +366,7 @@ static bool begin_all(struct fetch_op *op)
 {
         int64_t now_ms = clock_mono_ms(), bytes = 0;
         bool answer = op->n_parts == 0 && !op->session, lease = fetch_lease_valid(op->m);
+        bool draining = op->replica_id >= 0 && metadata_cache_is_draining(op->m->metadata, op->replica_id);
 
         for (size_t i = 0; i < op->n_parts; i++) {
                 struct fetch_part *part = op->parts[i];
@@ -375,6 +376,7 @@ static bool begin_all(struct fetch_op *op)
                         answer = true;
                         continue;
                 }
+                part->fetch.draining = draining;
                 partition_fetch_begin(part->p, &part->fetch, lease, now_ms, &part->state, &e);
                 /* R67: this may complete produce requests, whose answers must not wait for ours. */
                 replica_perform(op->m, part->p, &e);

@@ -215,6 +215,41 @@ static void the_hw_does_not_wait_for_who_no_longer_fetches(void **state)
         leader_done(&l);
 }
 
+static void the_hw_waits_for_a_draining_replica_only_in_the_isr_or_a_proposal(void **state)
+{
+        struct leader l = leading((int32_t[]){1, 2}, 2, 5, 5);
+        struct leader_fetch f = {.follower_id = 3, .offset = 5, .broker_epoch = 73, .draining = true};
+        struct leader_effects e;
+
+        (void)state;
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        append(&l, 6, 1);
+        assert_false(fetch(&l, 2, 6, 2).hw_moved); /* the controller may yet accept the proposal */
+        assert_true(refuse(&l, 3).hw_moved);
+
+        /* Its first fetch after the pause is one batch behind, so no new proposal is made and rejected. */
+        f.offset = 6;
+        f.now_ms = 1000;
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        append(&l, 7, 1001);
+        fetch(&l, 2, 7, 1002);
+        f.now_ms = 1004;
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        assert_false(e.propose);
+        append(&l, 8, 1005);
+        assert_true(fetch(&l, 2, 8, 1006).hw_moved);
+
+        fetch(&l, 3, 7, 1007); /* the drain has been undone */
+        append(&l, 9, 1008);
+        assert_false(fetch(&l, 2, 9, 1009).hw_moved);
+        leader_done(&l);
+
+        l = leading((int32_t[]){1, 3}, 2, 6, 6);
+        assert_int_equal(leader_on_fetch(&l, &f, &e), 0);
+        assert_false(append(&l, 7, 1005).hw_moved);
+        leader_done(&l);
+}
+
 /* A new leader does not know when it was caught up last, which is no reason to wait for it. */
 static void the_hw_does_not_wait_for_who_is_far_behind(void **state)
 {
@@ -724,6 +759,7 @@ int main(void)
                 cmocka_unit_test(min_isr_is_never_more_than_the_replicas),
                 cmocka_unit_test(the_hw_stands_without_the_lease),
                 cmocka_unit_test(the_hw_waits_for_a_replica_that_is_about_to_join),
+                cmocka_unit_test(the_hw_waits_for_a_draining_replica_only_in_the_isr_or_a_proposal),
                 cmocka_unit_test(a_leader_that_is_left_alone_moves_its_hw_by_itself),
                 cmocka_unit_test(the_hw_does_not_wait_for_who_no_longer_fetches),
                 cmocka_unit_test(the_hw_does_not_wait_for_who_is_far_behind),

@@ -1,7 +1,8 @@
-/* ISR proposals when there is no memory for them. */
+/* Replicas outside the ISR: proposals for which there is no memory, and followers that cannot join. */
 #include <string.h>
 
 #include "replica_testing.h"
+#include "wire/update_metadata.h"
 
 #define ATTEMPTS 8 /* more than there are allocations for one proposal */
 
@@ -47,10 +48,34 @@ static void a_proposal_for_which_there_was_no_memory_is_made_later(void **state)
         }
 }
 
+static void a_draining_follower_outside_the_isr_delays_no_write(void **state)
+{
+        struct node *n = *state;
+        struct update_metadata_request_live_broker brokers[] = {{.id = 1}, {.id = 3, .draining = true}};
+        struct update_metadata_request req = {.live_brokers = {.items = brokers, .n = 2}};
+
+        assert_int_equal(metadata_cache_apply(n->metadata, &req, 8), 0);
+        assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 1, .isr = (int32_t[]){1, 2}, .n_isr = 2}),
+                         KAFKA_NONE);
+        for (int64_t offset = 0; offset < 3; offset++) {
+                struct outcome o;
+
+                outcome_init(&o);
+                produce(n, -1, 60000, &o);
+                follow(n, 2, offset + 1, 1);
+                assert_true(outcome_arrived(&o));
+                assert_int_equal(produced(&o)->error_code, KAFKA_NONE);
+                outcome_done(&o);
+                follow(n, 3, offset, 1); /* it keeps up, always one record behind */
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test_setup_teardown(a_proposal_for_which_there_was_no_memory_is_made_later,
+                                                node_setup, node_teardown),
+                cmocka_unit_test_setup_teardown(a_draining_follower_outside_the_isr_delays_no_write,
                                                 node_setup, node_teardown),
         };
 
