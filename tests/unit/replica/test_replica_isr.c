@@ -58,7 +58,7 @@ static void a_draining_follower_outside_the_isr_delays_no_write(void **state)
         assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 1, .isr = (int32_t[]){1, 2}, .n_isr = 2}),
                          KAFKA_NONE);
         for (int64_t offset = 0; offset < 3; offset++) {
-                struct outcome o;
+                static struct outcome o; /* after a failure, the teardown completes it */
 
                 outcome_init(&o);
                 produce(n, -1, 60000, &o);
