@@ -78,8 +78,9 @@ class Librdkafka(Suite):
     protocol = "classic"
     brokers = 3
     # 0113 assumes a session timeout of 6 s, and 0077 waits only 20 s for segments to be synced and compacted.
+    # 0113 also reads its consumers at whole seconds, so heartbeats, which move partitions, must fall between those.
     config = {**Suite.config, "default.replication.factor": 3, "group.consumer.session.timeout.ms": 6000,
-              "group.consumer.heartbeat.interval.ms": 2000, "log.cleaner.backoff.ms": 1000,
+              "group.consumer.heartbeat.interval.ms": 1900, "log.cleaner.backoff.ms": 1000,
               "log.flush.offset.checkpoint.interval.ms": 1000}
 
     def test_suite(self):
