@@ -30,7 +30,7 @@ def split(selected, count):
     needed = {name for stage in selected for name in stage.needs}
     jobs = [job for stage in selected if stage.name not in needed for job in stage.jobs]
     shards = [set() for _ in range(count)]
-    for job in sorted(jobs, key=lambda job: -estimate_s(stages_of({job}))):
+    for job in sorted(jobs, key=lambda job: -job.expected.wall_s):
         min(shards, key=lambda shard: estimate_s(stages_of(shard | {job}))).add(job)
     result = [stages_of(shard) for shard in shards]
     # A stage without jobs fails, and must not disappear.
