@@ -10,7 +10,7 @@ def environment(file):
         raise FileNotFoundError("libfaketime is missing: run tests/support/setup packages")
     return {"LD_PRELOAD": str(library), "FAKETIME_TIMESTAMP_FILE": str(file), "FAKETIME_CACHE_DURATION": "1",
             "DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1",
-            # With this workaround, pthread_cond_timedwait() on the monotonic clock would time out immediately.
+            # Otherwise libfaketime makes pthread_cond_timedwait() on the monotonic clock time out immediately.
             "FAKETIME_FORCE_MONOTONIC_FIX": "0"}
 
 
