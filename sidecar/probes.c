@@ -20,8 +20,8 @@ struct probes {
         struct drain_run *run;
         const struct protection *protection;
         struct monitor *monitor; /* NULL: no status page */
-        struct controller_client *client;
-        struct controller_call *call; /* GET /v1/broker, while somebody waits for it */
+        struct querier *client;
+        struct query *call; /* GET /v1/broker, while somebody waits for it */
         struct http_request *waiting[WAIT_MAX];
         size_t n_waiting;
 };
@@ -62,7 +62,6 @@ static void on_broker(const struct controller_result *res, void *userdata)
 {
         struct probes *p = userdata;
 
-        p->call = NULL;
         if (res->broker)
                 answer_all(p, why_not_ready(res->broker, drain_run_status(p->run)->broker));
         else
@@ -82,8 +81,7 @@ static void get_readyz(struct http_request *r)
                 return;
         }
         if (p->n_waiting == WAIT_MAX ||
-            (!p->call && controller_call(p->client, &request, on_broker, p, &p->call) < 0)) {
-                p->call = NULL;
+            (!p->call && query_send(p->client, &request, on_broker, p, &p->call) < 0)) {
                 answer_ready(r, "cannot query the broker: out of memory");
                 return;
         }
@@ -192,7 +190,7 @@ int probes_new(struct loop *loop, const struct sidecar_config *config, struct dr
         if (r < 0)
                 return r;
         driver.call_timeout_ms = READY_MS;
-        r = controller_client_new(loop, &driver, &p->client);
+        r = querier_new(loop, &driver, &p->client);
         renewal_begin(&p->renewal, &o.files);
         if (r == 0)
                 r = monitor_new(loop, config, &p->monitor);
@@ -211,15 +209,14 @@ struct probes *probes_free(struct probes *p)
         answer_all(p, "the sidecar is stopping");
         (void)monitor_free(p->monitor);
         (void)http_server_free(p->server);
-        (void)controller_call_cancel(p->call);
-        (void)controller_client_free(p->client);
+        (void)querier_free(p->client);
         free(p);
         return NULL;
 }
 
 int probes_identify(struct probes *p, const struct http_identity *who)
 {
-        return controller_client_identify(p->client, who);
+        return querier_identify(p->client, who);
 }
 
 int probes_reload(struct probes *p, char **ret_error)
@@ -232,9 +229,4 @@ void probes_renew(struct probes *p)
         struct http_files files = files_of(p->config);
 
         renewal_check(&p->renewal, &files, p->server);
-}
-
-uint16_t probes_port(const struct probes *p)
-{
-        return http_server_port(p->server);
 }

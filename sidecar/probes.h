@@ -31,4 +31,3 @@ DEFINE_FREEP(struct probes, probes_free)
 int probes_identify(struct probes *p, const struct http_identity *who) must_check; /* to the broker */
 int probes_reload(struct probes *p, char **ret_error) must_check;                  /* certificate and key */
 void probes_renew(struct probes *p); /* the same, if their files have changed */
-uint16_t probes_port(const struct probes *p);

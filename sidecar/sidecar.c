@@ -8,7 +8,6 @@
 #include <systemd/sd-daemon.h>
 
 #include "drain/active_drain.h"
-#include "driver/api_json.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/signals.h"

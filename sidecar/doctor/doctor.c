@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "doctor/host_facts.h"
-#include "driver/endpoints.h"
 
 #define UNREACHABLE_FIX "check admin.endpoints, the admin.tls settings and the brokers' logs"
 
@@ -17,7 +16,7 @@ struct doctor {
         struct sidecar_source from;
         struct sidecar_config fresh; /* the file as the hook would read it now */
         bool has_fresh;
-        struct controller_client *client;
+        struct querier *client;
         doctor_fn fn;
         void *userdata;
 
@@ -28,10 +27,6 @@ struct doctor {
         char unit[256];          /* the thread's copy, because a reload replaces the configuration */
         struct doctor_host host; /* the thread's until it is joined */
 
-        struct endpoints endpoints;
-        int endpoint;
-        struct controller_call *own_call;
-        struct driver_call *call;
         struct findings findings;
 };
 
@@ -44,57 +39,39 @@ static void finish(struct doctor *d)
 
 /* --- the cluster --- */
 
-static void send_request(struct doctor *d, enum driver_op op, const struct drain_ask *ask, http_reply_fn fn)
+static void send_request(struct doctor *d, enum driver_op op, const struct drain_ask *ask, query_fn fn)
 {
-        const struct driver_request request = {.op = op,
-                                               .endpoint = endpoints_get(&d->endpoints, d->endpoint),
-                                               .broker = d->findings.broker,
-                                               .ask = ask};
+        const struct driver_request request = {.op = op, .broker = d->findings.broker, .ask = ask};
+        const struct query_policy policy = {.rejection_is_final = op == DRIVER_DRAIN_START};
 
-        if (driver_call(controller_client_driver(d->client), &request, fn, d, &d->call) == 0)
+        if (query_walk(d->client, &request, policy, fn, d, NULL) == 0)
                 return;
-        d->call = NULL;
         findings_add(&d->findings, "controller", FINDING_FAILED, "free some memory", "cannot send a request");
         finish(d);
 }
 
-/* NULL if the request failed or the body is not JSON. */
-static json_t *load_body(const struct http_reply *reply)
+static void on_examined(const struct controller_result *reply, void *userdata)
 {
-        if (reply->error != 0 || reply->status != DRIVER_OK)
-                return NULL;
-        return json_loadb(reply->body, reply->body_len, 0, NULL);
-}
-
-static void on_examined(const struct http_reply *reply, void *userdata)
-{
-        json_auto_t *body = load_body(reply);
         struct doctor *d = userdata;
-        struct reason why;
 
-        d->call = NULL;
-        if (findings_merge(&d->findings, body) < 0) {
-                driver_explain(reply, why.text, sizeof(why.text));
+        if (findings_merge(&d->findings, reply->json) < 0) {
                 findings_add(&d->findings, "controller", FINDING_FAILED,
-                             "check bootstrap.servers and the brokers' logs", "%s", why.text);
+                             "check bootstrap.servers and the brokers' logs", "%s", reply->message);
         }
         finish(d);
 }
 
-static void on_rights(const struct http_reply *reply, void *userdata)
+static void on_rights(const struct controller_result *reply, void *userdata)
 {
         struct doctor *d = userdata;
-        struct reason why;
 
-        d->call = NULL;
-        driver_explain(reply, why.text, sizeof(why.text));
-        if (reply->error == 0 && reply->status == 400)
+        if (reply->error == 0 && reply->http_status == 400)
                 findings_add(&d->findings, "rights", FINDING_OK, "",
                              "the admin API accepts drain requests from this host");
         else
                 findings_add(&d->findings, "rights", FINDING_FAILED,
                              "set admin.token.file to the brokers' token, and check the admin.tls settings",
-                             "%s", why.text);
+                             "%s", reply->message);
         finish(d);
 }
 
@@ -114,21 +91,16 @@ static void test_rights(struct doctor *d)
                 finish(d);
 }
 
-static void on_checked(const struct http_reply *reply, void *userdata)
+static void on_checked(const struct controller_result *reply, void *userdata)
 {
-        json_auto_t *body = load_body(reply);
         struct doctor *d = userdata;
-        struct reason why;
 
-        d->call = NULL;
-        if (json_is_boolean(json_object_get(body, "safe"))) {
-                doctor_judge_check(body, &d->findings);
+        if (reply->doc) {
+                doctor_judge_check(reply->json, &d->findings);
                 test_rights(d);
-        } else if (reply->status != DRIVER_UNKNOWN_BROKER && ++d->endpoint < d->endpoints.n) {
-                send_request(d, DRIVER_CHECK, NULL, on_checked);
         } else {
-                driver_explain(reply, why.text, sizeof(why.text));
-                findings_add(&d->findings, "controller", FINDING_FAILED, UNREACHABLE_FIX, "%s", why.text);
+                findings_add(&d->findings, "controller", FINDING_FAILED, UNREACHABLE_FIX, "%s",
+                             reply->message);
                 finish(d);
         }
 }
@@ -137,7 +109,6 @@ static void on_local_broker(const struct controller_result *res, void *userdata)
 {
         struct doctor *d = userdata;
 
-        d->own_call = NULL;
         doctor_judge_identity(d->config, &d->host, res->broker, res->message, &d->findings);
         if (driver_has(d->config->broker_kind, DRIVER_EXAMINES))
                 send_request(d, DRIVER_EXAMINE, NULL, on_examined);
@@ -191,7 +162,7 @@ static int on_host_inspected(struct loop *l, int fd, uint32_t events, void *user
 {
         struct doctor *d = userdata;
         const struct driver_request request = {
-                .op = DRIVER_OWN_STATUS, .endpoint = endpoints_get(&d->endpoints, 0), .broker = -1};
+                .op = DRIVER_OWN_STATUS, .endpoint = endpoints_get(&d->client->endpoints, 0), .broker = -1};
         eventfd_t count;
 
         (void)l;
@@ -201,7 +172,7 @@ static int on_host_inspected(struct loop *l, int fd, uint32_t events, void *user
         doctor_judge_host(d->config, &d->host, &d->findings);
         if (d->has_fresh)
                 doctor_judge_host(&d->fresh, &d->host, &d->findings); /* the worse result stays */
-        if (controller_call(d->client, &request, on_local_broker, d, &d->own_call) < 0)
+        if (query_send(d->client, &request, on_local_broker, d, NULL) < 0)
                 on_local_broker(&(struct controller_result){.message = "out of memory"}, d);
         return 0;
 }
@@ -236,7 +207,7 @@ int doctor_start(struct doctor *d)
 {
         const struct http_identity who = sidecar_config_identity(d->config);
         char marker[PATH_MAX];
-        int r = d->running ? -EBUSY : controller_client_identify(d->client, &who);
+        int r = d->running ? -EBUSY : querier_identify(d->client, &who);
 
         if (r < 0)
                 return r;
@@ -245,7 +216,7 @@ int doctor_start(struct doctor *d)
         d->host = (struct doctor_host){
                 .platform = platform_of(d->config), .hook_seen = access(marker, F_OK) == 0, .node_id = -1};
         (void)snprintf(d->unit, sizeof(d->unit), "%s", d->config->broker_unit);
-        d->findings.n = d->endpoint = 0;
+        d->findings.n = 0;
         check_configuration(d);
         r = -pthread_create(&d->thread, NULL, inspect_host, d);
         d->running = d->has_thread = r == 0;
@@ -266,9 +237,7 @@ int doctor_new(struct loop *loop, const struct sidecar_config *config, const str
         d->fn = fn;
         d->userdata = userdata;
         d->done_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-        r = d->done_fd < 0 ? -errno : sidecar_config_endpoints(config, &d->endpoints);
-        if (r == 0)
-                r = controller_client_new(loop, &driver, &d->client);
+        r = d->done_fd < 0 ? -errno : querier_new(loop, &driver, &d->client);
         if (r == 0)
                 r = loop_add_fd(loop, d->done_fd, EPOLLIN, on_host_inspected, d, &d->done);
         if (r == 0)
@@ -281,9 +250,7 @@ struct doctor *doctor_free(struct doctor *d)
         if (!d)
                 return NULL;
         join(d);
-        (void)controller_call_cancel(d->own_call);
-        (void)driver_cancel(d->call);
-        (void)controller_client_free(d->client);
+        (void)querier_free(d->client);
         (void)loop_fd_remove(d->done);
         closep(&d->done_fd);
         json_decref(d->host.unit);

@@ -11,29 +11,25 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "base/uuid.h"
-#include "driver/endpoints.h"
 #include "drain/forecaster.h"
 #include "drain/main_process.h"
 
-#define REFRESH_MS 1000 /* at least, between two looks for the broker's own listener */
+#define ANY_ENDPOINT (-1)
+#define REFRESH_MS   1000 /* at least, between two looks for the broker's own listener */
 
 struct drain_run {
         struct loop *loop;
         struct loop_timer *timer;
         const struct sidecar_config *config;
-        struct controller_client *client;
+        struct querier *client;
         struct forecaster *forecaster;
         struct drain core;
-        struct endpoints endpoints;
-        struct controller_call *controller_call, *broker_call, *refresh_call;
-        int refresh_tried;
+        struct query *controller_call, *broker_call, *refresh_call;
         int64_t refresh_ms; /* when the cluster was asked last */
 
-        int32_t broker;    /* -1: not known yet */
-        int broker_at;     /* endpoint of the broker itself */
-        bool broker_known; /* `answered` is set */
-        bool broker_mute;  /* it is registered without an admin listener */
-        struct broker_answer answered;
+        int32_t broker;   /* -1: not known yet */
+        int broker_at;    /* endpoint of the broker itself */
+        bool broker_mute; /* it is registered without an admin listener */
 
         bool replace, cluster_stop, force, before_stop;
         bool has_cause;   /* status.message explains the present wait, or what the verdict lacks */
@@ -49,7 +45,6 @@ struct drain_run {
 
         drain_query_fn query;
         void *query_userdata;
-        int query_tried;
         bool no_broker;       /* by the last query */
         const char *query_id; /* as who drains under it; NULL: as somebody else */
 
@@ -73,22 +68,17 @@ static uint32_t fresh_random(void)
         return n;
 }
 
-static struct driver_request request_for(const struct drain_run *run, enum driver_op op, int endpoint)
-{
-        return (struct driver_request){.op = op,
-                                       .endpoint = endpoints_get(&run->endpoints, endpoint),
-                                       .broker =
-                                               run->identifying && op == DRIVER_OWN_STATUS ? -1 : run->broker,
-                                       .local_stop = run->local_stop};
-}
-
 static int send_request(struct drain_run *run, enum driver_op op, int endpoint, const struct drain_ask *ask,
-                        controller_result_fn fn, struct controller_call **ret)
+                        query_fn fn, struct query **ret)
 {
-        struct driver_request request = request_for(run, op, endpoint);
+        struct driver_request request = {
+                .op = op, .broker = run->broker, .ask = ask, .local_stop = run->local_stop};
 
-        request.ask = ask;
-        return controller_call(run->client, &request, fn, run, ret);
+        if (endpoint != ANY_ENDPOINT)
+                request.endpoint = endpoints_get(&run->client->endpoints, endpoint);
+        if (run->identifying && op == DRIVER_OWN_STATUS)
+                request.broker = -1;
+        return query_send(run->client, &request, fn, run, ret);
 }
 
 static int start_controller_call(struct drain_run *run, enum drain_call call)
@@ -134,8 +124,8 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
 
 static void cancel_calls(struct drain_run *run)
 {
-        run->controller_call = controller_call_cancel(run->controller_call);
-        run->broker_call = controller_call_cancel(run->broker_call);
+        run->controller_call = query_cancel(run->controller_call);
+        run->broker_call = query_cancel(run->broker_call);
 }
 
 /* Perform the effects. Returns true when a call could not be started: *ret_event is then what to feed next.
@@ -150,10 +140,9 @@ static bool perform(struct drain_run *run, const struct drain_effects *fx, struc
                 *ret_event = (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
                 failed = true;
         }
-        if (fx->ask_broker &&
-            send_request(run, DRIVER_OWN_STATUS, run->broker_at, NULL, on_broker, &run->broker_call) < 0) {
-                run->broker_call = NULL; /* its failure is found by the timer below */
-        }
+        if (fx->ask_broker) /* a failure leaves no broker_call, which is handled below */
+                (void)send_request(run, DRIVER_OWN_STATUS, run->broker_at, NULL, on_broker,
+                                   &run->broker_call);
         if (fx->wake_ms == DRAIN_NEVER)
                 loop_timer_disarm(run->timer);
         else
@@ -227,9 +216,9 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
 /* Where a redirect led is asked first from now on. */
 static int learn_endpoint(struct drain_run *run, const char *base)
 {
-        int at = endpoints_add(&run->endpoints, base);
+        int at = endpoints_add(&run->client->endpoints, base);
 
-        drain_set_endpoints(&run->core, run->endpoints.n);
+        drain_set_endpoints(&run->core, run->client->endpoints.n);
         return at;
 }
 
@@ -238,7 +227,6 @@ static void on_controller(const struct controller_result *res, void *userdata)
         struct drain_event ev = {.endpoint = -1, .http_status = res->http_status};
         struct drain_run *run = userdata;
 
-        run->controller_call = NULL;
         set_message(run, res->message);
         run->has_cause = res->has_cause;
         if (res->affected)
@@ -272,10 +260,10 @@ static void on_controller(const struct controller_result *res, void *userdata)
  * what is configured may be reached where the cluster's name for it is not. So the two take turns. */
 static void look_elsewhere(struct drain_run *run)
 {
-        int at = endpoints_of_broker(&run->endpoints, run->broker);
+        int at = endpoints_of_broker(&run->client->endpoints, run->broker);
 
         if (at >= 0)
-                run->broker_at = run->broker_at != at || run->endpoints.broker[0] >= 0 ? at : 0;
+                run->broker_at = run->broker_at != at || run->client->endpoints.broker[0] >= 0 ? at : 0;
         else if (run->broker >= 0 && !run->broker_mute && clock_mono_ms() - run->refresh_ms >= REFRESH_MS)
                 drain_run_refresh(run); /* there may have been no controller to ask before */
 }
@@ -283,8 +271,8 @@ static void look_elsewhere(struct drain_run *run)
 static void note_wrong_broker(struct drain_run *run, const struct broker_answer *a)
 {
         (void)snprintf(run->broker_message, sizeof(run->broker_message), "%s is broker %d, not %d",
-                       endpoints_get(&run->endpoints, run->broker_at), a->broker, run->broker);
-        endpoints_set_broker(&run->endpoints, run->broker_at, a->broker);
+                       endpoints_get(&run->client->endpoints, run->broker_at), a->broker, run->broker);
+        endpoints_set_broker(&run->client->endpoints, run->broker_at, a->broker);
         look_elsewhere(run);
 }
 
@@ -340,7 +328,6 @@ static void on_broker(const struct controller_result *res, void *userdata)
         struct drain_run *run = userdata;
         const struct broker_answer *a = res->broker;
 
-        run->broker_call = NULL;
         if (run->identifying)
                 identify(run, a);
         if (a && run->broker < 0)
@@ -348,8 +335,6 @@ static void on_broker(const struct controller_result *res, void *userdata)
         if (a && is_wrong_host(run, a)) {
                 ev.type = DRAIN_EV_WRONG_HOST;
         } else if (a && a->broker == run->broker) {
-                run->answered = *a;
-                run->broker_known = true;
                 run->broker_message[0] = '\0';
                 ev.type = DRAIN_EV_BROKER_ANSWER;
                 ev.broker.epoch = a->epoch;
@@ -379,20 +364,18 @@ static int on_timer(struct loop *l, void *userdata)
 
 /* --- endpoints of the cluster --- */
 
-static void ask_for_cluster(struct drain_run *run);
-
 /* There may be more brokers than endpoints are kept: the one that is drained comes first. */
-static void learn_members(struct drain_run *run, const struct cluster_answer *a, bool own)
+static void learn_members(struct drain_run *run, const struct cluster_doc *a, bool own)
 {
-        for (int32_t i = 0; i < a->n_brokers; i++) {
-                const struct cluster_member *m = &a->brokers[i];
+        for (size_t i = 0; i < a->brokers.n; i++) {
+                const struct doc_member *m = &a->brokers.items[i];
 
-                if ((m->id == run->broker) != own)
+                if ((m->id == run->broker) != own || !m->admin)
                         continue;
-                run->broker_mute = run->broker_mute || (m->mute && own);
+                run->broker_mute = run->broker_mute || (m->admin[0] == '\0' && own);
                 if (m->admin[0] != '\0')
-                        endpoints_set_broker(&run->endpoints, endpoints_add(&run->endpoints, m->admin),
-                                             m->id);
+                        endpoints_set_broker(&run->client->endpoints,
+                                             endpoints_add(&run->client->endpoints, m->admin), m->id);
         }
 }
 
@@ -401,35 +384,25 @@ static void on_cluster(const struct controller_result *res, void *userdata)
         struct drain_run *run = userdata;
         int controller;
 
-        run->refresh_call = NULL;
-        if (!res->cluster) {
-                if (++run->refresh_tried < run->endpoints.n)
-                        ask_for_cluster(run);
+        if (!res->doc)
                 return;
-        }
         run->broker_mute = false;
-        learn_members(run, res->cluster, true);
-        learn_members(run, res->cluster, false);
-        drain_set_endpoints(&run->core, run->endpoints.n);
+        learn_members(run, &res->doc->cluster, true);
+        learn_members(run, &res->doc->cluster, false);
+        drain_set_endpoints(&run->core, run->client->endpoints.n);
         /* Not by way of this host's own broker, which may hang by the time it is to be drained. */
-        controller = endpoints_of_broker(&run->endpoints, res->cluster->controller);
+        controller = endpoints_of_broker(&run->client->endpoints, res->doc->cluster.common.controller);
         if (controller >= 0 && !drain_phase_is_active(run->core.state))
                 drain_prefer_endpoint(&run->core, controller);
-}
-
-static void ask_for_cluster(struct drain_run *run)
-{
-        if (send_request(run, DRIVER_CLUSTER, run->refresh_tried, NULL, on_cluster, &run->refresh_call) < 0)
-                run->refresh_call = NULL; /* out of memory: the configured endpoints remain */
 }
 
 void drain_run_refresh(struct drain_run *run)
 {
         if (run->refresh_call || !driver_has(run->config->broker_kind, DRIVER_LISTS_ENDPOINTS))
                 return;
-        run->refresh_tried = 0;
         run->refresh_ms = clock_mono_ms();
-        ask_for_cluster(run);
+        /* After a failure the configured endpoints remain. */
+        (void)send_request(run, DRIVER_CLUSTER, ANY_ENDPOINT, NULL, on_cluster, &run->refresh_call);
 }
 
 /* --- one question without a drain --- */
@@ -447,19 +420,14 @@ static void on_query(const struct controller_result *res, void *userdata)
 {
         struct drain_run *run = userdata;
 
-        run->controller_call = NULL;
-        run->no_broker = res->http_status == 404 && res->error == 0;
-        if (res->drain)
-                answer_query(run, res->drain, "");
-        else if (res->http_status == 404 || ++run->query_tried >= run->endpoints.n || ask_query(run) < 0)
-                answer_query(run, NULL, res->message);
+        run->no_broker = res->unknown_broker;
+        answer_query(run, res->drain, res->drain ? "" : res->message);
 }
 
 static void on_query_broker(const struct controller_result *res, void *userdata)
 {
         struct drain_run *run = userdata;
 
-        run->controller_call = NULL;
         if (res->broker)
                 run->broker = res->broker->broker;
         if (!res->broker || ask_query(run) < 0)
@@ -469,11 +437,10 @@ static void on_query_broker(const struct controller_result *res, void *userdata)
 static int ask_query(struct drain_run *run)
 {
         struct drain_ask ask = {.drain_id = run->query_id, .epoch = DRAIN_UNKNOWN, .renew_only = true};
-        int at = run->query_tried % run->endpoints.n;
 
         if (run->broker < 0)
-                return send_request(run, DRIVER_OWN_STATUS, at, NULL, on_query_broker, &run->controller_call);
-        return send_request(run, DRIVER_DRAIN_POLL, at, run->query_id ? &ask : NULL, on_query,
+                return send_request(run, DRIVER_OWN_STATUS, 0, NULL, on_query_broker, &run->controller_call);
+        return send_request(run, DRIVER_DRAIN_POLL, ANY_ENDPOINT, run->query_id ? &ask : NULL, on_query,
                             &run->controller_call);
 }
 
@@ -482,7 +449,7 @@ static void drop_query(struct drain_run *run)
 {
         if (!run->query)
                 return;
-        run->controller_call = controller_call_cancel(run->controller_call);
+        run->controller_call = query_cancel(run->controller_call);
         answer_query(run, NULL, "superseded by a drain request");
 }
 
@@ -494,7 +461,6 @@ int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn,
                 return -EBUSY;
         run->query = fn;
         run->query_userdata = userdata;
-        run->query_tried = 0;
         run->query_id = renew;
         r = ask_query(run);
         if (r < 0)
@@ -507,12 +473,14 @@ bool drain_run_found_no_broker(const struct drain_run *run)
         return run->no_broker;
 }
 
-int drain_run_send(struct drain_run *run, enum driver_op op, http_reply_fn fn, void *userdata,
-                   struct driver_call **ret)
+int drain_run_send(struct drain_run *run, enum driver_op op, query_fn fn, void *userdata, struct query **ret)
 {
-        const struct driver_request request = request_for(run, op, 0);
+        const struct driver_request request = {.op = op,
+                                               .endpoint = endpoints_get(&run->client->endpoints, 0),
+                                               .broker = run->broker,
+                                               .local_stop = run->local_stop};
 
-        return driver_call(controller_client_driver(run->client), &request, fn, userdata, ret);
+        return query_send(run->client, &request, fn, userdata, ret);
 }
 
 /* --- verbs --- */
@@ -627,11 +595,6 @@ void drain_run_lost(struct drain_run *run)
         feed(run, &(struct drain_event){.type = DRAIN_EV_LOST});
 }
 
-void drain_run_skip(struct drain_run *run)
-{
-        feed(run, &(struct drain_event){.type = DRAIN_EV_SKIP});
-}
-
 void drain_run_broker_gone(struct drain_run *run)
 {
         feed(run, &(struct drain_event){.type = DRAIN_EV_BROKER_GONE});
@@ -639,7 +602,7 @@ void drain_run_broker_gone(struct drain_run *run)
 
 int drain_run_identify(struct drain_run *run, const struct http_identity *who)
 {
-        return controller_client_identify(run->client, who);
+        return querier_identify(run->client, who);
 }
 
 void drain_run_set_broker(struct drain_run *run, int32_t broker)
@@ -704,14 +667,9 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         return s;
 }
 
-const struct broker_answer *drain_run_broker(const struct drain_run *run)
-{
-        return run->broker_known ? &run->answered : NULL;
-}
-
 const char *drain_run_broker_base(const struct drain_run *run)
 {
-        return endpoints_get(&run->endpoints, run->broker_at);
+        return endpoints_get(&run->client->endpoints, run->broker_at);
 }
 
 /* --- life --- */
@@ -733,14 +691,11 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
         run->broker = config->broker_id;
         run->assumed = config->id_from_name && config->broker_kind == BROKER_KAFKA;
         run->status.controller = -1;
-        r = sidecar_config_endpoints(config, &run->endpoints);
+        r = querier_new(loop, &driver, &run->client);
         if (r < 0)
                 return r;
         sidecar_config_params(config, 0, &params);
-        drain_init(&run->core, &params, run->endpoints.n);
-        r = controller_client_new(loop, &driver, &run->client);
-        if (r < 0)
-                return r;
+        drain_init(&run->core, &params, run->client->endpoints.n);
         r = loop_add_timer(loop, on_timer, run, &run->timer);
         if (r == 0)
                 r = forecaster_new(loop, config, NULL, NULL, &run->forecaster);
@@ -754,9 +709,7 @@ struct drain_run *drain_run_free(struct drain_run *run)
 {
         if (!run)
                 return NULL;
-        cancel_calls(run);
-        (void)controller_call_cancel(run->refresh_call);
-        (void)controller_client_free(run->client);
+        (void)querier_free(run->client);
         (void)forecaster_free(run->forecaster);
         (void)loop_timer_remove(run->timer);
         free(run);

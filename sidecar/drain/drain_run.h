@@ -50,7 +50,6 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job) must_che
  */
 struct drain_job drain_run_force(const struct drain_run *run);
 void drain_run_undo(struct drain_run *run);        /* D2: give leadership back */
-void drain_run_skip(struct drain_run *run);        /* stop waiting; what the controller does goes on */
 void drain_run_broker_gone(struct drain_run *run); /* its process has ended */
 void drain_run_lost(struct drain_run *run);        /* an ended drain is kept by the controller no longer */
 /* Ask the controller once, at each endpoint in turn, how the drain stands. @renew: as who drains under that
@@ -62,8 +61,8 @@ int drain_run_query(struct drain_run *run, const char *renew, drain_query_fn fn,
 /* Was the last query's answer that no broker is registered with the id? */
 bool drain_run_found_no_broker(const struct drain_run *run);
 /* Sends @op for the run's broker to its first endpoint. Cancel the call before freeing the run. */
-int drain_run_send(struct drain_run *run, enum driver_op op, http_reply_fn fn, void *userdata,
-                   struct driver_call **ret) must_check;
+int drain_run_send(struct drain_run *run, enum driver_op op, query_fn fn, void *userdata, struct query **ret)
+        must_check;
 /* Learn the brokers' endpoints anew. */
 void drain_run_refresh(struct drain_run *run);
 
@@ -71,5 +70,3 @@ void drain_run_refresh(struct drain_run *run);
 const struct drain_status *drain_run_status(struct drain_run *run);
 /* Base URL of the broker itself, as far as known. */
 const char *drain_run_broker_base(const struct drain_run *run);
-/* What the broker itself said last, or NULL. */
-const struct broker_answer *drain_run_broker(const struct drain_run *run);

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "base/text.h"
-#include "driver/api_json.h"
+#include "driver/query.h"
 
 /* Members that are plain integers in both directions. `nullable`: DRAIN_UNKNOWN is written as null. */
 static const struct int_member {
@@ -268,7 +268,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->local_stop = json_is_true(json_object_get(o, "local_stop"));
         ret->forecast = forecast_from_json(json_object_get(o, "forecast"));
         ret->may_extend = json_is_true(json_object_get(o, "may_extend"));
-        if (read_ints(o, ret) < 0 || api_parse_slot(o, &ret->slot) < 0 || read_blocked(o, ret) < 0 ||
+        if (read_ints(o, ret) < 0 || slot_from_json(o, &ret->slot) < 0 || read_blocked(o, ret) < 0 ||
             read_ms(o, "rate", &ret->rate_milli) < 0 || read_ms(o, "seconds", &ret->elapsed_ms) < 0 ||
             read_ms(o, "deadline_in_seconds", &ret->deadline_in_ms) < 0 ||
             read_time(o, "started_at", &ret->started_real_ms) < 0 ||

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/buf.h"
-#include "driver/controller_client.h"
+#include "driver/query.h"
 #include "core/drain_core.h"
 #include "driver/forecast_core.h"
 

@@ -13,7 +13,6 @@
 #define RECENT_MS 15000
 
 struct forecaster {
-        struct loop *loop;
         const struct sidecar_config *config;
         void (*on_sample)(void *userdata);
         void *userdata;
@@ -22,10 +21,8 @@ struct forecaster {
         int32_t broker;
         int64_t wanted_until_ms;
 
-        struct driver *driver; /* NULL while no caller asks */
-        struct endpoints *endpoints;
-        int at;
-        struct driver_call *call;
+        struct querier *driver; /* NULL while no caller asks */
+        struct query *call;
         struct document cluster; /* of the sample in progress */
         struct forecast next, last;
         int32_t next_for, last_for; /* the broker whose check they rest on; -1: they hold for any stop */
@@ -43,32 +40,30 @@ static void finish(struct forecaster *f)
                 f->on_sample(f->userdata);
 }
 
+static bool is_current(const struct document *d, void *userdata)
+{
+        (void)userdata;
+        return d->cluster.common.freshness == DOC_CURRENT;
+}
+
 static void send_request(struct forecaster *f, enum driver_op op, const char *endpoint, int32_t broker,
-                         http_reply_fn fn)
+                         query_fn fn)
 {
         const struct driver_request request = {
                 .op = op, .endpoint = endpoint, .broker = broker, .monitoring = true};
+        const struct query_policy policy = {.accept = op == DRIVER_CLUSTER ? is_current : NULL};
 
-        if (driver_call(f->driver, &request, fn, f, &f->call) < 0)
+        if (query_walk(f->driver, &request, policy, fn, f, &f->call) < 0)
                 finish(f);
 }
 
-static json_t *take_body(struct forecaster *f, const struct http_reply *reply)
-{
-        f->call = NULL;
-        return reply->error == 0 && reply->status == DRIVER_OK
-                       ? json_loadb(reply->body, reply->body_len, 0, NULL)
-                       : NULL;
-}
-
-static void on_catch_up(const struct http_reply *reply, void *userdata)
+static void on_catch_up(const struct controller_result *reply, void *userdata)
 {
         struct forecaster *f = userdata;
-        json_auto_t *body = take_body(f, reply);
 
         /* Behind a tunnel or a proxy, another broker may respond. */
-        if (json_integer_value(json_object_get(body, "broker")) == f->next.broker)
-                f->next.catch_up = catch_up_from_json(json_object_get(body, "catch_up"));
+        if (reply->doc && reply->doc->catch_up.broker == f->next.broker)
+                f->next.catch_up = reply->doc->catch_up.progress;
         finish(f);
 }
 
@@ -87,32 +82,29 @@ static void measure(struct forecaster *f)
                 finish(f);
 }
 
-static void on_check(const struct http_reply *reply, void *userdata)
+static void on_check(const struct controller_result *reply, void *userdata)
 {
         struct forecaster *f = userdata;
-        json_auto_t *body = take_body(f, reply);
-        cleanup_with(document_done) struct document d = {0};
 
-        if (document_parse(DRIVER_CHECK, body, &d) == 0)
-                f->next = forecast_of_risks(&f->cluster.cluster, &d.check);
+        if (reply->doc)
+                f->next = forecast_of_risks(&f->cluster.cluster, &reply->doc->check);
         measure(f);
 }
 
-static void on_cluster(const struct http_reply *reply, void *userdata)
+static void on_cluster(const struct controller_result *reply, void *userdata)
 {
         struct forecaster *f = userdata;
-        json_auto_t *body = take_body(f, reply);
         const struct cluster_doc *c = &f->cluster.cluster;
 
-        if (document_parse(DRIVER_CLUSTER, body, &f->cluster) < 0 || c->common.freshness != DOC_CURRENT) {
-                f->at = (f->at + 1) % f->endpoints->n;
+        document_move(&f->cluster, reply->doc);
+        if (!reply->doc) {
                 finish(f);
                 return;
         }
         /* The local broker may be the one that is down at the next sample. */
         for (size_t i = 0; i < c->brokers.n; i++)
                 if (c->brokers.items[i].admin)
-                        (void)endpoints_add(f->endpoints, c->brokers.items[i].admin);
+                        (void)endpoints_add(&f->driver->endpoints, c->brokers.items[i].admin);
         f->next = f->subject == FORECAST_FOR_BROKER ? forecast_of_broker(c, f->broker)
                                                     : forecast_of_holder(c, f->broker);
         if (f->next.phase != FORECAST_NONE) {
@@ -120,43 +112,22 @@ static void on_cluster(const struct http_reply *reply, void *userdata)
                 return;
         }
         f->next_for = f->broker;
-        send_request(f, DRIVER_CHECK, endpoints_get(f->endpoints, f->at), f->broker, on_check);
-}
-
-static void disconnect(struct forecaster *f)
-{
-        f->driver = driver_close(f->driver);
-        free(TAKE_PTR(f->endpoints));
-        f->at = 0;
-}
-
-static int connect_driver(struct forecaster *f)
-{
-        const struct driver_config config = sidecar_config_driver(f->config);
-        int r;
-
-        f->endpoints = calloc(1, sizeof(*f->endpoints));
-        r = f->endpoints ? sidecar_config_endpoints(f->config, f->endpoints) : -ENOMEM;
-        if (r == 0)
-                r = driver_open(f->loop, &config, &f->driver);
-        if (r < 0)
-                disconnect(f);
-        return r;
+        send_request(f, DRIVER_CHECK, NULL, f->broker, on_check);
 }
 
 static int on_timer(struct loop *l, void *userdata)
 {
         struct forecaster *f = userdata;
+        const struct driver_config config = sidecar_config_driver(f->config);
 
-        (void)l;
         f->next = (struct forecast){.phase = FORECAST_NONE};
         f->next_for = -1;
         if (clock_mono_ms() >= f->wanted_until_ms)
-                disconnect(f);
-        else if (!f->driver && connect_driver(f) < 0)
+                f->driver = querier_free(f->driver);
+        else if (!f->driver && querier_new(l, &config, &f->driver) < 0)
                 finish(f);
         else
-                send_request(f, DRIVER_CLUSTER, endpoints_get(f->endpoints, f->at), f->broker, on_cluster);
+                send_request(f, DRIVER_CLUSTER, NULL, f->broker, on_cluster);
         return 0;
 }
 
@@ -185,8 +156,7 @@ int forecaster_new(struct loop *loop, const struct sidecar_config *config, void 
 
         if (!f)
                 return -ENOMEM;
-        *f = (struct forecaster){
-                .loop = loop, .config = config, .on_sample = on_sample, .userdata = userdata};
+        *f = (struct forecaster){.config = config, .on_sample = on_sample, .userdata = userdata};
         if (loop_add_timer(loop, on_timer, f, &f->timer) < 0)
                 return -ENOMEM;
         *ret = TAKE_PTR(f);
@@ -197,7 +167,7 @@ struct forecaster *forecaster_free(struct forecaster *f)
 {
         if (!f)
                 return NULL;
-        disconnect(f);
+        f->driver = querier_free(f->driver);
         (void)loop_timer_remove(f->timer);
         document_done(&f->cluster);
         free(f);

@@ -460,6 +460,7 @@ struct driver_config sidecar_config_driver(const struct sidecar_config *c)
         struct driver_config d = {
                 .kind = (enum broker_kind)c->broker_kind,
                 .identity = sidecar_config_identity(c),
+                .endpoints = c->admin_endpoints,
                 .bootstrap = c->bootstrap_servers,
                 .slot_lease_ms = c->slot_lease_ms,
                 .slot_settle_ms = c->slot_settle_ms,
@@ -474,14 +475,6 @@ struct driver_config sidecar_config_driver(const struct sidecar_config *c)
 
         sidecar_config_limits(c, &d.limits);
         return d;
-}
-
-int sidecar_config_endpoints(const struct sidecar_config *c, struct endpoints *ret)
-{
-        if (c->broker_kind != BROKER_KAFKA)
-                return endpoints_parse(ret, c->admin_endpoints);
-        *ret = (struct endpoints){.n = 1, .broker = {-1}};
-        return 0;
 }
 
 int sidecar_config_log_in(const struct sidecar_config *c, char **ret_error)

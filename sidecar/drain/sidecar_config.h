@@ -4,10 +4,9 @@
 #include <stdint.h>
 
 #include "base/config.h"
-#include "driver/controller_client.h"
+#include "driver/query.h"
 #include "base/reason.h"
 #include "core/drain_core.h"
-#include "driver/endpoints.h"
 
 #define SIDECAR_CONFIG_DEFAULT "/etc/stepdown/sidecar.yaml"
 #define SIDECAR_BROKER_UNIT    "stepdown-broker.service"
@@ -87,8 +86,6 @@ void sidecar_config_limits(const struct sidecar_config *c, struct http_limits *r
 /* Its strings are @c's. */
 struct http_identity sidecar_config_identity(const struct sidecar_config *c);
 struct driver_config sidecar_config_driver(const struct sidecar_config *c);
-/* Fills the zeroed *@ret. Kafka's driver chooses its own brokers, so it gets one empty endpoint. -EINVAL. */
-int sidecar_config_endpoints(const struct sidecar_config *c, struct endpoints *ret) must_check;
 /* If bootstrap.servers are those of a Stepdown cluster, switches @c to its admin listeners, so that a command
  * uses that cluster's own drain slot. Call it after sidecar_config_log_in(). */
 int sidecar_config_discover(struct sidecar_config *c, char **ret_error) must_check;

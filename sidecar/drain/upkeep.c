@@ -6,7 +6,7 @@
 
 #include "base/fs.h"
 #include "base/slog.h"
-#include "driver/api_json.h"
+#include "driver/query.h"
 
 #define PENDING_MS 1000 /* shorter than any restart, so that the broker is seen while it is down */
 
@@ -14,10 +14,10 @@ struct upkeep {
         struct drain_run *run;
         const struct sidecar_config *config;
         struct loop_timer *timer;
-        struct driver_call *call;
+        struct query *call;
         char *marker; /* exists while a restart is unreported */
         bool restarted, pending;
-        char logged[512];
+        struct reason logged;
 };
 
 static void set_restarted(struct upkeep *u, bool restarted)
@@ -29,30 +29,25 @@ static void set_restarted(struct upkeep *u, bool restarted)
         u->restarted = restarted;
 }
 
-static void log_failure(struct upkeep *u, const struct http_reply *reply)
+void upkeep_log(const struct controller_result *r, struct reason *logged)
 {
-        char why[sizeof(u->logged)];
-
-        driver_explain(reply, why, sizeof(why));
-        if (strcmp(why, u->logged) != 0)
+        if (r->http_status == DRIVER_BUSY)
+                return;
+        if (!r->doc && strncmp(r->message, logged->text, sizeof(logged->text) - 1) != 0)
                 slog_warning("upkeep-failed", "cannot update the cluster's drain state; retrying",
-                             SL_STR("why", why));
-        memcpy(u->logged, why, sizeof(why));
+                             SL_STR("why", r->message));
+        reason_format(logged, "%s", r->message);
 }
 
-static void on_reply(const struct http_reply *reply, void *userdata)
+static void on_reply(const struct controller_result *reply, void *userdata)
 {
         struct upkeep *u = userdata;
-        bool ok = reply->error == 0 && reply->status == DRIVER_OK;
-        bool denied = reply->status == DRIVER_DENIED;
+        bool denied = reply->http_status == DRIVER_DENIED;
 
-        u->call = NULL;
-        if (ok) {
-                u->pending = u->restarted || api_parse_pending(reply->body, reply->body_len);
-                u->logged[0] = '\0';
+        upkeep_log(reply, &u->logged);
+        if (reply->doc) {
+                u->pending = u->restarted || reply->doc->progress.pending;
                 set_restarted(u, false);
-        } else if (reply->status != DRIVER_BUSY) {
-                log_failure(u, reply);
         }
         loop_timer_arm(u->timer, (u->restarted || u->pending) && !denied ? PENDING_MS : u->config->refresh_ms,
                        0);
@@ -76,7 +71,7 @@ void upkeep_restarted(struct upkeep *u)
 {
         if (!driver_has(u->config->broker_kind, DRIVER_SURVIVES_RESTART))
                 return;
-        u->call = driver_cancel(u->call);
+        u->call = query_cancel(u->call);
         set_restarted(u, true);
         loop_timer_arm(u->timer, 0, 0);
 }
@@ -89,7 +84,7 @@ void upkeep_note_drain(struct upkeep *u, enum drain_phase to)
                 return;
         }
         /* A late report of the previous restart would end this drain. */
-        u->call = driver_cancel(u->call);
+        u->call = query_cancel(u->call);
         set_restarted(u, false);
 }
 
@@ -118,7 +113,7 @@ struct upkeep *upkeep_free(struct upkeep *u)
 {
         if (!u)
                 return NULL;
-        (void)driver_cancel(u->call);
+        (void)query_cancel(u->call);
         (void)loop_timer_remove(u->timer);
         free(u->marker);
         free(u);

@@ -17,3 +17,5 @@ struct upkeep *upkeep_free(struct upkeep *u);
 void upkeep_restarted(struct upkeep *u);
 /* The run has entered state @to. */
 void upkeep_note_drain(struct upkeep *u, enum drain_phase to);
+/* Logs a failed upkeep request, unless it repeats the failure in @logged. */
+void upkeep_log(const struct controller_result *r, struct reason *logged);

@@ -1,8 +1,13 @@
 #include "driver/documents.h"
 
-#include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+
+#include "base/text.h"
+#include "io/json_get.h"
+
+#define MAX_WALL_MS INT64_C(100000000000000) /* some thousand years */
 
 /* An error is sticky, so the functions below return values and the caller checks once. */
 struct reader {
@@ -33,13 +38,26 @@ static const json_t *required(struct reader *r, const json_t *o, const char *key
         return v;
 }
 
-static int64_t number(struct reader *r, const json_t *o, const char *key, int64_t max)
+static int64_t number_or(struct reader *r, const json_t *o, const char *key, int64_t least, int64_t max)
 {
         const json_t *v = member(r, o, key, JSON_INTEGER);
-        int64_t n = v ? json_integer_value(v) : DOC_UNKNOWN;
+        int64_t n = v ? json_integer_value(v) : least;
 
-        r->bad |= n < DOC_UNKNOWN || n > max;
-        return n;
+        if (n >= least && n <= max)
+                return n;
+        r->bad = true;
+        return least;
+}
+
+static int64_t number(struct reader *r, const json_t *o, const char *key, int64_t max)
+{
+        return number_or(r, o, key, DOC_UNKNOWN, max);
+}
+
+/* For the counts that a driver omits when they are zero. */
+static int32_t count_or_zero(struct reader *r, const json_t *o, const char *key)
+{
+        return (int32_t)number_or(r, o, key, 0, INT32_MAX);
 }
 
 static int32_t count(struct reader *r, const json_t *o, const char *key)
@@ -306,22 +324,253 @@ static void read_broker(struct reader *r, const json_t *o, struct broker_doc *b)
         READ_LIST(r, o, "catching_up", read_partition, b->catching_up);
 }
 
+/* --- drains --- */
+
+static const char *const drain_states[N_CONTROLLER_DRAIN_STATES] = {
+        [CONTROLLER_NONE] = "none",
+        [CONTROLLER_DRAINING] = "draining",
+        [CONTROLLER_DRAINED] = "drained",
+        [CONTROLLER_INCOMPLETE] = "incomplete",
+        [CONTROLLER_STALE] = "stale",
+        [CONTROLLER_CANCELLED] = "cancelled",
+        [CONTROLLER_WAITING] = "waiting_for_slot",
+        [CONTROLLER_CLUSTER_STOP] = "cluster_stop",
+        [CONTROLLER_CLEARED] = "cleared",
+};
+
+static enum controller_drain_state read_drain_state(struct reader *r, const json_t *o)
+{
+        for (enum controller_drain_state s = 0; s < N_CONTROLLER_DRAIN_STATES; s++)
+                if (json_has_text(o, "state", drain_states[s]))
+                        return s;
+        r->bad = true;
+        return CONTROLLER_NONE;
+}
+
+static bool blames_zookeeper(const json_t *o)
+{
+        return json_is_false(json_object_get(o, "zookeeper_available")) ||
+               strstr(json_get_text(o, "error"), "zookeeper");
+}
+
+/* No verdict rests on the holder, so an invalid one counts as missing. */
+static struct slot_info read_slot(const json_t *o)
+{
+        struct reader r = {0};
+        struct slot_info s = {.held = true};
+
+        s.broker = known_count(&r, o, "broker");
+        s.epoch = number(&r, o, "epoch", INT64_MAX);
+        s.since_ms = number_or(&r, o, "since_ms", 0, MAX_WALL_MS);
+        s.expires_ms = number_or(&r, o, "expires_ms", 0, MAX_WALL_MS);
+        s.intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
+        text_copy(s.drain_id, sizeof(s.drain_id), text(&r, o, "drain_id"));
+        text_copy(s.state, sizeof(s.state), text(&r, o, "state"));
+        return r.bad ? (struct slot_info){0} : s;
+}
+
+static const struct affected_topics *read_affected(struct reader *r, const json_t *o)
+{
+        struct affected_topics *t = arena_alloc(r->arena, 1, sizeof(*t));
+
+        if (t)
+                affected_topics_from_json(o, t);
+        return t && t->known ? t : NULL;
+}
+
+static void read_blocked(struct reader *r, const json_t *o, const char *reason_key,
+                         struct blocked_partition *b)
+{
+        b->partition = known_count(r, o, "partition");
+        text_copy(b->topic, sizeof(b->topic), text(r, o, "topic"));
+        text_copy(b->reason, sizeof(b->reason), text(r, o, reason_key));
+}
+
+/* The list also has partitions that the broker only follows. */
+static void read_led(struct reader *r, const json_t *list, struct drain_answer *a)
+{
+        struct blocked_partition *led = arena_alloc(r->arena, BLOCKED_MAX, sizeof(*led));
+
+        r->bad |= !led;
+        a->blocked = led;
+        for (size_t i = 0; led && i < json_array_size(list) && a->n_blocked < BLOCKED_MAX; i++)
+                if (!json_is_false(json_object_get(json_array_get(list, i), "leads")))
+                        read_blocked(r, json_array_get(list, i), "reason", &led[a->n_blocked++]);
+}
+
+static void read_drain_answer(struct reader *r, const json_t *o, struct drain_answer *a)
+{
+        a->state = read_drain_state(r, o);
+        a->broker = known_count(r, o, "broker");
+        /* Without a drain there is nothing to count. */
+        if (a->state == CONTROLLER_NONE || a->state == CONTROLLER_STALE ||
+            a->state == CONTROLLER_CLUSTER_STOP)
+                a->remaining = count_or_zero(r, o, "leaders_remaining");
+        else
+                a->remaining = known_count(r, o, "leaders_remaining");
+        a->moved = count_or_zero(r, o, "moved");
+        a->rf1_led = count_or_zero(r, o, "rf1_led");
+        a->blocked_total = count_or_zero(r, o, "blocked_total");
+        a->isr_needed = count_or_zero(r, o, "isr_needed");
+        a->controller = count(r, o, "controller");
+        a->epoch = number(r, o, "epoch", INT64_MAX);
+        a->generation = number(r, o, "controller_epoch", INT64_MAX);
+        text_copy(a->drain_id, sizeof(a->drain_id), text(r, o, "drain_id"));
+        r->bad |= forced_moves_from_json(o, &a->forced) < 0;
+        read_led(r, member(r, o, "blocked", JSON_ARRAY), a);
+        if (a->n_blocked == 0)
+                read_led(r, member(r, o, "rf1", JSON_ARRAY), a);
+        a->only_single = a->remaining == 0 && a->n_blocked > 0;
+        a->zookeeper_down = blames_zookeeper(o);
+        a->slot = read_slot(json_object_get(o, "slot"));
+        a->affected = read_affected(r, o);
+}
+
+static void read_own_status(struct reader *r, const json_t *o, struct broker_answer *a)
+{
+        const char *zookeeper = text(r, o, "zookeeper");
+        const json_t *health = json_object_get(o, "health");
+        char fault[2 * DRAIN_TEXT_MAX];
+
+        a->broker = known_count(r, o, "broker");
+        a->no_epochs = json_get_flag(o, "no_epochs");
+        a->on_this_host = json_get_flag(o, "on_this_host");
+        /* Redpanda does not always count its leaders. */
+        a->leaders = a->no_epochs ? count(r, o, "leaders") : known_count(r, o, "leaders");
+        a->leaders_rf1 = count_or_zero(r, o, "leaders_rf1");
+        a->controller = count(r, o, "controller");
+        a->epoch = number(r, o, "epoch", INT64_MAX);
+        a->pid = count_or_zero(r, o, "pid");
+        a->started_real_ms = number_or(r, o, "started_ms", 0, MAX_WALL_MS);
+        text_copy(a->invocation_id, sizeof(a->invocation_id), text(r, o, "invocation_id"));
+        text_copy(a->state, sizeof(a->state), text(r, o, "state"));
+        /* Older brokers send neither caught_up nor fenced. */
+        a->in_sync = json_get_flag(o, "in_sync") || json_get_flag(o, "caught_up");
+        a->fenced = !json_get_flag(o, "lease_valid") && !json_is_false(json_object_get(o, "fenced"));
+        a->zookeeper_down = zookeeper[0] && strcmp(zookeeper, "connected") != 0;
+        (void)snprintf(fault, sizeof(fault), "%s: %s", json_get_text(health, "state"),
+                       json_get_text(health, "cause"));
+        if (json_get_text(health, "cause")[0])
+                text_copy(a->fault, sizeof(a->fault), fault);
+}
+
+static void read_demotion(struct reader *r, const json_t *o, struct progress_doc *p)
+{
+        (void)required(r, o, "pending", JSON_TRUE);
+        (void)required(r, o, "leaders", JSON_INTEGER);
+        (void)required(r, o, "demotions", JSON_ARRAY);
+        p->pending = flag(r, o, "pending");
+        p->leaders = count(r, o, "leaders");
+        p->demotions = read_demotions(r, o);
+}
+
+static void check_history(struct reader *r, const json_t *drains)
+{
+        for (size_t i = 0; i < json_array_size(drains); i++) {
+                (void)required(r, json_array_get(drains, i), "drain_id", JSON_STRING);
+                (void)required(r, json_array_get(drains, i), "started_ms", JSON_INTEGER);
+        }
+}
+
+static void read_refusal(struct reader *r, const json_t *o, struct refusal_doc *d)
+{
+        const json_t *risks = json_object_get(o, "risks"), *list = json_object_get(risks, "list");
+
+        text_copy(d->code, sizeof(d->code),
+                  blames_zookeeper(o) ? "zookeeper_unavailable" : text(r, o, "error"));
+        text_copy(d->message, sizeof(d->message), text(r, o, "message"));
+        d->holder = read_slot(json_object_get(o, "holder"));
+        d->affected = read_affected(r, o);
+        d->blocked_total = count_or_zero(r, risks, "waiting_for");
+        d->remaining = count(r, o, "leaders_remaining");
+        d->blocked.items = arena_alloc(r->arena, BLOCKED_MAX, sizeof(*d->blocked.items));
+        for (size_t i = 0; d->blocked.items && i < json_array_size(list) && d->blocked.n < BLOCKED_MAX; i++) {
+                const json_t *item = json_array_get(list, i);
+                struct reader one = {0};
+
+                if (!json_has_text(item, "risk", "unavailable") &&
+                    !json_has_text(item, "risk", "below_min_isr"))
+                        continue;
+                read_blocked(&one, item, "risk", &d->blocked.items[d->blocked.n]);
+                if (!one.bad)
+                        d->blocked.n++;
+        }
+}
+
+int slot_from_json(const json_t *o, struct slot_info *ret)
+{
+        const json_t *slot = json_object_get(o, "slot");
+
+        *ret = read_slot(slot);
+        return ret->held || json_is_null(slot) ? 0 : -EBADMSG;
+}
+
+int forced_moves_from_json(const json_t *o, struct forced_moves *ret)
+{
+        struct reader r = {0};
+        struct forced_moves f = {.reported = true};
+
+        f.count = number(&r, o, "forced_moves", INT64_MAX);
+        f.records_at_risk = number(&r, o, "records_at_risk", INT64_MAX);
+        if (r.bad)
+                return -EBADMSG;
+        *ret = f.count == DOC_UNKNOWN ? (struct forced_moves){0} : f;
+        return 0;
+}
+
+/* --- documents --- */
+
+json_t *document_load(const char *body, size_t len)
+{
+        json_auto_t *o = json_loadb(body, len, JSON_REJECT_DUPLICATES, NULL);
+
+        return json_is_object(o) ? TAKE_PTR(o) : NULL;
+}
+
 int document_parse(enum driver_op op, const json_t *json, struct document *ret)
 {
-        struct reader r = {.arena = &ret->arena};
+        struct reader r = {.arena = &ret->arena, .bad = !json};
 
-        assert(op == DRIVER_CHECK || op == DRIVER_CLUSTER || op == DRIVER_BROKER);
         memset(ret, 0, sizeof(*ret));
         ret->json = json_incref((json_t *)json);
         if (op == DRIVER_CHECK)
                 read_check(&r, json, &ret->check);
         else if (op == DRIVER_CLUSTER)
                 read_cluster(&r, json, &ret->cluster);
-        else
+        else if (op == DRIVER_BROKER)
                 read_broker(&r, json, &ret->broker);
+        else if (op == DRIVER_OWN_STATUS)
+                read_own_status(&r, json, &ret->own);
+        else if (driver_op_is_drain(op))
+                read_drain_answer(&r, json, &ret->drain);
+        else if (driver_op_is_demotion(op))
+                read_demotion(&r, json, &ret->progress);
+        else if (op == DRIVER_UPKEEP)
+                ret->progress = (struct progress_doc){.pending = flag(&r, json, "pending"),
+                                                      .holder = read_slot(json_object_get(json, "holder"))};
+        else if (op == DRIVER_CATCH_UP)
+                ret->catch_up = (struct catch_up_doc){count(&r, json, "broker"),
+                                                      catch_up_from_json(json_object_get(json, "catch_up"))};
+        else if (op == DRIVER_DRAINS)
+                check_history(&r, required(&r, json, "drains", JSON_ARRAY));
         if (r.bad)
                 document_done(ret);
         return r.bad ? -EBADMSG : 0;
+}
+
+void document_parse_refusal(const json_t *json, struct document *ret)
+{
+        memset(ret, 0, sizeof(*ret));
+        read_refusal(&(struct reader){.arena = &ret->arena}, json, &ret->refusal);
+}
+
+void document_move(struct document *to, struct document *from)
+{
+        document_done(to);
+        if (!from)
+                return;
+        *to = *from;
+        memset(from, 0, sizeof(*from));
 }
 
 void document_done(struct document *d)

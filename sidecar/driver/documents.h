@@ -1,4 +1,4 @@
-/* The check, cluster and broker documents of the admin API as structs. Every driver and every released broker
+/* The documents of the admin API as structs. Every driver and every released broker
  * produces them. Pure; any thread.
  *
  * A number that a verdict rests on is required. Any other that is missing is DOC_UNKNOWN, never 0. A missing
@@ -8,11 +8,15 @@
 #include <jansson.h>
 
 #include "base/arena.h"
+#include "base/catch_up_core.h"
 #include "controller/model/demotion_core.h"
 #include "controller/model/return_core.h"
 #include "controller/model/stop_check_core.h"
+#include "core/drain_core.h"
+#include "driver/affected_topics.h"
 #include "driver/driver.h"
 
+#define BLOCKED_MAX 100 /* entries kept of the list of partitions that stay */
 #define DOC_UNKNOWN (-1)
 #define DOC_LIST(type)                                                                                       \
         struct {                                                                                             \
@@ -123,6 +127,82 @@ struct broker_doc {
         struct doc_drain drain;
 };
 
+struct blocked_partition {
+        char topic[250];
+        int32_t partition;
+        char reason[64]; /* "no_other_in_sync_replica" … (D5) */
+};
+
+/* Who holds the cluster's drain slot (D3). */
+struct slot_info {
+        bool held;
+        enum stop_intent intent;
+        int32_t broker;
+        int64_t epoch, since_ms, expires_ms; /* wall clock */
+        char drain_id[DRAIN_TEXT_MAX], state[32];
+};
+
+/* Leader changes that did not wait for their successor. Only this release's controller reports them. */
+struct forced_moves {
+        bool reported;
+        int64_t count;
+        int64_t records_at_risk; /* DRAIN_UNKNOWN if an old leader did not say */
+};
+
+struct drain_answer {
+        int32_t broker, controller; /* controller: -1 if not told */
+        int64_t epoch, generation;  /* DRAIN_UNKNOWN if not told */
+        char drain_id[DRAIN_TEXT_MAX];
+        enum controller_drain_state state;
+        int32_t remaining, moved, rf1_led, blocked_total;
+        int32_t isr_needed;  /* followed partitions that are below min.insync.replicas without it (D4) */
+        bool zookeeper_down; /* the counts are from memory */
+        bool only_single;    /* nothing else is blocked: the list has what is led with one replica */
+        struct slot_info slot;
+        size_t n_blocked;
+        const struct blocked_partition *blocked;
+        const struct affected_topics *affected; /* NULL if not reported */
+        struct forced_moves forced;
+};
+
+#define INVOCATION_ID_SIZE 33
+
+struct broker_answer {
+        int32_t broker, leaders, leaders_rf1, controller;
+        int64_t epoch;                          /* DRAIN_UNKNOWN: not registered */
+        int64_t pid;                            /* 0 if not told */
+        int64_t started_real_ms;                /* that process; 0 if not told */
+        char invocation_id[INVOCATION_ID_SIZE]; /* of its systemd unit; empty if unknown */
+        bool in_sync, zookeeper_down;
+        bool fenced;       /* or nothing is said of its lease */
+        bool no_epochs;    /* its kind has none: nothing can be read from a missing one */
+        bool on_this_host; /* the driver found it on the caller's host */
+        char state[32];
+        char fault[DRAIN_TEXT_MAX]; /* its health state and the cause; empty if it reports no fault */
+};
+
+/* The progress of upkeep, or of a demotion. */
+struct progress_doc {
+        bool pending;
+        struct slot_info holder;           /* upkeep only */
+        int32_t leaders;                   /* demotions only */
+        const struct demotions *demotions; /* demotions only */
+};
+
+struct catch_up_doc {
+        int32_t broker;
+        struct catch_up_forecast progress;
+};
+
+/* The body of an error response. */
+struct refusal_doc {
+        char code[64], message[256];
+        struct slot_info holder;
+        const struct affected_topics *affected;     /* NULL if not reported */
+        DOC_LIST(struct blocked_partition) blocked; /* what an unsafe stop waits for */
+        int32_t blocked_total, remaining;
+};
+
 struct document {
         json_t *json;
         struct arena arena;
@@ -130,11 +210,27 @@ struct document {
                 struct check_doc check;
                 struct cluster_doc cluster;
                 struct broker_doc broker;
+                struct drain_answer drain;
+                struct broker_answer own;
+                struct progress_doc progress;
+                struct catch_up_doc catch_up;
+                struct refusal_doc refusal;
         };
 };
 
-/* Parses the response to DRIVER_CHECK, DRIVER_CLUSTER or DRIVER_BROKER, and keeps a reference to @json, which
- * may be NULL. -EBADMSG if anything is missing or has the wrong type or range, or out of memory; *ret is then
- * zeroed. */
+/* The JSON object in @body, or NULL. Duplicate members make it invalid. */
+json_t *document_load(const char *body, size_t len);
+/* Parses a successful response to @op, and keeps a reference to @json, which may be NULL. Lists that are only
+ * displayed have no struct. -EBADMSG if anything is missing or has the wrong type or range, or out of memory;
+ * *ret is then zeroed. */
 int document_parse(enum driver_op op, const json_t *json, struct document *ret) must_check;
+/* Fills ret->refusal. The status has decided already, so an invalid member counts as missing. */
+void document_parse_refusal(const json_t *json, struct document *ret);
+/* Releases @to, and moves @from into it. If @from is NULL, @to stays zeroed. */
+void document_move(struct document *to, struct document *from);
 void document_done(struct document *d);
+
+/* The members that a sidecar's status shares with a drain: `slot`, and `forced_moves` with `records_at_risk`.
+ * -EBADMSG. */
+int slot_from_json(const json_t *o, struct slot_info *ret) must_check;
+int forced_moves_from_json(const json_t *o, struct forced_moves *ret) must_check;

@@ -50,6 +50,11 @@ enum driver_op {
         N_DRIVER_OPS
 };
 
+static inline bool driver_op_is_drain(enum driver_op op)
+{
+        return op == DRIVER_DRAIN_START || op == DRIVER_DRAIN_POLL || op == DRIVER_DRAIN_UNDO;
+}
+
 static inline bool driver_op_is_demotion(enum driver_op op)
 {
         return op == DRIVER_DEMOTE || op == DRIVER_DEMOTE_UNDO || op == DRIVER_DEMOTE_POLL;
@@ -96,13 +101,14 @@ struct driver_request {
         bool monitoring; /* every sidecar repeats this query; the cluster document has more counts */
 };
 
-struct driver_config { /* copied by driver_open() */
+struct driver_config { /* copied when the driver opens */
         enum broker_kind kind;
         struct http_limits limits; /* total_ms limits each request on the wire */
         int64_t call_timeout_ms;   /* limits a whole operation; 0: no limit */
         struct http_identity identity;
-        const char *bootstrap;                        /* Kafka: "host:port,…" */
-        int64_t slot_lease_ms;                        /* Kafka */
+        const char *endpoints; /* admin listeners, "http://host:port,…"; not for Kafka */
+        const char *bootstrap; /* Kafka: "host:port,…" */
+        int64_t slot_lease_ms; /* Kafka */
         int64_t slot_settle_ms, slot_leaders_wait_ms; /* Kafka: struct return_policy */
         int32_t slot_max_holders;                     /* Kafka */
         bool drain_on_stop;                           /* Kafka: move leaders before a stop too */
@@ -121,7 +127,8 @@ struct driver_call {
         struct driver *driver;
 };
 
-/* In the reply, `url` is empty if the driver composed the document itself. */
+/* Only driver/query.c calls these. `call` reports once, later, unless it is cancelled; `close` cancels all
+ * calls. In the reply, `url` is empty if the driver composed the document itself. */
 struct driver_ops {
         const char *name;
         unsigned caps;
@@ -140,18 +147,5 @@ extern const struct driver_ops *const stepdown_driver, *const kafka_driver, *con
 const struct driver_ops *driver_of(enum broker_kind kind);
 bool driver_has(enum broker_kind kind, enum driver_cap cap);
 
-/* -ENOMEM; -EINVAL for a malformed bootstrap list. */
-int driver_open(struct loop *loop, const struct driver_config *config, struct driver **ret) must_check;
-/* Cancels all calls. Not from a callback. */
-struct driver *driver_close(struct driver *d);
-DEFINE_FREEP(struct driver, driver_close)
-/* Sets the credentials of later HTTP requests. -ENOMEM. */
-int driver_identify(struct driver *d, const struct http_identity *who) must_check;
-
-/* Calls @fn once, later, unless the call is cancelled; *ret is valid until then. -ENOMEM, -EINVAL. */
-int driver_call(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
-                struct driver_call **ret) must_check;
-/* The request may still take effect. Accepts and returns NULL. */
-struct driver_call *driver_cancel(struct driver_call *call);
-/* An error message for a reply that the caller cannot use. */
-void driver_explain(const struct http_reply *reply, char *out, size_t size);
+/* The admin API's body for DRIVER_DRAIN_START, or NULL if out of memory; free() it. */
+char *api_format_ask(const struct drain_ask *ask);

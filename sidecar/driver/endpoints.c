@@ -3,11 +3,40 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/parse.h"
-#include "driver/controller_client.h"
+
+int endpoint_normalise(const char *text, char *out, size_t size)
+{
+        const char *scheme = "http", *rest = text;
+        char host_port[300], host[256];
+        uint16_t port;
+        size_t len;
+        int n;
+
+        if (strncasecmp(text, "http://", 7) == 0) {
+                rest = text + 7;
+        } else if (strncasecmp(text, "https://", 8) == 0) {
+                scheme = "https";
+                rest = text + 8;
+        }
+        len = strlen(rest);
+        while (len > 0 && rest[len - 1] == '/')
+                len--;
+        if (len >= sizeof(host_port))
+                return -ENAMETOOLONG;
+        memcpy(host_port, rest, len);
+        host_port[len] = '\0';
+        /* parse_host_port() accepts no path, user or query: such a URL would mean something else than it says
+         */
+        if (strpbrk(host_port, "/@?#\\ ") || parse_host_port(host_port, host, &port) < 0)
+                return -EINVAL;
+        n = snprintf(out, size, "%s://%s", scheme, host_port);
+        return n < 0 || (size_t)n >= size ? -ENAMETOOLONG : 0;
+}
 
 int endpoints_add(struct endpoints *e, const char *text)
 {

@@ -14,6 +14,8 @@ struct endpoints {
         int32_t broker[ENDPOINTS_MAX]; /* whose it is; -1: not known */
 };
 
+/* "host:port", "http://host:port" or "https://host:port/" as "scheme://host:port". -EINVAL, -ENAMETOOLONG. */
+int endpoint_normalise(const char *text, char *out, size_t size) must_check;
 /* Fill from a list separated by commas or spaces. -EINVAL: one of them is no endpoint, or there is none. */
 int endpoints_parse(struct endpoints *e, const char *list) must_check;
 /* Index of @text, added if new; -1 when it is no endpoint or the ceiling is reached. */

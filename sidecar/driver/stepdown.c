@@ -9,7 +9,7 @@
 #include "base/parse.h"
 #include "base/text.h"
 #include "client/kclient.h"
-#include "driver/api_json.h"
+#include "driver/driver.h"
 #include "driver/endpoints.h"
 #include "wire/api_versions.h"
 
@@ -101,6 +101,28 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
                 (void)snprintf(value, sizeof(value), "%" PRId32, q->broker);
         }
         (void)snprintf(url, URL_SIZE, "%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value);
+}
+
+char *api_format_ask(const struct drain_ask *ask)
+{
+        cleanup_with(json_decrefp) json_t *o = NULL;
+        char id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], by[DRAIN_TEXT_MAX];
+
+        text_copy(id, sizeof(id), ask->drain_id);
+        text_copy(reason, sizeof(reason), ask->reason);
+        text_copy(by, sizeof(by), ask->requested_by);
+        o = json_pack("{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", id, "reason",
+                      reason, "requested_by", by, "deadline_ms",
+                      (json_int_t)MAX(ask->deadline_ms, INT64_C(1)));
+        if (o && ask->lease_ms > 0 && json_object_set_new(o, "lease_ms", json_integer(ask->lease_ms)) < 0)
+                return NULL;
+        if (o && ask->replace && json_object_set_new(o, "replace", json_true()) < 0)
+                return NULL;
+        if (o && ask->force && json_object_set_new(o, "force", json_true()) < 0)
+                return NULL;
+        if (o && ask->cluster_stop && json_object_set_new(o, "cluster_shutdown", json_true()) < 0)
+                return NULL;
+        return o ? json_dumps(o, JSON_COMPACT) : NULL;
 }
 
 static char *format_body(const struct driver_request *q)

@@ -16,11 +16,11 @@ struct admissions {
         struct loop *loop;
         const struct sidecar_config *config;
         struct api_server *api;
-        struct controller_client *client;
+        struct querier *client;
         struct forecaster *forecaster;
         struct slot_watch *watch;
         struct admission_report *report;
-        struct driver_call *cluster_call; /* serves all requests that wait for ADMISSION_READ_CLUSTER */
+        struct query *cluster_call; /* serves all requests that wait for ADMISSION_READ_CLUSTER */
         struct list requests;
         struct gate_silence api_silence, kafka_silence;
         bool stopping;
@@ -34,8 +34,7 @@ struct request {
         enum admission_action action;
         struct loop_timer *deadline;
         struct http_call *api_call;
-        struct driver_call *driver_call;
-        struct controller_call *drain_call;
+        struct query *query;
 };
 
 static void proceed(struct request *q, enum admission_action action);
@@ -62,8 +61,7 @@ static void respond(struct request *q)
         admission_report(q->set->report, &q->core);
         http_reply_json(q->http, MHD_HTTP_OK, gate_answer(&q->core.review, &verdict));
         (void)http_call_cancel(q->api_call);
-        (void)driver_cancel(q->driver_call);
-        (void)controller_call_cancel(q->drain_call);
+        (void)query_cancel(q->query);
         (void)loop_timer_remove(q->deadline);
         admission_done(&q->core);
         list_remove(&q->node);
@@ -126,32 +124,23 @@ static int read_object(struct request *q)
 
 /* The next action after the response to a query. */
 static enum admission_action take_document(struct request *q, enum driver_op op,
-                                           const struct http_reply *reply)
+                                           const struct controller_result *reply)
 {
-        json_auto_t *json =
-                reply->status == DRIVER_OK ? json_loadb(reply->body, reply->body_len, 0, NULL) : NULL;
-        bool give_up = note(q->set, &q->set->kafka_silence, reply->error == 0);
-        enum admission_action next;
-        struct document doc;
-        struct reason why;
+        bool give_up = note(q->set, &q->set->kafka_silence, reply->raw->error == 0);
 
-        if (op == DRIVER_CHECK && reply->status == DRIVER_UNKNOWN_BROKER)
+        if (op == DRIVER_CHECK && reply->unknown_broker)
                 return admission_on_offline(core_of(q));
-        if (document_parse(op, json, &doc) < 0) {
-                driver_explain(reply, why.text, sizeof(why.text));
-                return admission_on_failure(core_of(q), why.text, give_up);
-        }
-        next = op == DRIVER_CHECK ? admission_on_check(core_of(q), &doc.check)
-                                  : admission_on_cluster(core_of(q), &doc.cluster);
-        document_done(&doc);
-        return next;
+        if (!reply->doc)
+                return admission_on_failure(core_of(q), reply->message, give_up);
+        if (op == DRIVER_CHECK)
+                return admission_on_check(core_of(q), &reply->doc->check);
+        return admission_on_cluster(core_of(q), &reply->doc->cluster);
 }
 
-static void on_cluster(const struct http_reply *reply, void *userdata)
+static void on_cluster(const struct controller_result *reply, void *userdata)
 {
         struct admissions *s = userdata;
 
-        s->cluster_call = NULL;
         list_for_each_safe (it, tmp, &s->requests) {
                 struct request *q = list_entry(it, struct request, node);
 
@@ -160,23 +149,20 @@ static void on_cluster(const struct http_reply *reply, void *userdata)
         }
 }
 
-static void on_check(const struct http_reply *reply, void *userdata)
+static void on_check(const struct controller_result *reply, void *userdata)
 {
         struct request *q = userdata;
 
-        q->driver_call = NULL;
         proceed(q, take_document(q, DRIVER_CHECK, reply));
 }
 
-static void on_previous_ended(const struct http_reply *reply, void *userdata)
+static void on_previous_ended(const struct controller_result *reply, void *userdata)
 {
         struct request *q = userdata;
 
-        q->driver_call = NULL;
-        proceed(q,
-                reply->status == DRIVER_OK
-                        ? ADMISSION_DRAIN
-                        : admission_defer(core_of(q), "the node's previous stop still holds the drain slot"));
+        proceed(q, reply->doc ? ADMISSION_DRAIN
+                              : admission_defer(core_of(q),
+                                                "the node's previous stop still holds the drain slot"));
 }
 
 static void on_drain(const struct controller_result *r, void *userdata)
@@ -184,7 +170,6 @@ static void on_drain(const struct controller_result *r, void *userdata)
         struct request *q = userdata;
         bool give_up = note(q->set, &q->set->kafka_silence, r->error == 0);
 
-        q->drain_call = NULL;
         slot_watch_wake(q->set->watch);
         proceed(q, r->error < 0 ? admission_on_failure(core_of(q), r->message, give_up)
                                 : admission_on_drain(core_of(q), r));
@@ -210,11 +195,9 @@ static int drain(struct request *q)
         pod_drain_id(&a->pod, a->review.uid, id);
         (void)snprintf(reason, sizeof(reason), "%s of pod %.200s", gate_review_operation(&a->review),
                        a->pod.name);
-        return controller_call(
-                q->set->client,
-                &(struct driver_request){
-                        .op = DRIVER_DRAIN_START, .endpoint = "", .broker = a->node, .ask = &ask},
-                on_drain, q, &q->drain_call);
+        return query_send(q->set->client,
+                          &(struct driver_request){.op = DRIVER_DRAIN_START, .broker = a->node, .ask = &ask},
+                          on_drain, q, &q->query);
 }
 
 /* --- requests --- */
@@ -222,18 +205,17 @@ static int drain(struct request *q)
 static int start_action(struct request *q)
 {
         struct admissions *s = q->set;
-        struct driver *d = controller_client_driver(s->client);
-        const struct driver_request cluster = {.op = DRIVER_CLUSTER, .endpoint = "", .broker = -1};
-        const struct driver_request check = {.op = DRIVER_CHECK, .endpoint = "", .broker = q->core.node};
+        struct querier *d = s->client;
+        const struct driver_request cluster = {.op = DRIVER_CLUSTER, .broker = -1};
+        const struct driver_request check = {.op = DRIVER_CHECK, .broker = q->core.node};
 
         switch (q->action) {
         case ADMISSION_READ_CLUSTER:
-                return s->cluster_call ? 0 : driver_call(d, &cluster, on_cluster, s, &s->cluster_call);
+                return s->cluster_call ? 0 : query_send(d, &cluster, on_cluster, s, &s->cluster_call);
         case ADMISSION_CHECK:
-                return driver_call(d, &check, on_check, q, &q->driver_call);
+                return query_send(d, &check, on_check, q, &q->query);
         case ADMISSION_END_PREVIOUS:
-                return slot_report_exit(d, q->core.node, q->core.previous, on_previous_ended, q,
-                                        &q->driver_call);
+                return slot_report_exit(d, q->core.node, q->core.previous, on_previous_ended, q, &q->query);
         case ADMISSION_DRAIN:
                 return drain(q);
         default:
@@ -333,12 +315,11 @@ int admissions_new(struct loop *loop, const struct sidecar_config *config, struc
         if (r == 0)
                 r = admission_report_new(s->api, &s->report);
         if (r == 0)
-                r = controller_client_new(loop, &driver, &s->client);
+                r = querier_new(loop, &driver, &s->client);
         if (r == 0)
                 r = forecaster_new(loop, config, NULL, NULL, &s->forecaster);
         if (r == 0)
-                r = slot_watch_new(loop, config, controller_client_driver(s->client), s->api, on_contact, s,
-                                   &s->watch);
+                r = slot_watch_new(loop, config, s->client, s->api, on_contact, s, &s->watch);
         if (r == 0)
                 *ret = TAKE_PTR(s);
         return r;
@@ -349,10 +330,9 @@ struct admissions *admissions_free(struct admissions *s)
         if (!s)
                 return NULL;
         defer_from(s, ADMISSION_READ_POD);
-        (void)driver_cancel(s->cluster_call);
         (void)forecaster_free(s->forecaster);
         (void)slot_watch_free(s->watch);
-        (void)controller_client_free(s->client);
+        (void)querier_free(s->client);
         (void)api_server_free(s->api);
         free(s->report);
         free(s);

@@ -9,7 +9,6 @@
 #include "base/list.h"
 #include "base/slog.h"
 #include "drain/forecaster.h"
-#include "driver/endpoints.h"
 #include "kube/admissions.h"
 #include "kube/gate_core.h"
 #include "kube/pod_core.h"
@@ -31,10 +30,8 @@ struct gate {
         struct renewal renewal;
         struct taint_watch *taints;
         struct admissions *admissions; /* the stand-alone gate, which needs none of the following */
-        struct controller_client *client;
+        struct querier *client;
         struct forecaster *forecaster;
-        struct endpoints endpoints;
-        int first; /* endpoint to ask first: the one that answered, or that has not been asked for longest */
         struct list questions;
         struct gate_silence silence;
 };
@@ -44,10 +41,9 @@ struct question {
         struct gate *gate;
         struct http_request *request;
         struct gate_review review;
-        struct controller_call *call;
+        struct query *call;
         int32_t broker;
         int64_t until_ms;
-        int at, tried;       /* endpoints: who is asked, and how many did not answer */
         enum gate_next step; /* GATE_ANSWER: only looking */
         char drain_id[DRAIN_TEXT_MAX];
 };
@@ -56,7 +52,7 @@ static void ask(struct question *q);
 
 static struct question *question_free(struct question *q)
 {
-        (void)controller_call_cancel(q->call);
+        (void)query_cancel(q->call);
         list_remove(&q->node);
         free(q);
         return NULL;
@@ -88,16 +84,8 @@ static void on_controller(const struct controller_result *r, void *userdata)
         struct question *q = userdata;
         bool silent = r->error < 0 || r->http_status >= 500 || r->zookeeper_down;
 
-        q->call = NULL;
-        if (silent)
-                q->at = (q->at + 1) % q->gate->endpoints.n;
-        q->gate->first = q->at;
         if (silent) {
-                q->step = GATE_ANSWER;
-                if (++q->tried < q->gate->endpoints.n && clock_mono_ms() + CALL_MS <= q->until_ms)
-                        ask(q);
-                else
-                        answer(q, NULL);
+                answer(q, NULL);
                 return;
         }
         if (q->step != GATE_ANSWER || q->review.dry_run || gate_next(r) == GATE_ANSWER) {
@@ -128,15 +116,14 @@ static void ask(struct question *q)
         };
         const struct driver_request request = {.op = q->step == GATE_START ? DRIVER_DRAIN_START
                                                                            : DRIVER_DRAIN_POLL,
-                                               .endpoint = endpoints_get(&g->endpoints, q->at),
                                                .broker = q->broker,
                                                .ask = &a};
+        const struct query_policy policy = {.rejection_is_final = true,
+                                            .last_start_ms = q->until_ms - CALL_MS};
 
         (void)snprintf(reason, sizeof(reason), "eviction of pod %.200s", q->review.pod);
-        if (controller_call(g->client, &request, on_controller, q, &q->call) < 0) {
-                q->call = NULL;
+        if (query_walk(g->client, &request, policy, on_controller, q, &q->call) < 0)
                 answer(q, NULL);
-        }
 }
 
 /* False: it has responded. */
@@ -183,7 +170,6 @@ static void post_eviction(struct http_request *r)
                                .review = review,
                                .broker = broker,
                                .until_ms = clock_mono_ms() + TOTAL_MS,
-                               .at = g->first,
                                .step = GATE_ANSWER};
         list_push_back(&g->questions, &q->node);
         http_wait_begin(r);
@@ -263,15 +249,15 @@ int gate_check(const struct sidecar_config *config, char **ret_error)
 static int open_client(struct gate *g, struct loop *loop)
 {
         struct driver_config driver = sidecar_config_driver(g->config);
-        int r = sidecar_config_endpoints(g->config, &g->endpoints);
+        bool several = driver.kind != BROKER_KAFKA && strpbrk(driver.endpoints, ", ");
+        int r;
 
         driver.limits.total_ms = MIN(driver.limits.total_ms, (int64_t)CALL_MS);
         driver.limits.connect_ms = MIN(driver.limits.connect_ms, (int64_t)CALL_MS / 2);
         /* With one endpoint there is no retry to leave time for. */
-        driver.call_timeout_ms = g->endpoints.n > 1 ? CALL_MS : 2 * CALL_MS;
-        if (r == 0)
-                r = forecaster_new(loop, g->config, NULL, NULL, &g->forecaster);
-        return r < 0 ? r : controller_client_new(loop, &driver, &g->client);
+        driver.call_timeout_ms = several ? CALL_MS : 2 * CALL_MS;
+        r = forecaster_new(loop, g->config, NULL, NULL, &g->forecaster);
+        return r < 0 ? r : querier_new(loop, &driver, &g->client);
 }
 
 int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate **ret, char **ret_error)
@@ -332,7 +318,7 @@ struct gate *gate_free(struct gate *g)
         (void)admissions_free(g->admissions);
         (void)http_server_free(g->server);
         (void)forecaster_free(g->forecaster);
-        (void)controller_client_free(g->client);
+        (void)querier_free(g->client);
         free(g);
         return NULL;
 }
@@ -341,7 +327,7 @@ int gate_identify(struct gate *g, const struct http_identity *who)
 {
         int r = g->taints ? taint_watch_identify(g->taints, who) : 0;
 
-        return r == 0 && g->client ? controller_client_identify(g->client, who) : r;
+        return r == 0 && g->client ? querier_identify(g->client, who) : r;
 }
 
 void gate_stop(struct gate *g)

@@ -8,7 +8,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "driver/controller_client.h"
+#include "driver/query.h"
 #include "driver/forecast_core.h"
 
 #define GATE_NAME_MAX 254 /* a pod's name, with the NUL */

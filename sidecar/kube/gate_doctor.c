@@ -14,7 +14,7 @@ struct gate_doctor {
         const struct sidecar_config *config;
         doctor_fn fn;
         void *userdata;
-        struct driver *driver;
+        struct querier *driver;
         struct api_server *api;
         struct document cluster; /* zeroed if it is unknown */
         json_t *pods;
@@ -33,29 +33,26 @@ static void finish(struct gate_doctor *d)
         d->fn(&d->findings, d->userdata);
 }
 
-static int ask_kafka(struct gate_doctor *d, enum driver_op op, int32_t node, http_reply_fn fn)
+static int ask_kafka(struct gate_doctor *d, enum driver_op op, int32_t node, query_fn fn)
 {
-        struct driver_call *call; /* closing the driver cancels it */
 
-        return driver_call(d->driver, &(struct driver_request){.op = op, .endpoint = "", .broker = node}, fn,
-                           d, &call);
+        return query_send(d->driver, &(struct driver_request){.op = op, .broker = node}, fn, d, NULL);
 }
 
-static void on_examined(const struct http_reply *reply, void *userdata)
+static void on_examined(const struct controller_result *reply, void *userdata)
 {
-        json_auto_t *body = json_loadb(reply->body, reply->body_len, 0, NULL);
         struct gate_doctor *d = userdata;
 
-        if (gate_doctor_merge(&d->findings, body) < 0)
+        if (gate_doctor_merge(&d->findings, reply->json) < 0)
                 findings_add(&d->findings, "credentials", FINDING_FAILED, "check the gate's log",
-                             "cannot examine Kafka: %s", reply->detail);
+                             "cannot examine Kafka: %s", reply->message);
         finish(d);
 }
 
 static void examine_kafka(struct gate_doctor *d)
 {
         if (ask_kafka(d, DRIVER_EXAMINE, gate_doctor_subject(cluster_of(d)), on_examined) < 0)
-                on_examined(&(struct http_reply){.body = "", .detail = "out of memory"}, d);
+                on_examined(&(struct controller_result){.message = "out of memory"}, d);
 }
 
 static void on_probed(const struct http_reply *reply, void *userdata)
@@ -120,22 +117,19 @@ static void list_pods(struct gate_doctor *d, const char *next)
         probe_webhook(d);
 }
 
-static void on_cluster(const struct http_reply *reply, void *userdata)
+static void on_cluster(const struct controller_result *reply, void *userdata)
 {
-        json_auto_t *body =
-                reply->status == DRIVER_OK ? json_loadb(reply->body, reply->body_len, 0, NULL) : NULL;
         struct gate_doctor *d = userdata;
-        struct reason why;
 
         /* Every admission starts with this query, and DRIVER_EXAMINE needs a node from it. */
-        if (document_parse(DRIVER_CLUSTER, body, &d->cluster) < 0) {
-                driver_explain(reply, why.text, sizeof(why.text));
-                findings_add(&d->findings, reply->status == DRIVER_DENIED ? "rights" : "credentials",
+        document_move(&d->cluster, reply->doc);
+        if (!reply->doc) {
+                findings_add(&d->findings, reply->http_status == DRIVER_DENIED ? "rights" : "credentials",
                              FINDING_FAILED,
-                             reply->status == DRIVER_DENIED
+                             reply->http_status == DRIVER_DENIED
                                      ? "grant the ACL, or use another user"
                                      : "start Kafka, or correct the bootstrap address and the Secret",
-                             "%s", why.text);
+                             "%s", reply->message);
         }
         list_pods(d, NULL);
 }
@@ -177,7 +171,7 @@ int gate_doctor_new(struct loop *loop, const struct sidecar_config *config, doct
         d->pods = json_array();
         r = d->pods ? api_server_new(loop, config, &d->api, &error) : -ENOMEM;
         if (r == 0)
-                r = driver_open(loop, &driver, &d->driver);
+                r = querier_new(loop, &driver, &d->driver);
         if (r == 0)
                 *ret = TAKE_PTR(d);
         return r;
@@ -187,7 +181,7 @@ struct gate_doctor *gate_doctor_free(struct gate_doctor *d)
 {
         if (!d)
                 return NULL;
-        (void)driver_close(d->driver);
+        (void)querier_free(d->driver);
         (void)api_server_free(d->api);
         document_done(&d->cluster);
         json_decref(d->pods);

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "base/slog.h"
-#include "driver/api_json.h"
+#include "drain/upkeep.h"
+#include "driver/query.h"
 #include "kube/pod_core.h"
 
 #define HELD_MS 1000 /* shorter than a restart, so that the node is seen while it is down */
@@ -11,12 +11,12 @@
 
 struct slot_watch {
         const struct sidecar_config *config;
-        struct driver *driver;
+        struct querier *driver;
         struct api_server *api;
         slot_watch_fn fn;
         void *userdata;
         struct loop_timer *timer;
-        struct driver_call *call;
+        struct query *call;
         struct http_call *api_call;
         struct slot_info holder;
         struct pod_ref pod; /* of the holder */
@@ -24,28 +24,24 @@ struct slot_watch {
         struct reason logged;
 };
 
-int slot_report_exit(struct driver *d, int32_t node, const char *drain_id, http_reply_fn fn, void *userdata,
-                     struct driver_call **ret)
+int slot_report_exit(struct querier *d, int32_t node, const char *drain_id, query_fn fn, void *userdata,
+                     struct query **ret)
 {
         const struct drain_ask ask = {.drain_id = drain_id};
 
-        return driver_call(d,
-                           &(struct driver_request){.op = DRIVER_RESTARTED,
-                                                    .endpoint = "",
-                                                    .broker = node,
-                                                    .ask = &ask,
-                                                    .of_drain = true},
-                           fn, userdata, ret);
+        return query_send(d,
+                          &(struct driver_request){
+                                  .op = DRIVER_RESTARTED, .broker = node, .ask = &ask, .of_drain = true},
+                          fn, userdata, ret);
 }
 
 static void rest(struct slot_watch *w)
 {
-        w->call = NULL;
         w->api_call = NULL;
         loop_timer_arm(w->timer, w->busy ? HELD_MS : IDLE_MS, 0);
 }
 
-static void on_reported(const struct http_reply *reply, void *userdata)
+static void on_reported(const struct controller_result *reply, void *userdata)
 {
         (void)reply; /* after a failure, the next poll finds the same holder */
         rest(userdata);
@@ -65,29 +61,19 @@ static void on_pod(const struct http_reply *reply, void *userdata)
                 rest(w);
 }
 
-static void log_failure(struct slot_watch *w, const struct http_reply *reply)
-{
-        struct reason why = {""};
-
-        if (reply->status != DRIVER_OK && reply->status != DRIVER_BUSY)
-                driver_explain(reply, why.text, sizeof(why.text));
-        if (why.text[0] && strcmp(why.text, w->logged.text) != 0)
-                slog_warning("upkeep-failed", "cannot update the cluster's drain state; retrying",
-                             SL_STR("why", why.text));
-        w->logged = why;
-}
-
-static void on_upkeep(const struct http_reply *reply, void *userdata)
+static void on_upkeep(const struct controller_result *reply, void *userdata)
 {
         struct slot_watch *w = userdata;
 
-        w->call = NULL;
         /* Brokers that only lack the slot's topic have responded. */
         w->fn(reply->error == 0 || reply->error == -EREMOTEIO, w->userdata);
-        log_failure(w, reply);
-        api_parse_holder(reply->body, reply->body_len, &w->holder);
-        if (reply->status == DRIVER_OK)
-                w->busy = w->holder.held || api_parse_pending(reply->body, reply->body_len);
+        upkeep_log(reply, &w->logged);
+        if (!reply->doc) {
+                rest(w);
+                return;
+        }
+        w->holder = reply->doc->progress.holder;
+        w->busy = w->holder.held || reply->doc->progress.pending;
         if (strcmp(w->holder.state, "draining") != 0 || !pod_of_drain(w->holder.drain_id, &w->pod) ||
             api_server_list_pods(w->api, w->pod.name, NULL, on_pod, w, &w->api_call) < 0)
                 rest(w);
@@ -95,13 +81,13 @@ static void on_upkeep(const struct http_reply *reply, void *userdata)
 
 static int on_timer(struct loop *l, void *userdata)
 {
-        const struct driver_request upkeep = {.op = DRIVER_UPKEEP, .endpoint = "", .broker = -1};
+        const struct driver_request upkeep = {.op = DRIVER_UPKEEP, .broker = -1};
         struct slot_watch *w = userdata;
 
         (void)l;
         /* A gate that only warns writes nothing to Kafka. */
         if (w->config->gate_mode == GATE_MODE_WARN ||
-            driver_call(w->driver, &upkeep, on_upkeep, w, &w->call) < 0)
+            query_send(w->driver, &upkeep, on_upkeep, w, &w->call) < 0)
                 rest(w);
         return 0;
 }
@@ -115,7 +101,7 @@ void slot_watch_wake(struct slot_watch *w)
                 rest(w);
 }
 
-int slot_watch_new(struct loop *loop, const struct sidecar_config *config, struct driver *driver,
+int slot_watch_new(struct loop *loop, const struct sidecar_config *config, struct querier *driver,
                    struct api_server *api, slot_watch_fn fn, void *userdata, struct slot_watch **ret)
 {
         cleanup_with(freep) struct slot_watch *w = malloc(sizeof(*w));
@@ -135,7 +121,7 @@ struct slot_watch *slot_watch_free(struct slot_watch *w)
 {
         if (!w)
                 return NULL;
-        (void)driver_cancel(w->call);
+        (void)query_cancel(w->call);
         (void)http_call_cancel(w->api_call);
         (void)loop_timer_remove(w->timer);
         free(w);

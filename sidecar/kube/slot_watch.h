@@ -11,7 +11,7 @@ struct slot_watch;
 typedef void (*slot_watch_fn)(bool responded, void *userdata);
 
 /* The arguments must outlive it. -ENOMEM. */
-int slot_watch_new(struct loop *loop, const struct sidecar_config *config, struct driver *driver,
+int slot_watch_new(struct loop *loop, const struct sidecar_config *config, struct querier *driver,
                    struct api_server *api, slot_watch_fn fn, void *userdata, struct slot_watch **ret)
         must_check;
 struct slot_watch *slot_watch_free(struct slot_watch *w);
@@ -19,6 +19,6 @@ struct slot_watch *slot_watch_free(struct slot_watch *w);
 void slot_watch_wake(struct slot_watch *w);
 
 /* Reports that the process for which drain @drain_id was granted has exited. It changes nothing if that drain
- * has ended. Like driver_call(). */
-int slot_report_exit(struct driver *d, int32_t node, const char *drain_id, http_reply_fn fn, void *userdata,
-                     struct driver_call **ret) must_check;
+ * has ended. Like query_send(). */
+int slot_report_exit(struct querier *d, int32_t node, const char *drain_id, query_fn fn, void *userdata,
+                     struct query **ret) must_check;

@@ -6,7 +6,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
-#include "driver/api_json.h"
+#include "driver/query.h"
 #include "kube/api_server.h"
 #include "kube/pod_core.h"
 #include "kube/taint_core.h"
@@ -18,9 +18,7 @@
 struct taint_watch {
         const struct sidecar_config *config;
         struct api_server *api;
-        struct driver *driver; /* its own, so that a notice does not wait behind evictions */
-        struct endpoints endpoints;
-        int endpoint;
+        struct querier *driver; /* its own, so that a notice does not wait behind evictions */
         struct loop_timer *timer;
         bool may_have_notices;
         struct reason logged;
@@ -66,34 +64,24 @@ static void check_sent(struct taint_watch *w, int r)
 
 /* --- the cluster --- */
 
-static void request(struct taint_watch *w, enum driver_op op, http_reply_fn fn)
+static void request(struct taint_watch *w, enum driver_op op, query_fn fn)
 {
         const struct drain_ask ask = {
                 .reason = w->reason, .requested_by = TAINT_REQUESTER, .lease_ms = TAINT_LEASE_MS};
-        const struct driver_request q = {.op = op,
-                                         .endpoint = endpoints_get(&w->endpoints, w->endpoint),
-                                         .broker = op == DRIVER_CLUSTER ? -1 : w->broker,
-                                         .ask = &ask,
-                                         .leaving = true};
-        struct driver_call *call;
+        const struct driver_request q = {
+                .op = op, .broker = op == DRIVER_CLUSTER ? -1 : w->broker, .ask = &ask, .leaving = true};
 
-        check_sent(w, driver_call(w->driver, &q, fn, w, &call));
+        check_sent(w, query_send(w->driver, &q, fn, w, NULL));
 }
 
-static void note_failure(struct taint_watch *w, const struct http_reply *reply)
-{
-        driver_explain(reply, w->trouble.text, sizeof(w->trouble.text));
-        w->endpoint = (w->endpoint + 1) % w->endpoints.n;
-}
-
-static void on_changed(const struct http_reply *reply, void *userdata)
+static void on_changed(const struct controller_result *reply, void *userdata)
 {
         struct taint_watch *w = userdata;
 
-        if (reply->status != DRIVER_OK)
-                note_failure(w, reply);
-        if (reply->status == DRIVER_OK && driver_has(w->config->broker_kind, DRIVER_NEEDS_UPKEEP) &&
-            api_parse_pending(reply->body, reply->body_len) && w->polls++ < POLLS_MAX)
+        if (!reply->doc)
+                reason_format(&w->trouble, "%s", reply->message);
+        if (reply->doc && driver_has(w->config->broker_kind, DRIVER_NEEDS_UPKEEP) &&
+            reply->doc->progress.pending && w->polls++ < POLLS_MAX)
                 request(w, DRIVER_DEMOTE_POLL, on_changed);
         else
                 next_pod(w);
@@ -131,15 +119,14 @@ static void apply(struct taint_watch *w)
         request(w, action == TAINT_DEMOTE ? DRIVER_DEMOTE : DRIVER_DEMOTE_UNDO, on_changed);
 }
 
-static void on_cluster(const struct http_reply *reply, void *userdata)
+static void on_cluster(const struct controller_result *reply, void *userdata)
 {
-        json_auto_t *json =
-                reply->status == DRIVER_OK ? json_loadb(reply->body, reply->body_len, 0, NULL) : NULL;
         struct taint_watch *w = userdata;
         const struct doc_common *c = &w->cluster.cluster.common;
 
-        if (document_parse(DRIVER_CLUSTER, json, &w->cluster) < 0) {
-                note_failure(w, reply);
+        document_move(&w->cluster, reply->doc);
+        if (!reply->doc) {
+                reason_format(&w->trouble, "%s", reply->message);
                 end_round(w);
         } else if (!c->demotions) { /* the gate might replace an operator's notice */
                 reason_format(&w->trouble, "%s",
@@ -263,9 +250,7 @@ int taint_watch_new(struct loop *loop, const struct sidecar_config *config, stru
         w->may_have_notices = true;
         r = api_server_new(loop, config, &w->api, ret_error);
         if (r == 0)
-                r = sidecar_config_endpoints(config, &w->endpoints);
-        if (r == 0)
-                r = driver_open(loop, &driver, &w->driver);
+                r = querier_new(loop, &driver, &w->driver);
         if (r == 0)
                 r = loop_add_timer(loop, on_timer, w, &w->timer);
         if (r < 0)
@@ -277,14 +262,14 @@ int taint_watch_new(struct loop *loop, const struct sidecar_config *config, stru
 
 int taint_watch_identify(struct taint_watch *w, const struct http_identity *who)
 {
-        return driver_identify(w->driver, who);
+        return querier_identify(w->driver, who);
 }
 
 struct taint_watch *taint_watch_free(struct taint_watch *w)
 {
         if (!w)
                 return NULL;
-        (void)driver_close(w->driver);
+        (void)querier_free(w->driver);
         (void)api_server_free(w->api);
         (void)loop_timer_remove(w->timer);
         json_decref(w->page);

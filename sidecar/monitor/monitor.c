@@ -14,13 +14,13 @@
 #define CHECK_SHARED_MS 5000 /* a check reads the settings of every topic on the broker */
 
 /* A query in progress, or its result. */
-struct query {
+struct shared_query {
         struct list node;
         struct monitor *monitor;
         enum driver_op op;
         int32_t broker;
-        struct driver_call *call; /* NULL: the result is here */
-        struct buf waiting;       /* of struct http_request * */
+        struct query *call; /* NULL: the result is here */
+        struct buf waiting; /* of struct http_request * */
         int64_t expires_ms;
         unsigned status;
         struct buf body; /* with status 0: why the cluster did not respond */
@@ -28,13 +28,13 @@ struct query {
 
 struct monitor {
         const struct sidecar_config *config;
-        struct driver *driver;
+        struct querier *driver;
         struct loop_timer *timer;
         struct list queries;
         struct document cluster; /* the last one; zeroed if the cluster is unreadable */
 };
 
-static void respond(const struct query *q, struct http_request *r)
+static void respond(const struct shared_query *q, struct http_request *r)
 {
         cleanup_with(buf_donep) struct buf copy = {0};
 
@@ -46,7 +46,7 @@ static void respond(const struct query *q, struct http_request *r)
                 http_reply_text(r, q->status, "application/json", &copy);
 }
 
-static void finish(struct query *q, int status, const char *text)
+static void finish(struct shared_query *q, int status, const char *text)
 {
         struct http_request **waiting = (void *)q->waiting.data;
 
@@ -59,10 +59,10 @@ static void finish(struct query *q, int status, const char *text)
         buf_done(&q->waiting);
 }
 
-static void query_free(struct query *q)
+static void query_free(struct shared_query *q)
 {
         if (q->call) {
-                (void)driver_cancel(q->call);
+                (void)query_cancel(q->call);
                 finish(q, 0, "the sidecar is stopping");
         }
         list_remove(&q->node);
@@ -70,34 +70,25 @@ static void query_free(struct query *q)
         free(q);
 }
 
-static void note_cluster(struct monitor *m, const struct http_reply *reply)
+static void on_reply(const struct controller_result *reply, void *userdata)
 {
-        cleanup_with(json_decrefp) json_t *json =
-                reply->status == DRIVER_OK ? json_loadb(reply->body, reply->body_len, 0, NULL) : NULL;
+        struct shared_query *q = userdata;
 
-        document_done(&m->cluster);
-        cluster_metrics_set(document_parse(DRIVER_CLUSTER, json, &m->cluster) == 0 ? &m->cluster.cluster
-                                                                                   : NULL);
-}
-
-static void on_reply(const struct http_reply *reply, void *userdata)
-{
-        struct query *q = userdata;
-
-        if (q->op == DRIVER_CLUSTER)
-                note_cluster(q->monitor, reply);
-        finish(q, reply->status, reply->error < 0 ? reply->detail : reply->body);
+        if (q->op == DRIVER_CLUSTER) {
+                cluster_metrics_set(reply->doc ? &reply->doc->cluster : NULL);
+                document_move(&q->monitor->cluster, reply->doc);
+        }
+        finish(q, reply->http_status, reply->raw->error < 0 ? reply->message : reply->raw->body);
 }
 
 /* The query whose result is pending or still fresh, or else a new one. NULL if out of memory. */
-static struct query *find_or_start(struct monitor *m, enum driver_op op, int32_t broker)
+static struct shared_query *find_or_start(struct monitor *m, enum driver_op op, int32_t broker)
 {
-        const struct driver_request request = {
-                .op = op, .endpoint = "", .broker = broker, .monitoring = true};
-        struct query *q;
+        const struct driver_request request = {.op = op, .broker = broker, .monitoring = true};
+        struct shared_query *q;
 
         list_for_each_safe (it, tmp, &m->queries) {
-                q = list_entry(it, struct query, node);
+                q = list_entry(it, struct shared_query, node);
                 if (!q->call && q->expires_ms <= clock_mono_ms())
                         query_free(q);
                 else if (q->op == op && q->broker == broker)
@@ -106,8 +97,8 @@ static struct query *find_or_start(struct monitor *m, enum driver_op op, int32_t
         q = malloc(sizeof(*q));
         if (!q)
                 return NULL;
-        *q = (struct query){.monitor = m, .op = op, .broker = broker};
-        if (driver_call(m->driver, &request, on_reply, q, &q->call) < 0) {
+        *q = (struct shared_query){.monitor = m, .op = op, .broker = broker};
+        if (query_send(m->driver, &request, on_reply, q, &q->call) < 0) {
                 free(q);
                 return NULL;
         }
@@ -117,7 +108,7 @@ static struct query *find_or_start(struct monitor *m, enum driver_op op, int32_t
 
 static void serve_query(struct monitor *m, struct http_request *r, enum driver_op op, int32_t broker)
 {
-        struct query *q = find_or_start(m, op, broker);
+        struct shared_query *q = find_or_start(m, op, broker);
 
         if (q && !q->call)
                 respond(q, r);
@@ -190,7 +181,7 @@ int monitor_new(struct loop *loop, const struct sidecar_config *config, struct m
         m->config = config;
         list_init(&m->queries);
         driver.call_timeout_ms = QUERY_MS;
-        r = driver_open(loop, &driver, &m->driver);
+        r = querier_new(loop, &driver, &m->driver);
         if (r == 0)
                 r = loop_add_timer(loop, on_timer, m, &m->timer);
         if (r < 0) {
@@ -207,9 +198,9 @@ struct monitor *monitor_free(struct monitor *m)
         if (!m)
                 return NULL;
         list_for_each_safe (it, tmp, &m->queries)
-                query_free(list_entry(it, struct query, node));
+                query_free(list_entry(it, struct shared_query, node));
         (void)loop_timer_remove(m->timer);
-        (void)driver_close(m->driver);
+        (void)querier_free(m->driver);
         document_done(&m->cluster);
         free(m);
         return NULL;

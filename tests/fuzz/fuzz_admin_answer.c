@@ -5,54 +5,51 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "driver/documents.h"
 #include "driver/forecast_core.h"
 #include "host/unit_core.h"
 
-static void check_drain(const char *text, size_t size)
+static void check_drain(const json_t *json)
 {
-        struct blocked_partition blocked[BLOCKED_MAX];
+        cleanup_with(document_done) struct document d = {0};
         struct drain_answer a;
 
-        if (api_parse_drain(text, size, 1, blocked, &a) < 0)
+        if (document_parse(DRIVER_DRAIN_POLL, json, &d) < 0)
                 return;
-        FUZZ_CHECK(a.broker == 1 && a.state < N_CONTROLLER_DRAIN_STATES && a.n_blocked <= BLOCKED_MAX);
+        a = d.drain;
+        FUZZ_CHECK(a.broker == json_integer_value(json_object_get(json, "broker")) &&
+                   a.state < N_CONTROLLER_DRAIN_STATES && a.n_blocked <= BLOCKED_MAX);
         FUZZ_CHECK(a.remaining >= 0 && a.moved >= 0 && a.rf1_led >= 0 && a.blocked_total >= 0); /* L1 */
         FUZZ_CHECK(memchr(a.drain_id, 0, sizeof(a.drain_id)));
         for (size_t i = 0; i < a.n_blocked; i++)
-                FUZZ_CHECK(memchr(blocked[i].topic, 0, sizeof(blocked[i].topic)) &&
-                           blocked[i].partition >= 0);
+                FUZZ_CHECK(memchr(a.blocked[i].topic, 0, sizeof(a.blocked[i].topic)) &&
+                           a.blocked[i].partition >= 0);
 }
 
-static void check_others(const char *text, size_t size)
+static void check_others(const json_t *json)
 {
-        struct blocked_partition blocked[BLOCKED_MAX];
-        struct cluster_answer *cluster = calloc(1, sizeof(*cluster));
-        struct broker_answer broker;
-        struct slot_info slot;
-        char code[64], message[256];
-        int32_t total, remaining;
-        size_t n;
+        struct document d;
+        const struct refusal_doc *r = &d.refusal;
 
-        if (api_parse_broker(text, size, &broker) == 0)
-                FUZZ_CHECK(broker.broker >= 0 && broker.leaders >= (broker.no_epochs ? DRAIN_UNKNOWN : 0) &&
-                           memchr(broker.state, 0, sizeof(broker.state)));
-        if (cluster && api_parse_cluster(text, size, cluster) == 0)
-                FUZZ_CHECK(cluster->n_brokers >= 0 && cluster->n_brokers <= CLUSTER_BROKERS_MAX);
-        free(cluster);
-        api_parse_refusal(text, size, code, message);
-        FUZZ_CHECK(memchr(code, 0, sizeof(code)) && memchr(message, 0, sizeof(message)));
-        api_parse_holder(text, size, &slot);
-        api_parse_waiting(text, size, blocked, &n, &total, &remaining);
-        FUZZ_CHECK(n <= BLOCKED_MAX && total >= 0 && remaining >= DRAIN_UNKNOWN);
+        for (enum driver_op op = 0; op < N_DRIVER_OPS; op++) {
+                if (document_parse(op, json, &d) == 0 && op == DRIVER_OWN_STATUS)
+                        FUZZ_CHECK(d.own.broker >= 0 &&
+                                   d.own.leaders >= (d.own.no_epochs ? DRAIN_UNKNOWN : 0) &&
+                                   memchr(d.own.state, 0, sizeof(d.own.state)));
+                document_done(&d);
+        }
+        document_parse_refusal(json, &d);
+        FUZZ_CHECK(memchr(r->code, 0, sizeof(r->code)) && memchr(r->message, 0, sizeof(r->message)));
+        FUZZ_CHECK(r->blocked.n <= BLOCKED_MAX && r->blocked_total >= 0 && r->remaining >= DRAIN_UNKNOWN);
+        document_done(&d);
 }
 
-static void check_affected(const char *text, size_t size)
+static void check_affected(const json_t *json)
 {
         static struct affected_topics t;
         cleanup_with(json_decrefp) json_t *o = NULL;
 
-        api_parse_affected(text, size, &t);
+        affected_topics_from_json(json, &t);
         o = affected_topics_to_json(&t);
         FUZZ_CHECK(t.known ? json_is_object(o) && t.omitted >= 0 : json_is_null(o));
 }
@@ -71,6 +68,7 @@ static void check_forecast(const char *text, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+        json_auto_t *json = document_load((const char *)data, size);
         char *text = malloc(size + 1);
         int64_t ms;
 
@@ -79,9 +77,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (size > 0)
                 memcpy(text, data, size);
         text[size] = '\0';
-        check_drain(text, size);
-        check_others(text, size);
-        check_affected(text, size);
+        check_drain(json);
+        check_others(json);
+        check_affected(json);
         check_forecast(text, size);
         if (unit_parse_span(text, &ms) == 0)
                 FUZZ_CHECK(ms > 0);

@@ -24,7 +24,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         static struct roll_record record;
         static struct roll_look look;
         json_t *o = json_loadb((const char *)data, len, 0, NULL);
-        struct roll_sight sight = {.id = 1};
         struct roll_forecast forecast;
         struct document d;
         struct kube_set set;
@@ -39,7 +38,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
                 if (document_parse(DRIVER_CHECK, o, &d) == 0)
                         check_strictness(&d.check);
                 document_done(&d);
-                (void)!roll_parse_replicas(o, &sight);
                 (void)!roll_parse_life(o, 1, &life);
                 (void)!roll_forecast_parse(o, true, &forecast);
                 (void)!kube_parse_set(o, &set);

@@ -17,135 +17,49 @@
 
 #define DEFAULT_ENDPOINT "http://127.0.0.1:9644"
 #define BODY_BYTES       ((size_t)16 << 20)
-#define AGAIN_MS         200
 
 struct asking {
         const struct admin_options *o;
         struct driver_request request;
-        admin_accept_fn accept;
-        struct document *document; /* instead of accept */
-        struct loop *loop;
-        struct loop_timer *again;
-        struct driver *driver;
-        struct driver_call *call;
-        struct endpoints endpoints;
-        int next;
-        bool between; /* somebody is there, but knows no controller that answers */
-        bool heard;   /* what was answered says more than that a later try got no answer in time */
+        struct document doc;
         bool unknown_broker;
         bool completes; /* --json prints the document only after ask_both_listeners() */
-        int64_t until_ms;
-        int status; /* exit status */
-        json_t *body;
+        int status;     /* exit status */
         char last[800];
 };
 
-static void ask_next(struct asking *a);
-
-/* Nobody else would answer otherwise, and waiting does not help (L3). */
-static bool is_refusal(int status)
+static bool is_complete(const struct document *d, void *userdata)
 {
-        return status == 400 || status == 401 || status == 403 || status == DRIVER_UNSUPPORTED;
-}
+        const struct asking *a = userdata;
 
-/* A broker that is well says so, or names one that has just gone: the next controller will be there soon. */
-static bool is_between_controllers(const struct asking *a, const struct http_reply *r)
-{
-        const char *asked = endpoints_get(&a->endpoints, a->next - 1);
-
-        if (r->error < 0)
-                return r->url && r->url[0] && strncmp(r->url, asked, strlen(asked)) != 0;
-        return r->status == 429 || r->status >= 500;
-}
-
-static bool accept_document(const struct driver_request *request, const json_t *body, struct document *ret)
-{
-        if (document_parse(request->op, body, ret) < 0)
-                return false;
+        if (a->request.op == DRIVER_CLUSTER)
+                return d->cluster.cluster_id != NULL;
         /* An older controller ignores the scope of a check, and judges one broker. */
-        if (request->op == DRIVER_CLUSTER ? ret->cluster.cluster_id != NULL
-                                          : !request->whole_rack || ret->check.rack)
-                return true;
-        document_done(ret);
-        return false;
+        return !a->request.whole_rack || d->check.rack;
 }
 
-static bool is_document(const struct driver_request *request, const json_t *body)
+static void on_result(const struct controller_result *r, void *userdata)
 {
-        cleanup_with(document_done) struct document d = {0};
+        struct asking *a = userdata;
 
-        return accept_document(request, body, &d);
-}
-
-/* 404 is the controller's word: the next endpoint would say the same. */
-static bool take(struct asking *a, const struct http_reply *r)
-{
-        json_t *body = r->error < 0 ? NULL : json_loadb(r->body, r->body_len, 0, NULL);
-        const char *message = admin_text(body, "message");
-
-        if (r->error < 0) {
-                if (!a->heard)
-                        driver_explain(r, a->last, sizeof(a->last));
-        } else if (r->status == 404 && strcmp(admin_text(body, "error"), "unknown_broker") == 0) {
-                (void)snprintf(a->last, sizeof(a->last), "%s", message);
-                a->unknown_broker = true;
+        a->unknown_broker = r->unknown_broker;
+        (void)snprintf(a->last, sizeof(a->last), "%s",
+                       r->unknown_broker ? admin_text(r->json, "message") : r->message);
+        if (r->unknown_broker || r->rejected)
                 a->status = CLI_FAILED;
-        } else if (r->status != 200) {
-                driver_explain(r, a->last, sizeof(a->last));
-                if (is_refusal(r->status))
-                        a->status = CLI_FAILED;
-        } else if (!body || !(a->document ? is_document(&a->request, body) : a->accept(body))) {
-                driver_explain(r, a->last, sizeof(a->last));
-        } else {
-                if (a->o->json && !a->completes)
-                        json_out_text(r->body, r->body_len);
-                a->body = json_incref(body);
-                a->status = CLI_OK;
-        }
-        a->heard = a->heard || r->error == 0;
-        json_decref(body);
-        return a->status != CLI_UNAVAILABLE;
-}
-
-static void on_reply(const struct http_reply *r, void *userdata)
-{
-        struct asking *a = userdata;
-
-        a->call = NULL;
-        a->between = a->between || is_between_controllers(a, r);
-        if (take(a, r))
-                loop_stop(a->loop);
-        else
-                ask_next(a);
-}
-
-static void ask_next(struct asking *a)
-{
-        while (a->next < a->endpoints.n) {
-                a->request.endpoint = endpoints_get(&a->endpoints, a->next++);
-                if (driver_call(a->driver, &a->request, on_reply, a, &a->call) == 0)
-                        return;
-        }
-        if (a->between && clock_mono_ms() + AGAIN_MS < a->until_ms)
-                loop_timer_arm(a->again, AGAIN_MS, 0);
-        else
-                loop_stop(a->loop);
-}
-
-static int ask_again(struct loop *l, void *userdata)
-{
-        struct asking *a = userdata;
-
-        (void)l;
-        a->next = 0;
-        a->between = false;
-        ask_next(a);
-        return 0;
+        if (!r->doc)
+                return;
+        if (a->o->json && !a->completes)
+                json_out_text(r->raw->body, r->raw->body_len);
+        document_move(&a->doc, r->doc);
+        a->status = CLI_OK;
 }
 
 static int ask(struct asking *a, struct driver_config *config)
 {
-        int r;
+        const struct query_policy policy = {.rejection_is_final = true,
+                                            .election_until_ms = clock_mono_ms() + a->o->timeout_ms,
+                                            .accept = is_complete};
 
         config->limits = (struct http_limits){
                 .connect_ms = MIN(a->o->timeout_ms, INT64_C(2000)),
@@ -155,20 +69,7 @@ static int ask(struct asking *a, struct driver_config *config)
         };
         if (a->o->ca_file || getenv("STEPDOWN_CA_FILE"))
                 config->identity.ca = a->o->ca_file ? a->o->ca_file : getenv("STEPDOWN_CA_FILE");
-        r = loop_new("admin", &a->loop);
-        if (r == 0)
-                r = loop_add_timer(a->loop, ask_again, a, &a->again);
-        if (r == 0)
-                r = driver_open(a->loop, config, &a->driver);
-        if (r == 0) {
-                a->until_ms = clock_mono_ms() + a->o->timeout_ms;
-                ask_next(a);
-                r = loop_run(a->loop);
-        }
-        a->driver = driver_close(a->driver);
-        a->again = loop_timer_remove(a->again);
-        a->loop = loop_free(a->loop);
-        return r;
+        return query_run(config, &a->request, policy, on_result, a);
 }
 
 /* Queries of a Stepdown cluster need no configuration, so a missing or unreadable default file is no error.
@@ -254,7 +155,7 @@ static int ask_configured(struct asking *a, const struct sidecar_config *config)
 {
         struct driver_config driver = sidecar_config_driver(config);
 
-        return sidecar_config_endpoints(config, &a->endpoints) < 0 ? -EINVAL : ask(a, &driver);
+        return ask(a, &driver);
 }
 
 static bool is_query(enum driver_op op)
@@ -271,19 +172,19 @@ static int ask_both_listeners(const char *verb, struct asking *a, struct sidecar
         struct asking kafka = *a;
         int r = unknown ? 0 : ask_configured(a, config);
 
-        if (r < 0 || a->unknown_broker || (a->body && !a->o->json))
+        if (r < 0 || a->unknown_broker || (a->doc.json && !a->o->json))
                 return r;
         /* The history is kept with the slot. */
         if (a->request.op == DRIVER_DRAINS) {
-                kafka_form_complete(a->body, NULL);
+                kafka_form_complete(a->doc.json, NULL);
                 return unknown ? report_error(verb, unknown, -EINVAL) : 0;
         }
         config->broker_kind = BROKER_KAFKA;
         r = ask_configured(&kafka, config);
-        kafka_form_ignore_slot(kafka.body);
-        if (a->body) {
-                kafka_form_complete(a->body, kafka.body);
-                json_decref(kafka.body);
+        kafka_form_ignore_slot(kafka.doc.json);
+        if (a->doc.json) {
+                kafka_form_complete(a->doc.json, kafka.doc.json);
+                document_done(&kafka.doc);
                 return 0;
         }
         (void)fprintf(stderr, "stepdown %s: the drain slot is unknown: %s\n", verb, unknown ?: a->last);
@@ -302,9 +203,10 @@ static int ask_bootstrap_server(const char *verb, struct asking *a, struct sidec
         return r < 0 ? report_error(verb, error, r) : ask_configured(a, config);
 }
 
-static int ask_and_report(const char *verb, struct asking a, json_t **ret)
+int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
+                       struct document *ret)
 {
-        const struct admin_options *o = a.o;
+        struct asking a = {.o = o, .request = request, .status = CLI_UNAVAILABLE};
         const char *endpoints = o->target.endpoints ? o->target.endpoints : getenv("STEPDOWN_ENDPOINTS");
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
         /* Only the configuration has the token that a change needs. */
@@ -317,15 +219,20 @@ static int ask_and_report(const char *verb, struct asking a, json_t **ret)
         if (configured)
                 r = o->target.bootstrap ? ask_bootstrap_server(verb, &a, &config)
                                         : ask_configured(&a, &config);
-        else if (endpoints_parse(&a.endpoints, endpoints ? endpoints : DEFAULT_ENDPOINT) < 0)
+        else if (endpoints_parse(&(struct endpoints){0}, endpoints ? endpoints : DEFAULT_ENDPOINT) < 0)
                 r = report_error(verb, "--endpoints must be a list of http://host:port", -EINVAL);
         else
-                r = ask(&a, &(struct driver_config){.kind = BROKER_STEPDOWN});
+                r = ask(&a, &(struct driver_config){.endpoints = endpoints ?: DEFAULT_ENDPOINT});
         if (r == -EINVAL)
                 return CLI_USAGE;
-        if (r < 0 || (a.body && a.document && !accept_document(&a.request, a.body, a.document))) {
+        /* The JSON may have changed since it was parsed. */
+        if (r == 0 && a.doc.json && a.completes)
+                r = document_parse(request.op, a.doc.json, ret);
+        else if (r == 0 && a.doc.json)
+                document_move(ret, &a.doc);
+        document_done(&a.doc);
+        if (r < 0) {
                 (void)fprintf(stderr, "stepdown %s: cannot send the request: out of memory\n", verb);
-                json_decref(a.body);
                 return CLI_FAILED;
         }
         if (a.status == CLI_UNAVAILABLE)
@@ -335,29 +242,8 @@ static int ask_and_report(const char *verb, struct asking a, json_t **ret)
         else if (a.status != CLI_OK)
                 (void)fprintf(stderr, "stepdown %s: %s\n", verb, a.last);
         else if (o->json && a.completes)
-                json_out_print(json_incref(a.body));
-        if (a.status == CLI_OK)
-                *ret = a.body;
+                json_out_print(json_incref(ret->json));
         return a.status;
-}
-
-int admin_ask(const char *verb, const struct admin_options *o, struct driver_request request,
-              admin_accept_fn accept, json_t **ret)
-{
-        return ask_and_report(
-                verb,
-                (struct asking){.o = o, .request = request, .accept = accept, .status = CLI_UNAVAILABLE},
-                ret);
-}
-
-int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
-                       struct document *ret)
-{
-        json_auto_t *body = NULL;
-
-        return ask_and_report(
-                verb, (struct asking){.o = o, .request = request, .document = ret, .status = CLI_UNAVAILABLE},
-                &body);
 }
 
 const char *admin_text(const json_t *o, const char *key)

@@ -88,15 +88,9 @@ struct admin_options {
                 "json", CLI_FLAG, offsetof(type, m.json), NULL, "print the controller's JSON response", 0, 0 \
         }
 
-/* What an answer has to be to be believed. */
-typedef bool (*admin_accept_fn)(const json_t *body);
-
-/* CLI_OK and *ret (json_decref() it); with @o->json its text is printed as it came, too. Otherwise a line on
- * stderr says why: CLI_USAGE (an endpoint is malformed), CLI_FAILED (the broker is not known, or the answer
- * was no), CLI_UNAVAILABLE (nobody answered, or no controller). */
-int admin_ask(const char *verb, const struct admin_options *o, struct driver_request request,
-              admin_accept_fn accept, json_t **ret) must_check;
-/* The same for a request whose response document_parse() reads. Release *ret with document_done(). */
+/* CLI_OK and *ret (zeroed before; document_done() it); with @o->json its text is printed as it came, too.
+ * Otherwise a line on stderr says why: CLI_USAGE (an endpoint is malformed), CLI_FAILED (the broker is not
+ * known, or the answer was no), CLI_UNAVAILABLE (nobody answered, or no controller). */
 int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
                        struct document *ret) must_check;
 

@@ -44,22 +44,8 @@ static const struct cli_exit_row exits[] = {
         {0, NULL},
 };
 
-static bool is_progress(const json_t *body)
-{
-        struct demotions list;
-
-        return json_is_integer(json_object_get(body, "leaders")) &&
-               json_is_boolean(json_object_get(body, "pending")) &&
-               demotions_from_json(json_object_get(body, "demotions"), &list) == 0;
-}
-
-static bool is_pending(const json_t *body)
-{
-        return json_is_true(json_object_get(body, "pending"));
-}
-
-/* Returns an exit status. *@last is the last response, or NULL. */
-static int request_and_wait(const char *verb, const struct options *o, json_t **last)
+/* Returns an exit status. *@last is the last response, or zeroed. */
+static int request_and_wait(const char *verb, const struct options *o, struct document *last)
 {
         const struct passwd *user = getpwuid(getuid());
         const struct drain_ask ask = {.reason = o->reason ?: "",
@@ -77,47 +63,42 @@ static int request_and_wait(const char *verb, const struct options *o, json_t **
         quiet.json = false;
         for (;; (void)usleep(POLL_US)) {
                 int64_t began_ms = clock_mono_ms();
-                json_t *body = NULL;
-                int r = admin_ask(verb, &quiet, request, is_progress, &body);
+                struct document d = {0};
+                int r = admin_ask_document(verb, &quiet, request, &d);
 
                 if (r == CLI_OK) {
-                        json_decref(*last);
-                        *last = body;
+                        document_move(last, &d);
                         request.op = DRIVER_DEMOTE_POLL;
-                        if (!is_pending(body))
+                        if (!last->progress.pending)
                                 return CLI_OK;
-                } else if (r != CLI_UNAVAILABLE || (!*last && clock_mono_ms() - began_ms < STALL_MS)) {
+                } else if (r != CLI_UNAVAILABLE || (!last->json && clock_mono_ms() - began_ms < STALL_MS)) {
                         /* Only a stall is retried: the broker may hang while it is the controller or has the
                          * slot's topic, until the cluster replaces it. */
                         return r;
                 }
                 if (clock_mono_ms() >= until_ms)
-                        return *last ? CLI_INCOMPLETE : r;
+                        return last->json ? CLI_INCOMPLETE : r;
         }
 }
 
-static void print_progress(int32_t broker, const json_t *body)
+static void print_progress(int32_t broker, const struct progress_doc *p)
 {
-        long long leaders = json_integer_value(json_object_get(body, "leaders"));
-        struct demotions list;
+        long long leaders = p->leaders;
 
-        (void)!demotions_from_json(json_object_get(body, "demotions"),
-                                   &list); /* is_progress() has checked it */
-        print_demotions(&list, broker);
-        if (demotions_rank(&list, broker, 0) == RANK_NORMAL)
+        print_demotions(p->demotions, broker);
+        if (demotions_rank(p->demotions, broker, 0) == RANK_NORMAL)
                 printf("broker %d is not demoted; its leaders return while it is in sync\n", broker);
         else if (leaders == 0)
                 printf("it leads no partition\n");
         else
                 printf("it still leads %lld partition%s%s\n", leaders, leaders == 1 ? "" : "s",
-                       is_pending(body) ? "; leaders are still moving"
-                                        : " that no other replica can take now");
+                       p->pending ? "; leaders are still moving" : " that no other replica can take now");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1, .for_ms = UNSET, .deadline_ms = 120000};
-        json_auto_t *last = NULL;
+        cleanup_with(document_done) struct document last = {0};
         int r;
 
         if (!cli_begin_broker(self, argc, argv, &o, &o.broker, &r))
@@ -132,9 +113,9 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (r != CLI_OK && r != CLI_INCOMPLETE)
                 return r;
         if (o.where.json)
-                json_out_print(json_incref(last));
+                json_out_print(json_incref(last.json));
         else
-                print_progress(o.broker, last);
+                print_progress(o.broker, &last.progress);
         return r;
 }
 

@@ -24,22 +24,6 @@ static const struct cli_exit_row exits[] = {
         {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL},
 };
 
-static bool is_list(const json_t *v)
-{
-        const json_t *list = json_object_get(v, "drains"), *d;
-        size_t i;
-
-        if (!json_is_array(list))
-                return false;
-        json_array_foreach(list, i, d)
-        {
-                if (!json_is_string(json_object_get(d, "drain_id")) ||
-                    !json_is_integer(json_object_get(d, "started_ms")))
-                        return false;
-        }
-        return true;
-}
-
 /* Anybody may have asked, in any words: they stay on their line. */
 static void print_words(const char *before, const char *s)
 {
@@ -102,25 +86,24 @@ static void print_drain(const json_t *d)
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
+        cleanup_with(document_done) struct document doc = {0};
         const json_t *d;
-        json_t *v = NULL;
         int r;
         size_t i;
 
         if (!cli_begin(self, argc, argv, &o, NULL, &r))
                 return r;
-        r = admin_ask(self->name, &o.where, (struct driver_request){.op = DRIVER_DRAINS, .broker = o.broker},
-                      is_list, &v);
+        r = admin_ask_document(self->name, &o.where,
+                               (struct driver_request){.op = DRIVER_DRAINS, .broker = o.broker}, &doc);
         if (r != CLI_OK)
                 return r;
-        json_array_foreach(json_object_get(v, "drains"), i, d) print_drain(d);
-        if (json_array_size(json_object_get(v, "drains")) == 0)
+        json_array_foreach(json_object_get(doc.json, "drains"), i, d) print_drain(d);
+        if (json_array_size(json_object_get(doc.json, "drains")) == 0)
                 printf("no drain is on record\n");
-        if (json_is_integer(json_object_get(v, "orders_pending_for")))
+        if (json_is_integer(json_object_get(doc.json, "orders_pending_for")))
                 printf("the replica orders that the drain of broker %" PRId64
                        " changed are not restored yet\n",
-                       number_of(v, "orders_pending_for"));
-        json_decref(v);
+                       number_of(doc.json, "orders_pending_for"));
         return CLI_OK;
 }
 

@@ -6,14 +6,12 @@
 #include <time.h>
 
 #include "base/clock.h"
-#include "drain/drain_run.h"
 #include "io/json_lines.h"
 
 #define SIDECAR_START_MS 5000 /* at boot, systemd starts both units together */
 #define RETRY_MS         100
 
 struct attempt {
-        struct loop *loop;
         struct reason *why;
         int result;
 };
@@ -30,33 +28,26 @@ static int tell_sidecar(const char *socket, int32_t broker)
         return send(fd, line, (size_t)n, MSG_NOSIGNAL) == n ? 0 : -EIO;
 }
 
-static void on_reply(const struct http_reply *reply, void *userdata)
+static void on_reply(const struct controller_result *reply, void *userdata)
 {
         struct attempt *a = userdata;
 
-        a->result = reply->error == 0 && reply->status == DRIVER_OK ? 0 : -EIO;
-        driver_explain(reply, a->why->text, sizeof(a->why->text));
-        loop_stop(a->loop);
+        a->result = reply->doc ? 0 : -EIO;
+        reason_format(a->why, "%s", reply->message);
 }
 
 static int tell_cluster(const struct sidecar_config *config, int32_t broker, struct reason *why)
 {
-        cleanup_with(loop_freep) struct loop *loop = NULL;
-        cleanup_with(drain_run_freep) struct drain_run *run = NULL;
+        const struct driver_config driver = sidecar_config_driver(config);
+        const struct driver_request request = {.op = DRIVER_RESTARTED,
+                                               .broker = broker >= 0 ? broker : config->broker_id};
+        /* Without an ID, the next endpoint would report the restart of its own broker. */
+        const struct query_policy first_only = {.last_start_ms = 1};
         struct attempt a = {.why = why};
-        struct driver_call *call;
-        int r = loop_new("restart", &loop);
+        int r;
 
         reason_format(why, "out of memory");
-        a.loop = loop;
-        if (r == 0)
-                r = drain_run_new(loop, config, NULL, NULL, &run);
-        if (r == 0 && broker >= 0)
-                drain_run_set_broker(run, broker);
-        if (r == 0)
-                r = drain_run_send(run, DRIVER_RESTARTED, on_reply, &a, &call);
-        if (r == 0)
-                r = loop_run(loop);
+        r = query_run(&driver, &request, first_only, on_reply, &a);
         return r < 0 ? r : a.result;
 }
 

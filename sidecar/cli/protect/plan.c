@@ -287,11 +287,6 @@ int plan_protect(struct plan *p, const struct kafka_host *h, json_t *given, stru
         return check_config(p, &h->own.node, why) < 0 ? -EINVAL : plan_drop_ins(p, h, why);
 }
 
-static bool lists_brokers(const json_t *body)
-{
-        return json_is_array(json_object_get(body, "brokers"));
-}
-
 int plan_try(struct plan *p)
 {
         char config[MEMORY_PATH_SIZE], client[MEMORY_PATH_SIZE];
@@ -300,14 +295,14 @@ int plan_try(struct plan *p)
         const struct admin_options o = {
                 .target = {.config = config, .command_config = is_chosen(p, CLIENT) ? NULL : client},
                 .timeout_ms = TRY_TIMEOUT_MS};
-        json_auto_t *cluster = NULL;
+        cleanup_with(document_done) struct document cluster = {0};
         int status = config_fd < 0 || client_fd < 0
                              ? CLI_FAILED
-                             : admin_ask("protect", &o,
-                                         (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
-                                         lists_brokers, &cluster);
+                             : admin_ask_document("protect", &o,
+                                                  (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
+                                                  &cluster);
 
-        if (status == CLI_OK && write_config(p, unit_text(p->block.derived, BOOTSTRAP), cluster) < 0)
+        if (status == CLI_OK && write_config(p, unit_text(p->block.derived, BOOTSTRAP), cluster.json) < 0)
                 return CLI_FAILED;
         return status;
 }

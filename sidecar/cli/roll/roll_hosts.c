@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "driver/api_json.h"
+#include "driver/query.h"
 #include "base/list.h"
 #include "cli/roll/roll_backend.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "driver/endpoints.h"
+#include "io/json_get.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
 
@@ -19,19 +19,14 @@ struct known { /* a broker, as it was registered last */
 
 struct detail { /* a call for one broker of the look */
         struct roll_watch *watch;
-        struct driver_call *call;
-        int32_t id;
+        struct roll_sight *sight;
 };
 
 struct roll_watch {
-        struct loop *loop;
-        struct driver *driver;
-        struct endpoints endpoints;
-        int at, tried; /* endpoint that answered last, and how many were asked since */
+        struct querier *driver;
         char trouble[400];
 
         struct roll_look look;
-        struct driver_call *cluster_call;
         struct detail details[2 * ROLL_BROKERS_MAX];
         int32_t n_details, n_pending;
         int32_t closely[ROLL_BROKERS_MAX], n_closely;
@@ -39,7 +34,7 @@ struct roll_watch {
         void *userdata;
         struct loop_timer *end; /* so that the user's function is called later in every case */
 
-        struct driver_call *get_call;
+        struct query *get_call;
         roll_body_fn get_fn;
         void *get_userdata;
 
@@ -48,16 +43,6 @@ struct roll_watch {
 };
 
 /* --- bodies --- */
-
-static int get_number(const json_t *o, const char *key, int64_t min, int64_t max, int64_t *ret)
-{
-        const json_t *v = json_object_get(o, key);
-
-        if (!json_is_integer(v) || json_integer_value(v) < min || json_integer_value(v) > max)
-                return -EBADMSG;
-        *ret = json_integer_value(v);
-        return 0;
-}
 
 int roll_read_cluster(const struct cluster_doc *c, struct roll_look *ret)
 {
@@ -90,45 +75,28 @@ int roll_read_cluster(const struct cluster_doc *c, struct roll_look *ret)
         return 0;
 }
 
-int roll_parse_replicas(const json_t *body, struct roll_sight *ret)
-{
-        cleanup_with(document_done) struct document d = {0};
-
-        if (document_parse(DRIVER_BROKER, body, &d) < 0 || d.broker.broker != ret->id ||
-            d.broker.behind == DOC_UNKNOWN)
-                return -EBADMSG;
-        ret->caught_up = d.broker.caught_up;
-        ret->behind = d.broker.behind;
-        return 0;
-}
-
 int roll_parse_life(const json_t *body, int32_t id, int64_t *ret)
 {
-        int64_t who, life;
+        int64_t life = json_get_int(body, "started_ms", 0);
 
-        if (get_number(body, "broker", 0, INT32_MAX, &who) < 0 || who != id)
-                return -EBADMSG;
-        if (get_number(body, "started_ms", 1, INT64_MAX, &life) < 0 &&
-            get_number(body, "pid", 1, INT32_MAX, &life) < 0)
+        if (life <= 0)
+                life = json_get_int(body, "pid", 0);
+        if (life <= 0 || json_get_int(body, "broker", -1) != id)
                 return -EBADMSG;
         *ret = life;
         return 0;
 }
 
-static json_t *parse_reply(struct roll_watch *w, const struct http_reply *r)
+/* If it is not, this notes why. */
+static bool is_usable(struct roll_watch *w, const struct controller_result *r)
 {
-        json_t *body = r->error < 0 ? NULL : json_loadb(r->body, r->body_len, 0, NULL);
-
-        if (json_is_false(json_object_get(body, "controller_available"))) {
-                json_decref(body);
+        if (json_is_false(json_object_get(r->json, "controller_available")))
                 text_copy(w->trouble, sizeof(w->trouble), "the cluster has no active controller");
-                return NULL;
-        }
-        if (r->error == 0 && r->status == 200 && json_is_object(body))
-                return body;
-        json_decref(body);
-        driver_explain(r, w->trouble, sizeof(w->trouble));
-        return NULL;
+        else if (!r->doc)
+                text_copy(w->trouble, sizeof(w->trouble), r->message);
+        else
+                return true;
+        return false;
 }
 
 /* --- what is known from earlier looks --- */
@@ -157,7 +125,8 @@ static void learn_broker(struct roll_watch *w, const struct doc_member *b)
         text_copy(k->host, sizeof(k->host), b->host);
         text_copy(k->rack, sizeof(k->rack), b->rack);
         if (b->admin && b->admin[0])
-                endpoints_set_broker(&w->endpoints, endpoints_add(&w->endpoints, b->admin), b->id);
+                endpoints_set_broker(&w->driver->endpoints, endpoints_add(&w->driver->endpoints, b->admin),
+                                     b->id);
 }
 
 const char *roll_watch_host(const struct roll_watch *w, int32_t id)
@@ -200,57 +169,45 @@ static int on_end(struct loop *l, void *userdata)
 
 static void detail_over(struct detail *d)
 {
-        d->call = NULL;
         if (--d->watch->n_pending == 0)
                 loop_timer_arm(d->watch->end, 0, 0);
 }
 
-static void on_replicas(const struct http_reply *r, void *userdata)
+static void on_replicas(const struct controller_result *r, void *userdata)
 {
         struct detail *d = userdata;
-        json_t *body = parse_reply(d->watch, r);
+        const struct broker_doc *b = is_usable(d->watch, r) ? &r->doc->broker : NULL;
 
-        for (int32_t i = 0; body && i < d->watch->look.n; i++)
-                if (d->watch->look.brokers[i].id == d->id &&
-                    roll_parse_replicas(body, &d->watch->look.brokers[i]) < 0)
-                        break; /* what is not known is not in sync */
-        json_decref(body);
+        /* What is not known is not in sync. */
+        if (b && b->broker == d->sight->id && b->behind != DOC_UNKNOWN) {
+                d->sight->caught_up = b->caught_up;
+                d->sight->behind = b->behind;
+        }
         detail_over(d);
 }
 
-static void on_life(const struct http_reply *r, void *userdata)
+static void on_life(const struct controller_result *r, void *userdata)
 {
         struct detail *d = userdata;
-        struct known *k = find_known(d->watch, d->id);
-        json_t *body = parse_reply(d->watch, r);
+        struct known *k = find_known(d->watch, d->sight->id);
 
-        if (!body || !k || roll_parse_life(body, d->id, &k->life) < 0)
-                k = NULL; /* it is asked again with the next look */
-        json_decref(body);
+        if (k && r->http_status == DRIVER_OK)
+                (void)!roll_parse_life(r->json, k->id, &k->life); /* the next look retries */
         detail_over(d);
 }
 
-/* While a broker of the roll is away, the roll may be the only client that can advance its drain. */
-static int send_request(struct roll_watch *w, enum driver_op op, int endpoint, int32_t id, http_reply_fn fn,
-                        void *userdata, struct driver_call **ret)
+static void ask_detail(struct roll_watch *w, struct roll_sight *sight, int endpoint, enum driver_op op,
+                       query_fn fn)
 {
         const struct driver_request request = {.op = op,
-                                               .endpoint = endpoints_get(&w->endpoints, endpoint),
-                                               .broker = id,
+                                               .endpoint = endpoints_get(&w->driver->endpoints, endpoint),
+                                               .broker = sight->id,
                                                .upkeep = w->n_closely > 0};
-
-        return driver_call(w->driver, &request, fn, userdata, ret);
-}
-
-static void ask_detail(struct roll_watch *w, int32_t id, int endpoint, enum driver_op op, http_reply_fn fn)
-{
         struct detail *d = &w->details[w->n_details++];
 
-        *d = (struct detail){.watch = w, .id = id};
-        if (send_request(w, op, endpoint, id, fn, d, &d->call) == 0)
+        *d = (struct detail){.watch = w, .sight = sight};
+        if (query_send(w->driver, &request, fn, d, NULL) == 0)
                 w->n_pending++;
-        else
-                d->call = NULL;
 }
 
 static void ask_details(struct roll_watch *w)
@@ -261,73 +218,66 @@ static void ask_details(struct roll_watch *w)
                 int32_t id = w->look.brokers[i].id;
                 bool closely = ids_contain(w->closely, w->n_closely, id);
                 const struct known *k = find_known(w, id);
-                int own = endpoints_of_broker(&w->endpoints, id);
+                int own = endpoints_of_broker(&w->driver->endpoints, id);
 
                 if (closely)
-                        ask_detail(w, id, w->at, DRIVER_BROKER, on_replicas);
+                        ask_detail(w, &w->look.brokers[i], w->driver->first, DRIVER_BROKER, on_replicas);
                 if (own >= 0 && k && (closely || k->life == ROLL_UNKNOWN))
-                        ask_detail(w, id, own, DRIVER_OWN_STATUS, on_life);
+                        ask_detail(w, &w->look.brokers[i], own, DRIVER_OWN_STATUS, on_life);
         }
         if (--w->n_pending == 0)
                 loop_timer_arm(w->end, 0, 0);
 }
 
-static void ask_cluster(struct roll_watch *w);
-
-static void on_cluster(const struct http_reply *r, void *userdata)
+static bool take_look(const struct document *d, void *userdata)
 {
         struct roll_watch *w = userdata;
-        json_auto_t *body = parse_reply(w, r);
-        cleanup_with(document_done) struct document d = {0};
 
-        w->cluster_call = NULL;
-        if (document_parse(DRIVER_CLUSTER, body, &d) < 0 || roll_read_cluster(&d.cluster, &w->look) < 0) {
-                w->at = (w->at + 1) % w->endpoints.n;
-                ask_cluster(w);
-                return;
-        }
-        for (size_t i = 0; i < d.cluster.brokers.n; i++)
-                learn_broker(w, &d.cluster.brokers.items[i]);
-        ask_details(w);
+        return roll_read_cluster(&d->cluster, &w->look) == 0;
 }
 
-static void ask_cluster(struct roll_watch *w)
+static void on_cluster(const struct controller_result *r, void *userdata)
 {
-        while (w->tried++ < w->endpoints.n) {
-                if (send_request(w, DRIVER_CLUSTER, w->at, -1, on_cluster, w, &w->cluster_call) == 0)
-                        return;
-                w->at = (w->at + 1) % w->endpoints.n;
+        struct roll_watch *w = userdata;
+
+        if (!is_usable(w, r)) {
+                w->look = (struct roll_look){0};
+                loop_timer_arm(w->end, 0, 0);
+                return;
         }
-        w->look = (struct roll_look){0};
-        loop_timer_arm(w->end, 0, 0);
+        for (size_t i = 0; i < r->doc->cluster.brokers.n; i++)
+                learn_broker(w, &r->doc->cluster.brokers.items[i]);
+        ask_details(w);
 }
 
 int roll_watch_look(struct roll_watch *w, const int32_t *closely, int32_t n, roll_look_fn fn, void *userdata)
 {
+        /* While a broker of the roll is away, the roll may be the only client that can advance its drain. */
+        const struct driver_request request = {.op = DRIVER_CLUSTER, .broker = -1, .upkeep = n > 0};
+
         if (w->fn)
                 return -EBUSY;
         w->fn = fn;
         w->userdata = userdata;
         w->n_closely = MIN(n, ROLL_BROKERS_MAX);
         memcpy(w->closely, closely, (size_t)w->n_closely * sizeof(closely[0]));
-        w->tried = 0;
         w->trouble[0] = '\0';
-        ask_cluster(w);
+        if (query_walk(w->driver, &request, (struct query_policy){.accept = take_look}, on_cluster, w, NULL) <
+            0)
+                on_cluster(&(struct controller_result){.message = "out of memory"}, w);
         return 0;
 }
 
 /* --- anything else --- */
 
-static void on_get(const struct http_reply *r, void *userdata)
+static void on_get(const struct controller_result *r, void *userdata)
 {
         struct roll_watch *w = userdata;
-        json_t *body = parse_reply(w, r);
+        const json_t *body = is_usable(w, r) ? r->json : NULL;
         char message[sizeof(w->trouble)];
 
-        w->get_call = NULL;
         memcpy(message, w->trouble, sizeof(message));
         w->get_fn(body, message, w->get_userdata);
-        json_decref(body);
 }
 
 int roll_watch_get(struct roll_watch *w, struct driver_request request, roll_body_fn fn, void *userdata)
@@ -336,8 +286,7 @@ int roll_watch_get(struct roll_watch *w, struct driver_request request, roll_bod
                 return -EBUSY;
         w->get_fn = fn;
         w->get_userdata = userdata;
-        request.endpoint = endpoints_get(&w->endpoints, w->at);
-        return driver_call(w->driver, &request, on_get, w, &w->get_call);
+        return query_send(w->driver, &request, on_get, w, &w->get_call);
 }
 
 /* --- life --- */
@@ -350,11 +299,8 @@ int roll_watch_new(struct loop *loop, const struct sidecar_config *config, struc
 
         if (!w)
                 return -ENOMEM;
-        w->loop = loop;
         driver.limits.body_bytes = BODY_BYTES;
-        r = sidecar_config_endpoints(config, &w->endpoints);
-        if (r == 0)
-                r = driver_open(loop, &driver, &w->driver);
+        r = querier_new(loop, &driver, &w->driver);
         if (r == 0)
                 r = loop_add_timer(loop, on_end, w, &w->end);
         if (r < 0)
@@ -367,7 +313,7 @@ struct roll_watch *roll_watch_free(struct roll_watch *w)
 {
         if (!w)
                 return NULL;
-        (void)driver_close(w->driver); /* cancels what is in flight */
+        (void)querier_free(w->driver); /* cancels what is in flight */
         (void)loop_timer_remove(w->end);
         free(w);
         return NULL;

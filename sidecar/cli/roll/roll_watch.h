@@ -28,14 +28,13 @@ DEFINE_FREEP(struct roll_watch, roll_watch_free)
  * even if its registration is the one that was seen before. -EBUSY: the last one has not ended. */
 int roll_watch_look(struct roll_watch *w, const int32_t *closely, int32_t n, roll_look_fn fn, void *userdata)
         must_check;
-/* One query at the endpoint that answered last. -EBUSY: the last one has not ended. */
+/* One query, first at the endpoint that answered last. -EBUSY: the last one has not ended. */
 int roll_watch_get(struct roll_watch *w, struct driver_request request, roll_body_fn fn, void *userdata)
         must_check;
 const char *roll_watch_trouble(const struct roll_watch *w);
 /* Where clients reach a broker, as it was registered last; "" when it never was. */
 const char *roll_watch_host(const struct roll_watch *w, int32_t id);
 const char *roll_watch_rack(const struct roll_watch *w, int32_t id); /* "": none or unknown */
-/* Bodies of /v1/cluster, /v1/brokers/{id} and /v1/broker. -EBADMSG; *ret is written only on success. */
+/* Bodies of /v1/cluster and /v1/broker. -EBADMSG; *ret is written only on success. */
 int roll_read_cluster(const struct cluster_doc *c, struct roll_look *ret) must_check;
-int roll_parse_replicas(const json_t *body, struct roll_sight *ret) must_check;
 int roll_parse_life(const json_t *body, int32_t id, int64_t *ret) must_check;

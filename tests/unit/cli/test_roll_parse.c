@@ -88,7 +88,6 @@ static void what_is_no_answer_is_refused(void **state)
                 "{\"brokers\":[{\"id\":1}],\"controller\":1,\"under_replicated\":0,\"offline\":0}",
                 "{\"brokers\":[{\"id\":-1,\"epoch\":1}],\"controller\":1}",
                 "{\"brokers\":{},\"controller\":1,\"under_replicated\":0,\"offline\":0}"};
-        struct roll_sight sight = {.id = 2};
         struct roll_forecast f;
         struct roll_look look;
         struct document d;
@@ -101,7 +100,7 @@ static void what_is_no_answer_is_refused(void **state)
                 assert_true(document_parse(DRIVER_CLUSTER, o, &d) < 0 ||
                             roll_read_cluster(&d.cluster, &look) < 0);
                 document_done(&d);
-                assert_int_equal(roll_parse_replicas(o, &sight), -EBADMSG);
+                assert_int_equal(document_parse(DRIVER_BROKER, o, &d), -EBADMSG);
                 assert_int_equal(roll_parse_life(o, 2, &life), -EBADMSG);
                 assert_int_equal(roll_forecast_parse(o, false, &f), -EBADMSG);
                 json_decref(o);

@@ -6,13 +6,54 @@
 
 #include <cmocka.h>
 
-#include "driver/api_json.h"
+#include "driver/query.h"
 
-static struct blocked_partition blocked[BLOCKED_MAX];
+static struct document doc; /* of the last response */
+static int outcome;
+
+/* A fake driver, whose one call the test completes. */
+static http_reply_fn reply_fn;
+static void *reply_userdata;
+
+static int fake_call(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,
+                     struct driver_call **ret)
+{
+        (void)d;
+        (void)request;
+        *ret = NULL;
+        reply_fn = fn;
+        reply_userdata = userdata;
+        return 0;
+}
+
+static void on_result(const struct controller_result *r, void *userdata)
+{
+        (void)userdata;
+        outcome = r->error;
+        document_move(&doc, r->doc);
+}
+
+static int respond(enum driver_op op, const char *body, size_t len)
+{
+        cleanup_with(loop_freep) struct loop *loop = NULL;
+        struct driver driver = {&(struct driver_ops){.call = fake_call}};
+        struct querier c = {.driver = &driver};
+        const struct driver_request request = {.op = op, .endpoint = "", .broker = 1};
+
+        assert_int_equal(loop_new("test", &loop), 0);
+        c.loop = loop;
+        list_init(&c.queries);
+        assert_int_equal(query_send(&c, &request, on_result, NULL, NULL), 0);
+        reply_fn(&(struct http_reply){.status = 200, .body = body, .body_len = len}, reply_userdata);
+        return outcome;
+}
 
 static int parse(const char *body, struct drain_answer *ret)
 {
-        return api_parse_drain(body, strlen(body), 1, blocked, ret);
+        int r = respond(DRIVER_DRAIN_POLL, body, strlen(body));
+
+        *ret = doc.drain;
+        return r;
 }
 
 static void a_whole_answer_is_taken(void **state)
@@ -75,7 +116,7 @@ static void truncation_at_every_byte_is_refused(void **state)
         (void)state;
         assert_int_equal(parse(whole, &a), 0);
         for (size_t n = 0; n < sizeof(whole) - 1; n++)
-                assert_int_equal(api_parse_drain(whole, n, 1, blocked, &a), -EBADMSG);
+                assert_int_equal(respond(DRIVER_DRAIN_POLL, whole, n), -EBADMSG);
 }
 
 static void no_drain_needs_no_counts(void **state)
@@ -134,27 +175,30 @@ static void a_broker_tells_its_own_view(void **state)
         struct broker_answer a;
 
         (void)state;
-        assert_int_equal(api_parse_broker(body, strlen(body), &a), 0);
+        assert_int_equal(respond(DRIVER_OWN_STATUS, body, strlen(body)), 0);
+        a = doc.own;
         assert_int_equal(a.broker, 3);
         assert_int_equal(a.leaders, 12);
         assert_true(a.in_sync);
         assert_string_equal(a.fault, "disk_slow: log directory /d is slow");
         assert_true(a.zookeeper_down);
-        assert_int_equal(api_parse_broker("{\"broker\":3}", 12, &a), -EBADMSG);
+        assert_int_equal(respond(DRIVER_OWN_STATUS, "{\"broker\":3}", 12), -EBADMSG);
 }
 
 static void admin_listeners_of_the_cluster_become_base_urls(void **state)
 {
         static const char body[] = "{\"controller\":2,\"brokers\":[{\"id\":1,\"admin\":\"10.0.0.1:9644\"},"
                                    "{\"id\":2,\"admin\":\"\"},{\"id\":3,\"admin\":\"[::1]:9644\"}]}";
-        struct cluster_answer a = {0};
+        struct endpoints e = {0};
 
         (void)state;
-        assert_int_equal(api_parse_cluster(body, strlen(body), &a), 0);
-        assert_int_equal(a.n_brokers, 3);
-        assert_string_equal(a.brokers[0].admin, "http://10.0.0.1:9644");
-        assert_string_equal(a.brokers[1].admin, "");
-        assert_string_equal(a.brokers[2].admin, "http://[::1]:9644");
+        assert_int_equal(respond(DRIVER_CLUSTER, body, strlen(body)), 0);
+        assert_int_equal(doc.cluster.brokers.n, 3);
+        assert_string_equal(endpoints_get(&e, endpoints_add(&e, doc.cluster.brokers.items[0].admin)),
+                            "http://10.0.0.1:9644");
+        assert_string_equal(doc.cluster.brokers.items[1].admin, "");
+        assert_string_equal(endpoints_get(&e, endpoints_add(&e, doc.cluster.brokers.items[2].admin)),
+                            "http://[::1]:9644");
 }
 
 static void what_is_sent_is_within_what_the_api_takes(void **state)
@@ -222,7 +266,7 @@ static void affected_topics_are_named_counted_or_unknown(void **state)
         out = affected_topics_to_json(&t);
         assert_true(t.omitted > 7);
         assert_int_equal(json_array_size(json_object_get(out, "unavailable")) + t.omitted, 5007);
-        api_parse_affected("{}", 2, &t);
+        affected_topics_from_json(out, &t);
         assert_true(json_is_null(affected_topics_to_json(&t)));
 }
 

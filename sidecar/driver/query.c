@@ -1,0 +1,357 @@
+#include "driver/query.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/text.h"
+#include "io/json_get.h"
+
+#define RETRY_MS     200
+#define MESSAGE_SIZE 768
+
+struct query {
+        struct list node;
+        struct querier *querier;
+        struct driver_request request;
+        struct drain_ask ask;
+        char drain_id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
+        struct query_policy policy;
+        query_fn fn;
+        void *userdata;
+        struct query **handle;
+        struct driver_call *call;
+        struct loop_timer *retry;
+        bool walks, stops_loop;
+        int at, tried;
+        bool electing;            /* in this walk, a broker responded but its controller did not */
+        char heard[MESSAGE_SIZE]; /* the last error response, which explains more than a later timeout */
+};
+
+/* --- the result --- */
+
+/* "scheme://host:port" of a URL. */
+static void base_of(const char *url, char *out, size_t size)
+{
+        const char *host = strstr(url, "://");
+        size_t len = host ? (size_t)(host + 3 - url) + strcspn(host + 3, "/?#") : 0;
+
+        if (len >= size)
+                len = 0;
+        memcpy(out, url, len);
+        out[len] = '\0';
+}
+
+static bool is_success(int status)
+{
+        return status >= DRIVER_OK && status <= 202;
+}
+
+static bool read_document(const struct query *q, struct document *d, struct controller_result *r)
+{
+        bool of_drain = driver_op_is_drain(q->request.op);
+        /* The broker already drains under another ID, and the caller joins that drain. */
+        bool joins = of_drain && r->http_status == DRIVER_BUSY && json_get_text(r->json, "drain_id")[0];
+
+        if (!is_success(r->http_status) && !joins)
+                return false;
+        if (document_parse(q->request.op, r->json, d) < 0)
+                return false;
+        if (of_drain && d->drain.broker != q->request.broker)
+                return false;
+        if (q->policy.accept && !q->policy.accept(d, q->userdata))
+                return false;
+        r->doc = d;
+        if (of_drain) {
+                r->drain = &d->drain;
+                r->affected = d->drain.affected;
+        } else if (q->request.op == DRIVER_OWN_STATUS) {
+                r->broker = &d->own;
+        }
+        return true;
+}
+
+static void read_refusal(const struct refusal_doc *d, struct controller_result *r)
+{
+        int status = r->http_status;
+
+        r->rejected =
+                status == 400 || status == 401 || status == DRIVER_DENIED || status == DRIVER_UNSUPPORTED;
+        r->unknown_broker = status == DRIVER_UNKNOWN_BROKER && strcmp(d->code, "unknown_broker") == 0;
+        r->zookeeper_down = strcmp(d->code, "zookeeper_unavailable") == 0;
+        r->drain_ended = strcmp(d->code, "drain_ended") == 0;
+        r->slot_held = strcmp(d->code, "slot_held") == 0;
+        r->unsafe = strcmp(d->code, "unsafe") == 0;
+        r->slot = &d->holder;
+        if (r->slot_held || r->unsafe) {
+                r->affected = d->affected;
+                r->blocked = d->blocked.items;
+                r->n_blocked = d->blocked.n;
+                r->blocked_total = d->blocked_total;
+                r->remaining = d->remaining;
+        }
+        /* Any web server returns 404. Only the API's own error code shows that the broker is unknown. */
+        if (status == DRIVER_UNKNOWN_BROKER && !r->unknown_broker)
+                r->error = -EBADMSG;
+}
+
+static void explain_failure(enum driver_op op, const struct controller_result *r, const struct refusal_doc *d,
+                            char out[MESSAGE_SIZE])
+{
+        const char *url = r->raw->url ?: "", *colon = url[0] ? ": " : "";
+        /* A drain's status line has no space for the whole URL. */
+        bool brief = url[0] && (driver_op_is_drain(op) || op == DRIVER_OWN_STATUS);
+
+        if (r->raw->error < 0 && brief)
+                (void)snprintf(out, MESSAGE_SIZE, "%s: %s%s%s", r->base, strerrordesc_np(-r->error),
+                               r->raw->detail[0] ? ": " : "", r->raw->detail);
+        else if (r->raw->error < 0)
+                (void)snprintf(out, MESSAGE_SIZE, "%.150s%s%s", url, colon, r->raw->detail);
+        else if (is_success(r->http_status))
+                (void)snprintf(out, MESSAGE_SIZE, "%.150s%sunexpected response", url, colon);
+        else if (!url[0] || r->slot_held || r->unsafe)
+                text_copy(out, MESSAGE_SIZE, d->message);
+        else if (brief)
+                (void)snprintf(out, MESSAGE_SIZE, "%s returned %d %s%s%s", r->base, r->http_status, d->code,
+                               d->message[0] ? ": " : "", d->message);
+        else
+                (void)snprintf(out, MESSAGE_SIZE, "%.150s: HTTP %d %.256s", url, r->http_status,
+                               d->message[0] ? d->message : r->raw->body);
+}
+
+/* @r points into @d and @message afterwards. */
+static void read_result(const struct query *q, struct document *d, char message[MESSAGE_SIZE],
+                        struct controller_result *r)
+{
+        const char *cause = json_get_text(r->json, "cause");
+
+        if (!read_document(q, d, r)) {
+                document_done(d);
+                document_parse_refusal(r->json, d);
+                if (r->error == 0 && is_success(r->http_status))
+                        r->error = -EBADMSG;
+                else if (r->error == 0)
+                        read_refusal(&d->refusal, r);
+                explain_failure(q->request.op, r, &d->refusal, message);
+        }
+        if (!cause[0] || !driver_op_is_drain(q->request.op))
+                return;
+        /* Only a document that the driver has composed reports the gap in a verdict as its cause. */
+        r->has_cause = r->slot_held || r->unsafe || (r->drain && !r->base[0]);
+        if (r->has_cause || r->http_status == DRIVER_DENIED)
+                text_copy(message, MESSAGE_SIZE, cause);
+}
+
+/* --- the walk --- */
+
+static void on_reply(const struct http_reply *reply, void *userdata);
+
+static int attempt(struct query *q)
+{
+        struct driver *d = q->querier->driver;
+
+        if (q->walks)
+                q->request.endpoint = endpoints_get(&q->querier->endpoints, q->at);
+        return d->ops->call(d, &q->request, on_reply, q, &q->call);
+}
+
+static int on_retry(struct loop *l, void *userdata)
+{
+        int r = attempt(userdata);
+
+        (void)l;
+        if (r < 0)
+                on_reply(&(struct http_reply){.error = r, .detail = "cannot send the request", .body = ""},
+                         userdata);
+        return 0;
+}
+
+/* Every endpoint leads to the same controller, so none would change its decision. */
+static bool is_final(const struct query *q, const struct controller_result *r)
+{
+        if (r->doc || r->unknown_broker)
+                return true;
+        if (r->rejected)
+                return q->policy.rejection_is_final;
+        if (r->error < 0 || r->zookeeper_down)
+                return false;
+        return driver_op_is_drain(q->request.op) && r->http_status < 500;
+}
+
+/* During an election a broker reports that it has no controller, or redirects to the previous one. */
+static bool suggests_election(const struct query *q, const struct controller_result *r)
+{
+        if (r->raw->error < 0)
+                return r->base[0] && strcmp(r->base, q->request.endpoint) != 0;
+        return r->http_status == DRIVER_WAIT || r->http_status >= 500;
+}
+
+/* Returns whether another attempt follows. */
+static bool continue_walk(struct query *q, const struct controller_result *r)
+{
+        struct querier *c = q->querier;
+        int64_t now_ms = clock_mono_ms();
+
+        c->first = q->at;
+        if (is_final(q, r))
+                return false;
+        if (r->raw->error == 0)
+                text_copy(q->heard, sizeof(q->heard), r->message);
+        q->electing |= suggests_election(q, r);
+        c->first = q->at = (q->at + 1) % c->endpoints.n;
+        if (q->policy.last_start_ms > 0 && now_ms > q->policy.last_start_ms)
+                return false;
+        if (++q->tried < c->endpoints.n) {
+                loop_timer_arm(q->retry, 0, 0);
+                return true;
+        }
+        if (!q->electing || now_ms + RETRY_MS >= q->policy.election_until_ms)
+                return false;
+        q->tried = 0;
+        q->electing = false;
+        loop_timer_arm(q->retry, RETRY_MS, 0);
+        return true;
+}
+
+static void on_reply(const struct http_reply *reply, void *userdata)
+{
+        json_auto_t *json = reply->error == 0 ? document_load(reply->body, reply->body_len) : NULL;
+        cleanup_with(document_done) struct document d = {0};
+        char base[ENDPOINT_SIZE], message[MESSAGE_SIZE] = "";
+        struct controller_result r = {.error = reply->error,
+                                      .http_status = reply->status,
+                                      .message = message,
+                                      .base = base,
+                                      .raw = reply,
+                                      .json = json};
+        struct query *q = userdata;
+
+        q->call = NULL;
+        base_of(reply->url ?: "", base, sizeof(base));
+        read_result(q, &d, message, &r);
+        if (q->walks && continue_walk(q, &r))
+                return;
+        if (reply->error < 0 && q->heard[0])
+                r.message = q->heard;
+        if (q->handle)
+                *q->handle = NULL;
+        if (q->stops_loop)
+                loop_stop(q->querier->loop);
+        q->fn(&r, q->userdata);
+        (void)query_cancel(q);
+}
+
+static void copy_ask(struct query *q, const struct drain_ask *ask)
+{
+        text_copy(q->drain_id, sizeof(q->drain_id), ask->drain_id ?: "");
+        text_copy(q->reason, sizeof(q->reason), ask->reason ?: "");
+        text_copy(q->requested_by, sizeof(q->requested_by), ask->requested_by ?: "");
+        q->ask = *ask;
+        q->ask.drain_id = q->drain_id;
+        q->ask.reason = q->reason;
+        q->ask.requested_by = q->requested_by;
+        q->request.ask = &q->ask;
+}
+
+int query_walk(struct querier *c, const struct driver_request *request, struct query_policy policy,
+               query_fn fn, void *userdata, struct query **handle)
+{
+        struct query *q = malloc(sizeof(*q));
+        int r;
+
+        if (!q)
+                return -ENOMEM;
+        *q = (struct query){.querier = c,
+                            .request = *request,
+                            .policy = policy,
+                            .fn = fn,
+                            .userdata = userdata,
+                            .handle = handle,
+                            .walks = !request->endpoint,
+                            .at = c->first};
+        list_push_back(&c->queries, &q->node);
+        if (request->ask)
+                copy_ask(q, request->ask);
+        r = loop_add_timer(c->loop, on_retry, q, &q->retry);
+        if (r == 0)
+                r = attempt(q);
+        if (r < 0)
+                q = query_cancel(q);
+        if (handle)
+                *handle = q;
+        return r;
+}
+
+int query_send(struct querier *c, const struct driver_request *request, query_fn fn, void *userdata,
+               struct query **handle)
+{
+        return query_walk(c, request, (struct query_policy){0}, fn, userdata, handle);
+}
+
+struct query *query_cancel(struct query *q)
+{
+        if (!q)
+                return NULL;
+        if (q->call)
+                q->querier->driver->ops->cancel(q->call);
+        (void)loop_timer_remove(q->retry);
+        list_remove(&q->node);
+        free(q);
+        return NULL;
+}
+
+int query_run(const struct driver_config *config, const struct driver_request *request,
+              struct query_policy policy, query_fn fn, void *userdata)
+{
+        cleanup_with(loop_freep) struct loop *loop = NULL;
+        cleanup_with(querier_freep) struct querier *c = NULL;
+        struct query *q;
+        int r = loop_new("query", &loop);
+
+        if (r == 0)
+                r = querier_new(loop, config, &c);
+        if (r == 0)
+                r = query_walk(c, request, policy, fn, userdata, &q);
+        if (r != 0)
+                return r;
+        q->stops_loop = true;
+        return loop_run(loop);
+}
+
+int querier_new(struct loop *loop, const struct driver_config *config, struct querier **ret)
+{
+        cleanup_with(freep) struct querier *c = calloc(1, sizeof(*c));
+        const struct driver_ops *ops = driver_of(config->kind);
+        int r = 0;
+
+        if (!c)
+                return -ENOMEM;
+        c->loop = loop;
+        list_init(&c->queries);
+        if (config->kind == BROKER_KAFKA)
+                c->endpoints = (struct endpoints){.n = 1, .broker = {-1}};
+        else
+                r = endpoints_parse(&c->endpoints, config->endpoints);
+        if (r == 0)
+                r = ops->open(ops, loop, config, &c->driver);
+        if (r == 0)
+                *ret = TAKE_PTR(c);
+        return r;
+}
+
+int querier_identify(struct querier *c, const struct http_identity *who)
+{
+        return c->driver->ops->identify(c->driver, who);
+}
+
+struct querier *querier_free(struct querier *c)
+{
+        if (!c)
+                return NULL;
+        list_for_each_safe (it, tmp, &c->queries)
+                (void)query_cancel(list_entry(it, struct query, node));
+        c->driver->ops->close(c->driver);
+        free(c);
+        return NULL;
+}
