@@ -215,11 +215,6 @@ uint16_t http_server_port(const struct http_server *s)
         return s->port;
 }
 
-bool http_server_is_tls(const struct http_server *s)
-{
-        return s->tls;
-}
-
 static void leave_loop(struct http_server *s)
 {
         bool posted;

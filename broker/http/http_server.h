@@ -94,7 +94,6 @@ int http_server_new(const struct http_server_options *o, struct http_server **re
 struct http_server *http_server_free(struct http_server *s);
 DEFINE_FREEP(struct http_server, http_server_free)
 uint16_t http_server_port(const struct http_server *s);
-bool http_server_is_tls(const struct http_server *s);
 /* Read the files anew: new connections see the new ones. On failure the old ones stay, and *ret_error says
  * why. TLS as such is not switched on or off. [any thread] */
 int http_server_reload(struct http_server *s, char **ret_error) must_check;

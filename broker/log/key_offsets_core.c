@@ -148,8 +148,3 @@ int64_t key_offsets_get(const struct key_offsets *m, const void *key, size_t len
         sip_hash(m->secret, key, len, hash);
         return find(m->slots, m->n_slots, hash)->offset - 1;
 }
-
-size_t key_offsets_count(const struct key_offsets *m)
-{
-        return m->n;
-}

@@ -19,4 +19,3 @@ DEFINE_FREEP(struct key_offsets, key_offsets_free)
  * -ENOMEM. */
 int key_offsets_put(struct key_offsets *m, const void *key, size_t len, int64_t offset) must_check;
 int64_t key_offsets_get(const struct key_offsets *m, const void *key, size_t len); /* -1: none was told */
-size_t key_offsets_count(const struct key_offsets *m);

@@ -14,20 +14,14 @@
 #define JOIN_WINDOW_MS 1000
 
 static const struct {
-        const char *name;
         bool next[N_ISR_STATES];
 } isr_states[N_ISR_STATES] = {
-        [ISR_STEADY] = {"steady", {[ISR_STEADY] = true, [ISR_PROPOSED] = true}},
-        [ISR_PROPOSED] = {"proposed", {[ISR_STEADY] = true, [ISR_AWAITS_CONTROLLER] = true}},
+        [ISR_STEADY] = {{[ISR_STEADY] = true, [ISR_PROPOSED] = true}},
+        [ISR_PROPOSED] = {{[ISR_STEADY] = true, [ISR_AWAITS_CONTROLLER] = true}},
         /* only a new epoch (leader_begin) leads out, so that a frozen ISR needs a frozen controller
            (KAFKA-12751) */
-        [ISR_AWAITS_CONTROLLER] = {"awaits-controller", {[ISR_STEADY] = true}},
+        [ISR_AWAITS_CONTROLLER] = {{[ISR_STEADY] = true}},
 };
-
-const char *isr_state_name(enum isr_state s)
-{
-        return isr_states[s].name;
-}
 
 static void leader_check(const struct leader *l)
 {

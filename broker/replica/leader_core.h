@@ -128,4 +128,3 @@ int32_t leader_isr_size(const struct leader *l);
 int32_t leader_maximal_isr_size(const struct leader *l);
 int32_t leader_assigned_size(const struct leader *l);
 const struct leader_replica *leader_find_replica(const struct leader *l, int32_t id);
-const char *isr_state_name(enum isr_state s);

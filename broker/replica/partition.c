@@ -34,11 +34,6 @@ static const struct {
         [REPLICA_OFFLINE] = {"offline", {[REPLICA_NONE] = true, [REPLICA_OFFLINE] = true}},
 };
 
-const char *replica_role_name(enum replica_role role)
-{
-        return roles[role].name;
-}
-
 static void partition_verify(const struct partition *p)
 {
         assert(p->role != REPLICA_LEADER || p->leader_id == p->env->broker_id);

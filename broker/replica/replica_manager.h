@@ -263,7 +263,6 @@ void replica_manager_on_alter_partition(struct replica_manager *m, struct isr_ba
 
 /* --- what operators ask --- */
 enum replica_role { REPLICA_NONE, REPLICA_LEADER, REPLICA_FOLLOWER, REPLICA_OFFLINE, N_REPLICA_ROLES };
-const char *replica_role_name(enum replica_role role);
 
 struct replica_info { /* arrays and strings valid during the callback */
         const char *topic;

@@ -44,11 +44,6 @@ static const char *const end_names[N_DRAIN_ENDS] = {
         [DRAIN_ENDED_LOST] = "controller-failover",
 };
 
-const char *drain_end_name(enum drain_verdict_kind k)
-{
-        return end_names[k];
-}
-
 /* --- metrics --- */
 
 #define ENDED(kind, label)                                                                                   \

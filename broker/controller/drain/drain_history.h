@@ -26,7 +26,6 @@ enum drain_verdict_kind {
         DRAIN_ENDED_LOST,        /* the controller changed, and nobody asked the next one to go on */
         N_DRAIN_ENDS,
 };
-const char *drain_end_name(enum drain_verdict_kind k); /* "" "drained" "broker-gone" … */
 
 int drain_history_init(struct controller *c) must_check;
 void drain_history_done(struct controller *c);

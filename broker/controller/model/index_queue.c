@@ -89,11 +89,3 @@ bool index_queue_remove(struct index_queue *q, uint32_t i)
         q->present[i / 64] &= ~(UINT64_C(1) << (i % 64));
         return true;
 }
-
-void index_queue_clear(struct index_queue *q)
-{
-        if (q->capacity)
-                memset(q->present, 0, words(q->capacity) * sizeof(*q->present));
-        q->popped += q->count;
-        q->head = q->count = 0;
-}

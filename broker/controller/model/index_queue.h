@@ -26,4 +26,3 @@ bool index_queue_pop(struct index_queue *q, uint32_t *ret); /* false: empty */
 bool index_queue_has(const struct index_queue *q, uint32_t i);
 /* Take @i out wherever it stands. O(length) when it does stand there. */
 bool index_queue_remove(struct index_queue *q, uint32_t i);
-void index_queue_clear(struct index_queue *q);

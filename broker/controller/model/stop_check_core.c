@@ -14,14 +14,12 @@ static const struct {
         [STOP_UNAVAILABLE] = {"unavailable", "no other in-sync replica could lead it"},
 };
 
-static const struct {
-        const char *name, *help;
-} waits[N_STOP_WAITS] = {
-        [STOP_WAIT_NOTHING] = {"nothing", "there is nothing to wait for"},
-        [STOP_WAIT_CATCH_UP] = {"catch_up", "resolves when live replicas are in sync"},
-        [STOP_WAIT_DRAINED] = {"drained_return", "resolves when draining brokers are back in sync"},
-        [STOP_WAIT_OFFLINE] = {"offline_return", "resolves when offline or unhealthy replicas return"},
-        [STOP_WAIT_NEVER] = {"never", "permanent: the partition has too few replicas"},
+static const char *const waits[N_STOP_WAITS] = {
+        [STOP_WAIT_NOTHING] = "nothing",
+        [STOP_WAIT_CATCH_UP] = "catch_up",
+        [STOP_WAIT_DRAINED] = "drained_return",
+        [STOP_WAIT_OFFLINE] = "offline_return",
+        [STOP_WAIT_NEVER] = "never",
 };
 
 const char *stop_risk_name(enum stop_risk r)
@@ -36,12 +34,7 @@ const char *stop_risk_help(enum stop_risk r)
 
 const char *stop_wait_name(enum stop_wait w)
 {
-        return waits[w].name;
-}
-
-const char *stop_wait_help(enum stop_wait w)
-{
-        return waits[w].help;
+        return waits[w];
 }
 
 static bool in_isr(const struct election_input *s, int32_t id)

@@ -40,7 +40,6 @@ enum stop_wait {
         N_STOP_WAITS,
 };
 const char *stop_wait_name(enum stop_wait w);
-const char *stop_wait_help(enum stop_wait w);
 
 struct stop_verdict {
         enum stop_risk risk;

@@ -248,10 +248,9 @@ static bool has_shifted(const struct roll *r, int64_t now_ms)
                                            now_ms - r->trouble_ms >= SHIFTED_MS);
 }
 
-static bool order_drain(struct roll *r, struct roll_broker *b, struct roll_order *ret)
+static bool order_drain(struct roll_broker *b, struct roll_order *ret)
 {
         (void)order(b, ROLL_JOB_DRAIN, ret);
-        ret->others_away = count_under_way(r) > 1;
         return true;
 }
 
@@ -264,7 +263,7 @@ static bool advance_draining(struct roll *r, struct roll_broker *b, int64_t now_
         if (has_shifted(r, now_ms))
                 return order(b, ROLL_JOB_UNDO, ret);
         if (!b->drained)
-                return order_drain(r, b, ret);
+                return order_drain(b, ret);
         if (r->trouble != ROLL_NO_TROUBLE)
                 return false;
         enter(b, r->params.split ? ROLL_STOPPING : ROLL_RESTARTING, now_ms);

@@ -164,7 +164,6 @@ struct roll {
 struct roll_order {
         enum roll_job job;
         int32_t id;
-        bool others_away; /* a drain beside brokers of this roll that are down: the slot is ours already */
 };
 
 /* A roll of @ids; all others in @look are watched. -EINVAL: an id twice, -E2BIG. */

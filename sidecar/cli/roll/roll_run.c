@@ -85,13 +85,6 @@ int roll_lock(const char *state_file)
         return TAKE_FD(fd);
 }
 
-int roll_record_write(const char *state_file, const struct roll_record *r)
-{
-        cleanup_with(freep) char *text = roll_record_format(r);
-
-        return text ? fs_write_atomic(state_file, text, strlen(text)) : -ENOMEM;
-}
-
 static int save(struct run *run)
 {
         char *text = roll_record_format(run->record);

@@ -19,6 +19,5 @@ struct roll_setup {
 int roll_run(const struct roll_setup *s);
 /* Only one process works on a state file. A descriptor that holds it, or -errno: -EWOULDBLOCK. */
 int roll_lock(const char *state_file) must_check;
-int roll_record_write(const char *state_file, const struct roll_record *r) must_check;
 /* Params that follow from the options; they are not in the file. */
 void roll_fill_params(const struct roll_options *o, struct roll_params *ret);
