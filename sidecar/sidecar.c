@@ -18,6 +18,7 @@
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
 #include "drain/upkeep.h"
+#include "io/json_get.h"
 #include "kube/gate.h"
 #include "kube/k8s_events.h"
 #include "drain/notify.h"
@@ -248,24 +249,10 @@ static json_t *error_line(const char *error)
         return json_pack("{s:b, s:s}", "ok", 0, "error", error);
 }
 
-static const char *text_of(const json_t *o, const char *key)
-{
-        const char *text = json_string_value(json_object_get(o, key));
-
-        return text ? text : "";
-}
-
-static int64_t int_of(const json_t *o, const char *key, int64_t absent)
-{
-        const json_t *v = json_object_get(o, key);
-
-        return json_is_integer(v) ? json_integer_value(v) : absent;
-}
-
 /* NULL, or why this sidecar does not drain that broker. */
 static const char *wrong_broker(struct sidecar *s, const json_t *request)
 {
-        int64_t wanted = int_of(request, "broker", -1);
+        int64_t wanted = json_get_int(request, "broker", -1);
         int32_t own = drain_run_status(s->run)->broker;
 
         if (sidecar_is_gate(s->config))
@@ -279,18 +266,18 @@ static const char *wrong_broker(struct sidecar *s, const json_t *request)
 static json_t *do_drain(struct sidecar *s, const json_t *request)
 {
         struct drain_job job = {
-                .drain_id = text_of(request, "drain_id"),
-                .reason = text_of(request, "reason"),
-                .requested_by = text_of(request, "requested_by"),
-                .epoch = int_of(request, "epoch", DRAIN_UNKNOWN),
-                .deadline_ms = MAX(int_of(request, "deadline_ms", 0), INT64_C(0)),
-                .replace = json_is_true(json_object_get(request, "replace")),
-                .force = json_is_true(json_object_get(request, "force")),
-                .cluster_stop = json_is_true(json_object_get(request, "cluster_shutdown")),
-                .before_stop = json_is_true(json_object_get(request, "before_stop")),
-                .local_stop = json_is_true(json_object_get(request, "local_stop")),
-                .main_pid = int_of(request, "main_pid", 0),
-                .invocation_id = text_of(request, "invocation_id"),
+                .drain_id = json_get_text(request, "drain_id"),
+                .reason = json_get_text(request, "reason"),
+                .requested_by = json_get_text(request, "requested_by"),
+                .epoch = json_get_int(request, "epoch", DRAIN_UNKNOWN),
+                .deadline_ms = MAX(json_get_int(request, "deadline_ms", 0), INT64_C(0)),
+                .replace = json_get_flag(request, "replace"),
+                .force = json_get_flag(request, "force"),
+                .cluster_stop = json_get_flag(request, "cluster_shutdown"),
+                .before_stop = json_get_flag(request, "before_stop"),
+                .local_stop = json_get_flag(request, "local_stop"),
+                .main_pid = json_get_int(request, "main_pid", 0),
+                .invocation_id = json_get_text(request, "invocation_id"),
         };
         const char *wrong = wrong_broker(s, request);
         int r;
@@ -341,7 +328,7 @@ static json_t *do_doctor(struct sidecar *s, const json_t *request)
 {
         const struct findings *last = protection_findings(s->protection);
 
-        if (json_is_true(json_object_get(request, "refresh")))
+        if (json_get_flag(request, "refresh"))
                 protection_refresh(s->protection);
         return json_pack("{s:b, s:b, s:o?, s:O*}", "ok", 1, "pending", protection_is_pending(s->protection),
                          "protection", last ? findings_to_json(last) : NULL, "pods",
@@ -359,7 +346,7 @@ static const struct {
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
 {
-        const char *op = text_of(request, "op");
+        const char *op = json_get_text(request, "op");
         struct sidecar *s = userdata;
 
         for (size_t i = 0; i < ARRAY_SIZE(operations); i++) {
@@ -369,11 +356,10 @@ static void on_request(struct control_peer *p, const json_t *request, void *user
                 if (strcmp(operations[i].op, op) != 0)
                         continue;
                 reply = operations[i].fn(s, request);
-                ok = json_is_true(json_object_get(reply, "ok"));
+                ok = json_get_flag(reply, "ok");
                 control_reply(p, reply);
                 /* Who was refused would take what becomes of somebody else's request for its own. */
-                if (ok &&
-                    (strcmp(op, "subscribe") == 0 || json_is_true(json_object_get(request, "subscribe"))))
+                if (ok && (strcmp(op, "subscribe") == 0 || json_get_flag(request, "subscribe")))
                         control_subscribe(p);
                 return;
         }

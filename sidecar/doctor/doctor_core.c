@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 /* --- the hook --- */
 
@@ -21,12 +22,12 @@ static void protect_fix(const struct sidecar_config *c, struct reason *ret)
 /* After the hook, either a stop command or systemd's SIGTERM must reach the JVM. */
 static bool stop_reaches_kafka(const struct doctor_host *h)
 {
-        const char *mode = unit_text(h->unit, "KillMode");
+        const char *mode = json_get_text(h->unit, "KillMode");
 
         if (h->kafka_pid == 0 || json_array_size(json_object_get(h->unit, "ExecStop")) > 1)
                 return true;
         return strcmp(mode, "control-group") == 0 ||
-               (strcmp(mode, "none") != 0 && h->kafka_pid == unit_number(h->unit, "MainPID"));
+               (strcmp(mode, "none") != 0 && h->kafka_pid == json_get_int(h->unit, "MainPID", 0));
 }
 
 void doctor_judge_missing_hook(const json_t *unit, const char *name, const char *fix, struct findings *f)
@@ -101,16 +102,16 @@ static void judge_unit_hook(const struct sidecar_config *c, const struct doctor_
         else if (!h->hook_may_connect)
                 findings_add(f, "hook", FINDING_FAILED, fix.text,
                              "%s runs as %s, but the sidecar accepts only root and its own user", name,
-                             unit_text(h->unit, "User"));
+                             json_get_text(h->unit, "User"));
         else if (!stop_reaches_kafka(h))
                 findings_add(f, "hook", FINDING_FAILED, fix.text,
                              "with KillMode=%s, SIGTERM does not reach Kafka's process, so it has no "
                              "controlled shutdown",
-                             unit_text(h->unit, "KillMode"));
-        else if (unit_number(h->unit, "KillSignal") == SIGKILL)
+                             json_get_text(h->unit, "KillMode"));
+        else if (json_get_int(h->unit, "KillSignal", 0) == SIGKILL)
                 findings_add(f, "hook", FINDING_FAILED, "remove KillSignal= from the unit",
                              "%s stops the broker with SIGKILL, so it has no controlled shutdown", name);
-        else if (unit_number(h->unit, "NeedDaemonReload"))
+        else if (json_get_int(h->unit, "NeedDaemonReload", 0))
                 findings_add(f, "hook", FINDING_WARNING, "run: systemctl daemon-reload, and check again",
                              "the files of %s have changed since systemd read them", name);
         else
@@ -138,7 +139,7 @@ static void judge_pod_hook(const struct sidecar_config *c, const struct doctor_h
 
 static int64_t stop_timeout_ms(const json_t *unit)
 {
-        int64_t us = unit_number(unit, "TimeoutStopUSec");
+        int64_t us = json_get_int(unit, "TimeoutStopUSec", 0);
 
         return us == INT64_MAX ? INT64_MAX : us / 1000;
 }
@@ -162,7 +163,7 @@ static bool drop_in_shortens_timeout(const json_t *unit)
 
 static void judge_timeouts(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
 {
-        const char *access = unit_text(h->unit, "NotifyAccess");
+        const char *access = json_get_text(h->unit, "NotifyAccess");
         struct drain_params p;
         struct reason fix;
 
@@ -250,7 +251,7 @@ static void judge_mismatch(const struct sidecar_config *c, int32_t actual, const
 static bool runs_in_another_unit(const struct doctor_host *h, const struct broker_answer *local)
 {
         return h->unit && local->invocation_id[0] &&
-               strcmp(local->invocation_id, unit_text(h->unit, "InvocationID")) != 0;
+               strcmp(local->invocation_id, json_get_text(h->unit, "InvocationID")) != 0;
 }
 
 void doctor_judge_identity(const struct sidecar_config *c, const struct doctor_host *h,
@@ -293,7 +294,7 @@ void doctor_judge_identity(const struct sidecar_config *c, const struct doctor_h
 /* A stop that is unsafe at present is still protected: it waits. */
 void doctor_judge_check(const json_t *check, struct findings *f)
 {
-        int64_t never_safe = unit_number(check, "never_safe");
+        int64_t never_safe = json_get_int(check, "never_safe", 0);
 
         if (json_is_false(json_object_get(check, "zookeeper_available")))
                 findings_add(f, "controller", FINDING_FAILED, "restore ZooKeeper's quorum",

@@ -8,6 +8,7 @@
 #include "host/server_core.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 static bool hook_reads(const json_t *unit, const char *path)
 {
@@ -39,8 +40,8 @@ static void note_other_unit(const char *name, struct doctor_host *host)
         json_auto_t *unit = NULL;
         struct reason why;
 
-        if (name[0] && strcmp(name, unit_text(host->unit, "Id")) != 0 && unit_load(name, &unit, &why) == 0 &&
-            unit_find_hook(unit) < 0)
+        if (name[0] && strcmp(name, json_get_text(host->unit, "Id")) != 0 &&
+            unit_load(name, &unit, &why) == 0 && unit_find_hook(unit) < 0)
                 text_copy(host->unprotected_unit, sizeof(host->unprotected_unit), name);
 }
 
@@ -57,10 +58,11 @@ void host_facts_collect(const char *unit, const char *config_path, struct doctor
         host->hook_may_connect = hook_may_connect(host->unit);
         processes = kafka_processes();
         own = kafka_process_of(processes, host->unit);
-        host->kafka_pid = unit_number(own, "pid");
-        host->kafka_has_left_unit = own && strcmp(unit_text(own, "unit"), unit_text(host->unit, "Id")) != 0;
+        host->kafka_pid = json_get_int(own, "pid", 0);
+        host->kafka_has_left_unit =
+                own && strcmp(json_get_text(own, "unit"), json_get_text(host->unit, "Id")) != 0;
         if (own && kafka_process_settings(own, &settings, &why) == 0)
                 host->node_id = server_node_id(settings);
         for (size_t i = 0; i < json_array_size(processes); i++)
-                note_other_unit(unit_text(json_array_get(processes, i), "unit"), host);
+                note_other_unit(json_get_text(json_array_get(processes, i), "unit"), host);
 }

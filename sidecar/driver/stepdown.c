@@ -59,23 +59,6 @@ static const struct {
         [DRIVER_UNDER_REPLICATED] = {"GET", "/v1/partitions?filter=under-replicated", NULL},
 };
 
-static void url_escape(const char *text, char *out, size_t size)
-{
-        size_t n = 0;
-
-        for (const char *p = text; *p && n + 4 < size; p++) {
-                unsigned char b = (unsigned char)*p;
-                bool plain = (b >= 'a' && b <= 'z') || (b >= 'A' && b <= 'Z') || (b >= '0' && b <= '9') ||
-                             b == '-' || b == '_' || b == '.' || b == '~';
-
-                if (plain)
-                        out[n++] = *p;
-                else
-                        n += (size_t)snprintf(out + n, size - n, "%%%02X", b);
-        }
-        out[n] = '\0';
-}
-
 static void format_url(const struct driver_request *q, char url[URL_SIZE])
 {
         char id[32] = "", value[3 * DRAIN_TEXT_MAX] = "";
@@ -85,10 +68,11 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
                 (void)snprintf(id, sizeof(id), "%" PRId32 "%s", q->broker, routes[q->op].suffix);
         if (q->op == DRIVER_DRAIN_START && q->ask->intent != STOP_INTENT_STOP) {
                 query = "?intent=";
-                url_escape(stop_intent_name(q->ask->intent), value, sizeof(value));
+                text_copy(value, sizeof(value), stop_intent_name(q->ask->intent));
         } else if (q->op == DRIVER_DRAIN_POLL && q->ask && q->ask->drain_id[0]) {
                 query = "?drain_id=";
-                url_escape(q->ask->drain_id, value, sizeof(value));
+                /* Without the ID this poll renews no lease, but the next one does. */
+                (void)!http_append_escaped(value, sizeof(value), q->ask->drain_id);
         } else if (q->op == DRIVER_DEMOTE_UNDO && q->leaving) {
                 query = "?only=leaving";
         } else if (q->op == DRIVER_CHECK && q->whole_rack) {

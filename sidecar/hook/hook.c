@@ -14,6 +14,7 @@
 #include <time.h>
 
 #include "base/util.h"
+#include "io/json_get.h"
 
 #define DEFAULT_SOCKET "/run/stepdown-sidecar/ctl.sock"
 #define ABSENCE_S      60 /* the kubelet restarts a crashed sidecar within this time */
@@ -69,19 +70,12 @@ static FILE *ask(const char *request)
         return f;
 }
 
-static const char *text_of(const json_t *o, const char *key)
-{
-        const char *text = json_string_value(json_object_get(o, key));
-
-        return text ? text : "";
-}
-
 /* The exit status that a response calls for, or RETRY. */
 static int judge(const json_t *response, bool needs_verdict)
 {
         static const char *const safe[] = {"cleared", "drained", "cluster-stop", "stale", "unknown-broker"};
         const json_t *status = json_object_get(response, "status");
-        const char *error = text_of(response, "error"), *verdict = text_of(status, "verdict");
+        const char *error = json_get_text(response, "error"), *verdict = json_get_text(status, "verdict");
 
         if (strcmp(error, "permission_denied") == 0) {
                 (void)fprintf(stderr,
@@ -94,8 +88,8 @@ static int judge(const json_t *response, bool needs_verdict)
                 return RETRY;
         if (!needs_verdict)
                 return EX_OK;
-        printf("stepdown-hook: %s%s%s\n", verdict, text_of(status, "message")[0] ? ": " : "",
-               text_of(status, "message"));
+        printf("stepdown-hook: %s%s%s\n", verdict, json_get_text(status, "message")[0] ? ": " : "",
+               json_get_text(status, "message"));
         for (size_t i = 0; i < ARRAY_SIZE(safe); i++)
                 if (strcmp(verdict, safe[i]) == 0)
                         return EX_OK;
@@ -109,7 +103,7 @@ static int exchange(const char *request, bool needs_verdict, time_t *heard_s)
 
         while (f && status == RETRY) {
                 json_t *response = json_loadf(f, JSON_DISABLE_EOF_CHECK, NULL);
-                bool ok = json_is_true(json_object_get(response, "ok"));
+                bool ok = json_get_flag(response, "ok");
 
                 status = judge(response, needs_verdict);
                 json_decref(response);

@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "host/server_core.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define FILE_BYTES ((size_t)4 << 20) /* Kafka's class path names every jar */
 
@@ -109,22 +110,22 @@ json_t *kafka_process_of(const json_t *processes, const json_t *unit)
 
         json_array_foreach(processes, i, process)
         {
-                if (strcmp(unit_text(process, "unit"), unit_text(unit, "Id")) == 0 ||
-                    unit_number(process, "pid") == unit_number(unit, "MainPID"))
+                if (strcmp(json_get_text(process, "unit"), json_get_text(unit, "Id")) == 0 ||
+                    json_get_int(process, "pid", 0) == json_get_int(unit, "MainPID", 0))
                         return process;
-                if (!unit_text(process, "unit")[0]) {
+                if (!json_get_text(process, "unit")[0]) {
                         stray = process;
                         n_strays++;
                 }
         }
         /* `su -` in an init script moves Kafka to a login session. Such a unit is active without a process.
          */
-        return n_strays == 1 && unit_is_active(unit) && unit_number(unit, "MainPID") == 0 ? stray : NULL;
+        return n_strays == 1 && unit_is_active(unit) && json_get_int(unit, "MainPID", 0) == 0 ? stray : NULL;
 }
 
 json_t *kafka_process_environment(const json_t *process)
 {
-        json_auto_t *words = read_words(unit_number(process, "pid"), "environ");
+        json_auto_t *words = read_words(json_get_int(process, "pid", 0), "environ");
         json_t *environment = words ? json_object() : NULL;
 
         for (size_t i = 0; i < json_array_size(words); i++)
@@ -134,7 +135,7 @@ json_t *kafka_process_environment(const json_t *process)
 
 int kafka_process_settings(const json_t *process, json_t **ret, struct reason *why)
 {
-        cleanup_with(freep) char *path = server_command_path(process, unit_text(process, "properties"));
+        cleanup_with(freep) char *path = server_command_path(process, json_get_text(process, "properties"));
         cleanup_with(buf_donep) struct buf text = {0};
         json_auto_t *settings = NULL;
         struct reason cause = {"out of memory"};
@@ -151,7 +152,8 @@ int kafka_process_settings(const json_t *process, json_t **ret, struct reason *w
         if (r == 0 && json_object_update(settings, json_object_get(process, "overrides")) < 0)
                 r = -ENOMEM;
         if (r < 0) {
-                reason_format(why, "cannot read %s: %.300s", unit_text(process, "properties"), cause.text);
+                reason_format(why, "cannot read %s: %.300s", json_get_text(process, "properties"),
+                              cause.text);
                 return r;
         }
         *ret = TAKE_PTR(settings);

@@ -11,6 +11,7 @@
 #include "base/parse.h"
 #include "base/systemd_jobs.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define SYSTEMD         "org.freedesktop.systemd1"
 #define TIMEOUT_US      5000000
@@ -136,7 +137,7 @@ static int read_files(json_t *unit)
 {
         const json_t *drop_ins = json_object_get(unit, "DropInPaths");
         json_auto_t *files = json_array();
-        int r = add_file(files, unit_text(unit, "FragmentPath"));
+        int r = add_file(files, json_get_text(unit, "FragmentPath"));
 
         for (size_t i = 0; r == 0 && i < json_array_size(drop_ins); i++)
                 r = add_file(files, json_string_value(json_array_get(drop_ins, i)));
@@ -159,9 +160,9 @@ int unit_load(const char *name, json_t **ret, struct reason *why)
                 reason_format(why, "cannot query systemd about %s over D-Bus: %s", name, strerrordesc_np(-r));
                 return r == -ENOENT || r == -EHOSTDOWN ? -EIO : r;
         }
-        if (strcmp(unit_text(unit, "LoadState"), "loaded") != 0 || !json_object_get(unit, "ExecStop")) {
+        if (strcmp(json_get_text(unit, "LoadState"), "loaded") != 0 || !json_object_get(unit, "ExecStop")) {
                 reason_format(why, "systemd has no service %s (its state is '%s')", name,
-                              unit_text(unit, "LoadState"));
+                              json_get_text(unit, "LoadState"));
                 return -ENOENT;
         }
         *ret = TAKE_PTR(unit);
@@ -170,7 +171,7 @@ int unit_load(const char *name, json_t **ret, struct reason *why)
 
 int unit_find_user(const json_t *unit, struct unit_user *ret)
 {
-        const char *user = unit_text(unit, "User"), *group = unit_text(unit, "Group");
+        const char *user = json_get_text(unit, "User"), *group = json_get_text(unit, "Group");
         struct passwd passwd, *p = NULL;
         struct group entry, *g = NULL;
         char space[32768];

@@ -6,24 +6,13 @@
 #include "base/buf.h"
 #include "base/parse.h"
 #include "base/text.h"
+#include "io/json_get.h"
 
 #define BLANKS " \t"
 
-const char *unit_text(const json_t *unit, const char *property)
-{
-        const char *text = json_string_value(json_object_get(unit, property));
-
-        return text ? text : "";
-}
-
-int64_t unit_number(const json_t *unit, const char *property)
-{
-        return json_integer_value(json_object_get(unit, property));
-}
-
 bool unit_is_active(const json_t *unit)
 {
-        const char *state = unit_text(unit, "ActiveState");
+        const char *state = json_get_text(unit, "ActiveState");
 
         return strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0;
 }
@@ -107,13 +96,13 @@ json_t *unit_own_values(const json_t *unit, const char *key)
         json_auto_t *values = json_array();
 
         for (size_t i = 0; i < json_array_size(files); i++) {
-                const char *path = unit_text(json_array_get(files, i), "path");
+                const char *path = json_get_text(json_array_get(files, i), "path");
 
                 /* systemd orders drop-ins by name, whichever directory they are in. */
-                if (strcmp(path, unit_text(unit, "FragmentPath")) != 0 &&
+                if (strcmp(path, json_get_text(unit, "FragmentPath")) != 0 &&
                     strcmp(file_name(path), UNIT_DROP_IN) >= 0)
                         continue;
-                if (unit_file_values(unit_text(json_array_get(files, i), "text"), key, values) < 0)
+                if (unit_file_values(json_get_text(json_array_get(files, i), "text"), key, values) < 0)
                         return NULL;
         }
         return TAKE_PTR(values);
@@ -124,12 +113,13 @@ const char *unit_overriding_drop_in(const json_t *unit)
         const json_t *files = json_object_get(unit, "Files");
 
         for (size_t i = 0; i < json_array_size(files); i++) {
-                const char *path = unit_text(json_array_get(files, i), "path");
+                const char *path = json_get_text(json_array_get(files, i), "path");
                 json_auto_t *values = json_pack("[n]"); /* an empty assignment removes this marker */
 
-                if (strcmp(path, unit_text(unit, "FragmentPath")) != 0 &&
+                if (strcmp(path, json_get_text(unit, "FragmentPath")) != 0 &&
                     strcmp(file_name(path), UNIT_DROP_IN) > 0 &&
-                    unit_file_values(unit_text(json_array_get(files, i), "text"), "ExecStop", values) == 0 &&
+                    unit_file_values(json_get_text(json_array_get(files, i), "text"), "ExecStop", values) ==
+                            0 &&
                     !json_is_null(json_array_get(values, 0)))
                         return path;
         }
@@ -141,8 +131,8 @@ const char *unit_drop_in_text(const json_t *unit)
         const json_t *files = json_object_get(unit, "Files");
 
         for (size_t i = 0; i < json_array_size(files); i++)
-                if (strcmp(file_name(unit_text(json_array_get(files, i), "path")), UNIT_DROP_IN) == 0)
-                        return unit_text(json_array_get(files, i), "text");
+                if (strcmp(file_name(json_get_text(json_array_get(files, i), "path")), UNIT_DROP_IN) == 0)
+                        return json_get_text(json_array_get(files, i), "text");
         return NULL;
 }
 

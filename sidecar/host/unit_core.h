@@ -7,9 +7,6 @@
 
 #define UNIT_DROP_IN "stepdown.conf" /* the name of Stepdown's drop-in */
 
-/* A property; "" or 0 if it is missing. Booleans are numbers. */
-const char *unit_text(const json_t *unit, const char *property);
-int64_t unit_number(const json_t *unit, const char *property);
 bool unit_is_active(const json_t *unit);
 
 /* The values that @text assigns to @key in [Service], as written, are appended to the array @values. An empty

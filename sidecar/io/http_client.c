@@ -486,3 +486,16 @@ int http_client_call(struct http_client *c, const char *method, const char *url,
         *ret = TAKE_PTR(call);
         return 0;
 }
+
+int http_append_escaped(char *url, size_t size, const char *text)
+{
+        char *escaped = curl_easy_escape(NULL, text, 0);
+        size_t len = strlen(url);
+        int n;
+
+        if (!escaped)
+                return -ENOMEM;
+        n = snprintf(url + len, size - len, "%s", escaped);
+        curl_free(escaped);
+        return (size_t)n < size - len ? 0 : -ENAMETOOLONG;
+}

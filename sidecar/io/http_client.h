@@ -55,3 +55,6 @@ DEFINE_FREEP(struct http_client, http_client_free)
 int http_client_call(struct http_client *c, const char *method, const char *url, const char *body,
                      http_reply_fn fn, void *userdata, struct http_call **ret) must_check;
 struct http_call *http_call_cancel(struct http_call *call); /* accepts NULL, returns NULL */
+
+/* Appends @text, percent-encoded, to the string in @url. -ENOMEM, -ENAMETOOLONG. Any thread. */
+int http_append_escaped(char *url, size_t size, const char *text) must_check;

@@ -1,6 +1,5 @@
 #include "kube/api_server.h"
 
-#include <ctype.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -54,11 +53,12 @@ int api_server_call(struct api_server *s, const char *path, const char *body, ht
 
 static int add_argument(struct buf *path, const char *prefix, const char *value)
 {
-        int r = value ? buf_append_str(path, prefix) : 0;
+        char escaped[8192] = "";
 
-        for (const unsigned char *c = (const unsigned char *)value; r == 0 && c && *c; c++)
-                r = buf_printf(path, isalnum(*c) || strchr("-._", *c) ? "%c" : "%%%02X", *c);
-        return r;
+        if (!value)
+                return 0;
+        return http_append_escaped(escaped, sizeof(escaped), value)
+                       ?: buf_printf(path, "%s%s", prefix, escaped);
 }
 
 /* The API server evaluates the selector, so it has the same syntax and meaning as for kubectl. */

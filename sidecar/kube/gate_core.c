@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "base/parse.h"
+#include "io/json_get.h"
 
 #define TOO_MANY_REQUESTS 429
 #define RETRY_GAP_MS      60000 /* who asks again later than this has not been asking all the time */
@@ -35,13 +36,6 @@ static bool take_text(const json_t *o, const char *key, char *out, size_t size)
         return true;
 }
 
-static bool text_is(const json_t *o, const char *key, const char *wanted)
-{
-        const char *text = json_string_value(json_object_get(o, key));
-
-        return text && strcmp(text, wanted) == 0;
-}
-
 static const json_t *delete_options(const json_t *request, bool deletion)
 {
         return deletion ? json_object_get(request, "options")
@@ -53,8 +47,7 @@ static bool is_dry_run(const json_t *request)
 {
         const json_t *options = delete_options(request, false);
 
-        return json_is_true(json_object_get(request, "dryRun")) ||
-               json_array_size(json_object_get(options, "dryRun")) > 0;
+        return json_get_flag(request, "dryRun") || json_array_size(json_object_get(options, "dryRun")) > 0;
 }
 
 /* Some clients send the Eviction without a name of its own, and the deletion of a collection names each pod
@@ -62,7 +55,8 @@ static bool is_dry_run(const json_t *request)
 static int take_request(const json_t *o, struct gate_review *ret, char error[128])
 {
         const json_t *resource = json_object_get(o, "resource");
-        bool deletion = text_is(o, "operation", "DELETE") && text_is(resource, "resource", "pods");
+        bool deletion =
+                json_has_text(o, "operation", "DELETE") && json_has_text(resource, "resource", "pods");
         const json_t *meta =
                 json_object_get(json_object_get(o, deletion ? "oldObject" : "object"), "metadata");
 
@@ -82,8 +76,9 @@ static int take_request(const json_t *o, struct gate_review *ret, char error[128
                           json_string_value(json_object_get(json_object_get(o, "userInfo"), "username")));
         ret->deletion = deletion;
         ret->dry_run = is_dry_run(o);
-        ret->eviction = text_is(o, "operation", "CREATE") && text_is(o, "subResource", "eviction") &&
-                        text_is(resource, "resource", "pods");
+        ret->eviction = json_has_text(o, "operation", "CREATE") &&
+                        json_has_text(o, "subResource", "eviction") &&
+                        json_has_text(resource, "resource", "pods");
         return 0;
 }
 
@@ -96,7 +91,8 @@ int gate_review_parse(const void *data, size_t len, struct gate_review *ret, cha
         o = json_loadb(data ? data : "", len, JSON_REJECT_DUPLICATES, NULL);
         if (!o)
                 return fail(error, "the body is not JSON");
-        if (!text_is(o, "kind", "AdmissionReview") || !text_is(o, "apiVersion", "admission.k8s.io/v1"))
+        if (!json_has_text(o, "kind", "AdmissionReview") ||
+            !json_has_text(o, "apiVersion", "admission.k8s.io/v1"))
                 return fail(error, "the body is not an AdmissionReview of admission.k8s.io/v1");
         if (!json_is_object(json_object_get(o, "request")))
                 return fail(error, "the AdmissionReview has no request");

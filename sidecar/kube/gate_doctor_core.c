@@ -4,16 +4,12 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "io/json_get.h"
 #include "kube/admission_core.h"
 
 #define MAPPING_FIX                                                                                          \
         "correct the chart's nodeId values (gate.id.label, gate.id.names), its selector or its bootstrap "   \
         "address"
-
-static const char *text_of(const json_t *o, const char *key)
-{
-        return json_string_value(json_object_get(o, key)) ?: "";
-}
 
 static json_t *id_json(int32_t id)
 {
@@ -81,14 +77,14 @@ static bool judge_row(const json_t *rows, const json_t *row, struct findings *f)
         const json_t *id = json_object_get(row, "node");
         const json_t *first = json_is_integer(id) ? first_row_of(rows, json_integer_value(id)) : row;
 
-        if (text_of(row, "problem")[0])
+        if (json_get_text(row, "problem")[0])
                 findings_add(f, "mapping", FINDING_FAILED, MAPPING_FIX, "pod %s cannot be stopped: %s",
-                             text_of(row, "pod"), text_of(row, "problem"));
+                             json_get_text(row, "pod"), json_get_text(row, "problem"));
         else if (first != row)
                 findings_add(f, "mapping", FINDING_FAILED, MAPPING_FIX,
-                             "pods %s and %s both map to node %lld", text_of(first, "pod"),
-                             text_of(row, "pod"), json_integer_value(id));
-        return text_of(row, "problem")[0] || first != row;
+                             "pods %s and %s both map to node %lld", json_get_text(first, "pod"),
+                             json_get_text(row, "pod"), json_integer_value(id));
+        return json_get_text(row, "problem")[0] || first != row;
 }
 
 static void judge_mapping(const json_t *rows, const struct cluster_doc *c, struct findings *f)
@@ -123,7 +119,7 @@ void gate_doctor_judge_pods(const json_t *rows, const char *selector, const stru
                         findings_add(f, "pods", FINDING_WARNING, "remove the annotation",
                                      "pod %s has the annotation " POD_OVERRIDE
                                      ", so its stops are not checked",
-                                     text_of(json_array_get(rows, i), "pod"));
+                                     json_get_text(json_array_get(rows, i), "pod"));
         if (c)
                 judge_mapping(rows, c, f);
         else
@@ -174,7 +170,7 @@ int gate_doctor_merge(struct findings *f, const json_t *document)
         json_auto_t *kept = json_pack("{s:[]}", "findings");
 
         for (size_t i = 0; i < json_array_size(all); i++) {
-                const char *name = text_of(json_array_get(all, i), "name");
+                const char *name = json_get_text(json_array_get(all, i), "name");
 
                 /* A gate has no node of its own, and takes the place of the sidecars. */
                 if (strcmp(name, "node") != 0 && strcmp(name, "sidecars") != 0 &&

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "io/json_get.h"
 
 #define GRACE_MAX_S 86400
 
@@ -11,20 +12,10 @@ const char *const id_method_names[N_ID_METHODS] = {"label", "host", "name"};
 
 /* --- objects --- */
 
-static const char *text_of(const json_t *o, const char *key)
-{
-        return json_string_value(json_object_get(o, key)) ?: "";
-}
-
-static json_int_t number_of(const json_t *o, const char *key)
-{
-        return json_integer_value(json_object_get(o, key));
-}
-
 static const json_t *find_item(const json_t *list, const char *key, const char *value)
 {
         for (size_t i = 0; i < json_array_size(list); i++)
-                if (strcmp(text_of(json_array_get(list, i), key), value) == 0)
+                if (strcmp(json_get_text(json_array_get(list, i), key), value) == 0)
                         return json_array_get(list, i);
         return NULL;
 }
@@ -40,8 +31,7 @@ static bool is_running(const json_t *status)
 {
         const json_t *containers = json_object_get(status, "containerStatuses");
 
-        if (strcmp(text_of(status, "phase"), "Succeeded") == 0 ||
-            strcmp(text_of(status, "phase"), "Failed") == 0)
+        if (json_has_text(status, "phase", "Succeeded") || json_has_text(status, "phase", "Failed"))
                 return false;
         for (size_t i = 0; i < json_array_size(containers); i++)
                 if (json_object_get(json_object_get(json_array_get(containers, i), "state"), "running"))
@@ -55,29 +45,29 @@ int pod_parse(const json_t *o, struct pod *ret)
         const json_t *status = json_object_get(o, "status");
         const json_t *owner = find_item(json_object_get(meta, "ownerReferences"), "kind", "StatefulSet");
         const json_t *ready = find_item(json_object_get(status, "conditions"), "type", "Ready");
-        json_int_t grace_s = MAX(number_of(spec, "terminationGracePeriodSeconds"), (json_int_t)0);
+        json_int_t grace_s = MAX(json_get_int(spec, "terminationGracePeriodSeconds", 0), (json_int_t)0);
         /* Other controllers, such as OpenKruise, have StatefulSets of their own. */
         bool built_in =
-                strcmp(text_of(owner, "apiVersion"), "apps/v1") == 0 && kube_is_name(text_of(owner, "name"));
+                json_has_text(owner, "apiVersion", "apps/v1") && kube_is_name(json_get_text(owner, "name"));
 
-        if (!kube_is_name(text_of(meta, "name")) || !kube_is_name(text_of(meta, "uid")))
+        if (!kube_is_name(json_get_text(meta, "name")) || !kube_is_name(json_get_text(meta, "uid")))
                 return -EBADMSG;
         *ret = (struct pod){
-                .name = text_of(meta, "name"),
-                .namespace = text_of(meta, "namespace"),
-                .uid = text_of(meta, "uid"),
-                .hostname = text_of(spec, "hostname"),
-                .subdomain = text_of(spec, "subdomain"),
-                .address = text_of(status, "podIP"),
-                .node = kube_is_name(text_of(spec, "nodeName")) ? text_of(spec, "nodeName") : "",
-                .statefulset = built_in ? text_of(owner, "name") : "",
+                .name = json_get_text(meta, "name"),
+                .namespace = json_get_text(meta, "namespace"),
+                .uid = json_get_text(meta, "uid"),
+                .hostname = json_get_text(spec, "hostname"),
+                .subdomain = json_get_text(spec, "subdomain"),
+                .address = json_get_text(status, "podIP"),
+                .node = kube_is_name(json_get_text(spec, "nodeName")) ? json_get_text(spec, "nodeName") : "",
+                .statefulset = built_in ? json_get_text(owner, "name") : "",
                 .labels = json_object_get(meta, "labels"),
                 .grace_ms = MIN(grace_s, (json_int_t)GRACE_MAX_S) * 1000,
-                .terminating = text_of(meta, "deletionTimestamp")[0],
+                .terminating = json_get_text(meta, "deletionTimestamp")[0],
                 .running = is_running(status),
-                .ready = strcmp(text_of(ready, "status"), "True") == 0,
-                .overridden =
-                        strcmp(text_of(json_object_get(meta, "annotations"), POD_OVERRIDE), "true") == 0,
+                .ready = json_has_text(ready, "status", "True"),
+                .overridden = strcmp(json_get_text(json_object_get(meta, "annotations"), POD_OVERRIDE),
+                                     "true") == 0,
         };
         return 0;
 }
@@ -86,15 +76,15 @@ bool statefulset_is_removed(const json_t *o)
 {
         const json_t *replicas = json_object_get(json_object_get(o, "spec"), "replicas");
 
-        return text_of(json_object_get(o, "metadata"), "deletionTimestamp")[0] ||
+        return json_get_text(json_object_get(o, "metadata"), "deletionTimestamp")[0] ||
                (json_is_integer(replicas) && json_integer_value(replicas) == 0);
 }
 
 static bool meets(const json_t *labels, const json_t *requirement)
 {
-        const json_t *label = json_object_get(labels, text_of(requirement, "key"));
+        const json_t *label = json_object_get(labels, json_get_text(requirement, "key"));
         const json_t *values = json_object_get(requirement, "values");
-        const char *op = text_of(requirement, "operator");
+        const char *op = json_get_text(requirement, "operator");
         bool listed = false;
 
         for (size_t i = 0; i < json_array_size(values); i++)
@@ -121,13 +111,13 @@ static bool selects(const json_t *selector, const json_t *labels)
 
 static bool budget_allows(const struct pod *p, const json_t *spec, const json_t *status)
 {
-        json_int_t desired = number_of(status, "desiredHealthy");
+        json_int_t desired = json_get_int(status, "desiredHealthy", 0);
 
-        if (number_of(status, "disruptionsAllowed") > 0)
+        if (json_get_int(status, "disruptionsAllowed", 0) > 0)
                 return true;
         /* An unready pod counts as disrupted already, so it may go without using up the budget. */
-        return !p->ready && (strcmp(text_of(spec, "unhealthyPodEvictionPolicy"), "AlwaysAllow") == 0 ||
-                             (desired > 0 && number_of(status, "currentHealthy") >= desired));
+        return !p->ready && (json_has_text(spec, "unhealthyPodEvictionPolicy", "AlwaysAllow") ||
+                             (desired > 0 && json_get_int(status, "currentHealthy", 0) >= desired));
 }
 
 const char *pod_blocking_budget(const struct pod *p, const json_t *list)
@@ -139,7 +129,7 @@ const char *pod_blocking_budget(const struct pod *p, const json_t *list)
 
                 if (selects(json_object_get(spec, "selector"), p->labels) &&
                     !budget_allows(p, spec, json_object_get(budget, "status")))
-                        return text_of(json_object_get(budget, "metadata"), "name");
+                        return json_get_text(json_object_get(budget, "metadata"), "name");
         }
         return NULL;
 }

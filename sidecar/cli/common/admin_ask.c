@@ -14,6 +14,7 @@
 #include "driver/endpoints.h"
 #include "io/http_client.h"
 #include "drain/sidecar_config.h"
+#include "io/json_get.h"
 
 #define DEFAULT_ENDPOINT "http://127.0.0.1:9644"
 #define BODY_BYTES       ((size_t)16 << 20)
@@ -44,7 +45,7 @@ static void on_result(const struct controller_result *r, void *userdata)
 
         a->unknown_broker = r->unknown_broker;
         (void)snprintf(a->last, sizeof(a->last), "%s",
-                       r->unknown_broker ? admin_text(r->json, "message") : r->message);
+                       r->unknown_broker ? json_get_text(r->json, "message") : r->message);
         if (r->unknown_broker || r->rejected)
                 a->status = CLI_FAILED;
         if (!r->doc)
@@ -244,13 +245,6 @@ int admin_ask_document(const char *verb, const struct admin_options *o, struct d
         else if (o->json && a.completes)
                 json_out_print(json_incref(ret->json));
         return a.status;
-}
-
-const char *admin_text(const json_t *o, const char *key)
-{
-        const char *s = json_string_value(json_object_get(o, key));
-
-        return s ? s : "";
 }
 
 void admin_format_ms(int64_t ms, char out[32])

@@ -99,7 +99,5 @@ int admin_ask_document(const char *verb, const struct admin_options *o, struct d
 int admin_load_config(const char *verb, const struct admin_target *target, struct sidecar_config *ret)
         must_check;
 
-/* A string member; "" when it is missing. */
-const char *admin_text(const json_t *o, const char *key);
 /* "25 min", "1.2 s", "300 ms" */
 void admin_format_ms(int64_t ms, char out[32]);

@@ -3,20 +3,16 @@
 #include <string.h>
 
 #include "controller/model/stop_check_core.h"
-
-static bool has_text(const json_t *object, const char *key, const char *text)
-{
-        return strcmp(json_string_value(json_object_get(object, key)) ?: "", text) == 0;
-}
+#include "io/json_get.h"
 
 void kafka_form_ignore_slot(json_t *document)
 {
         json_t *conditions = json_object_get(document, "conditions");
-        bool harmless = has_text(document, "worst", stop_risk_name(STOP_SAFE)) ||
-                        has_text(document, "worst", stop_risk_name(STOP_ONE_COPY));
+        bool harmless = json_has_text(document, "worst", stop_risk_name(STOP_SAFE)) ||
+                        json_has_text(document, "worst", stop_risk_name(STOP_ONE_COPY));
 
         for (size_t i = json_array_size(conditions); i-- > 0;)
-                if (has_text(json_array_get(conditions, i), "name", "drain_slot_unavailable"))
+                if (json_has_text(json_array_get(conditions, i), "name", "drain_slot_unavailable"))
                         (void)json_array_remove(conditions, i);
         if (conditions)
                 (void)json_object_set_new(document, "safe",

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "cli/common/admin_ask.h"
+#include "io/json_get.h"
 
 /* Below the ephemeral range, so that no outgoing connection takes the port of a stopped broker. */
 #define FIRST_PORT    30000
@@ -107,7 +108,7 @@ bool dev_broker_is_ready(int admin_port, int n_brokers)
         json_auto_t *broker = get_json(admin_port, "/v1/broker"), *cluster = NULL;
         cleanup_with(document_done) struct document d = {0};
 
-        if (strcmp(admin_text(broker, "state"), "starting") == 0 || !broker)
+        if (json_has_text(broker, "state", "starting") || !broker)
                 return false;
         cluster = get_json(admin_port, "/v1/cluster");
         return document_parse(DRIVER_CLUSTER, cluster, &d) == 0 && d.cluster.brokers.n == (size_t)n_brokers &&

@@ -8,6 +8,7 @@
 #include "cli/common/verbs.h"
 #include "cli/drain/document_print.h"
 #include "drain/drain_status.h"
+#include "io/json_get.h"
 
 struct options {
         struct admin_options where;
@@ -43,20 +44,13 @@ static void print_reasons(const json_t *d)
                 printf("  left: %" PRId64 " %s\n", (int64_t)json_integer_value(n), name);
 }
 
-static int64_t number_of(const json_t *d, const char *key)
-{
-        const json_t *v = json_object_get(d, key);
-
-        return json_is_integer(v) ? json_integer_value(v) : DOC_UNKNOWN;
-}
-
 static void print_drain(const json_t *d)
 {
         const json_t *ended = json_object_get(d, "ended_ms"), *drained = json_object_get(d, "drained_ms");
         const json_t *cleared = json_object_get(d, "cleared_ms");
         const json_t *remaining = json_object_get(d, "remaining");
-        int64_t started_ms = number_of(d, "started_ms");
-        const char *verdict = admin_text(d, "verdict");
+        int64_t started_ms = json_get_int(d, "started_ms", DOC_UNKNOWN);
+        const char *verdict = json_get_text(d, "verdict");
         char started[32], took[32] = "";
 
         format_time_utc(started_ms, started);
@@ -67,18 +61,20 @@ static void print_drain(const json_t *d)
                         MAX(json_integer_value(json_is_integer(drained) ? drained : ended) - started_ms,
                             (json_int_t)0),
                         took);
-        printf("%s  broker %s  %s  moved %s of %s", started, COUNT_TEXT(number_of(d, "broker")),
+        printf("%s  broker %s  %s  moved %s of %s", started,
+               COUNT_TEXT(json_get_int(d, "broker", DOC_UNKNOWN)),
                verdict[0]                 ? verdict
                : json_is_integer(drained) ? "drained, still there"
                : json_is_integer(cleared) ? "cleared to stop"
                                           : "under way",
-               COUNT_TEXT(number_of(d, "moved")), COUNT_TEXT(number_of(d, "leaders")));
+               COUNT_TEXT(json_get_int(d, "moved", DOC_UNKNOWN)),
+               COUNT_TEXT(json_get_int(d, "leaders", DOC_UNKNOWN)));
         if (json_is_integer(remaining))
                 printf(", %" PRId64 " remained", (int64_t)json_integer_value(remaining));
         printf("%s%s\n", took[0] ? ", in " : "", took);
-        print_words("  drain ", admin_text(d, "drain_id"));
-        print_words(" by ", admin_text(d, "requested_by"));
-        print_words(": ", admin_text(d, "reason"));
+        print_words("  drain ", json_get_text(d, "drain_id"));
+        print_words(" by ", json_get_text(d, "requested_by"));
+        print_words(": ", json_get_text(d, "reason"));
         printf("\n");
         print_reasons(d);
 }
@@ -103,7 +99,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         if (json_is_integer(json_object_get(doc.json, "orders_pending_for")))
                 printf("the replica orders that the drain of broker %" PRId64
                        " changed are not restored yet\n",
-                       number_of(doc.json, "orders_pending_for"));
+                       json_get_int(doc.json, "orders_pending_for", DOC_UNKNOWN));
         return CLI_OK;
 }
 

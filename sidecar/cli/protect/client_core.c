@@ -7,6 +7,7 @@
 #include "base/config.h"
 #include "base/properties.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define PROVIDER "broker"
 #define KEY_SIZE 384
@@ -158,7 +159,8 @@ static void copy_sasl(struct writer *w)
 {
         const char *name =
                 server_setting(w->from->settings, "sasl.mechanism.inter.broker.protocol", "GSSAPI");
-        const char *jaas = unit_text(w->from->command, "jaas"), *krb5 = unit_text(w->from->command, "krb5");
+        const char *jaas = json_get_text(w->from->command, "jaas"),
+                   *krb5 = json_get_text(w->from->command, "krb5");
         char text[KEY_SIZE];
 
         if (properties_trim(name, w->mechanism, sizeof(w->mechanism)) < 0) {

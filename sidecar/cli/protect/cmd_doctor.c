@@ -20,6 +20,7 @@
 #include "host/kafka_process.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 #include "io/json_lines.h"
 
 #define SILENCE_S  10
@@ -81,7 +82,7 @@ static bool find_configuration(struct session *s, const char *unit)
 {
         bool has_default = access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0 || errno != ENOENT;
         json_auto_t *processes = unit || s->path || has_default ? NULL : kafka_processes();
-        const char *running = unit_text(json_array_get(processes, 0), "unit");
+        const char *running = json_get_text(json_array_get(processes, 0), "unit");
 
         if ((unit || running[0]) && !follow_hook(s, unit ? unit : running))
                 return false;
@@ -134,11 +135,12 @@ static void check_unit_is_configured(struct session *s)
 {
         struct reason fix;
 
-        if (!s->config.broker_unit[0] || protect_same_unit(s->config.broker_unit, unit_text(s->unit, "Id")))
+        if (!s->config.broker_unit[0] ||
+            protect_same_unit(s->config.broker_unit, json_get_text(s->unit, "Id")))
                 return;
-        reason_format(&fix, "run: stepdown protect %s", unit_text(s->unit, "Id"));
+        reason_format(&fix, "run: stepdown protect %s", json_get_text(s->unit, "Id"));
         findings_add(&s->findings, "hook", FINDING_FAILED, fix.text,
-                     "the stop hook of %s reads the configuration of %s", unit_text(s->unit, "Id"),
+                     "the stop hook of %s reads the configuration of %s", json_get_text(s->unit, "Id"),
                      s->config.broker_unit);
 }
 
@@ -174,14 +176,14 @@ static int ask_sidecar(struct session *s)
                 return -errno;
         fd = -1;
         response = exchange(sidecar, "{\"op\":\"doctor\",\"refresh\":true}\n");
-        while (json_is_true(json_object_get(response, "pending")) && clock_mono_ms() < until_ms) {
+        while (json_get_flag(response, "pending") && clock_mono_ms() < until_ms) {
                 (void)nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
                 json_decref(response);
                 response = exchange(sidecar, "{\"op\":\"doctor\"}\n");
         }
-        if (strcmp(unit_text(response, "error"), "unknown_op") == 0)
+        if (json_has_text(response, "error", "unknown_op"))
                 return -ENOSYS;
-        if (strcmp(unit_text(response, "error"), "permission_denied") == 0)
+        if (json_has_text(response, "error", "permission_denied"))
                 return -EACCES;
         if (!json_is_false(json_object_get(response, "pending")))
                 return -ETIMEDOUT;

@@ -9,6 +9,7 @@
 #include "cli/protect/findings_print.h"
 #include "cli/protect/install.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define VERIFY_MS    (10 * 60 * 1000)
 #define REPORT_BYTES ((size_t)1 << 20)
@@ -165,8 +166,9 @@ static int carry_out(const struct options *o, const struct plan *p, const struct
 /* Reloading a unit with other stop commands would make systemd lose the one that is running. */
 static bool is_stopping(const json_t *unit, struct reason *why)
 {
-        reason_format(why, "%s is stopping; retry when it has stopped or restarted", unit_text(unit, "Id"));
-        return strcmp(unit_text(unit, "ActiveState"), "deactivating") == 0;
+        reason_format(why, "%s is stopping; retry when it has stopped or restarted",
+                      json_get_text(unit, "Id"));
+        return json_has_text(unit, "ActiveState", "deactivating");
 }
 
 static int run_remove(const struct options *o)
@@ -181,7 +183,7 @@ static int run_remove(const struct options *o)
                 name = plan_default_unit(configured) ? configured : "kafka.service";
         /* The unit may have been deleted already. */
         if (unit_load(name, &unit, &why) == 0)
-                name = unit_text(unit, "Id");
+                name = json_get_text(unit, "Id");
         if (is_stopping(unit, &why))
                 return fail(CLI_INCOMPLETE, &why);
         return plan_begin(name, &plan, &why) < 0 ? fail(CLI_FAILED, &why) : carry_out(o, &plan, NULL);
@@ -195,13 +197,14 @@ static int run_protect(const struct options *o, json_t *given)
         int status;
 
         if (kafka_host_find(o->unit, o->properties, &host, &why) < 0 ||
-            plan_begin(unit_text(host.unit, "Id"), &plan, &why) < 0 ||
+            plan_begin(json_get_text(host.unit, "Id"), &plan, &why) < 0 ||
             plan_protect(&plan, &host, given, &why) < 0)
                 return fail(CLI_FAILED, &why);
         if (is_stopping(host.unit, &why))
                 return fail(CLI_INCOMPLETE, &why);
         printf("%s runs a Kafka %s with %s\n", plan.names.unit,
-               host.own.node.is_broker ? "broker" : "controller", unit_text(host.own.command, "properties"));
+               host.own.node.is_broker ? "broker" : "controller",
+               json_get_text(host.own.command, "properties"));
         (void)fflush(stdout);
         status = o->no_verify ? CLI_OK : plan_try(&plan);
         if (status != CLI_OK)

@@ -7,6 +7,7 @@
 #include "auth/security_settings.h"
 #include "base/parse.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define BEGIN         "# BEGIN stepdown protect"
 #define END           "# END stepdown protect"
@@ -126,8 +127,8 @@ int config_block_bootstrap(const char *first, const char *previous, const json_t
         for (size_t i = 0; r == 0 && i < json_array_size(brokers); i++) {
                 const json_t *b = json_array_get(brokers, i);
 
-                format_host_port(unit_text(b, "host"), (uint16_t)unit_number(b, "port"), address);
-                if (list_has(unit_text(b, "roles"), ',', "broker") && address[0])
+                format_host_port(json_get_text(b, "host"), (uint16_t)json_get_int(b, "port", 0), address);
+                if (list_has(json_get_text(b, "roles"), ',', "broker") && address[0])
                         r = add_server(out, address, &n);
         }
         return r;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define SUFFIX     ".service"
 #define UNIT_DIR   "/etc/systemd/system/"
@@ -53,7 +54,8 @@ bool protect_same_unit(const char *a, const char *b)
 
 bool protect_owns_default(const json_t *settings, const char *unit)
 {
-        const char *named = unit_text(settings, "broker.unit"), *kind = unit_text(settings, "broker.kind");
+        const char *named = json_get_text(settings, "broker.unit"),
+                   *kind = json_get_text(settings, "broker.kind");
 
         if (named[0])
                 return protect_same_unit(named, unit);
@@ -111,10 +113,10 @@ int drop_in_for_unit(const struct drop_in_source *from, struct buf *out)
                 "ExecStartPost=-%s/stepdown/poststart%s\nExecStopPost=-%s/stepdown drain --record-exit%s\n",
                 from->libexecdir, config, from->bindir, with_record);
         /* TimeoutStopSec= stays the operator's: the hook extends it while it waits. */
-        if (strcmp(unit_text(from->unit, "NotifyAccess"), "all") != 0)
+        if (strcmp(json_get_text(from->unit, "NotifyAccess"), "all") != 0)
                 r |= buf_append_str(out, "NotifyAccess=exec\n");
         r |= buf_append_str(out, "KillMode=control-group\nSuccessExitStatus=143\n");
-        if (strcmp(unit_text(from->unit, "ProtectSystem"), "strict") == 0)
+        if (json_has_text(from->unit, "ProtectSystem", "strict"))
                 r |= buf_printf(out, "ReadWritePaths=-%s\n", n->record_dir);
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
 }

@@ -8,6 +8,7 @@
 #include "base/fs.h"
 #include "base/process.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define SYSTEMCTL_MS (35 * 60 * 1000) /* a sidecar exits only when its drain has ended */
 
@@ -38,7 +39,7 @@ static bool started_before_its_files(const struct plan *p, const json_t *sidecar
         for (int i = 0; i < FILE_UNIT_DROP_IN; i++)
                 if (stat(p->files[i].path, &st) == 0 &&
                     st.st_mtim.tv_sec * 1000000 + st.st_mtim.tv_nsec / 1000 >
-                            unit_number(sidecar, "ExecMainStartTimestamp"))
+                            json_get_int(sidecar, "ExecMainStartTimestamp", 0))
                         return true;
         return false;
 }
@@ -59,8 +60,8 @@ void install_compare(const struct plan *p, const struct kafka_host *host, struct
                 ret->stop_sidecar = runs && (ret->reload || ret->files[FILE_CONFIG]);
                 return;
         }
-        ret->reload |=
-                unit_number(host->unit, "NeedDaemonReload") || unit_number(sidecar, "NeedDaemonReload");
+        ret->reload |= json_get_int(host->unit, "NeedDaemonReload", 0) ||
+                       json_get_int(sidecar, "NeedDaemonReload", 0);
         ret->start_sidecar = !runs || ret->files[FILE_CLIENT] || ret->files[FILE_CONFIG] ||
                              ret->files[FILE_SIDECAR_DROP_IN] || started_before_its_files(p, sidecar);
         ret->make_record_dir = stat(p->names.record_dir, &st) < 0 || st.st_uid != host->hook.uid;

@@ -5,6 +5,7 @@
 
 #include "host/kafka_process.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 /* As Java's getCanonicalHostName(). */
 static void canonical_hostname(char out[256])
@@ -32,7 +33,8 @@ static int load_instance(json_t *command, struct kafka_instance *ret, struct rea
                 return r;
         canonical_hostname(hostname);
         if (server_node_derive(settings, hostname, &ret->node, &cause) < 0)
-                return reason_set(why, "cannot use %s: %.400s", unit_text(command, "properties"), cause.text);
+                return reason_set(why, "cannot use %s: %.400s", json_get_text(command, "properties"),
+                                  cause.text);
         ret->command = json_incref(command);
         ret->settings = TAKE_PTR(settings);
         return 0;
@@ -43,7 +45,7 @@ static int find_only_unit(const json_t *processes, const char **ret, struct reas
         const char *name = NULL;
 
         for (size_t i = 0; i < json_array_size(processes); i++) {
-                const char *next = unit_text(json_array_get(processes, i), "unit");
+                const char *next = json_get_text(json_array_get(processes, i), "unit");
 
                 if (next[0] && name && strcmp(name, next) != 0)
                         return reason_set(
@@ -61,7 +63,7 @@ static int find_only_unit(const json_t *processes, const char **ret, struct reas
 /* For a unit that does not run. NULL if ExecStart= does not show the file. */
 static json_t *command_of_unit(const json_t *unit)
 {
-        const char *directory = unit_text(unit, "WorkingDirectory");
+        const char *directory = json_get_text(unit, "WorkingDirectory");
         json_t *command = server_command_parse(json_array_get(json_object_get(unit, "ExecStart"), 0), true);
 
         command = command ? command : json_object();
@@ -73,7 +75,7 @@ static int find_own(const json_t *processes, const char *properties, struct kafk
 {
         json_t *process = kafka_process_of(processes, h->unit);
         json_auto_t *command = process ? json_copy(process) : command_of_unit(h->unit);
-        const char *name = unit_text(h->unit, "Id"), *own = unit_text(command, "properties");
+        const char *name = json_get_text(h->unit, "Id"), *own = json_get_text(command, "properties");
         cleanup_with(freep) char *path =
                 properties ? realpath(properties, NULL) : server_command_path(command, own);
 
@@ -85,15 +87,15 @@ static int find_own(const json_t *processes, const char *properties, struct kafk
         if (!path || json_object_set_new(command, "properties", json_string_nocheck(path)) < 0)
                 return reason_set(why, "cannot read %s: %s",
                                   properties ? properties : "Kafka's configuration", strerror(errno));
-        if (unit_number(h->unit, "DynamicUser") || unit_find_user(h->unit, &h->hook) < 0)
+        if (json_get_int(h->unit, "DynamicUser", 0) || unit_find_user(h->unit, &h->hook) < 0)
                 return reason_set(why,
                                   "%s has no permanent user, which the sidecar must share; set User= to an "
                                   "existing one",
                                   name);
-        h->kafka = process ? (struct unit_user){(uid_t)unit_number(process, "uid"),
-                                                (gid_t)unit_number(process, "gid")}
+        h->kafka = process ? (struct unit_user){(uid_t)json_get_int(process, "uid", 0),
+                                                (gid_t)json_get_int(process, "gid", 0)}
                            : h->hook;
-        h->outside_cgroup = process && strcmp(unit_text(process, "unit"), name) != 0;
+        h->outside_cgroup = process && strcmp(json_get_text(process, "unit"), name) != 0;
         return load_instance(command, &h->own, why);
 }
 

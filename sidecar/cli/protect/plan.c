@@ -11,6 +11,7 @@
 #include "cli/protect/client_core.h"
 #include "host/kafka_process.h"
 #include "host/unit_core.h"
+#include "io/json_get.h"
 
 #define CONFIG_BYTES     ((size_t)1 << 20)
 #define MEMORY_PATH_SIZE 32
@@ -88,7 +89,7 @@ bool plan_default_unit(char out[PROTECT_NAME_SIZE])
 
         if (read_default(&settings, &ignored) < 0)
                 return false;
-        (void)snprintf(out, PROTECT_NAME_SIZE, "%s", unit_text(settings, "broker.unit"));
+        (void)snprintf(out, PROTECT_NAME_SIZE, "%s", json_get_text(settings, "broker.unit"));
         return out[0] != '\0';
 }
 
@@ -151,7 +152,7 @@ static bool is_chosen(const struct plan *p, const char *key)
 
 static const char *chosen(const struct plan *p, const char *key)
 {
-        return unit_text(json_object_get(p->operators, key) ? p->operators : p->block.given, key);
+        return json_get_text(json_object_get(p->operators, key) ? p->operators : p->block.given, key);
 }
 
 static int derive(struct plan *p, const char *key, const char *value)
@@ -161,7 +162,7 @@ static int derive(struct plan *p, const char *key, const char *value)
 
 static int take_given(struct plan *p, json_t *given, struct reason *why)
 {
-        const char *kind = unit_text(p->operators, "broker.kind"), *key;
+        const char *kind = json_get_text(p->operators, "broker.kind"), *key;
         json_t *value;
 
         if (kind[0] && strcmp(kind, "kafka") != 0)
@@ -177,7 +178,7 @@ static int take_given(struct plan *p, json_t *given, struct reason *why)
 static int plan_client(struct plan *p, const struct kafka_instance *from, gid_t gid, struct reason *why)
 {
         cleanup_with(freep) char *path =
-                server_command_path(from->command, unit_text(from->command, "properties"));
+                server_command_path(from->command, json_get_text(from->command, "properties"));
         json_auto_t *environment = kafka_process_environment(from->command);
         const struct client_source source = {&from->node, from->settings, from->command, environment, path};
         struct plan_file *f = &p->files[FILE_CLIENT];
@@ -188,7 +189,7 @@ static int plan_client(struct plan *p, const struct kafka_instance *from, gid_t 
         f->gid = gid;
         if (!path || client_derive(&source, &f->text, &f->shown, &cause) < 0)
                 return reason_set(why, "cannot derive client settings from %s: %.400s",
-                                  unit_text(from->command, "properties"), cause.text);
+                                  json_get_text(from->command, "properties"), cause.text);
         return 0;
 }
 
@@ -221,7 +222,7 @@ static int plan_config(struct plan *p, const struct server_node *node)
         if (p->names.instance)
                 r |= derive(p, "control.socket", p->names.socket) |
                      derive(p, "state.dir", p->names.state_dir);
-        return r < 0 ? -ENOMEM : write_config(p, unit_text(earlier, BOOTSTRAP), NULL);
+        return r < 0 ? -ENOMEM : write_config(p, json_get_text(earlier, BOOTSTRAP), NULL);
 }
 
 /* A hook whose configuration is invalid lets every stop through. */
@@ -248,7 +249,7 @@ static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reas
                 .names = &p->names,
                 .unit = h->unit,
                 .outside_cgroup = h->outside_cgroup,
-                .controller = h->own.node.is_broker ? unit_text(h->other.command, "unit") : "",
+                .controller = h->own.node.is_broker ? json_get_text(h->other.command, "unit") : "",
                 .bindir = STEPDOWN_BINDIR,
                 .libexecdir = STEPDOWN_LIBEXECDIR,
         };
@@ -302,7 +303,7 @@ int plan_try(struct plan *p)
                                                   (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
                                                   &cluster);
 
-        if (status == CLI_OK && write_config(p, unit_text(p->block.derived, BOOTSTRAP), cluster.json) < 0)
+        if (status == CLI_OK && write_config(p, json_get_text(p->block.derived, BOOTSTRAP), cluster.json) < 0)
                 return CLI_FAILED;
         return status;
 }

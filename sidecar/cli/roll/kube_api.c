@@ -133,22 +133,6 @@ static const char *text_at(const json_t *o, const char *a, const char *b)
         return s ? s : "";
 }
 
-/* Percent-encoded: labels have slashes. */
-static int add_encoded(char *out, size_t size, const char *text)
-{
-        size_t len = strlen(out);
-
-        for (; *text; text++) {
-                bool plain = strchr("-._~", *text) || (*text >= '0' && *text <= '9') ||
-                             (*text >= 'a' && *text <= 'z') || (*text >= 'A' && *text <= 'Z');
-
-                if (len + 4 > size)
-                        return -EBADMSG;
-                len += (size_t)snprintf(out + len, size - len, plain ? "%c" : "%%%02X", (unsigned char)*text);
-        }
-        return 0;
-}
-
 int kube_parse_set(const json_t *o, struct kube_set *ret)
 {
         json_t *labels = json_object_get(json_object_get(json_object_get(o, "spec"), "selector"),
@@ -166,15 +150,15 @@ int kube_parse_set(const json_t *o, struct kube_set *ret)
         json_object_foreach(labels, key, v)
         {
                 if (r == 0 && s.selector[0])
-                        r = add_encoded(s.selector, sizeof(s.selector), ",");
+                        r = http_append_escaped(s.selector, sizeof(s.selector), ",");
                 if (r == 0)
-                        r = add_encoded(s.selector, sizeof(s.selector), key);
+                        r = http_append_escaped(s.selector, sizeof(s.selector), key);
                 if (r == 0)
-                        r = add_encoded(s.selector, sizeof(s.selector), "=");
+                        r = http_append_escaped(s.selector, sizeof(s.selector), "=");
                 if (r == 0)
-                        r = json_is_string(v)
-                                    ? add_encoded(s.selector, sizeof(s.selector), json_string_value(v))
-                                    : -EBADMSG;
+                        r = json_is_string(v) ? http_append_escaped(s.selector, sizeof(s.selector),
+                                                                    json_string_value(v))
+                                              : -EBADMSG;
         }
         if (r < 0 || !s.uid[0] || (!s.revision[0] && !s.stale) || !s.selector[0])
                 return -EBADMSG;

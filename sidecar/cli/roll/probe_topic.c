@@ -6,6 +6,7 @@
 #include "cli/kafka/kafka_admin.h"
 #include "cli/roll/probe_traffic.h"
 #include "client/command_config.h"
+#include "io/json_get.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
 #include "wire/error.h"
@@ -104,7 +105,7 @@ static int ensure_topic(const char *name, struct roll_record *record)
         struct metadata_response *m;
         int r;
 
-        kafka_admin_init(&k, admin_text(record->probe, "bootstrap"), TIMEOUT_MS);
+        kafka_admin_init(&k, json_get_text(record->probe, "bootstrap"), TIMEOUT_MS);
         r = kafka_admin_metadata(&k, name, &m);
         if (r < 0) {
                 (void)fprintf(
@@ -168,14 +169,14 @@ static bool deletion_moved(const void *response)
 void probe_topic_remove(const struct roll_record *record)
 {
         cleanup_with(kafka_admin_donep) struct kafka_admin k = {0};
-        struct wire_str name = wire_str(admin_text(record->probe, "created"));
+        struct wire_str name = wire_str(json_get_text(record->probe, "created"));
         const struct delete_topics_request req = {.topic_names = {&name, 1}, .timeout_ms = TIMEOUT_MS};
         struct delete_topics_response *res;
         const char *why = k.error;
 
         if (name.len <= 0)
                 return;
-        kafka_admin_init(&k, admin_text(record->probe, "bootstrap"), TIMEOUT_MS);
+        kafka_admin_init(&k, json_get_text(record->probe, "bootstrap"), TIMEOUT_MS);
         if (kafka_admin_ask_controller(&k, wire_api_find(KEY_DELETE_TOPICS), 5, &req, deletion_moved,
                                        (void **)&res) == 0 &&
             res->responses.n == 1) {

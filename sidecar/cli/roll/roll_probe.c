@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "cli/roll/probe_lag.h"
 #include "cli/roll/probe_traffic.h"
+#include "io/json_get.h"
 
 #define LAG_PERIOD_MS 2000
 #define NEWS_MS       30000
@@ -114,7 +115,7 @@ static void watch_groups(struct roll_probe *p, int64_t now_ms)
                 return;
         groups = groups_to_read(p);
         p->lag_is_old = false;
-        if (probe_lag_start(admin_text(p->record->probe, "bootstrap"), groups, &p->lag) < 0)
+        if (probe_lag_start(json_get_text(p->record->probe, "bootstrap"), groups, &p->lag) < 0)
                 reason_format(&p->lag_why, "cannot read the groups' lag: no thread can be started");
 }
 
@@ -305,7 +306,7 @@ int roll_probe_new(struct loop *loop, const struct roll_options *o, struct roll_
         p->options = o;
         p->record = record;
         (void)json_object_del(record->probe, "why");
-        r = probe_traffic_new(loop, admin_text(record->probe, "bootstrap"), o->probe_topic, &p->traffic);
+        r = probe_traffic_new(loop, json_get_text(record->probe, "bootstrap"), o->probe_topic, &p->traffic);
         if (r == 0)
                 *ret = TAKE_PTR(p);
         return r;

@@ -12,6 +12,7 @@
 #include "cli/common/json_out.h"
 #include "cli/common/terminal.h"
 #include "drain/drain_status.h"
+#include "io/json_get.h"
 
 #define ROWS_BESIDE 6 /* lines of a terminal that the table leaves free */
 
@@ -71,7 +72,7 @@ void roll_describe_trouble(const struct roll *r, char *out, size_t size)
 /* The probe's own reason has the figures. */
 static void describe_end(const struct roll_record *r, char *out, size_t size)
 {
-        const char *measured = admin_text(r->probe, "why");
+        const char *measured = json_get_text(r->probe, "why");
 
         if (r->roll.trouble >= ROLL_SLOW && r->roll.trouble <= ROLL_PROBE_FAILED && measured[0])
                 text_copy(out, size, measured);

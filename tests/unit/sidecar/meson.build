@@ -31,6 +31,10 @@ exe = executable('test_drain_hold', 'test_drain_hold.c', dependencies: [sidecar_
     link_args: ['-Wl,--wrap=clock_real_ms', '-Wl,--wrap=clock_mono_ms', '-Wl,--wrap=drain_run_query'])
 test('sidecar/drain_hold', exe, suite: 'unit', protocol: 'exitcode')
 
+exe = executable('test_platform', 'test_platform.c', dependencies: [sidecar_dep, cmocka_dep],
+    link_args: '-Wl,--wrap=unit_load')
+test('sidecar/platform', exe, suite: 'unit', protocol: 'exitcode')
+
 exe = executable('test_kafka_blocking', 'test_kafka_blocking.c', dependencies: [sidecar_dep, client_fixture_dep],
     link_args: '-Wl,--wrap=clock_real_ms,--wrap=kafka_zookeeper_state')
 test('sidecar/kafka_blocking', exe, suite: 'unit', protocol: 'exitcode', timeout: 120)

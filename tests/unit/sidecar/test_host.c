@@ -1,6 +1,7 @@
 #include "host/kafka_process.h"
 #include "host/unit_core.h"
 #include "host_fixture.h"
+#include "io/json_get.h"
 
 #define KRAFT "process.roles=broker\nnode.id=2\n"
 
@@ -136,8 +137,8 @@ static void a_process_outside_every_service_belongs_only_to_an_active_unit_witho
         json_auto_t *other = json_of("{'Id': 'b.service', 'ActiveState': 'active', 'MainPID': 99}");
 
         (void)state;
-        assert_int_equal(unit_number(kafka_process_of(one, a), "pid"), 5);
-        assert_int_equal(unit_number(kafka_process_of(one, script), "pid"), 6);
+        assert_int_equal(json_get_int(kafka_process_of(one, a), "pid", 0), 5);
+        assert_int_equal(json_get_int(kafka_process_of(one, script), "pid", 0), 6);
         assert_null(kafka_process_of(two, script));
         assert_null(kafka_process_of(one, stopped));
         assert_null(kafka_process_of(one, other));

@@ -84,13 +84,6 @@ class SettingsTest(SidecarCase):
                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         return self.finish(p)
 
-    def systemctl(self, **properties):
-        """A fake: prints what `systemctl show` prints of a unit."""
-        os.makedirs(self.dir + "/bin", exist_ok=True)
-        path = self.write("bin/systemctl", "#!/bin/sh\n" + "".join(f"echo '{k}={v}'\n" for k, v in properties.items()))
-        os.chmod(path, 0o755)
-        return {"PATH": f"{self.dir}/bin:{os.environ['PATH']}"}
-
     def test_L2_a_pods_grace_period_bounds_the_drain(self):
         grace = {"TERMINATION_GRACE_PERIOD_SECONDS": "120"}
         self.assertEqual(self.check("drain.deadline=0", **grace)[0], 0)  # 90 s are left
@@ -104,22 +97,6 @@ class SettingsTest(SidecarCase):
         status, _, err = self.check(TERMINATION_GRACE_PERIOD_SECONDS="2m")
         self.assertEqual(status, 78)
         self.assertIn("TERMINATION_GRACE_PERIOD_SECONDS", err)
-
-    def test_L2_a_unit_whose_limit_nobody_extends_bounds_the_drain(self):
-        env = self.systemctl(LoadState="loaded", TimeoutStopUSec="1min 30s", NotifyAccess="main")
-        status, _, err = self.check("drain.deadline=25min", **env)
-        self.assertEqual(status, 78)
-        for word in ("1500 s", "90 s", "stepdown-broker.service", "NotifyAccess=exec"):
-            self.assertIn(word, err)
-        status, _, err = self.check("drain.deadline=0", **env)  # all that stop.timeout leaves
-        self.assertEqual(status, 78)
-        self.assertIn("1770 s", err)
-        self.assertEqual(self.check("drain.deadline=80s", **env)[0], 0)
-        self.assertEqual(self.check("drain.deadline=25min", "broker.unit=", **env)[0], 0)
-        for properties in ({"LoadState": "loaded", "TimeoutStopUSec": "1min 30s", "NotifyAccess": "exec"},
-                           {"LoadState": "loaded", "TimeoutStopUSec": "infinity", "NotifyAccess": "main"},
-                           {"LoadState": "not-found", "TimeoutStopUSec": "1min 30s", "NotifyAccess": "none"}):
-            self.assertEqual(self.check("drain.deadline=25min", **self.systemctl(**properties))[0], 0, properties)
 
 
 if __name__ == "__main__":
