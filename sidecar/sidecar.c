@@ -47,6 +47,7 @@ struct sidecar {
         struct shutdown_lock *shutdown_lock; /* NULL: not configured */
         struct drain_record record;
         struct drain_hold hold;
+        json_t *cluster; /* the addresses that `run` uses, which a reload does not change */
         char *active_path, *last_path;
         struct active_drain written; /* what active_path holds; drain_id "" when nothing */
         bool terminating;            /* SIGTERM came; exit when no drain is active */
@@ -335,13 +336,19 @@ static json_t *do_doctor(struct sidecar *s, const json_t *request)
                          protection_pods(s->protection));
 }
 
+static json_t *do_cluster(struct sidecar *s, const json_t *request)
+{
+        (void)request;
+        return json_incref(s->cluster);
+}
+
 static const struct {
         const char *op;
         json_t *(*fn)(struct sidecar *s, const json_t *request);
 } operations[] = {
         {"drain", do_drain},   {"drain-with-intent", do_drain}, {"undo", do_undo},
         {"status", do_status}, {"subscribe", do_status},        {"restarted", do_restarted},
-        {"doctor", do_doctor},
+        {"doctor", do_doctor}, {"cluster", do_cluster},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -635,8 +642,11 @@ int sidecar_new(struct sidecar_config *config, const struct sidecar_source *from
                 return -ENOMEM;
         s->config = config;
         s->from = *from;
+        s->cluster = json_pack(
+                "{s:b, s:s, s:s}", "ok", 1, "kind", driver_of(config->broker_kind)->name, "addresses",
+                config->broker_kind == BROKER_KAFKA ? config->bootstrap_servers : config->admin_endpoints);
         drain_metrics_init();
-        r = set_up(s);
+        r = s->cluster ? set_up(s) : -ENOMEM;
         if (r < 0)
                 return r;
         *ret = TAKE_PTR(s);
@@ -660,6 +670,7 @@ struct sidecar *sidecar_free(struct sidecar *s)
         (void)loop_timer_remove(s->leave);
         (void)signals_free(s->signals);
         (void)loop_free(s->loop);
+        json_decref(s->cluster);
         free(s->active_path);
         free(s->last_path);
         free(s);
@@ -674,8 +685,7 @@ int sidecar_run(struct sidecar *s)
         loop_timer_arm(s->refresh, 0, s->config->refresh_ms);
         slog_info("sidecar-ready", "listening on the control socket",
                   SL_STR("socket", s->config->control_socket), SL_INT("broker", s->config->broker_id),
-                  SL_STR("endpoints", s->config->broker_kind == BROKER_KAFKA ? s->config->bootstrap_servers
-                                                                             : s->config->admin_endpoints));
+                  SL_STR("endpoints", json_get_text(s->cluster, "addresses")));
         notify_ready("Ready; no drain");
         r = sidecar_is_gate(s->config) ? 0 : resume(s);
         if (r < 0)

@@ -5,6 +5,7 @@ cli_lib = static_library('cli', files(
         'common/kafka_form_core.c',
         'common/options.c',
         'common/table.c',
+        'common/target.c',
         'common/terminal.c',
         'dev/cmd_dev.c',
         'dev/dev_cluster.c',

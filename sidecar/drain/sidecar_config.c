@@ -13,14 +13,13 @@
 
 /* Of an answer: 300 partitions with the longest names take 180 KiB. Read as JSON it may need 90 times its
  * size, and the sidecar of a pod has 64 MiB. */
-#define BODY_CEILING      (512 * 1024)
-#define DEFAULT_BOOTSTRAP "localhost:9092"
-#define TOPIC_NAME_MAX    249
-#define REDIRECTS         3
-#define UNDO_MS           10000
-#define FORCE_MS          15000 /* at most so long before the deadline what can move is moved, safe or not */
-#define DAY_MS            INT64_C(86400000)
-#define AT(member)        offsetof(struct sidecar_config, member)
+#define BODY_CEILING   (512 * 1024)
+#define TOPIC_NAME_MAX 249
+#define REDIRECTS      3
+#define UNDO_MS        10000
+#define FORCE_MS       15000 /* at most so long before the deadline what can move is moved, safe or not */
+#define DAY_MS         INT64_C(86400000)
+#define AT(member)     offsetof(struct sidecar_config, member)
 
 static const char *const unsafe_choices[] = {"wait", "refuse", "force", NULL};
 static const char *const kind_choices[] = {"stepdown", "redpanda", "kafka", NULL};
@@ -42,7 +41,7 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Broker type. kafka: Apache Kafka at bootstrap.servers. redpanda: drains use maintenance "
                  "mode, admin.endpoints are its admin API, and "
                  "admin.token.file holds user:password or a token."},
-        {"bootstrap.servers", CONFIG_STRING, AT(bootstrap_servers), DEFAULT_BOOTSTRAP,
+        {"bootstrap.servers", CONFIG_STRING, AT(bootstrap_servers), SIDECAR_BOOTSTRAP_DEFAULT,
          .help = "Kafka only: broker listeners as host:port, the local broker first. List the others too, so "
                  "that the sidecar can work while the local broker is down."},
         {"client.properties", CONFIG_STRING, AT(client_properties), "",
@@ -69,7 +68,7 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Kafka only: the topic that holds the drain slot. Every sidecar and command of a cluster "
                  "must "
                  "use the same one."},
-        {"admin.endpoints", CONFIG_STRING, AT(admin_endpoints), "http://127.0.0.1:9644",
+        {"admin.endpoints", CONFIG_STRING, AT(admin_endpoints), SIDECAR_ENDPOINT_DEFAULT,
          .help = "Admin listeners, the local broker first. Others are discovered from the cluster."},
         {"admin.token.file", CONFIG_STRING, AT(admin_token_file), "", .reloadable = true,
          .help = "File with the bearer token for the admin API; empty: none is sent."},
@@ -248,7 +247,7 @@ static int check_bootstrap(const struct sidecar_config *c, char **ret_error)
                         ret_error, "bootstrap.servers (--bootstrap-server): '%s' is not a list of host:port",
                         c->bootstrap_servers);
         /* Otherwise every stop would wait for an admin API that Kafka does not have. */
-        if (c->broker_kind != BROKER_KAFKA && strcmp(c->bootstrap_servers, DEFAULT_BOOTSTRAP) != 0)
+        if (c->broker_kind != BROKER_KAFKA && strcmp(c->bootstrap_servers, SIDECAR_BOOTSTRAP_DEFAULT) != 0)
                 return config_problem(
                         ret_error, "bootstrap.servers applies only to Apache Kafka: add broker.kind: kafka");
         return 0;

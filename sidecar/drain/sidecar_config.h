@@ -8,9 +8,11 @@
 #include "base/reason.h"
 #include "core/drain_core.h"
 
-#define SIDECAR_CONFIG_DEFAULT "/etc/stepdown/sidecar.yaml"
-#define SIDECAR_BROKER_UNIT    "stepdown-broker.service"
-#define SIDECAR_ENV_PREFIX     "STEPDOWN_SIDECAR_"
+#define SIDECAR_CONFIG_DEFAULT    "/etc/stepdown/sidecar.yaml"
+#define SIDECAR_ENDPOINT_DEFAULT  "http://127.0.0.1:9644"
+#define SIDECAR_BOOTSTRAP_DEFAULT "localhost:9092"
+#define SIDECAR_BROKER_UNIT       "stepdown-broker.service"
+#define SIDECAR_ENV_PREFIX        "STEPDOWN_SIDECAR_"
 
 enum stop_mode { STOP_MODE_CLEAR, STOP_MODE_DRAIN };
 enum gate_mode { GATE_MODE_ENFORCE, GATE_MODE_WARN };

@@ -2,6 +2,7 @@
 #include "io/json_lines.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -210,4 +211,25 @@ int json_connect(const char *path)
         if (fd < 0 || connect(fd, (const struct sockaddr *)&a, sizeof(a)) < 0)
                 return -errno;
         return TAKE_FD(fd);
+}
+
+/* With a timeout on the socket, SIGSTOP and SIGCONT interrupt the read. */
+static size_t receive(void *buffer, size_t size, void *fd)
+{
+        return (size_t)TEMP_FAILURE_RETRY(read(*(int *)fd, buffer, size));
+}
+
+int json_exchange(const char *path, const char *request, int64_t timeout_ms, json_t **ret)
+{
+        const struct timeval timeout = {timeout_ms / 1000, timeout_ms % 1000 * 1000};
+        cleanup_with(closep) int fd = json_connect(path);
+
+        if (fd < 0)
+                return fd;
+        if (fcntl(fd, F_SETFL, 0) < 0 ||
+            setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout)) < 0)
+                return -errno;
+        (void)send(fd, request, strlen(request), MSG_NOSIGNAL); /* a rejection arrives as a response */
+        *ret = json_load_callback(receive, &fd, JSON_DISABLE_EOF_CHECK, NULL);
+        return 0;
 }

@@ -30,3 +30,6 @@ int json_conn_send(struct json_conn *c, const json_t *o) must_check;
 void json_conn_finish(struct json_conn *c);
 /* A non-blocking connection to a Unix socket, or -errno. An empty @path gives -ENOENT. */
 int json_connect(const char *path) must_check;
+/* Sends the line @request to the socket at @path and blocks for one response. *ret is NULL if none arrives
+ * within @timeout_ms. -errno if it cannot connect. */
+int json_exchange(const char *path, const char *request, int64_t timeout_ms, json_t **ret) must_check;

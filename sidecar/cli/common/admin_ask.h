@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "cli/common/cli.h"
-#include "drain/sidecar_config.h"
+#include "cli/common/target.h"
 #include "driver/documents.h"
 
 /* What ends the sentence that nobody answers, where nobody said whom to ask. */
@@ -13,12 +13,6 @@
         "; specify a broker's admin listener with --endpoints or $STEPDOWN_ENDPOINTS, or an Apache Kafka "   \
         "broker with --bootstrap-server"
 
-/* Which cluster a subcommand works on. Each member may be NULL. */
-struct admin_target {
-        const char *config;                     /* the sidecar's */
-        const char *endpoints;                  /* default: $STEPDOWN_ENDPOINTS */
-        const char *bootstrap, *command_config; /* select Apache Kafka */
-};
 /* The rows for Apache Kafka of the struct admin_target at @offset. */
 #define KAFKA_TARGET_OPTIONS(offset)                                                                         \
         {"bootstrap-server",                                                                                 \
@@ -59,7 +53,7 @@ struct admin_options {
          CLI_STRING,                                                                                         \
          offsetof(type, m.target.endpoints),                                                                 \
          "URL,…",                                                                                            \
-         "admin listeners, tried in order (default: $STEPDOWN_ENDPOINTS or http://127.0.0.1:9644)",          \
+         "admin listeners, tried in order (default: $STEPDOWN_ENDPOINTS, then the configuration's)",         \
          0,                                                                                                  \
          0},                                                                                                 \
                 KAFKA_TARGET_OPTIONS(offsetof(type, m.target)),                                              \
@@ -93,11 +87,6 @@ struct admin_options {
  * known, or the answer was no), CLI_UNAVAILABLE (nobody answered, or no controller). */
 int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
                        struct document *ret) must_check;
-
-/* Loads the sidecar's configuration, if there is one, and its Kafka login. The rest of @target and the
- * environment override it. -errno after a line on stderr. */
-int admin_load_config(const char *verb, const struct admin_target *target, struct sidecar_config *ret)
-        must_check;
 
 /* "25 min", "1.2 s", "300 ms" */
 void admin_format_ms(int64_t ms, char out[32]);

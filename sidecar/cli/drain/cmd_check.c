@@ -1,7 +1,6 @@
 /* stepdown check: what would happen if a broker stopped now (D10). Changes nothing. */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "cli/common/admin_ask.h"
 #include "cli/common/verbs.h"
@@ -65,20 +64,16 @@ static const struct {
 
 static int load_budget(const struct cli_verb *self, struct options *o)
 {
-        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
-        cleanup_with(freep) char *error = NULL;
-        const char *path = o->where.target.config ? o->where.target.config : SIDECAR_CONFIG_DEFAULT;
+        cleanup_with(target_done) struct target t = {0};
         struct drain_params params;
 
-        if (!o->where.target.config && access(path, R_OK) < 0)
+        if (!target_file(&o->where.target, TARGET_QUERY))
                 return 0;
-        if (sidecar_config_load(path, NULL, &config, &error) < 0) {
-                (void)fprintf(stderr, "stepdown %s: %s\n", self->name, error ? error : "out of memory");
+        if (target_load(self->name, &o->where.target, TARGET_CHANGE, &t) < 0)
                 return -1;
-        }
-        if (config.broker_id >= 0 && config.broker_id != o->broker)
+        if (t.match != CLUSTER_SAME || (t.config.broker_id >= 0 && t.config.broker_id != o->broker))
                 return 0; /* it is another broker's limit */
-        sidecar_config_params(&config, o->deadline_ms, &params);
+        sidecar_config_params(&t.config, o->deadline_ms, &params);
         o->deadline_ms = params.deadline_ms; /* cut to what the platform's limit leaves (L2) */
         return 0;
 }

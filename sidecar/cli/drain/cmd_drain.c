@@ -29,6 +29,8 @@ struct options {
         int64_t deadline_ms;
         const char *socket, *reason, *result_file;
         struct admin_target target;
+        const char *hint;  /* follows "no response" */
+        bool needs_broker; /* unless the sidecar knows it */
 };
 
 #define AT(member) offsetof(struct options, member)
@@ -86,15 +88,6 @@ static const struct cli_exit_row exits[] = {
 static bool under_exec_stop(void)
 {
         return getenv("SERVICE_RESULT") != NULL;
-}
-
-/* Neither the command line nor a file says whom to ask: then it was this host. */
-static const char *hint(const struct options *o)
-{
-        return o->target.endpoints || o->target.bootstrap || getenv("STEPDOWN_ENDPOINTS") ||
-                               o->target.config || access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0
-                       ? ""
-                       : ADMIN_HINT;
 }
 
 static void print_affected(const struct drain_status *st)
@@ -188,15 +181,6 @@ static int64_t main_pid(void)
         return text && parse_int64(text, 1, INT32_MAX, &pid) == 0 ? pid : 0;
 }
 
-/* A list for all of the cluster does not say who is meant, and its first must not be drained for that. */
-static bool names_several(const struct options *o)
-{
-        const char *list = o->target.endpoints ? o->target.endpoints : getenv("STEPDOWN_ENDPOINTS");
-
-        list = o->target.bootstrap ? o->target.bootstrap : list;
-        return list && strpbrk(list, ", ");
-}
-
 static void fill_session(const struct options *o, const struct sidecar_config *config,
                          struct drain_session_options *ret)
 {
@@ -204,7 +188,7 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
 
         *ret = (struct drain_session_options){
                 .broker = o->broker,
-                .named = !by_systemd && names_several(o),
+                .named = !by_systemd && o->needs_broker,
                 .socket = o->socket ? o->socket : config->control_socket,
                 .reason = o->reason    ? o->reason
                           : by_systemd ? "systemd stop"
@@ -232,7 +216,7 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
         r = drain_session_status(&session, config, st);
         if (r < 0) {
                 (void)fprintf(stderr, "stepdown drain: no response: %s%s\n",
-                              st->message[0] ? st->message : strerrordesc_np(-r), hint(o));
+                              st->message[0] ? st->message : strerrordesc_np(-r), o->hint);
                 return CLI_UNAVAILABLE;
         }
         print_status(o, st);
@@ -313,8 +297,8 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
                 print_status(o, st);
         if (!session.under_systemd && !o->json)
                 print_details(st, config, by_sidecar);
-        if (!session.under_systemd && exit_status(o, st) == CLI_UNAVAILABLE && hint(o)[0])
-                (void)fprintf(stderr, "stepdown drain: no response%s\n", hint(o));
+        if (!session.under_systemd && exit_status(o, st) == CLI_UNAVAILABLE && o->hint[0])
+                (void)fprintf(stderr, "stepdown drain: no response%s\n", o->hint);
         if (session.live && goes_on(st) && st->broker >= 0)
                 (void)fprintf(stderr,
                               "A drain that has started continues. To let broker %" PRId32
@@ -461,9 +445,38 @@ static int nothing_to_drain(void)
         return CLI_OK;
 }
 
+/* A container's hooks differ from an operator's command only in naming neither a broker nor an address. */
+static bool is_hook(const struct options *o)
+{
+        if (under_exec_stop() || o->record_exit)
+                return true;
+        if (o->broker >= 0 || o->target.endpoints || o->target.bootstrap)
+                return false;
+        return o->before_stop || o->clear_stale;
+}
+
+/* The sidecar acts on its own cluster, whichever one the user has named. */
+static void bypass_foreign_sidecar(struct options *o, struct target *t)
+{
+        const char *socket = o->socket ?: t->config.control_socket;
+        int match = target_match_sidecar(&t->config, socket);
+
+        if (match == CLUSTER_SAME)
+                return;
+        o->socket = "";
+        if (match < 0)
+                return;
+        if (match == CLUSTER_UNPROVEN)
+                slog_notice("drain-direct", "continuing without the sidecar",
+                            SL_STR("why", "cannot confirm that it serves the named cluster"));
+        /* The user may mean the sidecar's broker, so the first address must not take its place. */
+        t->needs_broker |= t->first_is_broker;
+        free(TAKE_PTR(t->config.state_dir));
+}
+
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
-        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        cleanup_with(target_done) struct target t = {0};
         struct options o = {.broker = -1};
         int n_args, r;
 
@@ -473,13 +486,18 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return CLI_USAGE;
         if (main_exit(&o) == MAIN_FAILED)
                 return nothing_to_drain();
-        if (admin_load_config(self->name, &o.target, &config) < 0 && !sidecar_can_stand_in(&o, &config)) {
+        if (target_open(self->name, &o.target, is_hook(&o) ? TARGET_HOOK : TARGET_CHANGE, &t) < 0 &&
+            !sidecar_can_stand_in(&o, &t.config)) {
                 record_no_config(&o);
                 return CLI_USAGE;
         }
-        if (main_exit(&o) == MAIN_SUCCEEDED && main_process_is_the_broker(&config))
+        if (main_exit(&o) == MAIN_SUCCEEDED && main_process_is_the_broker(&t.config))
                 return nothing_to_drain();
-        return o.record_exit ? do_record_exit(&o, &config) : run_with_config(&o, &config);
+        if (t.named)
+                bypass_foreign_sidecar(&o, &t);
+        o.hint = t.guessed ? ADMIN_HINT : "";
+        o.needs_broker = t.needs_broker;
+        return o.record_exit ? do_record_exit(&o, &t.config) : run_with_config(&o, &t.config);
 }
 
 const struct cli_verb cli_verb_drain = {

@@ -402,7 +402,7 @@ static void session_init(struct session *s, const struct drain_session_options *
                 .pid_fd = -1,
                 .started_ms = clock_mono_ms(),
                 .last = {.intent = o->intent,
-                         .broker = o->broker >= 0 ? o->broker : config->broker_id,
+                         .broker = o->broker >= 0 || o->named ? o->broker : config->broker_id,
                          .controller = -1,
                          .epoch = DRAIN_UNKNOWN,
                          .remaining = DRAIN_UNKNOWN,
@@ -474,56 +474,17 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
 
 /* --- one look --- */
 
-static void on_status_line(struct json_conn *c, json_t *o, void *userdata)
-{
-        struct session *s = userdata;
-        const json_t *status = json_object_get(o, "status");
-
-        (void)c;
-        s->error = status ? drain_status_from_json(status, &s->last) : -EBADMSG;
-        leave(s);
-}
-
-static void on_status_end(struct json_conn *c, int error, void *userdata)
-{
-        struct session *s = userdata;
-
-        (void)c;
-        s->error = error < 0 ? error : -ECONNRESET;
-        leave(s);
-}
-
-static int on_status_silence(struct loop *l, void *userdata)
-{
-        struct session *s = userdata;
-
-        (void)l;
-        s->error = -ETIMEDOUT;
-        leave(s);
-        return 0;
-}
-
-static const struct json_conn_ops status_ops = {on_status_line, on_status_end};
-
 static int status_by_sidecar(struct session *s)
 {
-        cleanup_with(json_decrefp) json_t *request = request_json(s, "status");
-        int fd = json_connect(s->o->socket), r;
+        json_auto_t *response = NULL;
+        char request[64];
+        int r;
 
-        if (fd < 0)
-                return fd;
-        r = loop_add_timer(s->loop, on_status_silence, s, &s->silence);
-        if (r < 0) {
-                (void)close(fd);
-                return r;
-        }
-        r = json_conn_new(s->loop, fd, LINE_BYTES, REQUEST_BYTES, &status_ops, s, &s->sidecar);
-        if (r == 0)
-                r = request ? json_conn_send(s->sidecar, request) : -ENOMEM;
-        loop_timer_arm(s->silence, SILENCE_MS, 0);
-        if (r == 0)
-                r = loop_run(s->loop);
-        return r < 0 ? r : s->error;
+        (void)snprintf(request, sizeof(request), "{\"op\":\"status\",\"broker\":%d}\n", (int)s->o->broker);
+        r = json_exchange(s->o->socket, request, SILENCE_MS, &response);
+        if (r < 0 || !json_object_get(response, "status"))
+                return -EHOSTUNREACH;
+        return drain_status_from_json(json_object_get(response, "status"), &s->last);
 }
 
 static void on_query(const struct drain_answer *a, const char *message, void *userdata)
@@ -579,8 +540,6 @@ static int status_by_controller(struct session *s)
 {
         int r;
 
-        s->over = false;
-        s->loop = loop_free(s->loop);
         r = loop_new("drain", &s->loop);
         if (r == 0)
                 r = drain_run_new(s->loop, s->config, NULL, NULL, &s->run);
@@ -603,15 +562,11 @@ int drain_session_status(const struct drain_session_options *o, const struct sid
         if (!s)
                 return -ENOMEM;
         session_init(s, o, config);
-        r = loop_new("drain", &s->loop);
-        if (r == 0)
-                r = status_by_sidecar(s);
+        r = status_by_sidecar(s);
         known = r == 0;
         *ret = s->last;
         /* How the sidecar's last drain ended is not how things stand now: the controller knows. */
         if (!known || !drain_phase_is_active(s->last.state)) {
-                s->sidecar = json_conn_free(s->sidecar);
-                s->silence = loop_timer_remove(s->silence);
                 r = status_by_controller(s);
                 if (r == 0 || !known)
                         *ret = s->last;

@@ -42,21 +42,16 @@ static struct forecast watch(struct loop *loop, struct forecaster *forecaster, e
         return f;
 }
 
-static int load_config(const char *verb, const struct admin_options *o, struct sidecar_config *config)
+static int load_config(const char *verb, const struct admin_options *o, struct target *t)
 {
-        struct admin_target target = o->target;
-        int r;
+        int r = target_open(verb, &o->target, TARGET_QUERY, t);
 
-        /* Queries of a Stepdown cluster need no configuration, so the default file may be unreadable. */
-        if (!target.config && access(SIDECAR_CONFIG_DEFAULT, R_OK) < 0)
-                target.config = "/dev/null";
-        r = admin_load_config(verb, &target, config);
         if (r < 0)
                 return r;
-        config->request_ms = o->timeout_ms;
+        t->config.request_ms = o->timeout_ms;
         if (o->ca_file) {
-                free(config->admin_ca_file);
-                config->admin_ca_file = strdup(o->ca_file);
+                free(t->config.admin_ca_file);
+                t->config.admin_ca_file = strdup(o->ca_file);
         }
         return 0;
 }
@@ -64,15 +59,15 @@ static int load_config(const char *verb, const struct admin_options *o, struct s
 void print_forecast(const char *verb, const struct admin_options *o, enum forecast_subject subject,
                     int32_t broker, bool patient, int64_t deadline_ms)
 {
-        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        cleanup_with(target_done) struct target t = {0};
         cleanup_with(loop_freep) struct loop *loop = NULL;
         cleanup_with(forecaster_freep) struct forecaster *forecaster = NULL;
         char text[FORECAST_TEXT_SIZE], deadline[32];
         struct forecast f;
 
-        if (o->json || load_config(verb, o, &config) < 0 ||
-            !driver_has(config.broker_kind, DRIVER_FORECASTS) || loop_new("forecast", &loop) < 0 ||
-            forecaster_new(loop, &config, on_sample, loop, &forecaster) < 0)
+        if (o->json || load_config(verb, o, &t) < 0 || !driver_has(t.config.broker_kind, DRIVER_FORECASTS) ||
+            loop_new("forecast", &loop) < 0 ||
+            forecaster_new(loop, &t.config, on_sample, loop, &forecaster) < 0)
                 return;
         f = watch(loop, forecaster, subject, broker, patient);
         if (f.phase == FORECAST_NONE)

@@ -6,7 +6,7 @@
 
 #include "base/compare.h"
 #include "base/slog.h"
-#include "client/command_config.h"
+#include "cli/common/target.h"
 #include "cli/kafka/zk_cluster.h"
 #include "wire/error.h"
 #include "zk/zk_auth.h"
@@ -14,6 +14,10 @@
 int cluster_open(struct cluster *c, const char *verb, const struct cluster_options *o)
 {
         const char *digest_file = o->zookeeper ? getenv("STEPDOWN_ZOOKEEPER_DIGEST_FILE") : NULL;
+        const struct admin_target flags = {.bootstrap = o->zookeeper ? "" : o->bootstrap,
+                                           .command_config = o->command_config};
+        const char *bootstrap = o->bootstrap;
+        cleanup_with(buf_donep) struct buf brokers = {0};
         struct reason why = {"out of memory"};
         int r;
 
@@ -21,7 +25,6 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         c->verb = verb;
         c->o = o;
         arena_init(&c->arena, 0);
-        kafka_admin_init(&c->kafka, o->bootstrap, o->timeout_ms);
         if (o->zookeeper && o->bootstrap) {
                 (void)fprintf(stderr, "stepdown %s: specify either --zookeeper or --bootstrap, not both\n",
                               verb);
@@ -29,8 +32,13 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         }
         if (o->command_config || getenv("STEPDOWN_COMMAND_CONFIG"))
                 slog_set_default_level(SLOG_ERROR); /* a failed login is reported as the command's error */
-        if (command_config_load(o->command_config, &why) < 0 ||
-            zk_auth_configure(digest_file, digest_file && *digest_file, &why) < 0) {
+        r = target_load_brokers(verb, &flags, &brokers);
+        if (r < 0)
+                return r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE;
+        if (brokers.len > 0)
+                bootstrap = arena_strndup(&c->arena, (char *)brokers.data, brokers.len) ?: "";
+        kafka_admin_init(&c->kafka, bootstrap, o->timeout_ms);
+        if (zk_auth_configure(digest_file, digest_file && *digest_file, &why) < 0) {
                 (void)fprintf(stderr, "stepdown %s: %s\n", verb, why.text);
                 return CLI_USAGE;
         }

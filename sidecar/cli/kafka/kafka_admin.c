@@ -17,8 +17,6 @@
 void kafka_admin_init(struct kafka_admin *k, const char *bootstrap, int64_t timeout_ms)
 {
         memset(k, 0, sizeof(*k));
-        if (!bootstrap)
-                bootstrap = getenv("STEPDOWN_BOOTSTRAP");
         k->guessed = !bootstrap;
         k->bootstrap = bootstrap ? bootstrap : "127.0.0.1:9092";
         k->timeout_ms = timeout_ms;

@@ -25,7 +25,7 @@ struct kafka_admin {
         char error[512];    /* after a failure: a sentence that names what was tried */
 };
 
-/* NULL: $STEPDOWN_BOOTSTRAP, else 127.0.0.1:9092. */
+/* NULL: 127.0.0.1:9092. */
 void kafka_admin_init(struct kafka_admin *k, const char *bootstrap, int64_t timeout_ms);
 void kafka_admin_done(struct kafka_admin *k);
 static inline void kafka_admin_donep(struct kafka_admin *k)

@@ -2,16 +2,15 @@
  *
  * It takes the path of the stop hook: it becomes the unit's user, reads the configuration and connects to the
  * sidecar. The sidecar then examines the rest, with its own credentials and inside its own sandbox. */
-#include <fcntl.h>
 #include <grp.h>
 #include <pwd.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <time.h>
 
 #include "base/clock.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
+#include "cli/common/target.h"
 #include "cli/common/verbs.h"
 #include "cli/protect/drop_in_core.h"
 #include "cli/protect/findings_print.h"
@@ -23,7 +22,7 @@
 #include "io/json_get.h"
 #include "io/json_lines.h"
 
-#define SILENCE_S  10
+#define SILENCE_MS 10000
 #define POLL_NS    200000000
 #define EXAMINE_MS 300000
 
@@ -146,41 +145,21 @@ static void check_unit_is_configured(struct session *s)
 
 /* --- the sidecar --- */
 
-static void fclosep(FILE **f)
-{
-        if (*f)
-                (void)fclose(*f);
-}
-
-static json_t *exchange(FILE *sidecar, const char *request)
-{
-        (void)send(fileno(sidecar), request, strlen(request),
-                   MSG_NOSIGNAL); /* a rejection arrives as a response */
-        return json_loadf(sidecar, JSON_DISABLE_EOF_CHECK, NULL);
-}
-
 /* -ENOSYS: the sidecar is an older release. */
 static int ask_sidecar(struct session *s)
 {
-        const struct timeval silence = {.tv_sec = SILENCE_S};
         int64_t until_ms = clock_mono_ms() + EXAMINE_MS;
-        cleanup_with(closep) int fd = json_connect(s->config.control_socket);
-        cleanup_with(fclosep) FILE *sidecar = NULL;
+        const char *socket = s->config.control_socket;
         json_auto_t *response = NULL;
+        int r = json_exchange(socket, "{\"op\":\"doctor\",\"refresh\":true}\n", SILENCE_MS, &response);
 
-        if (fd < 0)
-                return fd;
-        if (fcntl(fd, F_SETFL, 0) < 0 ||
-            setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &silence, sizeof(silence)) < 0 ||
-            !(sidecar = fdopen(fd, "r")))
-                return -errno;
-        fd = -1;
-        response = exchange(sidecar, "{\"op\":\"doctor\",\"refresh\":true}\n");
         while (json_get_flag(response, "pending") && clock_mono_ms() < until_ms) {
                 (void)nanosleep(&(struct timespec){.tv_nsec = POLL_NS}, NULL);
-                json_decref(response);
-                response = exchange(sidecar, "{\"op\":\"doctor\"}\n");
+                json_decref(TAKE_PTR(response));
+                r = json_exchange(socket, "{\"op\":\"doctor\"}\n", SILENCE_MS, &response);
         }
+        if (r < 0)
+                return r;
         if (json_has_text(response, "error", "unknown_op"))
                 return -ENOSYS;
         if (json_has_text(response, "error", "permission_denied"))
@@ -260,6 +239,14 @@ static int examine(struct session *s, const char *unit)
                              "correct client.properties, and let the unit's user read it and the files that "
                              "it names",
                              "%s", error ? error : "out of memory");
+                return 0;
+        }
+        /* That sidecar's findings would be about another cluster, and so would the hook's drain. */
+        if (target_match_sidecar(&s->config, s->config.control_socket) == CLUSTER_OTHER) {
+                findings_add(
+                        &s->findings, "sidecar", FINDING_FAILED,
+                        "give each sidecar its own control.socket, or restart it with this configuration",
+                        "the sidecar at %s serves another cluster", s->config.control_socket);
                 return 0;
         }
         r = ask_sidecar(s);

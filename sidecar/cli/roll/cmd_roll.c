@@ -304,36 +304,36 @@ static int run_record(const struct roll_options *given, const char *path, struct
 {
         struct roll_options adapted = *given, *o = &adapted;
         char commands[4][COMMAND_SIZE];
-        cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
+        cleanup_with(target_done) struct target t = {0};
         cleanup_with(freep) struct roll_show *show = calloc(1, sizeof(*show));
-        struct roll_setup setup = {o, &config, record, path, show};
+        struct roll_setup setup = {o, &t.config, record, path, show};
         int r, reached;
 
         if (!show)
                 return CLI_FAILED;
-        if (admin_load_config("roll", &o->target, &config) < 0)
+        if (target_open("roll", &o->target, TARGET_CHANGE, &t) < 0)
                 return CLI_USAGE;
-        if (!driver_has(config.broker_kind, DRIVER_COUNTS_RESTARTS)) {
+        if (!driver_has(t.config.broker_kind, DRIVER_COUNTS_RESTARTS)) {
                 (void)fprintf(stderr,
                               "stepdown roll: broker.kind %s does not report restarts, so a roll cannot "
                               "verify them; "
                               "restart each broker's unit instead\n",
-                              driver_of(config.broker_kind)->name);
+                              driver_of(t.config.broker_kind)->name);
                 return CLI_FAILED;
         }
-        if (config.broker_kind == BROKER_KAFKA)
-                use_kafka_unit(o, &config, commands);
+        if (t.config.broker_kind == BROKER_KAFKA)
+                use_kafka_unit(o, &t.config, commands);
         show->mode = o->json                           ? ROLL_SHOW_JSON
                      : terminal_is_live(STDOUT_FILENO) ? ROLL_SHOW_LIVE
                                                        : ROLL_SHOW_LINES;
         slog_set_default_level(SLOG_ERROR); /* what happens is told by the roll itself */
         if (!o->resume && !o->abort) {
-                r = roll_plan(o, &config, record);
+                r = roll_plan(o, &t.config, record);
                 if (r != CLI_OK || record->roll.n == 0)
                         return r;
                 reached = o->statefulset ? CLI_OK : roll_reach(o, record);
                 if (o->dry_run)
-                        r = roll_plan_show(o, &config, record);
+                        r = roll_plan_show(o, &t.config, record);
                 if (o->dry_run || reached != CLI_OK)
                         return r != CLI_OK ? r : reached;
         }

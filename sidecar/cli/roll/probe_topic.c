@@ -13,35 +13,16 @@
 
 #define TIMEOUT_MS 15000
 
-/* The admin API lists the addresses at which the brokers have registered. */
-static int list_registered(const struct roll_options *o, struct buf *out)
-{
-        const struct admin_options where = {.target = o->target, .timeout_ms = TIMEOUT_MS};
-        cleanup_with(document_done) struct document d = {0};
-        char address[HOST_PORT_SIZE];
-        int status = admin_ask_document("roll", &where,
-                                        (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1}, &d);
-
-        for (size_t i = 0; status == CLI_OK && i < d.cluster.brokers.n; i++) {
-                format_host_port(d.cluster.brokers.items[i].host, (uint16_t)d.cluster.brokers.items[i].port,
-                                 address);
-                status = buf_printf(out, "%s%s", i > 0 ? "," : "", address) < 0 ? CLI_FAILED : CLI_OK;
-        }
-        return status;
-}
-
 static int find_bootstrap(const struct roll_options *o, const struct sidecar_config *config, json_t *probe)
 {
         cleanup_with(buf_donep) struct buf list = {0};
-        const char *given = config->broker_kind == BROKER_KAFKA || o->target.bootstrap
-                                    ? config->bootstrap_servers
-                                    : getenv("STEPDOWN_BOOTSTRAP");
-        int status = given || json_object_get(probe, "bootstrap") ? CLI_OK : list_registered(o, &list);
+        const char *given = o->target.bootstrap;
 
-        if (status == CLI_OK && (given || list.len > 0) &&
-            json_object_set_new(probe, "bootstrap", json_string(given ? given : buf_cstr(&list))) < 0)
-                return CLI_FAILED;
-        return status;
+        /* A resumed roll keeps its list if the cluster cannot provide one now. */
+        if (!given && target_brokers("roll", config, &list) < 0)
+                return json_object_get(probe, "bootstrap") ? CLI_OK : CLI_UNAVAILABLE;
+        return json_object_set_new(probe, "bootstrap", json_string(given ?: buf_cstr(&list))) < 0 ? CLI_FAILED
+                                                                                                  : CLI_OK;
 }
 
 /* A replica on a broker that has stepped down or is drained would stay out of sync. */

@@ -1,4 +1,6 @@
 system_python = find_program('/usr/bin/python3')
+test('cli/target', system_python, args: [files('test_target_cli.py'), cli_exe, sidecar_exe, fake_controller],
+    env: test_support, suite: ['unit', 'slow'], timeout: 180)
 test('cli/drain', system_python, args: [files('test_drain_cli.py'), cli_exe, sidecar_exe, fake_controller],
     env: test_support, suite: ['unit', 'slow'], priority: 2, timeout: 180)
 

@@ -1,0 +1,309 @@
+#include "cli/common/target.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/command_config.h"
+#include "io/json_get.h"
+#include "io/json_lines.h"
+
+#define LOOKUP_MS  5000
+#define BODY_BYTES ((size_t)16 << 20)
+
+static const char *variable(const char *name)
+{
+        const char *value = getenv(name);
+
+        return value && value[0] ? value : NULL;
+}
+
+static int report(const char *verb, const char *error, int r)
+{
+        (void)fprintf(stderr, "stepdown %s: %s\n", verb, error ?: strerrordesc_np(-r));
+        return r;
+}
+
+/* --- comparing clusters --- */
+
+static void keep_document(const struct controller_result *r, void *document)
+{
+        document_move(document, r->doc);
+}
+
+/* Returns the cluster's ID, or "" if it is unknown. */
+static const char *look_up(struct driver_config where, struct document *ret)
+{
+        const struct driver_request request = {.op = DRIVER_CLUSTER, .broker = -1};
+
+        where.identity.token = NULL; /* a query needs none, and it may be another cluster's */
+        where.state_dir = NULL;
+        where.call_timeout_ms = LOOKUP_MS;
+        where.limits.body_bytes = BODY_BYTES;
+        if (query_run(&where, &request, (struct query_policy){0}, keep_document, ret) < 0)
+                return "";
+        return ret->cluster.cluster_id ?: "";
+}
+
+/* Requests go to the first address, so the others prove nothing. */
+static bool starts_within(const char *list, const char *known)
+{
+        struct endpoints first = {0}, all = {0};
+        int n;
+
+        if (endpoints_parse(&first, list) < 0 || endpoints_parse(&all, known) < 0)
+                return false;
+        n = all.n;
+        return endpoints_add(&all, first.base[0]) >= 0 && all.n == n;
+}
+
+static const char *addresses_of(const struct driver_config *c)
+{
+        return c->kind == BROKER_KAFKA ? c->bootstrap : c->endpoints;
+}
+
+static enum cluster_match compare(struct driver_config wanted, struct driver_config local)
+{
+        cleanup_with(document_done) struct document a = {0}, b = {0};
+        const char *local_id, *wanted_id;
+
+        if (starts_within(addresses_of(&wanted), addresses_of(&local)))
+                return CLUSTER_SAME;
+        /* Redpanda's driver reports no unique cluster ID. */
+        if (wanted.kind == BROKER_REDPANDA || local.kind == BROKER_REDPANDA)
+                return wanted.kind == local.kind ? CLUSTER_UNPROVEN : CLUSTER_OTHER;
+        local_id = look_up(local, &a);
+        wanted_id = local_id[0] ? look_up(wanted, &b) : "";
+        if (!wanted_id[0])
+                return CLUSTER_UNPROVEN;
+        return strcmp(local_id, wanted_id) == 0 ? CLUSTER_SAME : CLUSTER_OTHER;
+}
+
+int target_match_sidecar(const struct sidecar_config *config, const char *socket)
+{
+        struct driver_config served = sidecar_config_driver(config);
+        json_auto_t *response = NULL;
+        int r = json_exchange(socket, "{\"op\":\"cluster\"}\n", LOOKUP_MS, &response);
+
+        if (r < 0)
+                return r;
+        served.endpoints = served.bootstrap = json_get_text(response, "addresses");
+        for (served.kind = BROKER_STEPDOWN; served.kind <= BROKER_KAFKA; served.kind++)
+                if (json_has_text(response, "kind", driver_of(served.kind)->name))
+                        return (int)compare(sidecar_config_driver(config), served);
+        return CLUSTER_UNPROVEN;
+}
+
+/* --- precedence --- */
+
+const char *target_file(const struct admin_target *flags, enum target_use use)
+{
+        bool optional = use == TARGET_QUERY || flags->bootstrap;
+
+        if (flags->config)
+                return flags->config;
+        return access(SIDECAR_CONFIG_DEFAULT, optional ? R_OK : F_OK) == 0 ? SIDECAR_CONFIG_DEFAULT : NULL;
+}
+
+static void choose_address(const struct admin_target *flags, enum target_use use,
+                           const struct sidecar_config *file, struct target *t)
+{
+        bool file_has_address =
+                file->broker_kind == BROKER_KAFKA ||
+                (file->filled && strcmp(file->admin_endpoints, SIDECAR_ENDPOINT_DEFAULT) != 0);
+
+        t->endpoints = flags->endpoints;
+        t->bootstrap = flags->bootstrap;
+        if (t->endpoints || t->bootstrap || (flags->config && file_has_address))
+                return;
+        /* A hook inherits its broker's environment, which may name any cluster. */
+        if (use == TARGET_HOOK && (file_has_address || target_file(flags, use)))
+                return;
+        if (!flags->command_config)
+                t->endpoints = variable("STEPDOWN_ENDPOINTS");
+        /* Redpanda cannot be drained through the Kafka protocol. */
+        if (!t->endpoints && use != TARGET_HOOK && file->broker_kind != BROKER_REDPANDA)
+                t->bootstrap = variable("STEPDOWN_BOOTSTRAP");
+}
+
+static enum broker_kind kind_of(const struct target *t, const struct sidecar_config *file)
+{
+        if (t->bootstrap)
+                return BROKER_KAFKA;
+        if (t->endpoints && file->broker_kind == BROKER_KAFKA)
+                return BROKER_STEPDOWN;
+        return (enum broker_kind)file->broker_kind;
+}
+
+/* Loads @path into t->config, with the chosen address. @login: the client.properties, or NULL. */
+static int load(const char *verb, const char *path, enum broker_kind kind, const char *login, bool anonymous,
+                struct target *t)
+{
+        const char *const settings[][2] = {
+                {"broker.kind", t->endpoints || t->bootstrap ? driver_of(kind)->name : NULL},
+                {"admin.endpoints", t->endpoints},
+                {"bootstrap.servers", t->endpoints ? SIDECAR_BOOTSTRAP_DEFAULT : t->bootstrap},
+                {"admin.tls.ca.file", getenv("STEPDOWN_CA_FILE")},
+                {"admin.token.file", anonymous ? "" : NULL},
+                {"client.properties", login},
+        };
+        char *overrides[ARRAY_SIZE(settings) + 1] = {0};
+        cleanup_with(freep) char *error = NULL;
+        size_t n = 0;
+        int r = 0;
+
+        for (size_t i = 0; r == 0 && i < ARRAY_SIZE(settings); i++) {
+                if (settings[i][1] && asprintf(&overrides[n], "%s=%s", settings[i][0], settings[i][1]) < 0)
+                        r = -ENOMEM;
+                else
+                        n += settings[i][1] != NULL;
+        }
+        target_done(t);
+        if (r == 0)
+                r = sidecar_config_load(path, (const char *const *)overrides, &t->config, &error);
+        while (n > 0)
+                free(overrides[--n]);
+        return r < 0 ? report(verb, error, r) : 0;
+}
+
+/* The host's configuration describes its own cluster, and the user may have named another. */
+static int drop_host_settings(const char *verb, const struct sidecar_config *file, struct target *t)
+{
+        static int match = -1; /* a process has one target, which a polling command loads repeatedly */
+        int r = 0;
+
+        if (match < 0)
+                match = (int)compare(sidecar_config_driver(&t->config), sidecar_config_driver(file));
+        t->match = (enum cluster_match)match;
+        if (t->match == CLUSTER_SAME)
+                return 0;
+        /* Without proof the token stays: the local broker may be down, or this host may have none. */
+        if (t->match == CLUSTER_OTHER) {
+                char *ca_file = TAKE_PTR(t->config.admin_ca_file); /* it has just verified that cluster */
+
+                r = load(verb, NULL, kind_of(t, file), NULL, false, t);
+                free(t->config.admin_ca_file);
+                t->config.admin_ca_file = ca_file;
+        }
+        free(TAKE_PTR(t->config.state_dir));
+        t->needs_broker |= file->broker_id >= 0;
+        t->config.broker_id = -1;
+        t->config.id_from_name = false;
+        return r;
+}
+
+static int check_flags(const char *verb, const struct admin_target *flags, const struct sidecar_config *file,
+                       const struct target *t)
+{
+        if (t->endpoints && (flags->bootstrap || (flags->config && file->broker_kind == BROKER_KAFKA)))
+                return report(
+                        verb,
+                        "Apache Kafka has no admin listener: use --bootstrap-server instead of --endpoints",
+                        -EINVAL);
+        if (t->endpoints && endpoints_parse(&(struct endpoints){0}, t->endpoints) < 0)
+                return report(verb, "--endpoints must be a list of http://host:port", -EINVAL);
+        if (flags->command_config && file->filled && kind_of(t, file) != BROKER_KAFKA)
+                return report(verb, "--command-config applies to Apache Kafka: add --bootstrap-server",
+                              -EINVAL);
+        return 0;
+}
+
+int target_load(const char *verb, const struct admin_target *flags, enum target_use use, struct target *ret)
+{
+        cleanup_with(sidecar_config_donep) struct sidecar_config file = {0};
+        cleanup_with(freep) char *error = NULL;
+        const char *path = target_file(flags, use), *address;
+        int file_error = sidecar_config_load(path, NULL, &file, NULL);
+        bool anonymous = use == TARGET_QUERY && !flags->config && file.broker_kind != BROKER_REDPANDA;
+        bool has_host_settings;
+
+        choose_address(flags, use, &file, ret);
+        address = ret->endpoints ?: ret->bootstrap;
+        ret->guessed = !address && !path;
+        ret->named = use != TARGET_HOOK && (address || flags->config);
+        /* A query of an admin listener needs at most its address from the file. */
+        if (anonymous && kind_of(ret, &file) == BROKER_STEPDOWN && (address || file_error == -EINVAL))
+                path = NULL;
+        if (check_flags(verb, flags, &file, ret) < 0 ||
+            load(verb, path, kind_of(ret, &file), flags->command_config, anonymous, ret) < 0)
+                return -EINVAL;
+        if (sidecar_config_log_in(&ret->config, &error) < 0)
+                return report(verb, error, -EINVAL);
+        ret->first_is_broker = address && ret->config.broker_id < 0;
+        ret->needs_broker = ret->first_is_broker && strpbrk(address, ", ");
+        has_host_settings = !flags->config && file.filled && (path || ret->config.broker_id >= 0);
+        /* The variable is set for topic commands too, so its broker must not replace the host's. */
+        if (has_host_settings && ret->bootstrap && !flags->bootstrap)
+                ret->needs_broker |= ret->first_is_broker;
+        return ret->named && has_host_settings ? drop_host_settings(verb, &file, ret) : 0;
+}
+
+int target_open(const char *verb, const struct admin_target *flags, enum target_use use, struct target *ret)
+{
+        cleanup_with(freep) char *error = NULL;
+        int r = target_load(verb, flags, use, ret);
+
+        if (r < 0 || !ret->bootstrap)
+                return r;
+        r = sidecar_config_discover(&ret->config, &error);
+        return r < 0 ? report(verb, error, r) : 0;
+}
+
+void target_done(struct target *t)
+{
+        sidecar_config_done(&t->config);
+        t->config = (struct sidecar_config){0};
+}
+
+/* --- Kafka listeners --- */
+
+int target_brokers(const char *verb, const struct sidecar_config *config, struct buf *ret)
+{
+        cleanup_with(document_done) struct document d = {0};
+        const struct driver_config admin = sidecar_config_driver(config);
+        struct driver_config kafka = admin;
+        char address[HOST_PORT_SIZE];
+        struct reason why;
+
+        if (admin.kind == BROKER_KAFKA)
+                return buf_append_str(ret, admin.bootstrap);
+        /* The variable may select another listener of this cluster, but not another cluster. */
+        kafka.kind = BROKER_KAFKA;
+        kafka.bootstrap = variable("STEPDOWN_BOOTSTRAP");
+        if (kafka.bootstrap && compare(kafka, admin) != CLUSTER_OTHER)
+                return buf_append_str(ret, kafka.bootstrap);
+        (void)look_up(admin, &d);
+        for (size_t i = 0; i < d.cluster.brokers.n; i++) {
+                format_host_port(d.cluster.brokers.items[i].host, (uint16_t)d.cluster.brokers.items[i].port,
+                                 address);
+                if (buf_printf(ret, "%s%s", i > 0 ? "," : "", address) < 0)
+                        return -ENOMEM;
+        }
+        reason_format(&why, "no controller at %.300s lists its brokers; use --bootstrap-server",
+                      admin.endpoints);
+        return ret->len > 0 ? 0 : report(verb, why.text, -EHOSTUNREACH);
+}
+
+int target_load_brokers(const char *verb, const struct admin_target *flags, struct buf *ret)
+{
+        cleanup_with(target_done) struct target t = {0};
+        const char *bootstrap = flags->bootstrap ?: variable("STEPDOWN_BOOTSTRAP");
+        const char *login = flags->command_config ?: variable("STEPDOWN_COMMAND_CONFIG");
+        struct reason why = {"out of memory"};
+        int r = 0;
+
+        if (bootstrap) {
+                r = buf_append_str(ret, bootstrap);
+        } else if (variable("STEPDOWN_ENDPOINTS")) {
+                r = target_load(verb, &(struct admin_target){0}, TARGET_QUERY, &t)
+                            ?: target_brokers(verb, &t.config, ret);
+        } else if (sidecar_config_load(target_file(flags, TARGET_QUERY), NULL, &t.config, NULL) == 0 &&
+                   t.config.broker_kind == BROKER_KAFKA) {
+                r = target_brokers(verb, &t.config, ret);
+                /* That listener needs the sidecar's login, unless the user has one. */
+                if (!login && access(t.config.client_properties, R_OK) == 0)
+                        login = t.config.client_properties;
+        }
+        return r == 0 && command_config_load(login, &why) < 0 ? report(verb, why.text, -EINVAL) : r;
+}
