@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
+#include "base/json_get.h"
 #include "host/unit.h"
-#include "io/json_get.h"
 
 int platform_check(const struct sidecar_config *c, char **ret_error)
 {

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
+#include "base/json_get.h"
 #include "drain/active_drain.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -18,7 +19,6 @@
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
 #include "drain/upkeep.h"
-#include "io/json_get.h"
 #include "kube/gate.h"
 #include "kube/k8s_events.h"
 #include "drain/notify.h"

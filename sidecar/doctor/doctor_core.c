@@ -4,8 +4,8 @@
 #include <signal.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 /* --- the hook --- */
 

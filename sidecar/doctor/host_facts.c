@@ -3,12 +3,12 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/json_get.h"
 #include "base/text.h"
 #include "host/kafka_process.h"
 #include "host/server_core.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 static bool hook_reads(const json_t *unit, const char *path)
 {

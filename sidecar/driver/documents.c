@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/text.h"
-#include "io/json_get.h"
 
 #define MAX_WALL_MS INT64_C(100000000000000) /* some thousand years */
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "base/text.h"
-#include "io/json_get.h"
 
 #define RETRY_MS     200
 #define MESSAGE_SIZE 768

@@ -13,8 +13,8 @@
 #include <sysexits.h>
 #include <time.h>
 
+#include "base/json_get.h"
 #include "base/util.h"
-#include "io/json_get.h"
 
 #define DEFAULT_SOCKET "/run/stepdown-sidecar/ctl.sock"
 #define ABSENCE_S      60 /* the kubelet restarts a crashed sidecar within this time */

@@ -7,9 +7,9 @@
 #include <systemd/sd-login.h>
 
 #include "base/fs.h"
+#include "base/json_get.h"
 #include "host/server_core.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 #define FILE_BYTES ((size_t)4 << 20) /* Kafka's class path names every jar */
 

@@ -8,10 +8,10 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "base/systemd_jobs.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 #define SYSTEMD         "org.freedesktop.systemd1"
 #define TIMEOUT_US      5000000

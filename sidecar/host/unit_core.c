@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "base/text.h"
-#include "io/json_get.h"
 
 #define BLANKS " \t"
 

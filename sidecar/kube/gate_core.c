@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/text.h"
 #include "base/parse.h"
-#include "io/json_get.h"
 
 #define TOO_MANY_REQUESTS 429
 #define RETRY_GAP_MS      60000 /* who asks again later than this has not been asking all the time */

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/text.h"
-#include "io/json_get.h"
 #include "kube/admission_core.h"
 
 #define MAPPING_FIX                                                                                          \

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/parse.h"
-#include "io/json_get.h"
 
 #define GRACE_MAX_S 86400
 

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "cli/common/json_out.h"
 #include "cli/common/kafka_form_core.h"
-#include "io/json_get.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
 

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "base/json_get.h"
 #include "controller/model/stop_check_core.h"
-#include "io/json_get.h"
 
 void kafka_form_ignore_slot(json_t *document)
 {

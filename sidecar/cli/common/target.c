@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json_get.h"
 #include "client/command_config.h"
-#include "io/json_get.h"
 #include "io/json_lines.h"
 
 #define LOOKUP_MS  5000

@@ -9,8 +9,8 @@
 #include <sys/un.h>
 
 #include "base/buf.h"
+#include "base/json_get.h"
 #include "cli/common/admin_ask.h"
-#include "io/json_get.h"
 
 /* Below the ephemeral range, so that no outgoing connection takes the port of a stopped broker. */
 #define FIRST_PORT    30000

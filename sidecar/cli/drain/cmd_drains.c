@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/verbs.h"
 #include "cli/drain/document_print.h"
 #include "drain/drain_status.h"
-#include "io/json_get.h"
 
 struct options {
         struct admin_options where;

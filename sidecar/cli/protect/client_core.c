@@ -5,9 +5,9 @@
 
 #include "auth/security_settings.h"
 #include "base/config.h"
+#include "base/json_get.h"
 #include "base/properties.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 #define PROVIDER "broker"
 #define KEY_SIZE 384

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
 #include "cli/common/target.h"
@@ -19,7 +20,6 @@
 #include "host/kafka_process.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 #include "io/json_lines.h"
 
 #define SILENCE_MS 10000

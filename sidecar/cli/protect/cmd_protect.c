@@ -3,13 +3,13 @@
 #include <limits.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/process.h"
 #include "cli/common/json_out.h"
 #include "cli/common/verbs.h"
 #include "cli/protect/findings_print.h"
 #include "cli/protect/install.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 #define VERIFY_MS    (10 * 60 * 1000)
 #define REPORT_BYTES ((size_t)1 << 20)

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "auth/security_settings.h"
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 #define BEGIN         "# BEGIN stepdown protect"
 #define END           "# END stepdown protect"

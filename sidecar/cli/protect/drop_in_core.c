@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 #define SUFFIX     ".service"
 #define UNIT_DIR   "/etc/systemd/system/"

@@ -6,9 +6,9 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/json_get.h"
 #include "base/process.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 #define SYSTEMCTL_MS (35 * 60 * 1000) /* a sidecar exits only when its drain has ended */
 

@@ -3,9 +3,9 @@
 #include <netdb.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "host/kafka_process.h"
 #include "host/unit_core.h"
-#include "io/json_get.h"
 
 /* As Java's getCanonicalHostName(). */
 static void canonical_hostname(char out[256])

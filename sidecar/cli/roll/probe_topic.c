@@ -2,11 +2,11 @@
 
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "cli/kafka/kafka_admin.h"
 #include "cli/roll/probe_traffic.h"
 #include "client/command_config.h"
-#include "io/json_get.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
 #include "wire/error.h"

@@ -5,9 +5,9 @@
 
 #include "auth/security_settings.h"
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "cli/roll/probe_lag.h"
 #include "cli/roll/probe_traffic.h"
-#include "io/json_get.h"
 
 #define LAG_PERIOD_MS 2000
 #define NEWS_MS       30000

@@ -7,12 +7,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "base/text.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/json_out.h"
 #include "cli/common/terminal.h"
 #include "drain/drain_status.h"
-#include "io/json_get.h"
 
 #define ROWS_BESIDE 6 /* lines of a terminal that the table leaves free */
 

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/text.h"
-#include "io/json_get.h"
 
 #define BODY_BYTES ((size_t)16 << 20)
 

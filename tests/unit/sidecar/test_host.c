@@ -1,7 +1,7 @@
 #include "host/kafka_process.h"
+#include "base/json_get.h"
 #include "host/unit_core.h"
 #include "host_fixture.h"
-#include "io/json_get.h"
 
 #define KRAFT "process.roles=broker\nnode.id=2\n"
 

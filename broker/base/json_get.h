@@ -1,5 +1,5 @@
 /* Lenient access to the members of a JSON object, which may be NULL. A member of another type counts as
- * missing. Input that a verdict rests on needs the validation of driver/documents.h instead. Pure. */
+ * missing. Input that a verdict rests on needs a parser that validates it instead. Pure. */
 #pragma once
 
 #include <jansson.h>
