@@ -42,6 +42,8 @@ sidecar_lib = static_library('sidecar', files(
         'driver/kafka/step.c',
         'driver/kafka/step_core.c',
         'driver/kafka/stop_core.c',
+        'driver/kafka/stop_facts_core.c',
+        'driver/kafka/stop_queue_core.c',
         'driver/kafka/view.c',
         'driver/kafka/view_core.c',
         'driver/kafka/zookeeper.c',

@@ -69,11 +69,12 @@ void admin_set_slot(json_t *o, const struct slot_view *slot)
 {
         json_t *holders = json_array();
 
-        for (size_t i = 0; i < slot->n_holders; i++)
-                (void)json_array_append_new(holders, holder_json(&slot->holders[i]));
+        for (size_t i = 0; i < slot->state->n_holders; i++)
+                (void)json_array_append_new(holders, holder_json(&slot->state->holders[i]));
         (void)json_object_set_new(o, "slot_holders", holders);
         (void)json_object_set_new(o, "demotions", demotions_to_json(slot->demotions, 0));
-        (void)json_object_set_new(o, "cluster_shutdown", json_boolean(slot->cluster_stop));
+        (void)json_object_set_new(o, "cluster_shutdown", json_boolean(slot->state->cluster_stop));
+        (void)json_object_set_new(o, "queue", queue_to_json(&slot->queue));
 }
 
 static void set_affected_topics(json_t *o, const struct drain_status *s)
@@ -95,6 +96,12 @@ static void set_affected_topics(json_t *o, const struct drain_status *s)
         (void)json_object_set_new(o, "affected_topics",
                                   json_pack("{s:o, s:o, s:I}", "unavailable", unavailable, "unwritable",
                                             unwritable, "omitted", (json_int_t)(s->n_affected - listed)));
+}
+
+static json_t *add_ruling(json_t *o, const struct drain_status *s)
+{
+        (void)json_object_set_new(o, "queue", queue_to_json(&s->queue));
+        return ruling_add_json(o, s->ruling);
 }
 
 static json_t *status_json(const struct drain_status *s)
@@ -132,7 +139,7 @@ static json_t *status_json(const struct drain_status *s)
                 (void)json_object_set_new(o, "error", json_string("drain_ended"));
         if (!s->zookeeper_available)
                 (void)json_object_set_new(o, "error", json_string("zookeeper_unavailable"));
-        return o;
+        return add_ruling(o, s);
 }
 
 /* D3: machine-readable, and in a form with which HTTP clients that know nothing of us come back later. */
@@ -143,14 +150,15 @@ static void reply_held(struct http_request *r, const struct drain_status *s)
 
         if (s->holder)
                 slot_holder_text(s->holder, holder);
-        (void)snprintf(message, sizeof(message), "one broker is drained at a time; the slot is held by %s",
-                       s->holder ? holder : "another broker");
+        (void)snprintf(message, sizeof(message), "one broker is drained at a time; the slot is %s %s",
+                       s->holder ? "held by" : "reserved for",
+                       s->holder ? holder : "a broker that has waited longer");
         o = json_pack("{s:s, s:s, s:i, s:s, s:I, s:i, s:o}", "error", "slot_held", "message", message,
                       "broker", (int)s->broker_id, "state", drain_state_name(DRAIN_WAITING), "since_ms",
                       (json_int_t)s->since_ms, "leaders_remaining", (int)s->leaders_remaining, "holder",
                       s->holder ? holder_json(s->holder) : json_null());
         set_affected_topics(o, s);
-        http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, o);
+        http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, add_ruling(o, s));
 }
 
 /* D4: nothing has begun. The same status and header as for the slot: it is a matter of waiting. */
@@ -178,7 +186,7 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
         else if (o && s->leaving >= 0)
                 (void)json_object_set_new(o, "cause", json_sprintf(LEAVING_CAUSE, s->leaving, s->leaving));
         set_affected_topics(o, s);
-        http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, o);
+        http_reply_json(r, MHD_HTTP_TOO_MANY_REQUESTS, add_ruling(o, s));
 }
 
 static void on_drain(int16_t error, const struct drain_status *s, void *userdata)
@@ -229,6 +237,7 @@ void admin_put_drain(struct http_request *r)
         q.replace = b.replace;
         q.cluster_stop = b.cluster_shutdown;
         q.force = b.force;
+        q.overrule = http_query(r, "overrule") != NULL;
         q.deadline_ms = b.deadline_ms > 0 ? clock_real_ms() + b.deadline_ms : 0;
         http_wait_begin(r);
         controller_drain_start(admin_of(r)->env.controller, &q, on_drain, r); /* copies the strings */

@@ -6,7 +6,6 @@
 
 #include "admin/http.h"
 #include "base/parse.h"
-#include "controller/model/return_core.h"
 #include "controller/model/stop_check_json.h"
 #include "wire/error.h"
 
@@ -39,27 +38,13 @@ static json_t *draining_json(const struct draining_broker *d)
                          (json_int_t)d->since_ms, "deadline_ms", (json_int_t)d->deadline_ms);
 }
 
-/* Scripts check the next broker as soon as the last one is in sync. The return of its leaders delays their
- * stop by seconds and needs no action, so it does not fail the check. */
-static bool waits_for_slot(const struct broker_check *c)
-{
-        bool held = false;
-
-        for (size_t i = 0; i < c->slot.n_holders; i++) {
-                if (c->slot.holders[i].broker == c->broker_id)
-                        return false;
-                held |= c->slot.holders[i].waits_for != RETURN_LEADERS;
-        }
-        return held && !c->slot.cluster_stop && !c->needs_no_slot;
-}
-
 /* What cannot move waits for others, and nobody knows for how long: then no budget is known to be enough. */
 static json_t *budget_json(const struct broker_check *c, int64_t budget_ms)
 {
         const char *why = c->stuck > 0                             ? "stuck"
                           : c->n_draining > 0 && !c->needs_no_slot ? "another_drain"
                           : c->estimate.ms > budget_ms             ? "too_short"
-                          : waits_for_slot(c)                      ? "another_drain"
+                          : stop_waits_for_slot(&c->facts)         ? "another_drain"
                                                                    : "";
 
         return json_pack("{s:I, s:b, s:s}", "ms", (json_int_t)budget_ms, "suffices", (int)(why[0] == '\0'),
@@ -79,27 +64,20 @@ static json_t *unhealthy_json(const struct broker_check *c)
 
 static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
 {
-        enum stop_risk worst = stop_check_worst(&c->sum);
-        json_t *o = json_pack("{s:i, s:I, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s}", "broker",
-                              (int)c->broker_id, "epoch", (json_int_t)c->broker_epoch, "safe",
-                              (int)(worst <= STOP_ONE_COPY && c->zookeeper_available), "worst",
-                              stop_risk_name(worst), "partitions", (int)c->sum.partitions, "replicas",
-                              (int)c->replicas, "leaders", (int)c->sum.leaders, "stuck", (int)c->stuck,
-                              "delays", (int)c->sum.delays, "drain_state", drain_state_name(c->drain));
-        json_t *risks = stop_check_risks_json(&c->sum), *draining = json_array();
+        json_t *o = json_pack("{s:i, s:I, s:i, s:i, s:s}", "broker", (int)c->broker_id, "epoch",
+                              (json_int_t)c->broker_epoch, "replicas", (int)c->replicas, "stuck",
+                              (int)c->stuck, "drain_state", drain_state_name(c->drain));
+        json_t *draining = json_array();
 
         for (size_t i = 0; i < c->n_draining; i++)
                 (void)json_array_append_new(draining, draining_json(&c->draining[i]));
         if (!o)
                 o = json_object();
-        (void)json_object_set_new(o, "risks", risks);
         (void)json_object_set_new(o, "unclean", json_integer(c->sum.unclean));
-        (void)json_object_set_new(o, "never_safe", json_integer(c->sum.never_safe));
         (void)json_object_set_new(o, "draining", draining);
         (void)json_object_set_new(o, "unhealthy", unhealthy_json(c));
         (void)json_object_set_new(o, "needs_no_slot", json_boolean(c->needs_no_slot));
         admin_set_slot(o, &c->slot);
-        (void)json_object_set_new(o, "waits_for_slot", json_boolean(waits_for_slot(c)));
         (void)json_object_set_new(o, "estimate", estimate_json(&c->estimate));
         if (c->rack)
                 (void)json_object_update_new(o, json_pack("{s:s, s:o}", "rack", c->rack, "brokers",
@@ -109,7 +87,7 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
         (void)json_object_set_new(o, "controller", json_integer(c->controller_id));
         (void)json_object_set_new(o, "controller_epoch", json_integer(c->controller_epoch));
         (void)json_object_set_new(o, "zookeeper_available", json_boolean(c->zookeeper_available));
-        return o;
+        return stop_check_add_json(o, &c->sum, &c->facts);
 }
 
 /* On the HTTP thread, before the controller is asked: r->number. */

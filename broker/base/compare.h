@@ -9,3 +9,10 @@ static inline int compare_int32(const void *a, const void *b)
 
         return (x > y) - (x < y);
 }
+
+static inline int compare_int64(const void *a, const void *b)
+{
+        const int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+        return (x > y) - (x < y);
+}

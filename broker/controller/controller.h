@@ -23,6 +23,8 @@
 #include "controller/model/demotion_core.h"
 #include "controller/model/stop_check_core.h"
 #include "controller/model/types.h"
+#include "controller/model/queue_core.h"
+#include "controller/model/ruling_core.h"
 #include "zk/zk.h"
 #include "zk/znode_health.h"
 #include "zk/znode_slot.h"
@@ -190,7 +192,9 @@ struct drain_status {
         bool unsafe;    /* D4: nothing has begun; `risks` says which partitions are worth waiting for */
         struct unhealthy_broker worst_other; /* the least healthy other broker; health NULL: none is unfit */
         int32_t leaving;                     /* another broker that counts as gone for this stop; -1: none */
-        bool ended; /* with `stale`: a drain with this id is over, however its broker stands */
+        bool ended;           /* with `stale`: a drain with this id is over, however its broker stands */
+        struct ruling ruling; /* for a stop now; RULING_NONE: not evaluated for this response */
+        struct queue_report queue;
 };
 /* @error: a Kafka code: NONE; NOT_CONTROLLER; BROKER_NOT_AVAILABLE (not registered: nothing to drain; said
  * only after a fresh look at ZooKeeper); INVALID_REQUEST (another drain id holds this broker: @status
@@ -210,6 +214,7 @@ struct drain_request {
         int64_t lease_ms;  /* it is undone when nobody has asked for it for so long; 0: drain.slot.lease.ms */
         bool replace;      /* with a reason: also takes the slot from another broker, whose drain is undone */
         bool force;        /* D4: do not wait until stopping it is safe; with a reason */
+        bool overrule;     /* an operator set @force: it also ends the wait of the drain's other clients */
         bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits from here on */
         enum stop_intent intent;
 };
@@ -337,10 +342,9 @@ struct cluster_partition {
         int32_t n_awaited;
 };
 struct slot_view {
-        const struct slot_holder *holders;
-        size_t n_holders;
+        const struct znode_slot *state; /* as the next request will find it */
         const struct demotions *demotions;
-        bool cluster_stop;
+        struct queue_report queue;
 };
 #define CLUSTER_WAITING_MAX 100
 struct cluster_view { /* immutable, one allocation arena; usable on any thread */

@@ -27,6 +27,7 @@ struct broker_check {
         int64_t broker_epoch;
         bool zookeeper_available; /* false: what is told is the last known */
         struct stop_check sum;
+        struct stop_facts facts;
         int32_t replicas;                       /* partitions with RF > 1 that it leads or follows */
         int32_t stuck;                          /* led ones of them that could not move now */
         struct drain_estimate estimate;         /* of a drain that began now and met nothing stuck */

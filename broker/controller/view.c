@@ -204,7 +204,7 @@ static int fill(const struct controller *c, const struct view_call *q, struct vi
                 arena_alloc(&box->arena, n_partitions + 1, sizeof(*partitions));
         int r = 0;
 
-        if (!topics || !out || !partitions || slot_describe(c, &box->arena, &box->view.slot) < 0)
+        if (!topics || !out || !partitions || slot_describe(c, -1, &box->arena, &box->view.slot) < 0)
                 return -ENOMEM;
         box->view.controller_id = c->o.broker_id;
         box->view.controller_epoch = c->epoch;

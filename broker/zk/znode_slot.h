@@ -28,7 +28,7 @@
 #define ZNODE_DEMOTIONS        "/stepdown/demotions"
 #define ZNODE_SLOT_TEXT_SIZE   256 /* drain id, reason, requested_by, note: with the NUL */
 #define ZNODE_SLOT_MAX_HOLDERS 256
-#define ZNODE_SLOT_MAX_WAITING 64
+#define ZNODE_SLOT_MAX_WAITING 256
 #define ZNODE_SLOT_MAX_ENDED   64
 #define ZNODE_SLOT_MAX_DUE     1024
 
@@ -88,7 +88,7 @@ struct slot_ended { /* a drain that is over: a late request with its id is stale
 #define SLOT_HOLDER_TEXT_SIZE 512
 void slot_holder_text(const struct slot_holder *h, char out[SLOT_HOLDER_TEXT_SIZE]);
 
-/* About 350 KB: for the heap. */
+/* About 400 KB: for the heap. */
 struct znode_slot {
         bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits */
         size_t n_holders, n_waiting, n_ended;
@@ -97,6 +97,7 @@ struct znode_slot {
         struct slot_ended ended[ZNODE_SLOT_MAX_ENDED]; /* oldest first */
         size_t n_due;
         int32_t due[ZNODE_SLOT_MAX_DUE]; /* brokers that were granted the slot and await their leadership */
+        int64_t last_held_ms;            /* not in the znode; the controller's own clock */
 };
 
 /* Adds @broker to `due` unless it is there. A full list drops its oldest entry. */

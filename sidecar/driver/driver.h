@@ -83,6 +83,7 @@ struct drain_ask {
         bool hurried;            /* only the approaching deadline set `force` */
         bool strict;             /* also reject a stop that is unsafe for good */
         bool before_stop;        /* SIGTERM follows the verdict */
+        bool queues;             /* the client is waiting, and polls steadily enough to keep a place */
         bool renew_only;         /* a poll after the verdict, which must not start a drain */
         enum stop_intent intent; /* sent in the query: older controllers reject unknown body members */
 };

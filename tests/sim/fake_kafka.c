@@ -374,13 +374,13 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
                 read_orders(k, c);
                 return STEP_OK;
         case STEP_ELECT:
-        case STEP_REORDER:
+        case STEP_APPLY_DEMOTIONS:
                 return k->election_error ?: apply(k, &c->batch, false, true);
-        case STEP_DEMOTE:
+        case STEP_APPLY_DRAIN:
         case STEP_REVERT:
         case STEP_RESTORE:
         case STEP_RESTORE_REST:
-                return apply(k, &c->batch, action != STEP_DEMOTE, action != STEP_REVERT);
+                return apply(k, &c->batch, action != STEP_APPLY_DRAIN, action != STEP_REVERT);
         default:
                 assert(!step_is_write(action));
                 return STEP_OK;

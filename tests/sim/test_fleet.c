@@ -166,7 +166,9 @@ static void request_stop(int32_t id)
                                  &item.verdict);
                 stop_check_add(&sum, &item);
         }
-        a.unsafe = sum.gate > 0;
+        a.facts = stop_facts_of_partitions(&sum);
+        /* A forced stop ignores those facts, and must still not join the holders unless that is safe. */
+        a.forced = sim.slot.n_holders > 0 && !slot_holder_of(&sim.slot, id);
         a.sharing.safe = sim.trusts_racks || stop_check_worth_waiting(&sum) == 0;
         if (slot_take(&sim.slot, &a, peers, list_peers(peers), &sim.now, &holder) == SLOT_GRANTED)
                 check_admission(id, joins);

@@ -175,7 +175,7 @@ static void check_exclusion(struct actor *a)
 {
         int32_t node = a->client.node;
 
-        if (sim.fleet && a->client.step.reply.gap == GAP_NONE)
+        if (sim.fleet && a->client.step.reply.ruling.gap == GAP_NONE)
                 check_concurrent_stops(a);
         for (int32_t id = 1; !sim.fleet && id <= k->n_nodes; id++) {
                 bool partner = k->layout == FAKE_SEPARATE && abs(id - node) == 3;
@@ -237,8 +237,8 @@ static void check_decision(const struct actor *a)
 
         if (commits_verdict(a) && r->state == STATE_DRAINED)
                 expect(a->led == 0, "a drained broker leads");
-        if ((commits_verdict(a) && r->gap == GAP_NONE) ||
-            (a->next == STEP_REPLY && r->kind == REPLY_REJECT && r->gap == GAP_NO_SLOT))
+        if ((commits_verdict(a) && r->ruling.gap == GAP_NONE) ||
+            (a->next == STEP_REPLY && r->kind == REPLY_REJECT && r->ruling.gap == GAP_NO_SLOT))
                 check_safety(a);
 }
 
@@ -292,10 +292,11 @@ static enum step_outcome perform(struct actor *a)
         if (action != STEP_REVERT && below(40) == 0)
                 return STEP_FAILED;
         outcome = fake_perform(k, c, action);
-        sim.reordered += action == STEP_REORDER;
-        sim.overdue |= sim.fleet &&
-                       (action == STEP_REORDER || action == STEP_RESTORE || action == STEP_DEMOTE) &&
-                       k->now_ms - c->step.began_ms > STEP_LINGER_MS;
+        sim.reordered += action == STEP_APPLY_DEMOTIONS;
+        sim.overdue |=
+                sim.fleet &&
+                (action == STEP_APPLY_DEMOTIONS || action == STEP_RESTORE || action == STEP_APPLY_DRAIN) &&
+                k->now_ms - c->step.began_ms > STEP_LINGER_MS;
         sim.reverts += action == STEP_REVERT;
         if (action == STEP_VIEW)
                 a->seen = k->now;

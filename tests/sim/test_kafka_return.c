@@ -29,7 +29,7 @@ static struct step_reply request(int32_t node, enum driver_op op)
 static bool next_stop_waits_after(int64_t ms)
 {
         kafka.now_ms += ms;
-        return request(2, DRIVER_DRAIN_START).wait == WAIT_SLOT_HELD;
+        return request(2, DRIVER_DRAIN_START).ruling.cause == CAUSE_SLOT_HELD;
 }
 
 static bool check_shows_a_holder(void)

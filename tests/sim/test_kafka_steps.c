@@ -52,16 +52,16 @@ static void bring_back(int32_t node)
                 fake_catch_up(&kafka, node, i);
 }
 
-static void assert_cleared(struct step_reply reply, enum step_gap gap)
+static void assert_cleared(struct step_reply reply, enum stop_gap gap)
 {
         assert_int_equal(reply.state, STATE_CLEARED);
-        assert_int_equal(reply.gap, gap);
+        assert_int_equal(reply.ruling.gap, gap);
 }
 
-static void assert_rejected(struct step_reply reply, enum step_gap gap)
+static void assert_rejected(struct step_reply reply, enum stop_gap gap)
 {
         assert_int_equal(reply.kind, REPLY_REJECT);
-        assert_int_equal(reply.gap, gap);
+        assert_int_equal(reply.ruling.gap, gap);
 }
 
 static void the_slot_is_held_until_its_holder_has_been_down_and_is_in_sync(void **state)
@@ -69,11 +69,11 @@ static void the_slot_is_held_until_its_holder_has_been_down_and_is_in_sync(void 
         (void)state;
         given(FAKE_COMBINED);
         assert_cleared(stop(1), GAP_NONE);
-        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
         take_down(1);
-        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
         fake_start(&kafka, 1);
-        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
         bring_back(1);
         assert_cleared(stop(2), GAP_NONE);
 }
@@ -94,7 +94,7 @@ static void a_gates_report_of_a_restart_ends_only_the_drain_that_it_names(void *
         given(FAKE_COMBINED);
         assert_cleared(stop(1), GAP_NONE);
         report_exit(1, "earlier");
-        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
         report_exit(1, "d");
         assert_cleared(stop(2), GAP_NONE);
 }
@@ -105,7 +105,7 @@ static void a_stop_without_a_usable_slot_waits_for_safety_and_is_never_cleared(v
         given(FAKE_ZOOKEEPER);
         kafka.slot_unusable = true;
         take_down(3);
-        assert_int_equal(stop(2).wait, WAIT_REPLICAS);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_REPLICAS);
         bring_back(3);
         assert_rejected(stop(2), GAP_NO_SLOT);
         options.force = true;
@@ -118,7 +118,7 @@ static void a_stop_that_is_never_safe_is_flagged_and_a_strict_one_takes_no_slot(
         given(FAKE_COMBINED);
         kafka.now.nodes[3].min_isr = 3;
         options.strict = true;
-        assert_int_equal(stop(1).wait, WAIT_TOO_FEW_REPLICAS);
+        assert_int_equal(stop(1).ruling.cause, CAUSE_TOO_FEW_REPLICAS);
         assert_null(slot_holder(&kafka.slot));
         options.strict = false;
         assert_cleared(stop(1), GAP_TOO_FEW_REPLICAS);
@@ -130,7 +130,7 @@ static void the_stopping_brokers_own_default_does_not_count(void **state)
         given(FAKE_SEPARATE);
         kafka.now.nodes[1].min_isr = 1;
         take_down(3);
-        assert_int_equal(stop(1).wait, WAIT_REPLICAS);
+        assert_int_equal(stop(1).ruling.cause, CAUSE_REPLICAS);
         assert_cleared(stop(2), GAP_NONE);
 }
 
@@ -139,7 +139,7 @@ static void a_forced_stop_that_is_unsafe_is_flagged(void **state)
         (void)state;
         given(FAKE_COMBINED);
         take_down(3);
-        assert_int_equal(stop(1).wait, WAIT_QUORUM);
+        assert_int_equal(stop(1).ruling.cause, CAUSE_QUORUM);
         options.force = true;
         assert_cleared(stop(1), GAP_UNSAFE);
 }
@@ -149,7 +149,7 @@ static void no_stop_is_safe_without_a_controller(void **state)
         (void)state;
         given(FAKE_ZOOKEEPER);
         kafka.now.zookeeper_down = true;
-        assert_int_equal(stop(1).wait, WAIT_CONTROLLER);
+        assert_int_equal(stop(1).ruling.cause, CAUSE_NO_CONTROLLER);
 }
 
 static void an_unknown_node_may_be_a_controller_during_a_migration(void **state)
@@ -177,12 +177,12 @@ static void a_hung_broker_is_judged_by_its_peers_after_a_while(void **state)
         (void)state;
         given(FAKE_SEPARATE);
         kafka.now.nodes[1].up = false;
-        assert_int_equal(stop(1).wait, WAIT_NODE_SILENT);
+        assert_int_equal(stop(1).ruling.cause, CAUSE_BROKER_SILENT);
         kafka.now_ms += clients[1].memory.silent_ms;
         assert_cleared(stop(1), GAP_NONE);
 }
 
-static enum step_wait evict(int32_t node)
+static enum stop_cause evict(int32_t node)
 {
         struct fake_client *c = &clients[node];
         struct step_reply reply;
@@ -195,7 +195,7 @@ static enum step_wait evict(int32_t node)
         c->request.op = DRIVER_DRAIN_START;
         reply = fake_serve(&kafka, c);
         assert_int_equal(reply.kind, offline ? REPLY_UNKNOWN_NODE : REPLY_WAIT);
-        return reply.wait;
+        return reply.ruling.cause;
 }
 
 static void a_voter_that_has_not_fetched_since_an_election_does_not_stop_beside_the_holder(void **state)
@@ -207,10 +207,10 @@ static void a_voter_that_has_not_fetched_since_an_election_does_not_stop_beside_
                 given(separate ? FAKE_SEPARATE : FAKE_COMBINED);
                 assert_cleared(stop(holder), GAP_NONE);
                 kafka.now.nodes[voter].listed = false;
-                assert_int_equal(stop(voter).wait, WAIT_VOTER_BEHIND);
-                assert_int_equal(evict(voter), WAIT_VOTER_BEHIND);
+                assert_int_equal(stop(voter).ruling.cause, CAUSE_VOTER_BEHIND);
+                assert_int_equal(evict(voter), CAUSE_VOTER_BEHIND);
                 kafka.now.nodes[voter].listed = true;
-                assert_int_equal(stop(voter).wait, WAIT_SLOT_HELD);
+                assert_int_equal(stop(voter).ruling.cause, CAUSE_SLOT_HELD);
         }
 }
 
@@ -219,17 +219,17 @@ static void a_controller_that_stays_behind_counts_as_offline(void **state)
         (void)state;
         given(FAKE_SEPARATE);
         take_down(5);
-        assert_int_equal(evict(5), WAIT_NONE);
-        assert_int_equal(stop(5).wait, WAIT_VOTER_BEHIND);
+        assert_int_equal(evict(5), CAUSE_VOTER_BEHIND);
+        assert_int_equal(stop(5).ruling.cause, CAUSE_VOTER_BEHIND);
         kafka.now_ms += clients[5].memory.silent_ms;
         assert_int_equal(stop(5).kind, REPLY_UNKNOWN_NODE);
 
         given(FAKE_SEPARATE);
         take_down(5);
         kafka.now.nodes[5].caught_up_ms = FAKE_EPOCH_MS + kafka.now_ms - clients[5].memory.silent_ms + 1;
-        assert_int_equal(evict(5), WAIT_VOTER_BEHIND);
+        assert_int_equal(evict(5), CAUSE_VOTER_BEHIND);
         kafka.now_ms++;
-        assert_int_equal(evict(5), WAIT_NONE);
+        assert_int_equal(evict(5), CAUSE_NONE);
 }
 
 static void the_broker_and_the_controller_of_one_host_share_the_slot(void **state)
@@ -238,12 +238,12 @@ static void the_broker_and_the_controller_of_one_host_share_the_slot(void **stat
         given(FAKE_SEPARATE);
         assert_cleared(stop(1), GAP_NONE);
         take_down(1);
-        assert_int_equal(stop(5).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(5).ruling.cause, CAUSE_SLOT_HELD);
         assert_cleared(stop(4), GAP_NONE);
         take_down(4);
         (void)request(2, DRIVER_UPKEEP);
         bring_back(4);
-        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
         /* An earlier release reads only the first drain. */
         assert_true(kafka.slot.drains[0].broker == 1 && slot_drain_is_open(kafka.slot.drains));
         bring_back(1);
@@ -257,7 +257,7 @@ static void two_combined_nodes_on_one_host_do_not_share_it(void **state)
         memcpy(clients[2].memory.host, clients[1].memory.host, SLOT_HOST_SIZE);
         assert_cleared(stop(1), GAP_NONE);
         take_down(1);
-        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
 }
 
 static void a_broker_does_not_wait_for_the_controller_that_stopped_with_its_host(void **state)
@@ -267,7 +267,7 @@ static void a_broker_does_not_wait_for_the_controller_that_stopped_with_its_host
         assert_cleared(stop(4), GAP_NONE);
         take_down(4);
         take_down(5);
-        assert_int_equal(stop(1).wait, WAIT_CONTROLLER);
+        assert_int_equal(stop(1).ruling.cause, CAUSE_NO_CONTROLLER);
         kafka.now_ms += clients[1].memory.no_controller_ms;
         assert_rejected(stop(1), GAP_CONTROLLER_STOPPED);
 }
@@ -282,7 +282,7 @@ static void a_wrong_clock_neither_shortens_nor_extends_a_lease(void **state)
                 assert_cleared(stop(1), GAP_NONE);
                 assert_int_equal(request(2, DRIVER_CHECK).kind, REPLY_REPORT);
                 assert_true(step_holds(&clients[2].step, clients[2].slot.drains));
-                assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
+                assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
                 kafka.now_ms += FAKE_LEASE_MS;
                 assert_cleared(stop(3), GAP_NONE);
         }
@@ -307,9 +307,9 @@ static void stops_of_all_brokers_are_a_cluster_shutdown(void **state)
         given(FAKE_COMBINED);
         options.intent = STOP_INTENT_STOP;
         assert_cleared(stop(1), GAP_NONE);
-        assert_int_equal(stop(2).wait, WAIT_SLOT_HELD);
-        assert_int_equal(stop(3).wait, WAIT_SHUTDOWN_SPREADS);
-        assert_int_equal(stop(2).wait, WAIT_SHUTDOWN_SPREADS);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
+        assert_int_equal(stop(3).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
         kafka.now_ms += 5000;
         assert_int_equal(stop(2).state, STATE_CLUSTER_STOP);
 }

@@ -45,6 +45,25 @@ void drain_answer_held(struct controller *c, struct drain_call *q)
                                                            .holder = s->n_holders ? &s->holders[0] : NULL});
 }
 
+/* A grant does not settle it: another replica can fail while the broker drains. */
+static struct ruling rule_now(const struct controller *c, const struct ctx_broker *b,
+                              const struct stop_check *sum, int32_t isr_needed)
+{
+        struct stop_facts facts = stop_check_facts(c, b, c->drains->slot.cur, sum, false, NULL);
+
+        if (isr_needed > 0 && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
+                facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
+        return stop_ruling(&facts, (struct stop_policy){.forced = b->drain && b->drain->overruled});
+}
+
+/* Polls skip this pass over all partitions while the controller is busy moving leaders. */
+static bool needs_ruling(const struct drain_call *q, const struct drain_status *status)
+{
+        if (q->ask == ASK_START)
+                return true;
+        return status->state == DRAIN_DRAINING ? status->leaders_remaining == 0 : status->state != DRAIN_NONE;
+}
+
 void drain_answer(struct controller *c, struct drain_call *q, int16_t error, bool stale)
 {
         cleanup_with(arena_donep) struct arena a = {0};
@@ -61,8 +80,12 @@ void drain_answer(struct controller *c, struct drain_call *q, int16_t error, boo
         arena_init(&a, 0);
         drain_status_fill(c, q->broker_id, stale, &a, &status);
         status.unsafe = error == KAFKA_OPERATION_NOT_ATTEMPTED && q->verdict == SLOT_UNSAFE;
-        if (q->ask == ASK_START && b && b->alive && stop_check_broker(c, b, RISKS_LISTED, &a, &risks) == 0)
-                status.risks = &risks;
+        if (b && b->alive && needs_ruling(q, &status) &&
+            stop_check_broker(c, b, q->ask == ASK_START ? RISKS_LISTED : 0, &a, &risks) == 0) {
+                status.risks = q->ask == ASK_START ? &risks : NULL;
+                status.ruling = rule_now(c, b, &risks, status.isr_needed);
+                status.queue = slot_report_queue(c, c->drains->slot.cur, b->id);
+        }
         /* Polls skip this pass over all partitions while the controller is busy moving them. */
         if (b && b->alive && !stale &&
             (q->ask == ASK_START || (status.state != DRAIN_NONE && status.state != DRAIN_DRAINING)))

@@ -137,6 +137,7 @@ void controller_drain_start(struct controller *c, const struct drain_request *r,
         q->intent = r->intent;
         q->cluster_stop = r->cluster_stop;
         q->force = r->force && r->reason && r->reason[0];
+        q->overrule = q->force && r->overrule;
         q->id = strdup(r->drain_id ? r->drain_id : "");
         q->reason = strdup(r->reason ? r->reason : "");
         q->requested_by = strdup(r->requested_by ? r->requested_by : "");

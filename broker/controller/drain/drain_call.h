@@ -12,7 +12,7 @@ struct drain_call {
         enum ask ask;
         int32_t broker_id;
         int64_t broker_epoch, deadline_ms, lease_ms, wait_ms;
-        bool replace, refreshed, cluster_stop, force;
+        bool replace, refreshed, cluster_stop, force, overrule;
         bool follows, leaving; /* ControlledShutdown */
         enum stop_intent intent;
         char *id, *reason, *requested_by;

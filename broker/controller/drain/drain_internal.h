@@ -18,6 +18,7 @@ struct drain {
         int64_t stop_since_ms;    /* loop's clock: the oldest StopReplica without any answer since; 0: none */
         int64_t telling_since_ms; /* nothing moves any more, but not all brokers have been told; 0: not so */
         bool stop_gave_up;
+        bool overruled;        /* an operator has forced it */
         bool leaders_move;     /* followers wait: the last step found leaderships that can move */
         int32_t stopping;      /* replicas with slot.stopping */
         size_t stop_cursor;    /* hosted[] before it has been asked to stop */

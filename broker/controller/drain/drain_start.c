@@ -42,6 +42,7 @@ static void wait_for_pass(struct controller *c, struct drain *d, struct drain_ca
 /* The broker drains, by this request or an earlier one. */
 static void go_on(struct controller *c, struct ctx_broker *b, struct drain_call *q)
 {
+        b->drain->overruled |= q->overrule;
         if (q->ask == ASK_SHUTDOWN) {
                 wait_for_pass(c, b->drain, q);
                 return;
@@ -78,19 +79,14 @@ static bool some_missing(struct controller *c, struct znode_slot *s)
         return false;
 }
 
-/* D4, in the step that grants the slot: would stopping it take a partition offline or below
- * min.insync.replicas, and is that worth waiting for? A broker of ours that is stopped by a signal hands over
- * at once and stays in the ISRs that need it; one that would not go on following waits for a while. */
-static bool is_unsafe(struct controller *c, const struct drain_call *q, const struct slot_now *now)
+/* A broker of ours that is stopped by a signal hands over at once and stays in the ISRs that need it; one
+ * that would not go on following waits for a while. */
+static bool is_forced(struct controller *c, const struct drain_call *q, const struct slot_now *now)
 {
-        const struct ctx_broker *b = ctx_broker(&c->ctx, q->broker_id);
         const struct slot_waiter *w = slot_waiter_of(c->drains->slot.cur, q->broker_id);
-        struct stop_check sum;
 
-        if (q->force || q->follows || !b ||
-            (q->ask == ASK_SHUTDOWN && w && now->mono_ms - w->asked_ms > c->o.shutdown_gate_ms))
-                return false;
-        return stop_check_broker(c, b, 0, NULL, &sum) == 0 && sum.gate > 0;
+        return q->force || q->follows ||
+               (q->ask == ASK_SHUTDOWN && w && now->mono_ms - w->asked_ms > c->o.shutdown_gate_ms);
 }
 
 static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
@@ -101,6 +97,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
         size_t n, waiting;
         struct slot_peer *peers = slot_peers(c, slot_needs_missing(next), &n);
         const struct slot_holder *holder;
+        struct stop_check sum;
         bool changed, replace = q->replace && q->reason && q->reason[0];
         struct slot_ask a = {.broker = q->broker_id,
                              .epoch = b && b->alive ? b->epoch : -1,
@@ -114,17 +111,18 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                              .leaders = b ? b->leaders_multi : 0,
                              .replace = q->replace && (replace || slot_holder_of(next, q->broker_id)),
                              .cluster_stop = q->cluster_stop,
-                             .unsafe = is_unsafe(c, q, &now),
+                             .forced = is_forced(c, q, &now),
                              .beside = q->leaving || (b && slot_is_not_needed(c, b)),
                              .some_missing = some_missing(c, next)};
 
         q->asked_epoch = a.epoch;
         q->verdict = SLOT_FULL;
-        if (!peers || !b || a.epoch < 0) {
+        if (!peers || !b || a.epoch < 0 || stop_check_broker(c, b, 0, NULL, &sum) < 0) {
                 free(peers);
                 return false;
         }
-        a.sharing = stop_check_sharing(c, b);
+        a.sharing = stop_check_sharing(c, b, &sum);
+        a.facts = stop_facts_of_partitions(&sum);
         changed = slot_follow_brokers(c, next, peers, n, &now);
         changed |= slot_raise_intent(next, q->broker_id, q->intent);
         waiting = next->n_waiting;
@@ -230,6 +228,7 @@ void drain_ask_start(struct controller *c, struct ctx_broker *b, struct drain_ca
                 q->slot = (struct slot_op){.apply = intent_apply, .done = intent_done};
                 slot_submit(c, &q->slot);
         } else if (other && !q->replace) {
+                d->overruled |= q->overrule;
                 drain_answer(c, q, KAFKA_INVALID_REQUEST, false);
         } else if (d && !other && !q->cluster_stop) {
                 drain_set_texts(d, q); /* the same drain again */

@@ -85,7 +85,10 @@ void slot_load(struct controller *c, ctl_drop_fn loaded, void *arg); /* read it;
 void slot_submit(struct controller *c, struct slot_op *op); /* it will be made, and @op->done called */
 void slot_tick(struct controller *c);                       /* leases, and what brokers did */
 /* Copies the holders into @a, without those whose release is due but not yet written. -ENOMEM. */
-int slot_describe(const struct controller *c, struct arena *a, struct slot_view *ret) must_check;
+int slot_describe(const struct controller *c, int32_t broker, struct arena *a, struct slot_view *ret)
+        must_check;
+/* The queue of @s as @broker sees it; -1: as a new waiter would. */
+struct queue_report slot_report_queue(const struct controller *c, struct znode_slot *s, int32_t broker);
 /* slot_settle(), then slot_release_empty() for holders without replicas. True: @s must be written. */
 bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const struct slot_peer *peers,
                          size_t n_peers, const struct slot_now *now);
@@ -97,4 +100,4 @@ void slot_forget(struct controller *c);
 void slot_free(struct controller *c);
 struct slot_now slot_clock(const struct controller *c); /* slot_clock.c */
 /* All live brokers; caller frees. NULL: no memory. */
-struct slot_peer *slot_peers(struct controller *c, bool count_missing, size_t *ret_n) must_check;
+struct slot_peer *slot_peers(const struct controller *c, bool count_missing, size_t *ret_n) must_check;

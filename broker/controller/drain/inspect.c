@@ -145,22 +145,19 @@ static void answer_check(struct controller *c, const struct ctx_broker *b, struc
                                      .controller_epoch = c->epoch,
                                      .zookeeper_available = zk_lease_valid(c->zk),
                                      .drain = drain_state_shown(c, b)};
-        const struct slot_sharing sharing = stop_check_sharing(c, b);
         const struct znode_drain *past;
         size_t n;
 
         arena_init(&a, 0);
         check.rack = q->whole_rack && b->info.rack && b->info.rack[0] ? b->info.rack : NULL;
-        check.needs_no_slot = !check.rack && slot_is_not_needed(c, b);
         if (fill_group(c, &a, &check) < 0 ||
             stop_check_group(c, check.group, check.n_group, INSPECT_LISTED, &a, &check.sum) < 0 ||
             fill_draining(c, b, &a, &check) < 0 || fill_unhealthy(c, &a, &check) < 0 ||
-            slot_describe(c, &a, &check.slot) < 0) {
+            slot_describe(c, b->id, &a, &check.slot) < 0) {
                 refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
                 return;
         }
-        check.needs_no_slot |=
-                !check.rack && slot_may_share(check.slot.holders, check.slot.n_holders, b->id, &sharing);
+        check.facts = stop_check_facts(c, b, check.slot.state, &check.sum, check.rack, &check.needs_no_slot);
         for (int r = STOP_SAFE + 1; r < N_STOP_RISKS; r++)
                 qsort(check.sum.listed[r], check.sum.n_listed[r], sizeof(*check.sum.listed[r]),
                       compare_items);

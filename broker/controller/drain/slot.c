@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/slog.h"
+#include "controller/drain/drain_history.h"
 #include "controller/drain/drains.h"
 
 #define PING_MS   1000
@@ -79,7 +80,7 @@ bool slot_is_not_needed(const struct controller *c, const struct ctx_broker *b)
         return b->health.stepped_down;
 }
 
-struct slot_peer *slot_peers(struct controller *c, bool count, size_t *ret_n)
+struct slot_peer *slot_peers(const struct controller *c, bool count, size_t *ret_n)
 {
         struct slot_peer *peers = calloc(c->ctx.n_alive + 1, sizeof(*peers));
         size_t cursor = 0, n = 0;
@@ -298,28 +299,49 @@ bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const
         return changed;
 }
 
-int slot_describe(const struct controller *c, struct arena *a, struct slot_view *ret)
+struct queue_report slot_report_queue(const struct controller *c, struct znode_slot *s, int32_t broker)
 {
-        const struct znode_slot *s = c->drains->slot.cur;
-        struct slot_holder *holders = arena_alloc(a, s->n_holders + 1, sizeof(*holders));
+        const struct slot_now now = slot_clock(c);
+        size_t n_peers, n_past;
+        cleanup_with(freep) struct slot_peer *peers = slot_peers(c, false, &n_peers);
+        const struct znode_drain *past = drain_history_items(c, &n_past);
+        struct queue_facts facts;
+
+        if (!peers)
+                return (struct queue_report){0};
+        facts = slot_queue(s, broker, peers, n_peers, &now);
+        for (size_t i = n_past; i-- > 0;) {
+                const struct ctx_broker *b = ctx_broker(&c->ctx, past[i].broker);
+
+                if (b && b->epoch > past[i].epoch && strcmp(past[i].verdict, "drained") == 0)
+                        queue_add_turn(&facts, past[i].started_ms, past[i].returned_ms);
+        }
+        return queue_forecast(facts);
+}
+
+int slot_describe(const struct controller *c, int32_t broker, struct arena *a, struct slot_view *ret)
+{
+        struct znode_slot *s = arena_alloc(a, 1, sizeof(*s));
         struct demotions *demotions = arena_alloc(a, 1, sizeof(*demotions));
         const struct slot_now now = slot_clock(c);
         size_t n = 0;
 
-        if (!holders || !demotions)
+        if (!s || !demotions)
                 return -ENOMEM;
+        *s = *c->drains->slot.cur;
         *demotions = c->drains->slot.demotions;
         for (size_t i = 0; i < s->n_holders; i++) {
-                const struct slot_holder *h = &s->holders[i];
-                const struct ctx_broker *b = ctx_broker(&c->ctx, h->broker);
-                bool back = b && b->alive && (h->state == SLOT_RETURNING || b->epoch > h->epoch);
+                struct slot_holder h = s->holders[i];
+                const struct ctx_broker *b = ctx_broker(&c->ctx, h.broker);
+                bool back = b && b->alive && (h.state == SLOT_RETURNING || b->epoch > h.epoch);
                 const struct slot_peer peer = back ? describe_holder(c, b) : (struct slot_peer){0};
 
-                holders[n] = *h;
-                n += !back || !slot_follow_return(&holders[n], &peer, &now);
+                if (!back || !slot_follow_return(&h, &peer, &now))
+                        s->holders[n++] = h;
         }
+        s->n_holders = n;
         *ret = (struct slot_view){
-                .holders = holders, .n_holders = n, .demotions = demotions, .cluster_stop = s->cluster_stop};
+                .state = s, .demotions = demotions, .queue = slot_report_queue(c, s, broker)};
         return 0;
 }
 

@@ -67,17 +67,32 @@ int stop_check_broker(const struct controller *c, const struct ctx_broker *b, si
         return stop_check_group(c, &b->id, 1, max, a, ret);
 }
 
-struct slot_sharing stop_check_sharing(const struct controller *c, const struct ctx_broker *b)
+struct slot_sharing stop_check_sharing(const struct controller *c, const struct ctx_broker *b,
+                                       const struct stop_check *sum)
 {
-        struct slot_sharing s = {.rack = b->info.rack,
-                                 .max_holders = c->o.slot_max_holders,
-                                 .leaving = b->rank == RANK_LEAVING};
-        struct stop_check sum;
-
         /* A partition that is unwritable already counts too, because a holder may be the cause. */
-        s.safe = (s.leaving || s.max_holders > 1) && stop_check_broker(c, b, 0, NULL, &sum) == 0 &&
-                 stop_check_worth_waiting(&sum) == 0;
-        return s;
+        return (struct slot_sharing){.rack = b->info.rack,
+                                     .max_holders = c->o.slot_max_holders,
+                                     .leaving = b->rank == RANK_LEAVING,
+                                     .safe = stop_check_worth_waiting(sum) == 0};
+}
+
+struct stop_facts stop_check_facts(const struct controller *c, const struct ctx_broker *b,
+                                   const struct znode_slot *s, const struct stop_check *sum, bool whole_rack,
+                                   bool *ret_beside)
+{
+        const struct slot_now now = slot_clock(c);
+        struct slot_ask ask = {.broker = b->id, .facts = stop_facts_of_partitions(sum)};
+
+        if (!whole_rack) {
+                ask.beside = slot_is_not_needed(c, b);
+                ask.sharing = stop_check_sharing(c, b, sum);
+        }
+        if (!zk_lease_valid(c->zk))
+                ask.facts.cure[CAUSE_NO_CONTROLLER] = STOP_WAIT_CATCH_UP;
+        if (ret_beside)
+                *ret_beside = ask.beside || slot_may_share(s, &ask, &now);
+        return slot_facts(s, &ask, &now);
 }
 
 static int compare_topics(const void *a, const void *b)

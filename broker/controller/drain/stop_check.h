@@ -16,5 +16,11 @@ int stop_check_group(const struct controller *c, const int32_t *group, int32_t n
  * NULL: out of memory. */
 const struct stopped_topic *stop_check_topics(const struct controller *c, const struct ctx_broker *b,
                                               struct arena *a, size_t *ret_n);
-/* The facts for slot_may_share() about the live broker @b. */
-struct slot_sharing stop_check_sharing(const struct controller *c, const struct ctx_broker *b);
+/* The facts for slot_may_share() about the live broker @b, whose check is @sum. */
+struct slot_sharing stop_check_sharing(const struct controller *c, const struct ctx_broker *b,
+                                       const struct stop_check *sum);
+/* The facts on which @b's request for the slot @s would be decided. *ret_beside, unless NULL: it need not
+ * wait for holders. */
+struct stop_facts stop_check_facts(const struct controller *c, const struct ctx_broker *b,
+                                   const struct znode_slot *s, const struct stop_check *sum, bool whole_rack,
+                                   bool *ret_beside);

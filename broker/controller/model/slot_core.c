@@ -33,21 +33,6 @@ const struct slot_holder *slot_shown_to(const struct znode_slot *s, int32_t brok
         return shown;
 }
 
-bool slot_may_share(const struct slot_holder *holders, size_t n, int32_t broker,
-                    const struct slot_sharing *sharing)
-{
-        bool one_rack = sharing->rack && sharing->rack[0];
-        int32_t others = 0;
-
-        for (const struct slot_holder *h = holders; h < holders + n; h++) {
-                others += h->broker != broker;
-                one_rack = one_rack && (h->broker == broker || strcmp(h->rack, sharing->rack) == 0);
-        }
-        /* A rack says nothing about where the replicas really are, so only the check makes a stop safe. */
-        return others > 0 && sharing->safe &&
-               (sharing->leaving || (one_rack && others < sharing->max_holders));
-}
-
 const struct slot_waiter *slot_waiter_of(const struct znode_slot *s, int32_t broker)
 {
         for (size_t i = 0; i < s->n_waiting; i++)
@@ -195,33 +180,105 @@ static bool asks_to_stop(struct znode_slot *s, int32_t broker, int64_t epoch, co
         return w->intent == STOP_INTENT_STOP;
 }
 
-/* D8: every broker that lives asks to stop, and so did the one that holds the slot and is down; all of them
- * within a short time. Two of three in the same second are not enough: the third stays, or is expected back.
- */
-static bool everybody_stops(struct znode_slot *s, const struct slot_peer *peers, size_t n,
-                            const struct slot_now *now)
+static enum shutdown_finding find_shutdown(struct znode_slot *s, const struct slot_peer *peers, size_t n,
+                                           bool some_missing, const struct slot_now *now)
 {
-        int64_t first = INT64_MAX, last = INT64_MIN, at;
-        size_t brokers = n;
+        struct shutdown_tally tally = {0};
 
-        for (size_t i = 0; i < n; i++) {
-                if (!asks_to_stop(s, peers[i].id, peers[i].epoch, now, &at))
-                        return false;
-                first = MIN(first, at);
-                last = MAX(last, at);
+        shutdown_add(&tally, &(struct shutdown_node){.has_replicas = some_missing});
+        for (size_t i = 0; i < n && tally.staying == 0; i++) {
+                struct shutdown_node node = {.serves = true};
+
+                node.stops = asks_to_stop(s, peers[i].id, peers[i].epoch, now, &node.asked_ms);
+                shutdown_add(&tally, &node);
         }
-        for (size_t i = 0; i < s->n_holders; i++) {
-                const struct slot_holder *h = &s->holders[i];
+        for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++)
+                shutdown_add(&tally, &(struct shutdown_node){.expected_back = h->state == SLOT_RETURNING ||
+                                                                              h->intent != STOP_INTENT_STOP,
+                                                             .stops = h->state == SLOT_DOWN,
+                                                             .asked_ms = h->asked_ms});
+        return shutdown_judge(&tally);
+}
 
-                if (h->state == SLOT_RETURNING || h->intent != STOP_INTENT_STOP)
-                        return false;
-                if (h->state != SLOT_DOWN)
+struct queue_facts slot_queue(struct znode_slot *s, int32_t broker, const struct slot_peer *peers,
+                              size_t n_peers, const struct slot_now *now)
+{
+        const struct slot_waiter *own = slot_waiter_of(s, broker);
+
+        return (struct queue_facts){
+                .length = (int32_t)s->n_waiting,
+                .position = own ? (int32_t)(own - s->waiting) + 1 : 0,
+                .nodes = (int32_t)n_peers,
+                .held = s->n_holders > 0,
+                .held_ms = s->n_holders > 0 ? now->wall_ms - s->holders[s->n_holders - 1].since_ms : 0,
+                .all_stopping = find_shutdown(s, peers, n_peers, false, now) != SHUTDOWN_NONE};
+}
+
+bool slot_may_share(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
+{
+        const struct slot_waiter *own = slot_waiter_of(s, a->broker);
+        struct join_facts f = {.leaving = a->sharing.leaving,
+                               .same_rack = a->sharing.rack && a->sharing.rack[0],
+                               .max_holders = a->sharing.max_holders};
+
+        for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
+                if (h->broker == a->broker)
                         continue;
-                first = MIN(first, h->asked_ms);
-                last = MAX(last, h->asked_ms);
-                brokers++;
+                f.holders++;
+                f.same_rack = f.same_rack && strcmp(h->rack, a->sharing.rack) == 0;
         }
-        return brokers >= 2 && last - first <= SLOT_STOP_WINDOW_MS;
+        f.overtakes =
+                s->n_waiting > 0 && queue_overtakes(own ? own->asked_ms : now->mono_ms, s->waiting->asked_ms);
+        /* A rack says nothing about where the replicas really are, so only the check makes a stop safe. */
+        return f.holders > 0 && a->sharing.safe && ruling_may_join(&f);
+}
+
+static bool must_yield(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
+{
+        int64_t left_ms = a->deadline_ms > 0 ? MAX(a->deadline_ms - now->wall_ms, INT64_C(1)) : 0;
+        int32_t ahead = 0;
+
+        /* A script that has asked only once is not waiting for its turn. */
+        for (size_t i = 0; i < s->n_waiting && s->waiting[i].broker != a->broker; i++)
+                ahead += s->waiting[i].last_ms > s->waiting[i].asked_ms;
+        return !a->sharing.leaving && queue_must_yield(ahead, now->mono_ms - s->last_held_ms, left_ms);
+}
+
+static enum stop_cause find_slot_cause(const struct znode_slot *s, const struct slot_ask *a,
+                                       const struct slot_now *now)
+{
+        bool only_leaders = true;
+
+        if (s->cluster_stop)
+                return CAUSE_CLUSTER_SHUTDOWN;
+        for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
+                /* A second restart may be what its return needs. */
+                if (h->broker == a->broker)
+                        return CAUSE_NONE;
+                only_leaders = only_leaders && h->waits_for == RETURN_LEADERS;
+        }
+        if (a->beside || slot_may_share(s, a, now))
+                return CAUSE_NONE;
+        if (s->n_holders > 0)
+                return only_leaders ? CAUSE_LEADERS_RETURNING : CAUSE_SLOT_HELD;
+        return must_yield(s, a, now) ? CAUSE_QUEUED : CAUSE_NONE;
+}
+
+struct stop_facts slot_facts(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
+{
+        enum stop_cause cause = find_slot_cause(s, a, now);
+        struct stop_facts facts = a->facts;
+
+        if (cause != CAUSE_NONE)
+                facts.cure[cause] = STOP_WAIT_DRAINED;
+        return facts;
+}
+
+static struct ruling rule(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
+{
+        const struct stop_facts facts = slot_facts(s, a, now);
+
+        return stop_ruling(&facts, (struct stop_policy){.forced = a->forced, .ignores_holders = a->replace});
 }
 
 static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
@@ -230,7 +287,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         struct slot_holder *h = slot_holder_of(s, a->broker);
         int64_t asked_ms = w ? w->asked_ms : now->mono_ms;
         enum stop_intent intent = w ? MAX(w->intent, a->intent) : a->intent;
-        bool concurrent = slot_may_share(s->holders, s->n_holders, a->broker, &a->sharing);
+        bool concurrent = slot_may_share(s, a, now);
 
         if (!h) {
                 if (s->n_holders == ZNODE_SLOT_MAX_HOLDERS)
@@ -287,7 +344,8 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
                 *ret_holder = own;
                 return SLOT_HELD;
         }
-        if (!same_life && a->unsafe)
+        s->cluster_stop = s->cluster_stop || a->cluster_stop;
+        if (!same_life && rule(s, a, now).decision != RULING_GO)
                 return SLOT_UNSAFE; /* back, or undone, and not yet fit to go again */
         note_end(s, own, same_life ? SLOT_END_REPLACED : SLOT_END_RETURNED, a->reason, now);
         return grant(s, a, now);
@@ -297,6 +355,7 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
                             size_t n_peers, const struct slot_now *now, const struct slot_holder **ret_holder)
 {
         struct slot_holder *own = slot_holder_of(s, a->broker);
+        struct ruling ruling;
 
         *ret_holder = NULL;
         if (slot_id_is_over(s, a->broker, a->named_epoch, a->drain_id))
@@ -304,21 +363,17 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
         if (own)
                 return take_again(s, own, a, now, ret_holder);
         note_waiter(s, a, now);
-        if (a->cluster_stop || (!a->some_missing && everybody_stops(s, peers, n_peers, now)))
+        if (a->cluster_stop || find_shutdown(s, peers, n_peers, a->some_missing, now) == SHUTDOWN_DETECTED)
                 s->cluster_stop = true;
-        if (s->cluster_stop)
-                return grant(s, a, now);
-        if (a->unsafe && (s->n_holders == 0 || a->replace))
-                return SLOT_UNSAFE;
-        if (s->n_holders == 0)
-                return grant(s, a, now);
-        if (a->replace) {
-                evict_all(s, a, now);
+        ruling = rule(s, a, now);
+        if (ruling.decision == RULING_GO) {
+                if (a->replace && !s->cluster_stop)
+                        evict_all(s, a, now);
                 return grant(s, a, now);
         }
-        if (a->beside || slot_may_share(s->holders, s->n_holders, a->broker, &a->sharing))
-                return grant(s, a, now);
-        *ret_holder = &s->holders[0];
+        if (ruling.cause == CAUSE_REPLICAS)
+                return SLOT_UNSAFE;
+        *ret_holder = s->n_holders > 0 ? s->holders : NULL;
         return SLOT_HELD;
 }
 
@@ -424,6 +479,9 @@ bool slot_settle(struct znode_slot *s, const struct slot_peer *peers, size_t n_p
                  const struct slot_now *now)
 {
         bool changed = settle_waiting(s, peers, n_peers, now), started = false;
+
+        if (s->n_holders > 0)
+                s->last_held_ms = now->mono_ms;
 
         for (size_t i = 0; i < s->n_holders;) {
                 struct slot_holder *h = &s->holders[i];

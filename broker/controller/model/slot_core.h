@@ -7,11 +7,11 @@
  *          '---- the lease ran out: from everywhere ----------- it serves again (return_core.h) ----'
  *
  * One broker at a time, with two exceptions (docs/internals/decisions). In a stop of the whole cluster, asked
- * for as such or recognised because every broker asks within SLOT_STOP_WINDOW_MS, nobody waits. And who is
+ * for as such or recognised because every broker asks within SHUTDOWN_WINDOW_MS, nobody waits. And who is
  * stopped by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it is
  * told who was first, and ends when that one is back, or when it must.
  *
- * Brokers of one rack, if that is enabled, and leaving brokers also share it: see slot_may_share().
+ * Brokers of one rack, if that is enabled, and leaving brokers also share it: see ruling_may_join().
  *
  * Only requests with STOP_INTENT_STOP count toward recognising a cluster shutdown.
  *
@@ -19,12 +19,13 @@
  * controller makes of a slot that another one has written. */
 #pragma once
 
+#include "controller/model/queue_core.h"
 #include "controller/model/return_core.h"
+#include "controller/model/ruling_core.h"
 #include "zk/znode_slot.h"
 
-#define SLOT_STOP_WINDOW_MS 10000 /* between the first and the last broker that asks, for a cluster stop */
-#define SLOT_PATIENCE_MS    15000 /* who waits and has not asked for so long has given up */
-#define SLOT_LEADERS_MS     120000
+#define SLOT_PATIENCE_MS 15000 /* who waits and has not asked for so long has given up */
+#define SLOT_LEADERS_MS  120000
 
 struct slot_now {
         int64_t mono_ms, wall_ms, lease_ms;
@@ -60,23 +61,28 @@ struct slot_ask {
         bool replace;      /* take it from whoever holds it; a reason is given */
         bool cluster_stop; /* all of the cluster is being stopped */
         bool beside;       /* it stops in any case: beside whoever holds it, rather than not at all */
-        bool unsafe;       /* D4: stopping it now takes a partition offline or below min.insync.replicas, and
-                              waiting can change that */
+        bool forced;       /* it does not wait until its stop is safe */
         bool some_missing; /* a broker that hosts replicas is down and does not hold the slot */
         struct slot_sharing sharing;
+        struct stop_facts facts; /* of its partitions */
 };
 
 enum slot_verdict {
         SLOT_GRANTED, /* with s->cluster_stop: stop, nothing needs to be moved */
-        SLOT_HELD,    /* *ret_holder has it; who asks is noted as waiting */
+        SLOT_HELD,    /* *ret_holder has it, or NULL: another's turn; who asks is noted as waiting */
         SLOT_UNSAFE,  /* it is free, but D4 holds the broker up; who asks is noted as waiting */
         SLOT_OVER,    /* a drain with that id has ended: the request is late */
         SLOT_FULL,    /* no room to write it down */
 };
 
-/* Whether @broker may join the @n @holders, which may include itself. */
-bool slot_may_share(const struct slot_holder *holders, size_t n, int32_t broker,
-                    const struct slot_sharing *sharing);
+/* Whether the broker of @a may stop beside the holders. */
+bool slot_may_share(const struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now);
+/* a->facts, and those of the slot. slot_take() rules on them, so they also predict it. */
+struct stop_facts slot_facts(const struct znode_slot *s, const struct slot_ask *a,
+                             const struct slot_now *now);
+/* The queue as @broker sees it, without past turns. @peers: all live brokers. */
+struct queue_facts slot_queue(struct znode_slot *s, int32_t broker, const struct slot_peer *peers,
+                              size_t n_peers, const struct slot_now *now);
 /* The holder to report to a client of @broker, or NULL. */
 const struct slot_holder *slot_shown_to(const struct znode_slot *s, int32_t broker);
 

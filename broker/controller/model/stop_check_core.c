@@ -232,14 +232,17 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
 void stop_check_add(struct stop_check *sum, const struct stop_check_item *item)
 {
         const struct stop_verdict *v = &item->verdict;
+        bool harmed = (v->risk == STOP_UNAVAILABLE || v->risk == STOP_BELOW_MIN_ISR) && v->before < v->risk;
+        /* This still holds after the broker's own drain has taken it out of the ISR. */
+        bool indispensable = v->risk == STOP_BELOW_MIN_ISR && v->left + 1 == item->min_isr;
 
         sum->partitions++;
         sum->leaders += v->leads;
         sum->by_risk[v->risk]++;
         sum->by_wait[v->risk][v->wait]++;
         sum->already[v->risk] += v->risk != STOP_SAFE && v->before >= v->risk;
-        sum->gate += (v->risk == STOP_UNAVAILABLE || v->risk == STOP_BELOW_MIN_ISR) && v->before < v->risk &&
-                     v->wait != STOP_WAIT_NEVER;
+        sum->gate += harmed && v->wait != STOP_WAIT_NEVER;
+        sum->doomed += (harmed || indispensable) && v->wait == STOP_WAIT_NEVER;
         sum->delays += v->delays;
         sum->unclean += v->unclean;
         sum->never_safe += v->never_safe;

@@ -45,7 +45,7 @@ static json_t *risk_json(const struct stop_check *s, enum stop_risk risk)
         return o;
 }
 
-json_t *stop_check_risks_json(const struct stop_check *sum)
+static json_t *risks_json(const struct stop_check *sum)
 {
         json_t *risks = json_object();
 
@@ -54,6 +54,20 @@ json_t *stop_check_risks_json(const struct stop_check *sum)
                         (void)json_object_set_new(risks, stop_risk_name((enum stop_risk)i),
                                                   risk_json(sum, (enum stop_risk)i));
         return risks;
+}
+
+json_t *stop_check_add_json(json_t *check, const struct stop_check *sum, const struct stop_facts *facts)
+{
+        json_t *members =
+                json_pack("{s:b, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:i, s:o}", "waits_for_slot",
+                          stop_waits_for_slot(facts), "safe", stop_is_harmless(facts), "worst",
+                          stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions, "leaders",
+                          sum->leaders, "delays", sum->delays, "never_safe", sum->never_safe, "waiting_for",
+                          sum->gate, "too_few_replicas", sum->doomed, "risks", risks_json(sum));
+
+        if (json_object_update_new(check, members) < 0)
+                json_decref(TAKE_PTR(check));
+        return ruling_add_json(check, stop_ruling(facts, (struct stop_policy){0}));
 }
 
 json_t *stop_check_summary_json(const struct stop_check *sum)

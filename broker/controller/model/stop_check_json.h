@@ -4,10 +4,11 @@
 
 #include <jansson.h>
 
-#include "controller/model/stop_check_core.h"
+#include "controller/model/ruling_json.h"
 
 json_t *json_of_ids(const int32_t *ids, int32_t n);
-/* The member `risks` of a check: one object per risk. */
-json_t *stop_check_risks_json(const struct stop_check *sum);
+/* Adds to @check what follows from @sum and @facts, including the ruling for a stop with default settings. It
+ * takes the reference to @check. */
+json_t *stop_check_add_json(json_t *check, const struct stop_check *sum, const struct stop_facts *facts);
 /* The member `risks` of a drain response: the counts, and one list with the worst risks first. */
 json_t *stop_check_summary_json(const struct stop_check *sum);

@@ -208,7 +208,7 @@ int step_follow_demotions(struct step *s)
         /* After a restoration or an election the view is outdated. */
         if (s->access != SLOT_READ || !step_has_demotions(s) || !s->view->controller_available ||
             (s->did[STEP_RESTORE] && !s->restore_failed) || s->did[STEP_WRITE_RESTORED] ||
-            s->did[STEP_ELECT] || s->did[STEP_REORDER])
+            s->did[STEP_ELECT] || s->did[STEP_APPLY_DEMOTIONS])
                 return GO_ON;
         if (!s->did[STEP_WRITE_DEMOTIONS] && !s->did[STEP_WRITE_ORIGINALS]) {
                 s->not_before_ms = demotions_expire(&s->slot->demoted.brokers, step_cluster_time(s));
@@ -222,7 +222,7 @@ int step_follow_demotions(struct step *s)
         r = s->did[STEP_WRITE_ORIGINALS] ? 0 : plan(s);
         if (r != 0)
                 return r < 0 ? r : STEP_WRITE_ORIGINALS;
-        return s->batch->n_orders > 0 || s->batch->n_elections > 0 ? STEP_REORDER : GO_ON;
+        return s->batch->n_orders > 0 || s->batch->n_elections > 0 ? STEP_APPLY_DEMOTIONS : GO_ON;
 }
 
 static int put(struct step *s)
@@ -272,11 +272,12 @@ int step_demote(struct step *s)
         r = record_request(s);
         if (r == GO_ON)
                 r = step_follow_demotions(s);
-        if (r == GO_ON && s->did[STEP_REORDER])
-                r = step_require(s, STEP_REORDER);
+        if (r == GO_ON && s->did[STEP_APPLY_DEMOTIONS])
+                r = step_require(s, STEP_APPLY_DEMOTIONS);
         if (r != GO_ON)
                 return r;
-        if (s->originals_full && !s->did[STEP_REORDER] && s->request->op != DRIVER_DEMOTE_UNDO)
+        if (s->originals_full && !s->did[STEP_APPLY_DEMOTIONS] && s->request->op != DRIVER_DEMOTE_UNDO)
                 return step_end(s, REPLY_ORIGINALS_FULL);
-        return step_reply(s, (struct step_reply){.kind = REPLY_DEMOTION, .pending = s->did[STEP_REORDER]});
+        return step_reply(
+                s, (struct step_reply){.kind = REPLY_DEMOTION, .pending = s->did[STEP_APPLY_DEMOTIONS]});
 }

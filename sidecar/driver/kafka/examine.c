@@ -161,7 +161,6 @@ static void examine_rights(struct exam *e, struct finding *f)
                 r = kafka_assess(k, e->node);
         if (r == 0) {
                 step_judge(e->step);
-                e->step->judged = true;
                 r = check_slot_rights(k);
         }
         if (is_denial(r))
@@ -238,12 +237,12 @@ static void examine_layout(struct exam *e, struct finding *f)
 
         if (!e->step->judged)
                 return;
-        if (c->doomed > 0) {
-                kafka_describe_gap(e->k, GAP_TOO_FEW_REPLICAS, &why);
+        if (c->sum.doomed > 0) {
+                kafka_describe(e->k, CAUSE_TOO_FEW_REPLICAS, &why);
                 conclude(f, FAILED, "give those topics more replicas than min.insync.replicas", "%s",
                          why.text);
         } else if (c->quorum_unknown) {
-                kafka_describe_gap(e->k, GAP_QUORUM_UNKNOWN, &why);
+                kafka_describe(e->k, CAUSE_QUORUM_UNKNOWN, &why);
                 conclude(f, FAILED, "upgrade Kafka", "%s", why.text);
         } else if (c->quorum == STOP_WAIT_NEVER) {
                 conclude(f, WARNING, "run at least three controllers",

@@ -28,6 +28,7 @@ struct kafka_round {
         const struct kafka_node *via;      /* the broker that supplied the view */
         const struct kafka_node *slot_leader;
         const struct list_partition_reassignments_response *reassignments;
+        bool local_responds; /* the first bootstrap server, which is on this host, has sent the metadata */
         bool store_responds; /* kafka_probe_store() has succeeded */
         struct reason slot_trouble;
         struct kafka_failure {
@@ -163,9 +164,8 @@ int kafka_run_step(struct kafka *k) must_check;
 
 /* The step's reply, other than REPLY_REPORT. */
 int kafka_reply(struct kafka *k);
-/* The message for a reason to wait, with what will end it. Empty if the reply's other members say it all. */
-void kafka_describe_wait(struct kafka *k, enum step_wait wait, struct reason *ret);
-void kafka_describe_gap(struct kafka *k, enum step_gap gap, struct reason *ret);
+/* The message for a cause, with what will end it. Empty if the reply's other members say it all. */
+void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret);
 const char *kafka_state_name(enum step_state state);
 /* The holder that concerns @broker most, or JSON null. */
 json_t *kafka_holder_json(struct kafka *k, int32_t broker);

@@ -256,7 +256,7 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
         struct kafka_view *v = &k->round->view;
         bool seeks_local = k->next_address == 0 && k->request->broker < 0 && k->local_id < 0;
         struct kpool_call call;
-        int r = -EHOSTUNREACH;
+        int r = -EHOSTUNREACH, first_error = r;
 
         for (int tried = 0; r < 0 && tried < k->n_addresses; tried++) {
                 call = call_at(k->addresses[k->next_address].host, k->addresses[k->next_address].port,
@@ -264,11 +264,15 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
                 r = run(k, &call);
                 if (r == 0 && ret->brokers.n == 0)
                         r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
+                if (k->next_address == 0)
+                        first_error = r;
                 if (r < 0)
                         k->next_address = (k->next_address + 1) % k->n_addresses;
         }
+        /* The first address is the local broker's, and its error tells a dead broker from a failed login. */
         if (r < 0)
-                return r;
+                return first_error;
+        k->round->local_responds = k->next_address == 0 && call.local;
         if (view_set_brokers(v, ret) < 0)
                 return kafka_fail(k, -EACCES, "the cluster has more than %d nodes", KAFKA_NODES_MAX);
         for (int32_t i = 0; i < v->n_nodes; i++)

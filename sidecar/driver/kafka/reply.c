@@ -86,9 +86,9 @@ static void describe_doomed(const struct step *s, struct reason *ret)
                 ret,
                 "%" PRId32 " partition%s%s%s%s no replica to spare, so every stop of this broker rejects "
                 "acks=all writes: add replicas, or lower min.insync.replicas",
-                s->check->doomed, s->check->doomed == 1 ? "" : "s", topic[0] ? ", first of topic " : "",
-                topic,
-                s->check->doomed == 1 ? (topic[0] ? ", has" : " has") : (topic[0] ? ", have" : " have"));
+                s->check->sum.doomed, s->check->sum.doomed == 1 ? "" : "s",
+                topic[0] ? ", first of topic " : "", topic,
+                s->check->sum.doomed == 1 ? (topic[0] ? ", has" : " has") : (topic[0] ? ", have" : " have"));
 }
 
 static void describe_slot(const struct kafka_round *round, struct reason *ret)
@@ -99,68 +99,45 @@ static void describe_slot(const struct kafka_round *round, struct reason *ret)
                                                     : round->slot_trouble.text);
 }
 
-void kafka_describe_wait(struct kafka *k, enum step_wait wait, struct reason *ret)
+void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
 {
         const struct step *s = &k->round->step;
         const struct kafka_node *n = view_node(s->view, s->broker);
 
         ret->text[0] = '\0';
-        switch (wait) {
-        case WAIT_SLOT_UNAVAILABLE:
+        switch (cause) {
+        case CAUSE_SLOT_UNUSABLE:
+        case CAUSE_SLOT_UNAVAILABLE:
                 describe_slot(k->round, ret);
                 break;
-        case WAIT_CONTROLLER:
+        case CAUSE_NO_CONTROLLER:
                 reason_format(ret, "no active controller responds, so no leader can move");
                 break;
-        case WAIT_QUORUM:
+        case CAUSE_QUORUM:
+        case CAUSE_TOO_FEW_VOTERS:
                 describe_quorum(s, ret);
                 break;
-        case WAIT_NODE_SILENT:
+        case CAUSE_BROKER_SILENT:
                 reason_format(ret, "broker %" PRId32 " is registered at %s:%u but does not respond", n->id,
                               n->host, n->port);
                 break;
-        case WAIT_VOTER_BEHIND:
+        case CAUSE_VOTER_BEHIND:
                 reason_format(ret,
                               "controller %" PRId32
                               " is behind the active controller, but may still be running",
                               n->id);
                 break;
-        case WAIT_SETTINGS:
+        case CAUSE_SETTINGS_UNKNOWN:
                 reason_format(ret, "min.insync.replicas is unknown: %.700s",
                               k->round->failures[STEP_ASSESS].why.text);
                 break;
-        case WAIT_REPLICAS:
+        case CAUSE_REPLICAS:
                 describe_replicas(s, ret);
                 break;
-        case WAIT_TOO_FEW_REPLICAS:
+        case CAUSE_TOO_FEW_REPLICAS:
                 describe_doomed(s, ret);
                 break;
-        default:
-                break;
-        }
-}
-
-void kafka_describe_gap(struct kafka *k, enum step_gap gap, struct reason *ret)
-{
-        const struct step *s = &k->round->step;
-
-        ret->text[0] = '\0';
-        switch (gap) {
-        case GAP_NO_SLOT:
-                describe_slot(k->round, ret);
-                break;
-        case GAP_UNSAFE:
-                reason_format(
-                        ret,
-                        "the stop is not safe, but --force, unsafe.policy or the deadline ended the wait");
-                break;
-        case GAP_TOO_FEW_REPLICAS:
-                describe_doomed(s, ret);
-                break;
-        case GAP_TOO_FEW_VOTERS:
-                describe_quorum(s, ret);
-                break;
-        case GAP_QUORUM_UNKNOWN:
+        case CAUSE_QUORUM_UNKNOWN:
                 reason_format(ret,
                               "%s, so the controller quorum cannot be checked: check it with "
                               "kafka-metadata-quorum.sh, and use stepdown drain --force",
@@ -168,14 +145,25 @@ void kafka_describe_gap(struct kafka *k, enum step_gap gap, struct reason *ret)
                                       ? "brokers in ZooKeeper mode do not report KRaft controllers"
                                       : "this version of Kafka does not report whether its voters are alive");
                 break;
-        case GAP_CONTROLLER_STOPPED:
-                reason_format(ret,
-                              "the controller on this host has stopped, and no other is active: order the "
-                              "broker's unit After= the controller's");
+        case CAUSE_CONTROLLER_STOPPED:
+                reason_format(ret, "%s", stop_gap_text(GAP_CONTROLLER_STOPPED));
                 break;
         default:
                 break;
         }
+}
+
+static void describe_gap(struct kafka *k, enum stop_gap gap, struct reason *ret)
+{
+        static const enum stop_cause detailed[N_STOP_GAPS] = {[GAP_NO_SLOT] = CAUSE_SLOT_UNAVAILABLE,
+                                                              [GAP_TOO_FEW_REPLICAS] = CAUSE_TOO_FEW_REPLICAS,
+                                                              [GAP_TOO_FEW_VOTERS] = CAUSE_TOO_FEW_VOTERS,
+                                                              [GAP_QUORUM_UNKNOWN] = CAUSE_QUORUM_UNKNOWN};
+
+        if (detailed[gap] != CAUSE_NONE)
+                kafka_describe(k, detailed[gap], ret);
+        else
+                reason_format(ret, "%s", stop_gap_text(gap) ?: "");
 }
 
 /* --- documents --- */
@@ -249,7 +237,10 @@ static json_t *state_json(struct kafka *k)
         bool moving = h && h->demote && s->reply.state != STATE_CLEARED;
         struct reason gap;
 
-        kafka_describe_gap(k, s->reply.gap, &gap);
+        if (s->reply.ruling.decision == RULING_GO)
+                describe_gap(k, s->reply.ruling.gap, &gap);
+        else
+                kafka_describe(k, s->reply.ruling.cause, &gap);
         return json_pack("{s:i, s:I, s:s, s:s, s:i, s:i, s:i, s:i, s:o, s:o, s:o, s:i, s:o*, s:o*}", "broker",
                          s->broker, "epoch", (json_int_t)epoch_for(s), "drain_id", h ? h->id : "", "state",
                          kafka_state_name(s->reply.state), "leaders_remaining", s->remaining, "moved",
@@ -263,38 +254,52 @@ static json_t *state_json(struct kafka *k)
 
 static json_t *wait_json(struct kafka *k)
 {
-        static const char *const slot_messages[] = {
-                [WAIT_SLOT_HELD] = "one broker stops at a time",
-                [WAIT_SLOT_UNAVAILABLE] = "the drain slot is unavailable",
-                [WAIT_SHUTDOWN_SPREADS] = "the other brokers are learning of the cluster shutdown",
+        static const char *const slot_messages[N_STOP_CAUSES] = {
+                [CAUSE_QUEUED] = "the slot is reserved for a broker that has waited longer",
+                [CAUSE_SLOT_HELD] = "one broker stops at a time",
+                [CAUSE_SLOT_UNAVAILABLE] = "the drain slot is unavailable",
+                [CAUSE_SHUTDOWN_SPREADS] = "the other brokers are learning of the cluster shutdown",
         };
         const struct step *s = &k->round->step;
-        bool for_slot = s->reply.wait < ARRAY_SIZE(slot_messages);
+        bool for_slot = slot_messages[s->reply.ruling.cause] != NULL;
         struct reason cause, slot = {""}, both;
 
-        kafka_describe_wait(k, s->reply.wait, &cause);
+        kafka_describe(k, s->reply.ruling.cause, &cause);
         if (!for_slot && s->access == SLOT_UNUSABLE)
                 describe_slot(k->round, &slot);
         reason_format(&both, "%.380s%s%.380s", cause.text, cause.text[0] && slot.text[0] ? "; " : "",
                       slot.text);
         return json_pack("{s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "error", for_slot ? "slot_held" : "unsafe",
                          "message",
-                         for_slot ? slot_messages[s->reply.wait] : "stopping the broker is not safe yet",
+                         for_slot ? slot_messages[s->reply.ruling.cause]
+                                  : "stopping the broker is not safe yet",
                          "cause", text_json(slot.text[0] ? both.text : cause.text), "leaders_remaining",
                          s->remaining, "holder", kafka_holder_json(k, s->broker), "risks",
                          s->judged ? stop_check_summary_json(&s->check->sum) : NULL, "affected_topics",
                          s->judged ? kafka_affected_json(k) : NULL);
 }
 
+static int respond(struct kafka *k, int status, json_t *body)
+{
+        const struct step *s = &k->round->step;
+        const struct queue_report queue = step_queue(s);
+
+        (void)json_object_set_new(body, "queue", queue_to_json(&queue));
+        return worker_respond(k->reply, status, ruling_add_json(body, s->reply.ruling));
+}
+
 /* The message of a rejection is short, so `cause` repeats it in full. */
-static int reject(struct kafka *k, enum step_gap gap)
+static int reject(struct kafka *k, enum stop_cause cause)
 {
         struct reason why;
 
-        kafka_describe_gap(k, gap, &why);
-        return worker_respond(k->reply, DRIVER_DENIED,
-                              json_pack("{s:s, s:o, s:o}", "error", "denied", "message", text_json(why.text),
-                                        "cause", text_json(why.text)));
+        /* Only unsafe.policy: refuse rejects for this cause, and it reports every unsafe stop alike. */
+        if (cause == CAUSE_TOO_FEW_REPLICAS)
+                return respond(k, DRIVER_WAIT, wait_json(k));
+        kafka_describe(k, cause, &why);
+        return respond(k, DRIVER_DENIED,
+                       json_pack("{s:s, s:o, s:o}", "error", "denied", "message", text_json(why.text),
+                                 "cause", text_json(why.text)));
 }
 
 static int fail(struct kafka *k, enum step_action action)
@@ -324,13 +329,12 @@ int kafka_reply(struct kafka *k)
 
         switch (s->reply.kind) {
         case REPLY_STATE:
-                return worker_respond(k->reply, DRIVER_OK,
-                                      s->reply.state == STATE_CLUSTER_STOP ? cluster_stop_json(s)
-                                                                           : state_json(k));
+                return respond(k, DRIVER_OK,
+                               s->reply.state == STATE_CLUSTER_STOP ? cluster_stop_json(s) : state_json(k));
         case REPLY_WAIT:
-                return worker_respond(k->reply, DRIVER_WAIT, wait_json(k));
+                return respond(k, DRIVER_WAIT, wait_json(k));
         case REPLY_REJECT:
-                return reject(k, s->reply.gap);
+                return reject(k, s->reply.ruling.cause);
         case REPLY_ERROR:
                 return fail(k, s->reply.failed);
         case REPLY_NO_SLOT:

@@ -76,42 +76,35 @@ json_t *kafka_affected_json(struct kafka *k)
                          omitted);
 }
 
-static int add_condition(json_t *list, const char *name, enum stop_wait wait, const struct reason *why)
-{
-        char text[sizeof(why->text)];
-
-        text_copy(text, sizeof(text), why->text);
-        return json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "name", name, "message", text,
-                                                     "goes_away", stop_wait_name(wait)));
-}
-
 /* The risks of a stop that concern no partition. */
-static json_t *conditions_json(struct kafka *k, const struct kafka_node *n)
+static json_t *conditions_json(struct kafka *k, const struct stop_facts *facts)
 {
+        static const char *const names[N_STOP_CAUSES] = {
+                [CAUSE_VOTER_BEHIND] = "voter_behind",
+                [CAUSE_NO_CONTROLLER] = "controller_unavailable",
+                [CAUSE_QUORUM] = "controller_quorum",
+                [CAUSE_QUORUM_UNKNOWN] = "controller_quorum",
+                [CAUSE_TOO_FEW_VOTERS] = "controller_quorum",
+                [CAUSE_BROKER_SILENT] = "broker_silent",
+                [CAUSE_SLOT_UNAVAILABLE] = "drain_slot_unavailable",
+                [CAUSE_SLOT_UNUSABLE] = "drain_slot_unavailable",
+        };
         cleanup_with(json_decrefp) json_t *list = json_array();
-        const struct step *s = &k->round->step;
-        struct reason why;
-        int r = 0;
 
-        if (!s->view->controller_available) {
-                kafka_describe_wait(k, WAIT_CONTROLLER, &why);
-                r |= add_condition(list, "controller_unavailable", STOP_WAIT_CATCH_UP, &why);
-        } else if (s->check->quorum_unknown) {
-                kafka_describe_gap(k, GAP_QUORUM_UNKNOWN, &why);
-                r |= add_condition(list, "controller_quorum", STOP_WAIT_NEVER, &why);
-        } else if (s->check->quorum != STOP_WAIT_NOTHING) {
-                kafka_describe_wait(k, WAIT_QUORUM, &why);
-                r |= add_condition(list, "controller_quorum", s->check->quorum, &why);
+        for (enum stop_cause cause = CAUSE_NONE; cause < N_STOP_CAUSES; cause++) {
+                struct reason why, valid;
+
+                if (!names[cause] || facts->cure[cause] == STOP_WAIT_NOTHING)
+                        continue;
+                kafka_describe(k, cause, &why);
+                text_copy(valid.text, sizeof(valid.text), why.text);
+                if (json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "name", names[cause],
+                                                          "message", valid.text, "goes_away",
+                                                          stop_wait_name(facts->cure[cause]), "cause",
+                                                          stop_cause_name(cause))) < 0)
+                        return NULL;
         }
-        if (n->registered && !n->responds) {
-                kafka_describe_wait(k, WAIT_NODE_SILENT, &why);
-                r |= add_condition(list, "broker_silent", STOP_WAIT_CATCH_UP, &why);
-        }
-        if (!step_knows_slot(s))
-                r |= add_condition(list, "drain_slot_unavailable",
-                                   s->access == SLOT_UNUSABLE ? STOP_WAIT_NEVER : STOP_WAIT_CATCH_UP,
-                                   &k->round->slot_trouble);
-        return r < 0 ? NULL : TAKE_PTR(list);
+        return TAKE_PTR(list);
 }
 
 static json_t *partition_json(const struct kafka_partition *p)
@@ -155,8 +148,10 @@ static json_t *health_json(const struct kafka_tally *t)
 static int respond(struct kafka *k, json_t *body)
 {
         const struct kafka_view *v = &k->round->view;
+        const struct queue_report queue = step_queue(&k->round->step);
 
-        if (json_object_update_new(body, json_pack("{s:i, s:b, s:o, s:o, s:b}", "controller", v->controller,
+        if (json_object_update_new(body, json_pack("{s:o, s:i, s:b, s:o, s:o, s:b}", "queue",
+                                                   queue_to_json(&queue), "controller", v->controller,
                                                    "controller_available", v->controller_available,
                                                    "slot_holders", holders_json(&k->round->step), "demotions",
                                                    demotions_json(&k->round->step), "cluster_shutdown",
@@ -238,6 +233,10 @@ int kafka_report_own(struct kafka *k)
         if (!n)
                 return report_unregistered(k, broker);
         r = load_own(k, n, &own);
+        /* A broker on this host has just responded, so only its advertised address may be at fault. The
+         * caller must not take it for hung. */
+        if ((r == -ETIMEDOUT || r == -ECONNREFUSED) && k->round->local_responds && k->local_id < 0)
+                return -EHOSTUNREACH;
         return r < 0 ? r : respond_own(k, broker, "running", &own, own.behind == 0 && own.lost == 0);
 }
 
@@ -369,12 +368,16 @@ int kafka_report_broker(struct kafka *k)
 static int try_slot(struct kafka *k)
 {
         struct step *s = &k->round->step;
+        const struct kafka_partition *p = view_partition(s->view, wire_str(k->topic), 0);
         int r = 0;
 
         if (s->access == SLOT_READ)
                 r = slot_verify(k);
         else if (s->access == SLOT_ABSENT && s->view->controller_available && s->view->n_nodes > 1)
                 r = slot_create(k, true);
+        if (r == 0 && s->access == SLOT_READ && p && view_is_under_min_isr(s->view, p))
+                r = kafka_fail(k, -EREMOTEIO, "topic %s has too few in-sync replicas; start their brokers",
+                               k->topic);
         if (r == -ENOMEM || r == -ECANCELED)
                 return r;
         if (r < 0 && !(s->access == SLOT_ABSENT && r == -EACCES)) {
@@ -390,31 +393,21 @@ static int reject_absent(struct kafka *k, const struct kafka_node *n)
                 return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
         if (n || !k->round->view.migrating)
                 return kafka_reject_unknown(k);
-        kafka_describe_gap(k, GAP_QUORUM_UNKNOWN, &k->reply->why);
+        kafka_describe(k, CAUSE_QUORUM_UNKNOWN, &k->reply->why);
         return -EACCES;
-}
-
-static bool waits_for_slot(const struct step *s)
-{
-        const struct slot_drain *shown = find_holder(s, s->broker);
-
-        if (!shown || shown->broker == s->broker || step_cluster_stops(s))
-                return false;
-        slot_for_each_holder (h, s->slot)
-                if (step_holds(s, h) && !step_may_join(s, h, s->broker))
-                        return true;
-        return s->request->whole_rack || !step_is_safe_together(s);
 }
 
 int kafka_report_check(struct kafka *k)
 {
         const struct stop_check *sum = &k->round->check.sum;
         struct kafka_view *v = &k->round->view;
-        cleanup_with(json_decrefp) json_t *conditions = NULL;
+        struct step *s = &k->round->step;
         struct kafka_node *n = view_node(v, k->request->broker);
+        struct stop_facts facts = step_facts(s);
+        json_t *body;
         int r;
 
-        if (!node_is_up(n))
+        if (!n || (!node_is_up(n) && facts.cure[CAUSE_VOTER_BEHIND] == STOP_WAIT_NOTHING))
                 return reject_absent(k, n);
         if (k->request->whole_rack)
                 view_group_rack(v, n);
@@ -426,23 +419,16 @@ int kafka_report_check(struct kafka *k)
         if (r < 0)
                 return r;
         qsort(v->group, (size_t)v->n_group, sizeof(*v->group), compare_int32);
-        step_judge(&k->round->step);
-        conditions = conditions_json(k, n);
-        return respond(
-                k,
-                json_pack("{s:i, s:o, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:s, s:o, s:O, s:b, s:{s:I, "
-                          "s:s}, s:s*, s:o*}",
-                          "broker", n->id, "epoch", epoch_json(k, n->id), "safe",
-                          stop_check_worst(sum) <= STOP_ONE_COPY && json_array_size(conditions) == 0, "worst",
-                          stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions, "replicas",
-                          sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "leaders", sum->leaders,
-                          "delays", sum->delays, "never_safe", sum->never_safe, "drain_state",
-                          drain_state(k, n->id), "risks", stop_check_risks_json(sum), "conditions",
-                          conditions, "waits_for_slot", waits_for_slot(&k->round->step), "estimate", "ms",
-                          (json_int_t)ESTIMATE_BASE_MS +
-                                  (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
-                          "source", "default", "rack", v->n_group > 0 ? n->rack : NULL, "brokers",
-                          v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL));
+        step_judge(s);
+        facts = step_facts(s);
+        body = json_pack("{s:i, s:o, s:i, s:s, s:o, s:{s:I, s:s}, s:s*, s:o*}", "broker", n->id, "epoch",
+                         epoch_json(k, n->id), "replicas",
+                         sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "drain_state",
+                         drain_state(k, n->id), "conditions", conditions_json(k, &facts), "estimate", "ms",
+                         (json_int_t)ESTIMATE_BASE_MS + (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
+                         "source", "default", "rack", v->n_group > 0 ? n->rack : NULL, "brokers",
+                         v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL);
+        return respond(k, stop_check_add_json(body, sum, &facts));
 }
 
 /* --- the history --- */

@@ -45,6 +45,11 @@ bool slot_was_undone(const struct slot_drain *d)
         return strcmp(d->verdict, verdicts[SLOT_UNDONE]) == 0;
 }
 
+bool slot_was_completed(const struct slot_drain *d)
+{
+        return strcmp(d->verdict, "cleared") == 0 || strcmp(d->verdict, "drained") == 0;
+}
+
 int64_t slot_last_grant_ms(const struct slot_state *s)
 {
         int64_t last_ms = 0;
@@ -71,6 +76,15 @@ struct slot_node *slot_node(struct slot_state *s, int32_t broker)
                 memmove(s->nodes, s->nodes + 1, (size_t)--s->n_nodes * sizeof(*s->nodes));
         s->nodes[s->n_nodes] = (struct slot_node){.id = broker};
         return &s->nodes[s->n_nodes++];
+}
+
+bool slot_leave_queue(struct slot_state *s, int32_t broker)
+{
+        struct slot_node *n = slot_node_of(s, broker).queued_ms != 0 ? slot_node(s, broker) : NULL;
+
+        if (n)
+                n->queued_ms = n->asked_ms = n->place_ms = 0;
+        return n;
 }
 
 static const char *verdict_name(const struct slot_drain *h, enum slot_verdict verdict)
@@ -106,6 +120,7 @@ void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_verdict 
 void slot_grant(struct slot_state *s, const struct slot_drain *d)
 {
         assert(!slot_held_by(s, d->broker) && slot_drain_is_open(d));
+        slot_leave_queue(s, d->broker);
         s->n_drains = MIN(s->n_drains + 1, SLOT_HISTORY);
         memmove(s->drains + 1, s->drains, (size_t)(s->n_drains - 1) * sizeof(*s->drains));
         s->drains[0] = *d;
@@ -146,6 +161,8 @@ void slot_resolve_times(struct slot_state *s, int64_t append_ms)
         for (struct slot_node *n = s->nodes; n < s->nodes + s->n_nodes; n++) {
                 resolve(&n->stop_ms, append_ms);
                 resolve(&n->seen_ms, append_ms);
+                resolve(&n->queued_ms, append_ms);
+                resolve(&n->asked_ms, append_ms);
         }
 }
 
@@ -206,6 +223,10 @@ static const struct member node_members[] = {
         MEMBER(slot_node, epoch, INT64),
         MEMBER(slot_node, stop_ms, TIME),
         OPTIONAL(slot_node, seen_ms, TIME),
+        OPTIONAL(slot_node, queued_ms, TIME),
+        OPTIONAL(slot_node, asked_ms, TIME),
+        OPTIONAL(slot_node, place_ms, INT64),
+        OPTIONAL(slot_node, intent, INT32),
         {0},
 };
 static const struct member state_members[] = {

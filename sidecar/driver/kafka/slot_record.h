@@ -56,6 +56,11 @@ struct slot_node {
         int64_t epoch;   /* how often it has gone down while holding the slot */
         int64_t stop_ms; /* when it last requested a stop without a restart */
         int64_t seen_ms; /* when its sidecar last reported that it runs; 0: unknown */
+
+        /* Its place in the queue, which lasts for place_ms after asked_ms. */
+        int64_t queued_ms; /* its arrival; 0: it is not waiting */
+        int64_t asked_ms, place_ms;
+        int32_t intent;
 };
 
 struct slot_state {
@@ -103,12 +108,16 @@ struct slot_drain *slot_held_by(struct slot_state *s, int32_t broker);
 /* The newest drain with that ID and broker, or NULL. */
 const struct slot_drain *slot_find(const struct slot_state *s, int32_t broker, const char *id);
 bool slot_was_undone(const struct slot_drain *d);
+/* Whether its node has stopped with a verdict, and has come back. */
+bool slot_was_completed(const struct slot_drain *d);
 /* When the slot was last granted; 0: never. */
 int64_t slot_last_grant_ms(const struct slot_state *s);
 /* A zeroed entry if there is none. */
 struct slot_node slot_node_of(const struct slot_state *s, int32_t broker);
 /* Adds the node if necessary. A full table forgets its oldest entry. */
 struct slot_node *slot_node(struct slot_state *s, int32_t broker);
+/* Returns whether @broker had a place. */
+bool slot_leave_queue(struct slot_state *s, int32_t broker);
 /* These two move the drains, so pointers to them become invalid. A node holds the slot at most once. */
 void slot_release(struct slot_state *s, struct slot_drain *h, enum slot_verdict verdict);
 void slot_grant(struct slot_state *s, const struct slot_drain *d);

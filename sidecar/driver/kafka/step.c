@@ -87,9 +87,9 @@ static int perform(struct kafka *k, enum step_action action)
                 return kafka_check_alter_right(k);
         case STEP_REASSIGNMENTS:
                 return kafka_load_reassignments(k);
-        case STEP_DEMOTE:
+        case STEP_APPLY_DRAIN:
         case STEP_ELECT:
-        case STEP_REORDER:
+        case STEP_APPLY_DEMOTIONS:
                 return kafka_apply(k, s->batch, false);
         case STEP_REVERT:
                 return kafka_revert(k, s->batch);
@@ -115,7 +115,7 @@ static const char *consequence_of(const struct kafka *k, enum step_action action
 {
         switch (action) {
         case STEP_MAY_ALTER:
-        case STEP_DEMOTE:
+        case STEP_APPLY_DRAIN:
                 return outcome == STEP_DENIED && k->request->ask->before_stop ? NO_DEMOTION : NULL;
         case STEP_ELECT:
                 return "cannot return the leaders of a restarted broker; Kafka's automatic rebalance will";
@@ -126,7 +126,7 @@ static const char *consequence_of(const struct kafka *k, enum step_action action
         case STEP_READ_ORDERS:
         case STEP_RESTORE_REST:
                 return NO_RESTORE;
-        case STEP_REORDER:
+        case STEP_APPLY_DEMOTIONS:
                 return k->request->op == DRIVER_UPKEEP ? "cannot move the leaders of a demoted broker" : NULL;
         case STEP_WRITE_SHUTDOWN:
                 return "cannot tell the other brokers' sidecars about the cluster shutdown";
@@ -177,7 +177,9 @@ int kafka_run_step(struct kafka *k)
                 if (action == STEP_RETRY)
                         return kafka_fail(k, -EAGAIN, "the drain slot is changing");
                 r = perform(k, (enum step_action)action);
-                if (r == -EAGAIN || r == -ENOMEM || r == -ECANCELED)
+                /* A whole fleet enters the queue at once, so the losers of that race wait for their next
+                 * poll. */
+                if ((r == -EAGAIN && action != STEP_WRITE_PLACE) || r == -ENOMEM || r == -ECANCELED)
                         return r;
                 finish(k, (enum step_action)action, r);
         }
@@ -204,6 +206,7 @@ int kafka_begin_round(struct kafka *k, int64_t began_ms)
                                     .check = &round->check,
                                     .batch = batch,
                                     .arena = &k->arena};
+        round->view.slot_topic = k->topic;
         read_clocks(&round->step);
         k->round = round;
         return 0;

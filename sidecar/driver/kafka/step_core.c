@@ -27,6 +27,9 @@ int step_find_time(struct step *s)
 {
         bool needed = slot_holder(s->slot) || s->slot->cluster_stop_ms != 0 || step_has_demotions(s);
 
+        for (int32_t i = 0; i < s->slot->n_nodes; i++)
+                needed |= s->slot->nodes[i].queued_ms != 0;
+
         if (s->access == SLOT_READ && needed && step_cluster_time(s) == 0 && !s->did[STEP_WRITE_TIME])
                 return STEP_WRITE_TIME;
         return GO_ON;
@@ -195,8 +198,33 @@ bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t bro
         /* --force takes the slot instead, and a record has room for only so many holders. */
         if (!n || (ask && ask->replace) || others >= SLOT_HOLDERS_MAX)
                 return false;
-        return follows_partner || step_rank(s, broker) == RANK_LEAVING ||
-               (n->rack[0] && strcmp(n->rack, h->rack) == 0 && others < limit);
+        return follows_partner ||
+               ruling_may_join(&(struct join_facts){.leaving = step_rank(s, broker) == RANK_LEAVING,
+                                                    .same_rack = n->rack[0] && strcmp(n->rack, h->rack) == 0,
+                                                    .overtakes = limit > 1 && step_overtakes(s, broker),
+                                                    .holders = others,
+                                                    .max_holders = limit});
+}
+
+/* A stop records that a drain is over before it relies on that. A check cannot write, so it assumes the
+ * record. */
+static bool still_counts(const struct step *s, const struct slot_drain *h)
+{
+        return s->request->op != DRIVER_CHECK || step_holds(s, h);
+}
+
+bool step_has_competitor(const struct step *s)
+{
+        slot_for_each_holder (h, s->slot)
+                if (still_counts(s, h) && step_competes(s, h, s->broker))
+                        return true;
+        return false;
+}
+
+/* An earlier release sees only the first of two partners, and may have granted the slot again. */
+static bool was_granted_twice(const struct slot_drain *h, const struct slot_drain *own)
+{
+        return h < own && h->registered == own->registered && !h->concurrent;
 }
 
 struct slot_drain *step_rival(const struct step *s, int32_t broker)
@@ -204,10 +232,12 @@ struct slot_drain *step_rival(const struct step *s, int32_t broker)
         const struct slot_drain *own = step_active_drain(s, broker);
 
         slot_for_each_holder (h, s->slot) {
-                /* An earlier release sees only the first of two partners, and may have granted the slot
-                 * again. Otherwise a holder keeps its place, whoever asks about it. */
-                if (own ? h < own && h->registered == own->registered && !h->concurrent
-                        : step_competes(s, h, broker) && !step_may_join(s, h, broker))
+                if (!still_counts(s, h))
+                        continue;
+                /* Otherwise a holder keeps its place, whoever asks about it. */
+                if (own && was_granted_twice(h, own))
+                        return h;
+                if (!own && step_competes(s, h, broker) && !step_may_join(s, h, broker))
                         return h;
         }
         return NULL;
@@ -246,12 +276,7 @@ void step_judge(struct step *s)
                 n->departing = stops || (heeds_notices && step_rank(s, n->id) == RANK_LEAVING);
         }
         view_check(s->view, s->broker, s->check);
-}
-
-/* A partition that is unwritable already counts too, because a holder may be the cause. */
-bool step_is_safe_together(const struct step *s)
-{
-        return stop_check_worth_waiting(&s->check->sum) == 0 && s->check->quorum == STOP_WAIT_NOTHING;
+        s->judged = true;
 }
 
 /* `not_before_ms` voids the record if this client's time is wrong. */
@@ -443,7 +468,8 @@ static int upkeep(struct step *s)
         }
         if (!step_knows_slot(s))
                 return step_end(s, REPLY_NO_SLOT);
-        reply.pending = s->did[STEP_CREATE] || (s->did[STEP_REORDER] == STEP_OK && s->batch->n_orders > 0) ||
+        reply.pending = s->did[STEP_CREATE] ||
+                        (s->did[STEP_APPLY_DEMOTIONS] == STEP_OK && s->batch->n_orders > 0) ||
                         (must_restore(s) && !s->restore_failed) || slot_held_by(s->slot, s->own_node);
         if (!presence_is_due(s))
                 return step_reply(s, reply);
@@ -486,6 +512,7 @@ static int restarted(struct step *s)
                 return step_end(s, REPLY_NO_SLOT);
         if (slot_holder(s->slot) && s->own_node < 0)
                 return step_end(s, REPLY_NEEDS_ID);
+        changed |= slot_leave_queue(s->slot, s->own_node);
         if (h && !h->restarted) {
                 /* A quick restart can pass between two polls, so no client may have seen the node down. */
                 if (h->left_ms == 0)
@@ -530,6 +557,7 @@ static int undo(struct step *s)
                 return step_end(s, REPLY_UNKNOWN_NODE);
         if (h)
                 slot_release(s->slot, h, SLOT_UNDONE);
+        changed |= slot_leave_queue(s->slot, s->broker);
         return h || changed ? STEP_WRITE_SETTLED : restore_after_undo(s);
 }
 
@@ -596,7 +624,7 @@ int step_next(struct step *s)
         int r;
 
         s->not_before_ms = 0;
-        if (s->did[STEP_WRITE_FINAL] == STEP_OK)
+        if (s->did[STEP_WRITE_FINAL] == STEP_OK || s->did[STEP_WRITE_PLACE])
                 return STEP_REPLY;
         r = dispatch(s);
         assert(r < 0 || (r < N_STEP_ACTIONS && !s->did[r]));
@@ -620,6 +648,8 @@ void step_done(struct step *s, enum step_action action, enum step_outcome outcom
 
         assert(action > STEP_RETRY && !s->did[action] && outcome != STEP_NOT_DONE);
         s->did[action] = outcome;
+        if (action == STEP_WRITE_PLACE)
+                return;
         /* After a failed write `slot` is a record that may not exist, and nothing may rely on it. */
         if ((needs_slot && outcome != STEP_OK) || (action == STEP_VERIFY && outcome == STEP_DENIED))
                 lose_slot(s, outcome);

@@ -19,7 +19,9 @@
  *   held, left --(undo, --force of another node, lease expiry)--> released */
 #pragma once
 
+#include "controller/model/queue_core.h"
 #include "controller/model/return_core.h"
+#include "controller/model/ruling_core.h"
 #include "driver/kafka/orders_core.h"
 
 /* How long --force and a cluster shutdown also apply to the stops that follow. */
@@ -28,6 +30,7 @@
  * a stalled client can send an outdated one. */
 #define STEP_LINGER_MS   120000
 #define STEP_PRESENCE_MS 600000 /* how often a sidecar records that it runs */
+#define STEP_WATCHED     16     /* nodes whose silence one client can time concurrently, as a gate does */
 
 enum step_action {
         STEP_REPLY, /* `reply` is final */
@@ -40,16 +43,16 @@ enum step_action {
         STEP_ASSESS,  /* fill `own` and min.insync.replicas; clear `responds` if the node is silent */
         STEP_CONFIRM, /* clear `responds` and `caught_up` of nodes that give no new sign of life */
         STEP_MAY_ALTER,
-        STEP_REASSIGNMENTS, /* add them to the view */
-        STEP_DEMOTE,        /* apply `batch` */
-        STEP_REREAD,        /* like STEP_READ */
-        STEP_REVERT,        /* write the previous orders of `batch` */
-        STEP_PROBE,         /* set `led` and `successors_serve` */
-        STEP_READ_ORDERS,   /* set `saved`, and add the reassignments to the view */
-        STEP_RESTORE,       /* apply `batch` backward */
-        STEP_RESTORE_REST,  /* the same */
-        STEP_ELECT,         /* hold the elections of `batch` */
-        STEP_REORDER,       /* apply `batch`, for the demoted brokers */
+        STEP_REASSIGNMENTS,   /* add them to the view */
+        STEP_APPLY_DRAIN,     /* apply `batch` */
+        STEP_REREAD,          /* like STEP_READ */
+        STEP_REVERT,          /* write the previous orders of `batch` */
+        STEP_PROBE,           /* set `led` and `successors_serve` */
+        STEP_READ_ORDERS,     /* set `saved`, and add the reassignments to the view */
+        STEP_RESTORE,         /* apply `batch` backward */
+        STEP_RESTORE_REST,    /* the same */
+        STEP_ELECT,           /* hold the elections of `batch` */
+        STEP_APPLY_DEMOTIONS, /* apply `batch`, for the demoted brokers */
 
         /* Append `slot` with `not_before_ms`, and call step_learn_time(). */
         STEP_WRITE_TIME,
@@ -63,6 +66,7 @@ enum step_action {
         STEP_WRITE_RENEWAL,
         STEP_WRITE_DEMOTIONS,
         STEP_WRITE_ORIGINALS,
+        STEP_WRITE_PLACE, /* in the queue; `reply` follows, even if it fails */
         STEP_WRITE_FINAL, /* `reply` follows */
         N_STEP_ACTIONS
 };
@@ -81,36 +85,10 @@ enum slot_access {
         SLOT_READ,
 };
 
-/* Every reason for which the driver makes a stop wait. */
-enum step_wait {
-        WAIT_NONE,
-        WAIT_SLOT_HELD,
-        WAIT_SLOT_UNAVAILABLE,
-        WAIT_SHUTDOWN_SPREADS,
-        WAIT_CONTROLLER,
-        WAIT_QUORUM,
-        WAIT_NODE_SILENT,
-        WAIT_VOTER_BEHIND,
-        WAIT_SETTINGS,
-        WAIT_REPLICAS,
-        WAIT_TOO_FEW_REPLICAS, /* only for a strict request, whose client gives up immediately */
-};
-
-/* Every way in which a stop that waiting cannot help lacks protection. */
-enum step_gap {
-        GAP_NONE,
-        GAP_NO_SLOT,
-        GAP_UNSAFE, /* --force, a policy or the deadline has overruled a reason to wait */
-        GAP_TOO_FEW_REPLICAS,
-        GAP_TOO_FEW_VOTERS,
-        GAP_QUORUM_UNKNOWN,
-        GAP_CONTROLLER_STOPPED,
-};
-
 enum step_reply_kind {
-        REPLY_STATE,  /* `state`, and `gap` with a verdict */
-        REPLY_WAIT,   /* `wait` */
-        REPLY_REJECT, /* `gap`: the client's deadline policy decides now */
+        REPLY_STATE,  /* `state`, and `ruling` with a verdict */
+        REPLY_WAIT,   /* `ruling` */
+        REPLY_REJECT, /* `ruling`: the client's deadline policy decides now */
         REPLY_ERROR,  /* the error of action `failed` */
         REPLY_NO_SLOT,
         REPLY_NO_CONTROLLER,
@@ -137,8 +115,7 @@ enum step_state {
 struct step_reply {
         enum step_reply_kind kind;
         enum step_state state;
-        enum step_wait wait;
-        enum step_gap gap;
+        struct ruling ruling;
         enum step_action failed;
         bool pending;
 };
@@ -162,7 +139,7 @@ struct step_client {
         struct step_patience {
                 int32_t node;
                 int64_t since_ms, last_ms;
-        } silent, behind, orphaned;
+        } silent[STEP_WATCHED], behind[STEP_WATCHED], orphaned[STEP_WATCHED];
         struct step_progress { /* restored orders that are not recorded yet */
                 int64_t from, last_grant_ms;
                 int32_t done;
@@ -241,11 +218,14 @@ struct slot_drain *step_rival(const struct step *s, int32_t broker);
 /* Whether @h is in the way of @broker unless their stops are safe together: it is neither its own drain nor
  * that of a partner. */
 bool step_competes(const struct step *s, const struct slot_drain *h, int32_t broker);
-/* Whether @broker may join @h, provided that step_is_safe_together(). */
+/* Whether @broker may join @h, provided that their stops are safe together. */
 bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t broker);
-/* After step_judge(). */
-bool step_is_safe_together(const struct step *s);
 enum leader_rank step_rank(const struct step *s, int32_t broker);
 enum step_state step_state_of(const struct step *s, int32_t broker);
 /* Fills `check` for the request's node, counting the other holders and the leaving nodes as gone. */
 void step_judge(struct step *s);
+/* What the step has found that bears on the stop of the request's node. A stop and a check both rule on it.
+ * It also times the node's silence in the client's memory. */
+struct stop_facts step_facts(struct step *s);
+/* The queue as the request's node sees it. */
+struct queue_report step_queue(const struct step *s);

@@ -36,6 +36,12 @@ static inline int step_commit(struct step *s, struct step_reply reply)
         return STEP_WRITE_FINAL;
 }
 
+/* A single node has no peer to wait for, so its stop is a cluster shutdown too. */
+static inline bool step_is_shutdown(const struct step *s)
+{
+        return step_cluster_stops(s) || (s->view->n_nodes == 1 && view_node(s->view, s->broker));
+}
+
 /* Reads the slot, then the cluster. */
 int step_load(struct step *s);
 /* Updates the client's belief in a cluster shutdown from the slot. */
@@ -45,6 +51,16 @@ int step_find_time(struct step *s);
 /* Records what has happened to the holders, and restores orders that no drain needs. */
 int step_settle(struct step *s);
 bool step_is_partner(const struct step *s, const struct slot_drain *h, int32_t broker);
+/* Whether any holder competes with the request's node. */
+bool step_has_competitor(const struct step *s);
+/* Whether the slot, if it is free, is still reserved for earlier waiters. */
+bool step_must_yield(const struct step *s);
+/* See queue_overtakes(). */
+bool step_overtakes(const struct step *s, int32_t broker);
+/* For a step whose reply is a wait: takes or renews a place in the queue if that is due, and replies. */
+int step_keep_place(struct step *s);
+/* Whether the stops that the slot records amount to a cluster shutdown. */
+enum shutdown_finding step_find_shutdown(const struct step *s);
 /* DRIVER_DRAIN_START and DRIVER_DRAIN_POLL. */
 int step_drain(struct step *s);
 /* Whether step_follow_demotions() has anything to check. */

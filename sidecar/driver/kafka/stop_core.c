@@ -7,9 +7,7 @@
 #include "driver/kafka/step_internal.h"
 
 #define ANNOUNCE_MS   5000
-#define ALL_STOP_MS   10000 /* stops of all brokers within this time are a cluster shutdown */
 #define FORCE_WAIT_MS 15000 /* outlasts the election of a leader or a controller */
-#define POLL_GAP_MS   60000 /* a condition that was not seen for this long starts anew */
 
 static const struct drain_ask *ask_of(const struct step *s)
 {
@@ -45,7 +43,8 @@ static bool is_forced(const struct step *s)
 /* Near the deadline a demotion moves what it can. A stop that moves nothing has no reason to hurry. */
 static bool is_hurried(const struct step *s)
 {
-        return ask_of(s)->hurried && wants_demotion(s) && s->view->controller_available;
+        return ask_of(s)->hurried && wants_demotion(s) && s->view->controller_available &&
+               s->access == SLOT_READ;
 }
 
 static struct step_reply state_reply(enum step_state state)
@@ -53,26 +52,12 @@ static struct step_reply state_reply(enum step_state state)
         return (struct step_reply){.kind = REPLY_STATE, .state = state};
 }
 
-static int wait_for(struct step *s, enum step_wait wait)
+static int wait_for(struct step *s, enum stop_cause cause, enum stop_gap gap)
 {
-        return step_reply(s, (struct step_reply){.kind = REPLY_WAIT, .wait = wait});
-}
-
-static int reject(struct step *s, enum step_gap gap)
-{
-        return step_reply(s, (struct step_reply){.kind = REPLY_REJECT, .gap = gap});
+        return step_reply(s, (struct step_reply){.kind = REPLY_WAIT, .ruling = {RULING_WAIT, cause, gap}});
 }
 
 /* --- the safety check --- */
-
-/* Whether @holds has been true at every poll for @limit_ms. */
-static bool has_lasted(const struct step *s, struct step_patience *p, bool holds, int64_t limit_ms)
-{
-        if (!holds || p->last_ms == 0 || p->node != s->broker || s->now_ms - p->last_ms > POLL_GAP_MS)
-                *p = (struct step_patience){.node = s->broker, .since_ms = s->now_ms};
-        p->last_ms = holds ? s->now_ms : 0;
-        return holds && s->now_ms - p->since_ms >= limit_ms;
-}
 
 static int assess(struct step *s)
 {
@@ -86,79 +71,38 @@ static int assess(struct step *s)
         s->remaining = MAX(s->remaining, s->own.leaders);
         if (s->did[STEP_ASSESS] == STEP_OK && (!s->judged || s->judged_confirmed != confirmed)) {
                 step_judge(s);
-                s->judged = true;
                 s->judged_confirmed = confirmed;
         }
         return GO_ON;
 }
 
-/* What makes the stop unsafe and may pass. */
-static enum step_wait find_obstacle(struct step *s)
+static struct ruling rule(struct step *s, bool may_hurry)
 {
-        const struct kafka_node *n = node_of(s);
-        const struct kafka_check *c = s->check;
-        bool silent = n && n->registered && !n->responds;
-        /* The stop may be the cure for a hung broker, and its peers' view is enough to judge it. */
-        bool hung = has_lasted(s, &s->client->silent, silent, s->client->silent_ms);
+        const struct stop_facts facts = step_facts(s);
 
-        /* No leader can move, and the view may be outdated. */
-        if (!s->view->controller_available)
-                return WAIT_CONTROLLER;
-        if (!s->judged)
-                return WAIT_SETTINGS;
-        if (c->quorum != STOP_WAIT_NOTHING && c->quorum != STOP_WAIT_NEVER && !c->quorum_unknown)
-                return WAIT_QUORUM;
-        if (silent && !hung)
-                return WAIT_NODE_SILENT;
-        return c->sum.gate > 0 ? WAIT_REPLICAS : WAIT_NONE;
+        return stop_ruling(&facts,
+                           (struct stop_policy){.forced = is_forced(s) || (may_hurry && is_hurried(s)),
+                                                .ignores_holders = ask_of(s)->replace,
+                                                .strict = ask_of(s)->strict});
 }
 
-/* The only controller has stopped with this host, and cannot return before this broker has stopped too. */
-static bool is_orphaned(struct step *s)
+/* Ends the step, unless the ruling is to go. */
+static int obey(struct step *s, struct ruling ruling)
 {
-        bool partner = false;
-
-        slot_for_each_holder (h, s->slot)
-                partner |= !h->registered && step_is_partner(s, h, s->broker);
-        return has_lasted(s, &s->client->orphaned, partner && !s->view->controller_available,
-                          s->client->no_controller_ms);
-}
-
-static int wait_if_unsafe(struct step *s)
-{
-        enum step_wait wait = find_obstacle(s);
-
-        if (is_forced(s))
+        if (ruling.decision == RULING_GO)
                 return GO_ON;
-        if (is_orphaned(s))
-                return reject(s, GAP_CONTROLLER_STOPPED);
-        if (wait != WAIT_NONE)
-                return wait_for(s, wait);
-        if (s->check->quorum_unknown)
-                return reject(s, GAP_QUORUM_UNKNOWN);
-        /* No wait makes these partitions safe, so only a strict client forgoes the stop. */
-        return ask_of(s)->strict && s->check->doomed > 0 ? wait_for(s, WAIT_TOO_FEW_REPLICAS) : GO_ON;
+        if (ruling.decision == RULING_REJECT)
+                return step_reply(s, (struct step_reply){.kind = REPLY_REJECT, .ruling = ruling});
+        s->reply = (struct step_reply){.kind = REPLY_WAIT, .ruling = ruling};
+        return step_keep_place(s);
 }
 
 /* A frozen or dead peer still looks healthy for seconds, so a verdict needs a new sign of life from each. */
-static int confirm(struct step *s, bool must_be_safe)
+static int confirm(struct step *s)
 {
         int r = step_require(s, STEP_CONFIRM);
 
-        if (r == GO_ON)
-                r = assess(s);
-        return r == GO_ON && must_be_safe ? wait_if_unsafe(s) : r;
-}
-
-static enum step_gap find_gap(struct step *s)
-{
-        if (find_obstacle(s) != WAIT_NONE)
-                return GAP_UNSAFE;
-        if (s->check->quorum_unknown)
-                return GAP_QUORUM_UNKNOWN;
-        if (s->check->doomed > 0)
-                return GAP_TOO_FEW_REPLICAS;
-        return s->check->quorum == STOP_WAIT_NEVER ? GAP_TOO_FEW_VOTERS : GAP_NONE;
+        return r == GO_ON ? assess(s) : r;
 }
 
 /* --- without the slot --- */
@@ -175,25 +119,28 @@ static bool force_has_waited(struct step *s)
         return s->now_ms >= c->force_waits_until_ms;
 }
 
-static int clear_by_force(struct step *s, enum step_gap gap)
+static int clear_by_force(struct step *s, struct ruling ruling)
 {
-        return step_reply(s, (struct step_reply){.kind = REPLY_STATE, .state = STATE_CLEARED, .gap = gap});
+        assert(ruling.decision == RULING_GO && is_forced(s));
+        ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_NO_SLOT);
+        return step_reply(s,
+                          (struct step_reply){.kind = REPLY_STATE, .state = STATE_CLEARED, .ruling = ruling});
 }
 
 /* Only an operator's --force gives a verdict without the slot. */
 static int go_without_slot(struct step *s)
 {
-        int r;
+        struct ruling ruling = rule(s, false);
+        /* The stop usually follows this rejection, so it needs the same evidence as a verdict. */
+        int r = ruling.decision == RULING_REJECT && ruling.cause == CAUSE_SLOT_UNUSABLE ? confirm(s) : GO_ON;
 
-        if (is_forced(s) && force_has_waited(s))
-                return clear_by_force(s, GAP_NO_SLOT);
-        if (is_forced(s) || s->access != SLOT_UNUSABLE)
-                return wait_for(s, WAIT_SLOT_UNAVAILABLE);
-        /* Waiting cannot repair the slot, but it can still make the stop safe. */
-        r = wait_if_unsafe(s);
         if (r == GO_ON)
-                r = confirm(s, true);
-        return r == GO_ON ? reject(s, GAP_NO_SLOT) : r;
+                r = obey(s, ruling);
+        if (r != GO_ON)
+                return r;
+        if (is_forced(s) && force_has_waited(s))
+                return clear_by_force(s, ruling);
+        return wait_for(s, CAUSE_SLOT_UNAVAILABLE, GAP_NO_SLOT);
 }
 
 /* --- a cluster shutdown --- */
@@ -221,23 +168,8 @@ static int join_shutdown(struct step *s)
         if (noted && c->announce_until_ms == 0)
                 c->announce_until_ms = s->now_ms + ANNOUNCE_MS;
         if (noted && !ask_of(s)->hurried && !is_forced(s) && s->now_ms < c->announce_until_ms)
-                return wait_for(s, WAIT_SHUTDOWN_SPREADS);
+                return wait_for(s, CAUSE_SHUTDOWN_SPREADS, GAP_NONE);
         return step_reply(s, state_reply(STATE_CLUSTER_STOP));
-}
-
-static bool all_brokers_stop(const struct step *s)
-{
-        int64_t now_ms = slot_node_of(s->slot, s->broker).stop_ms;
-        int stopping = 0;
-
-        for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++) {
-                bool stops = now_ms - slot_node_of(s->slot, n->id).stop_ms <= ALL_STOP_MS;
-
-                if (n->registered && !stops)
-                        return false;
-                stopping += stops;
-        }
-        return stopping > 1;
 }
 
 /* A broker that will not start again would hold the slot until its lease expires. */
@@ -256,7 +188,7 @@ static int note_stop(struct step *s)
         }
         text_copy(c->noted_stop, sizeof(c->noted_stop), ask->drain_id);
         c->announce_until_ms = 0;
-        if (!all_brokers_stop(s))
+        if (step_find_shutdown(s) != SHUTDOWN_DETECTED)
                 return GO_ON;
         declare_shutdown(s);
         return join_shutdown(s);
@@ -298,56 +230,17 @@ static int reject_ended(struct step *s)
         return GO_ON;
 }
 
-static bool has_verdict(const struct step *s, int32_t node)
+/* A node that does not appear to be up cannot take the slot. */
+static int rule_on_absent(struct step *s)
 {
-        const struct slot_drain *h = slot_held_by(s->slot, node);
+        struct ruling ruling;
 
-        return h && h->ready_ms != 0;
-}
-
-/* Whether the voters that are caught up and have not been allowed to stop are a majority. */
-static bool majority_stays(const struct step *s)
-{
-        int32_t voters = 0, staying = 0;
-
-        for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++) {
-                voters += n->voter;
-                staying += n->caught_up && !has_verdict(s, n->id);
-        }
-        return staying > voters / 2;
-}
-
-/* An offline node stops without the slot. But a running voter looks offline too: after a pause, and after
- * every election until it has caught up. The stop of the active controller causes such an election. */
-static bool voter_may_be_running(struct step *s)
-{
-        const struct kafka_node *n = node_of(s);
-        bool behind = s->view->controller_available && n && n->voter && !node_is_up(n);
-
-        /* The stop may be the cure for a hung controller, so the doubt has a limit. */
-        if (has_lasted(s, &s->client->behind, behind, s->client->silent_ms) || !behind ||
-            (n->caught_up_ms > 0 && s->view->controller_ms - n->caught_up_ms >= s->client->silent_ms))
-                return false;
-        /* Its absence is expected, and the other nodes wait for it. */
-        if (has_verdict(s, n->id))
-                return false;
-        if (!majority_stays(s))
-                return true;
-        /* A combined node has lost its registration as well. Without a timestamp, only a local client polls
-         * steadily enough to reach the limit. */
-        return !node_is_broker(n) && (n->caught_up_ms > 0 || s->request->local_stop);
-}
-
-static int reject_absent(struct step *s)
-{
-        if (voter_may_be_running(s) && !is_forced(s))
-                return wait_for(s, WAIT_VOTER_BEHIND);
         if (!s->view->controller_available || node_is_up(node_of(s)))
                 return GO_ON;
-        /* No broker reports the KRaft controllers during a migration, so an unknown node may be one. */
-        if (s->view->migrating && !node_of(s))
-                return is_forced(s) ? clear_by_force(s, GAP_QUORUM_UNKNOWN) : reject(s, GAP_QUORUM_UNKNOWN);
-        return step_end(s, REPLY_UNKNOWN_NODE);
+        ruling = rule(s, false);
+        if (ruling.cause == CAUSE_OFFLINE)
+                return step_end(s, REPLY_UNKNOWN_NODE);
+        return ruling.decision == RULING_GO ? clear_by_force(s, ruling) : obey(s, ruling);
 }
 
 static int prepare(struct step *s)
@@ -356,8 +249,7 @@ static int prepare(struct step *s)
 
         if (r != GO_ON)
                 return r;
-        /* A single node has no peer to wait for. */
-        if (node_of(s) && s->view->n_nodes == 1)
+        if (step_is_shutdown(s))
                 return step_reply(s, state_reply(STATE_CLUSTER_STOP));
         if (s->access == SLOT_READ && s->view->controller_available && !s->did[STEP_VERIFY])
                 return STEP_VERIFY;
@@ -365,7 +257,7 @@ static int prepare(struct step *s)
         if (r == GO_ON)
                 r = reject_ended(s);
         if (r == GO_ON)
-                r = reject_absent(s);
+                r = rule_on_absent(s);
         if (r != GO_ON)
                 return r;
         if (s->access == SLOT_ABSENT)
@@ -403,14 +295,6 @@ static int may_demote(struct step *s, bool *ret)
         return s->did[STEP_MAY_ALTER] == STEP_DENIED && ask_of(s)->before_stop ? GO_ON : r;
 }
 
-static bool has_competitor(const struct step *s)
-{
-        slot_for_each_holder (h, s->slot)
-                if (step_competes(s, h, s->broker))
-                        return true;
-        return false;
-}
-
 static int claim(struct step *s, bool demote)
 {
         const struct drain_ask *ask = ask_of(s);
@@ -431,7 +315,7 @@ static int claim(struct step *s, bool demote)
                 assert(h->broker == s->broker || ask->replace);
                 slot_release(s->slot, h, h->left_ms != 0 ? SLOT_STOPPED : SLOT_REPLACED);
         }
-        d.concurrent = has_competitor(s);
+        d.concurrent = step_has_competitor(s);
         text_copy(d.rack, sizeof(d.rack), d.max_holders > 1 ? node_of(s)->rack : "");
         slot_grant(s->slot, &d);
         return STEP_WRITE_GRANT;
@@ -440,17 +324,21 @@ static int claim(struct step *s, bool demote)
 static int give_verdict(struct step *s, enum step_state verdict)
 {
         struct slot_drain *h = own_drain(s);
-        int r = confirm(s, !(is_hurried(s) && verdict == STATE_DRAINED));
+        struct ruling ruling;
+        int r = confirm(s);
 
         assert(h && s->access == SLOT_READ);
         if (r != GO_ON)
                 return r;
+        ruling = rule(s, verdict == STATE_DRAINED);
+        if (ruling.decision != RULING_GO)
+                return obey(s, ruling);
         if (h->ready_ms == 0)
                 h->ready_ms = SLOT_NOW;
         h->remaining = s->remaining;
         renew(s, h);
         /* The write fails if the slot has changed hands since it was read. */
-        return step_commit(s, (struct step_reply){.kind = REPLY_STATE, .state = verdict, .gap = find_gap(s)});
+        return step_commit(s, (struct step_reply){.kind = REPLY_STATE, .state = verdict, .ruling = ruling});
 }
 
 /* --- demotion --- */
@@ -513,8 +401,8 @@ static int finish_batch(struct step *s)
 {
         int r;
 
-        if (!s->did[STEP_DEMOTE])
-                return STEP_DEMOTE;
+        if (!s->did[STEP_APPLY_DRAIN])
+                return STEP_APPLY_DRAIN;
         if (s->batch->n_orders > 0 && !s->batch_held) {
                 const struct slot_drain *h;
 
@@ -525,9 +413,9 @@ static int finish_batch(struct step *s)
                         return s->did[STEP_REVERT] ? STEP_RETRY : STEP_REVERT;
                 s->batch_held = true;
         }
-        if (s->did[STEP_DEMOTE] == STEP_DENIED)
-                return fall_back(s, STEP_DEMOTE);
-        r = step_require(s, STEP_DEMOTE);
+        if (s->did[STEP_APPLY_DRAIN] == STEP_DENIED)
+                return fall_back(s, STEP_APPLY_DRAIN);
+        r = step_require(s, STEP_APPLY_DRAIN);
         return r == GO_ON ? step_reply(s, state_reply(STATE_DRAINING)) : r;
 }
 
@@ -559,20 +447,15 @@ static int advance(struct step *s)
         bool may = true;
         int r;
 
-        if (step_rival(s, s->broker) && !ask_of(s)->replace)
-                return wait_for(s, WAIT_SLOT_HELD);
-        r = assess(s);
-        /* Neither a policy nor the deadline may overrule this check, because they do not overrule the slot.
-         */
-        if (r == GO_ON && !h && !ask_of(s)->replace && has_competitor(s) &&
-            !(s->judged && step_is_safe_together(s)))
-                return wait_for(s, WAIT_SLOT_HELD);
-        if (r == GO_ON && !is_hurried(s))
-                r = wait_if_unsafe(s);
+        /* Behind a rival the ruling is to wait, so a long queue need not query the brokers' settings. */
+        r = step_rival(s, s->broker) && !ask_of(s)->replace ? GO_ON : assess(s);
         if (r != GO_ON)
                 return r;
         if (s->access != SLOT_READ || !node_of(s) || !s->view->controller_available)
                 return go_without_slot(s);
+        r = obey(s, rule(s, true));
+        if (r != GO_ON)
+                return r;
         r = h && h->demote ? GO_ON : may_demote(s, &may);
         if (r != GO_ON)
                 return r;
@@ -643,13 +526,22 @@ static int observe(struct step *s)
         if (!step_knows_slot(s))
                 return step_end(s, REPLY_NO_SLOT);
         /* A gate would allow the eviction of an unknown node. */
-        if (!voter_may_be_running(s) && !node_is_up(node_of(s)))
+        if (step_facts(s).cure[CAUSE_OFFLINE] != STOP_WAIT_NOTHING)
                 return step_end(s, REPLY_UNKNOWN_NODE);
         s->remaining = view_tally(s->view, s->broker).leaders;
         r = own_drain(s) ? assess(s) : GO_ON;
         if (r == GO_ON && ask_of(s))
                 r = hold(s);
-        return r == GO_ON ? step_reply(s, state_reply(step_state_of(s, s->broker))) : r;
+        if (r != GO_ON)
+                return r;
+        s->reply = state_reply(step_state_of(s, s->broker));
+        /* A verdict that was given earlier does not say that the stop is still safe. */
+        if (own_drain(s)) {
+                const struct stop_facts facts = step_facts(s);
+
+                s->reply.ruling = stop_ruling(&facts, (struct stop_policy){.forced = is_forced(s)});
+        }
+        return STEP_REPLY;
 }
 
 int step_drain(struct step *s)

@@ -336,9 +336,12 @@ int kafka_load_min_isr(struct kafka *k, int32_t broker)
         for (int32_t i = 0; i < v->n_partitions; i++) {
                 const struct kafka_partition *p = &v->partitions[i];
                 struct kafka_topic *t = p->topic;
+                bool wanted = broker >= 0 && view_affects(v, p, broker);
 
-                if (!t->hosted &&
-                    (broker < 0 ? partition_is_under_replicated(p) : view_affects(v, p, broker))) {
+                /* Every stop must write to the slot's topic, wherever its replicas are. */
+                if (partition_is_under_replicated(p))
+                        wanted |= broker < 0 || strcmp(t->name, k->topic) == 0;
+                if (wanted && !t->hosted) {
                         t->hosted = t->inherits = true;
                         topics[n++] = t;
                 }

@@ -305,12 +305,17 @@ static int32_t min_isr_at(const struct kafka_view *v, const struct kafka_partiti
         return MIN(n && n->min_isr > 0 ? n->min_isr : p->topic->min_isr, p->m->replica_nodes.n);
 }
 
+bool view_is_under_min_isr(const struct kafka_view *v, const struct kafka_partition *p)
+{
+        return p->m->leader_id >= 0 && p->m->isr_nodes.n < min_isr_at(v, p, p->m->leader_id);
+}
+
 int32_t view_count_under_min_isr(const struct kafka_view *v)
 {
         int32_t n = 0;
 
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
-                n += p->m->leader_id >= 0 && p->m->isr_nodes.n < min_isr_at(v, p, p->m->leader_id);
+                n += view_is_under_min_isr(v, p);
         return n;
 }
 
@@ -405,10 +410,22 @@ static void check_quorum(const struct kafka_view *v, int32_t id, struct kafka_ch
         c->quorum_unknown = c->quorum != STOP_WAIT_NOTHING && c->voters_left + opaque >= c->voters_needed;
 }
 
+/* No client writes to the slot's topic, and while one node holds the slot the others only wait. So the topic
+ * needs no more than to stay readable, unless several nodes stop and must each record a verdict. */
+static const struct kafka_topic *find_read_only_topic(const struct kafka_view *v, int32_t id)
+{
+        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
+                if (n->id != id && node_is_broker(n) && (n->departing || stops(v, n->id, id)))
+                        return NULL;
+        return v->slot_topic ? view_topic(v, wire_str(v->slot_topic)) : NULL;
+}
+
 void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
 {
+        const struct kafka_topic *read_only = find_read_only_topic(v, id);
+
         ret->sum = (struct stop_check){.max = KAFKA_LISTED};
-        ret->voters = ret->voters_left = ret->doomed = 0;
+        ret->voters = ret->voters_left = 0;
         for (int risk = 0; risk < N_STOP_RISKS; risk++)
                 ret->sum.listed[risk] = ret->items[risk];
         for (int32_t i = 0; i < v->n_topics; i++)
@@ -420,10 +437,8 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
 
                 if (!view_affects(v, p, id))
                         continue;
-                min_isr = min_isr_without(v, p, id);
+                min_isr = p->topic == read_only ? 1 : min_isr_without(v, p, id);
                 verdict = view_judge(v, p, id, min_isr);
-                ret->doomed += verdict.wait == STOP_WAIT_NEVER && verdict.before < verdict.risk &&
-                               (verdict.risk == STOP_BELOW_MIN_ISR || verdict.risk == STOP_UNAVAILABLE);
                 p->topic->worst = MAX(p->topic->worst, verdict.risk);
                 stop_check_add(&ret->sum, &(struct stop_check_item){
                                                   .topic = p->topic->name,

@@ -54,6 +54,7 @@ struct kafka_view {
         int32_t controller;
         int64_t controller_ms; /* the active KRaft controller's clock; 0 if it reports no times */
         const char *cluster_id;
+        const char *slot_topic;                   /* may be NULL */
         struct kafka_node nodes[KAFKA_NODES_MAX]; /* also those that are down but own replicas */
         int32_t n_nodes;
         struct kafka_topic *topics; /* sorted by name */
@@ -103,6 +104,8 @@ static inline bool partition_is_under_replicated(const struct kafka_partition *p
         return p->m->isr_nodes.n < p->m->replica_nodes.n;
 }
 
+/* Whether its leader rejects acks=all. It needs min_isr of the topic. */
+bool view_is_under_min_isr(const struct kafka_view *v, const struct kafka_partition *p);
 /* Partitions whose leader rejects acks=all. It needs min_isr of the under-replicated topics. */
 int32_t view_count_under_min_isr(const struct kafka_view *v);
 
@@ -129,7 +132,6 @@ struct kafka_check {
         enum stop_wait quorum; /* STOP_WAIT_NOTHING: the quorum survives the stop */
         bool quorum_unknown;   /* it depends on voters whose state this version of Kafka does not report */
         int32_t voters, voters_left, voters_needed;
-        int32_t doomed; /* replicated partitions that every stop of the broker makes unwritable */
 };
 /* What stopping @id and the group does, while the departing nodes are about to stop too. */
 void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret);

@@ -132,7 +132,7 @@ static void who_stops_in_any_case_holds_it_beside_the_first(void **state)
         assert_int_equal(s->n_holders, 2);
         assert_null(slot_ahead_of(s, 1));
         assert_int_equal(slot_ahead_of(s, 2)->broker, 1);
-        pass(SLOT_STOP_WINDOW_MS + 1);             /* no stop of the whole cluster */
+        pass(SHUTDOWN_WINDOW_MS + 1);              /* no stop of the whole cluster */
         assert_int_equal(take(3, "c"), SLOT_HELD); /* two away are more than enough */
         peers[0].epoch = 200;                      /* the first is back */
         peers[0].missing = 0;
@@ -262,7 +262,7 @@ static void a_third_that_asks_later_or_is_only_down_makes_no_cluster_stop(void *
         (void)state;
         (void)take(1, "a");
         (void)take(2, "b");
-        pass(SLOT_STOP_WINDOW_MS + 1);
+        pass(SHUTDOWN_WINDOW_MS + 1);
         (void)take(2, "b");
         assert_int_equal(take(3, "c"), SLOT_HELD);
         /* 3 has crashed: the two that live are not the whole cluster */

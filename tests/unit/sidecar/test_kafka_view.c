@@ -96,7 +96,7 @@ static void a_partition_that_is_never_safe_is_reported_but_not_awaited(void **st
         assert_int_equal(waited_for(-1), 0);
         assert_int_equal(check.sum.by_wait[STOP_BELOW_MIN_ISR][STOP_WAIT_NEVER], 1);
         assert_int_equal(check.items[STOP_BELOW_MIN_ISR][0].min_isr, 2);
-        assert_int_equal(check.doomed, 1);
+        assert_int_equal(check.sum.doomed, 1);
 }
 
 static void the_quorum_needs_a_caught_up_majority_without_the_node(void **state)

@@ -1,0 +1,225 @@
+#include "controller/model/ruling_core.h"
+
+#include <assert.h>
+
+/* What one cause does to a stop. The greatest effect decides. */
+enum effect {
+        IGNORED,
+        ACCEPTED,     /* the stop goes ahead, and reports the gap */
+        REJECTS_LAST, /* waiting cannot end this cause, but it can still end the others */
+        DELAYS,
+        REJECTS,
+};
+
+static const enum stop_gap gaps[N_STOP_CAUSES] = {
+        [CAUSE_VOTER_BEHIND] = GAP_UNCHECKED,
+        [CAUSE_SLOT_HELD] = GAP_NO_SLOT,
+        [CAUSE_CONTROLLER_STOPPED] = GAP_CONTROLLER_STOPPED,
+        [CAUSE_NO_CONTROLLER] = GAP_UNCHECKED,
+        [CAUSE_SETTINGS_UNKNOWN] = GAP_UNCHECKED,
+        [CAUSE_QUORUM] = GAP_UNSAFE,
+        [CAUSE_BROKER_SILENT] = GAP_UNCHECKED,
+        [CAUSE_REPLICAS] = GAP_UNSAFE,
+        [CAUSE_CLUSTER_HEALTH] = GAP_UNSAFE,
+        [CAUSE_SLOT_UNAVAILABLE] = GAP_NO_SLOT,
+        [CAUSE_LEADERS_RETURNING] = GAP_NO_SLOT,
+        [CAUSE_QUEUED] = GAP_NO_SLOT,
+        [CAUSE_QUORUM_UNKNOWN] = GAP_QUORUM_UNKNOWN,
+        [CAUSE_TOO_FEW_REPLICAS] = GAP_TOO_FEW_REPLICAS,
+        [CAUSE_SLOT_UNUSABLE] = GAP_NO_SLOT,
+        [CAUSE_TOO_FEW_VOTERS] = GAP_TOO_FEW_VOTERS,
+        [CAUSE_SINGLE_REPLICA] = GAP_SINGLE_REPLICA,
+        [CAUSE_BUDGET] = GAP_NOT_DRAINED,
+};
+
+static bool holds(const struct stop_facts *f, enum stop_cause cause)
+{
+        return f->cure[cause] != STOP_WAIT_NOTHING;
+}
+
+static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *f, struct stop_policy p)
+{
+        /* Without a controller the facts may be outdated, and a rejection would end a roll for nothing. */
+        enum effect rejects_if_current = holds(f, CAUSE_NO_CONTROLLER) ? REJECTS_LAST : REJECTS;
+
+        switch (cause) {
+        /* Two stops that are each safe need not be safe together. */
+        case CAUSE_SLOT_HELD:
+                return p.ignores_holders ? IGNORED : DELAYS;
+        /* Scripts check the next broker once, as soon as the last one is in sync. */
+        case CAUSE_LEADERS_RETURNING:
+                return p.ignores_holders || p.advisory ? IGNORED : DELAYS;
+        /* The order of the queue is a matter of fairness, so passing it costs no protection. */
+        case CAUSE_QUEUED:
+                return p.ignores_holders || p.forced ? IGNORED : DELAYS;
+        /* The controller cannot return before this broker has stopped, so the wait would never end. */
+        case CAUSE_CONTROLLER_STOPPED:
+                return holds(f, CAUSE_SLOT_HELD) ? REJECTS_LAST : REJECTS;
+        /* The stop cannot be protected, but it should at least come at a safe moment. */
+        case CAUSE_QUORUM_UNKNOWN:
+        case CAUSE_SLOT_UNUSABLE:
+                return REJECTS_LAST;
+        /* No moment is better than this one, and such a cluster must still be able to restart. */
+        case CAUSE_TOO_FEW_REPLICAS:
+                return p.strict ? REJECTS_LAST : ACCEPTED;
+        case CAUSE_TOO_FEW_VOTERS:
+                return ACCEPTED;
+        /* Creating a topic with one replica accepts its outages, unless the operator says otherwise. */
+        case CAUSE_SINGLE_REPLICA:
+                if (p.single == SINGLE_IGNORE)
+                        return IGNORED;
+                return p.single == SINGLE_WAIT ? DELAYS : rejects_if_current;
+        /* The platform would kill the broker in the middle of its drain. */
+        case CAUSE_BUDGET:
+                return rejects_if_current;
+        /* The stop makes nothing worse, and it may be the cure. */
+        case CAUSE_OUTAGE:
+                return p.advisory ? DELAYS : IGNORED;
+        /* Clients notice nothing. */
+        case CAUSE_ONE_COPY:
+                return p.one_copy_counts ? DELAYS : IGNORED;
+        /* These are reasons to go. */
+        case CAUSE_CLUSTER_SHUTDOWN:
+        case CAUSE_OFFLINE:
+                return IGNORED;
+        /* The stop is unsafe or cannot be judged, and that can change. */
+        default:
+                return DELAYS;
+        }
+}
+
+static enum effect effect_of(enum stop_cause cause, const struct stop_facts *f, struct stop_policy p)
+{
+        enum effect effect = holds(f, cause) ? plain_effect(cause, f, p) : IGNORED;
+        bool is_holder = cause == CAUSE_SLOT_HELD || cause == CAUSE_LEADERS_RETURNING;
+        bool needs_operator = f->cure[cause] >= STOP_WAIT_OFFLINE;
+
+        if (effect == IGNORED)
+                return IGNORED;
+        /* A policy or a deadline forces all stops alike, so they must still take turns. */
+        if (p.forced && !is_holder)
+                return ACCEPTED;
+        /* A script that retries would never finish. */
+        if (p.advisory && needs_operator)
+                return REJECTS;
+        return effect;
+}
+
+struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy policy)
+{
+        static const enum ruling_decision decisions[] = {[IGNORED] = RULING_GO,
+                                                         [ACCEPTED] = RULING_GO,
+                                                         [REJECTS_LAST] = RULING_REJECT,
+                                                         [DELAYS] = RULING_WAIT,
+                                                         [REJECTS] = RULING_REJECT};
+        struct ruling ruling = {0};
+        enum effect greatest = IGNORED;
+
+        assert(!holds(facts, CAUSE_NONE));
+        /* No broker will be left to wait for. A check still reports what clients would lose. */
+        if (holds(facts, CAUSE_CLUSTER_SHUTDOWN) && !policy.advisory)
+                return (struct ruling){RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NONE};
+        /* The stop takes nothing away, and the start that follows may be what the others wait for. */
+        if (holds(facts, CAUSE_OFFLINE))
+                return (struct ruling){RULING_GO, CAUSE_OFFLINE, GAP_NONE};
+
+        for (enum stop_cause cause = CAUSE_NONE; cause < N_STOP_CAUSES; cause++) {
+                enum effect effect = effect_of(cause, facts, policy);
+
+                if (effect != IGNORED)
+                        ruling.gap = MAX(ruling.gap, gaps[cause]);
+                if (effect > greatest) {
+                        greatest = effect;
+                        ruling.cause = cause;
+                }
+        }
+        ruling.decision = decisions[greatest];
+        assert(ruling.decision == RULING_GO || ruling.cause != CAUSE_NONE);
+        return ruling;
+}
+
+bool stop_is_harmless(const struct stop_facts *facts)
+{
+        const struct stop_policy policy = {
+                .advisory = true, .ignores_holders = true, .single = SINGLE_REFUSE};
+
+        return stop_ruling(facts, policy).decision == RULING_GO;
+}
+
+bool stop_waits_for_slot(const struct stop_facts *facts)
+{
+        return holds(facts, CAUSE_SLOT_HELD) || holds(facts, CAUSE_QUEUED);
+}
+
+/* Of the partitions with @risk, and no harder than @limit. */
+static enum stop_wait hardest_cure(const struct stop_check *sum, enum stop_risk risk, enum stop_wait limit)
+{
+        for (enum stop_wait cure = limit; cure > STOP_WAIT_NOTHING; cure--)
+                if (sum->by_wait[risk][cure] > 0)
+                        return cure;
+        return STOP_WAIT_NOTHING;
+}
+
+static enum stop_wait outage_cure(const struct stop_check *sum, enum stop_wait limit)
+{
+        enum stop_wait cure =
+                MAX(hardest_cure(sum, STOP_UNAVAILABLE, limit), hardest_cure(sum, STOP_BELOW_MIN_ISR, limit));
+
+        /* Counts that contradict each other must not cancel the cause. */
+        return cure == STOP_WAIT_NOTHING ? limit : cure;
+}
+
+struct stop_facts stop_facts_of_partitions(const struct stop_check *sum)
+{
+        int64_t affected = (int64_t)sum->by_risk[STOP_UNAVAILABLE] + sum->by_risk[STOP_BELOW_MIN_ISR];
+        struct stop_facts f = {0};
+
+        if (sum->gate > 0)
+                f.cure[CAUSE_REPLICAS] = outage_cure(sum, STOP_WAIT_OFFLINE);
+        if (sum->doomed > 0)
+                f.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
+        if (affected > (int64_t)sum->gate + sum->doomed)
+                f.cure[CAUSE_OUTAGE] = outage_cure(sum, STOP_WAIT_NEVER);
+        if (sum->by_risk[STOP_SINGLE_REPLICA] > 0)
+                f.cure[CAUSE_SINGLE_REPLICA] = STOP_WAIT_NEVER;
+        f.cure[CAUSE_ONE_COPY] = hardest_cure(sum, STOP_ONE_COPY, STOP_WAIT_NEVER);
+        return f;
+}
+
+bool ruling_may_join(const struct join_facts *f)
+{
+        /* It goes away in any case, and only with the slot do the others know of that. */
+        if (f->leaving)
+                return true;
+        /* A rack whose brokers keep joining each other would never free the slot. */
+        if (f->overtakes)
+                return false;
+        return f->same_rack && f->holders < f->max_holders;
+}
+
+void shutdown_add(struct shutdown_tally *t, const struct shutdown_node *n)
+{
+        if (n->expected_back || (n->serves && !n->stops)) {
+                t->staying++;
+        } else if (n->stops) {
+                t->first_ms = t->stopping > 0 ? MIN(t->first_ms, n->asked_ms) : n->asked_ms;
+                t->last_ms = t->stopping > 0 ? MAX(t->last_ms, n->asked_ms) : n->asked_ms;
+                t->stopping++;
+        } else if (n->has_replicas) {
+                t->missing++;
+        }
+}
+
+enum shutdown_finding shutdown_judge(const struct shutdown_tally *t)
+{
+        /* A majority is not enough: the others are meant to keep serving. */
+        if (t->staying > 0 || t->stopping == 0)
+                return SHUTDOWN_NONE;
+        /* A broker that has crashed may be back soon. */
+        if (t->missing > 0)
+                return SHUTDOWN_POSSIBLE;
+        /* Stops that are spread out may each be followed by a start. */
+        if (t->stopping < 2 || t->last_ms - t->first_ms > SHUTDOWN_WINDOW_MS)
+                return SHUTDOWN_POSSIBLE;
+        return SHUTDOWN_DETECTED;
+}

@@ -1,0 +1,127 @@
+/* Whether a broker may stop: facts and a policy give a ruling. Pure; any thread.
+ *
+ * Stepdown's controller and the drivers gather the facts. A stop acts on the ruling by taking the drain slot,
+ * and a check or a dry run only reports it. Callers may differ only by a member of struct stop_policy. How
+ * long a stop obeys a ruling to wait is the concern of its client. */
+#pragma once
+
+#include "base/util.h"
+#include "controller/model/stop_check_core.h"
+
+/* Of several causes with the same effect, a ruling names the first. */
+enum stop_cause {
+        CAUSE_NONE,
+        CAUSE_CLUSTER_SHUTDOWN,
+        CAUSE_OFFLINE,
+        CAUSE_SHUTDOWN_SPREADS, /* the other sidecars have yet to read of a cluster shutdown */
+        CAUSE_VOTER_BEHIND,     /* the node looks offline, but may be a running controller */
+        CAUSE_SLOT_HELD,
+        CAUSE_CONTROLLER_STOPPED, /* the only controller has stopped with the broker's host */
+        CAUSE_NO_CONTROLLER,
+        CAUSE_SETTINGS_UNKNOWN,
+        CAUSE_QUORUM,
+        CAUSE_BROKER_SILENT,
+        CAUSE_REPLICAS,       /* partitions would go offline or below min.insync.replicas, unless it waits */
+        CAUSE_CLUSTER_HEALTH, /* the cluster objects for a reason of its own */
+        CAUSE_SLOT_UNAVAILABLE,
+        CAUSE_LEADERS_RETURNING, /* the slot's holder lacks nothing but its leaders */
+        CAUSE_QUEUED,            /* the slot is free, but it is an earlier waiter's turn */
+        CAUSE_QUORUM_UNKNOWN,
+        CAUSE_TOO_FEW_REPLICAS, /* replicated partitions that no stop of the broker leaves writable */
+        CAUSE_SLOT_UNUSABLE,
+        CAUSE_TOO_FEW_VOTERS,
+        CAUSE_SINGLE_REPLICA,
+        CAUSE_BUDGET, /* the drain would take longer than the caller allows */
+        CAUSE_OUTAGE, /* partitions that are as badly off while the broker runs */
+        CAUSE_ONE_COPY,
+        N_STOP_CAUSES
+};
+
+/* The protection that a stop lacks. Of several, a ruling names the last. */
+enum stop_gap {
+        GAP_NONE,
+        GAP_NOT_DRAINED,
+        GAP_SINGLE_REPLICA,
+        GAP_TOO_FEW_VOTERS,
+        GAP_TOO_FEW_REPLICAS,
+        GAP_NO_SLOT,
+        GAP_UNCHECKED,
+        GAP_QUORUM_UNKNOWN,
+        GAP_UNSAFE,
+        GAP_CONTROLLER_STOPPED,
+        N_STOP_GAPS
+};
+
+struct stop_facts {
+        enum stop_wait cure[N_STOP_CAUSES]; /* what ends each cause; STOP_WAIT_NOTHING: it does not hold */
+};
+
+enum single_replica_policy { SINGLE_IGNORE, SINGLE_WAIT, SINGLE_REFUSE };
+
+/* Zeroed, it is the policy of a stop with default settings. */
+struct stop_policy {
+        bool forced;          /* only a holder of the slot delays the stop */
+        bool ignores_holders; /* the caller takes the slot from them, or waits for them in a later step */
+        bool strict;          /* reject a stop that has too few replicas ever to be safe */
+        enum single_replica_policy single;
+        /* `stepdown check` tells a script whether to retry. It rejects whatever needs an operator, counts an
+         * outage that exists already, and disregards leaders that are returning. */
+        bool advisory;
+        bool one_copy_counts;
+};
+
+/* A ruling that was never given is zero, and permits nothing. */
+enum ruling_decision { RULING_NONE, RULING_GO, RULING_WAIT, RULING_REJECT, N_RULING_DECISIONS };
+
+struct ruling {
+        enum ruling_decision decision;
+        enum stop_cause cause;
+        enum stop_gap gap; /* if the broker stops now, whatever the decision */
+};
+
+struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy policy);
+/* The causes that concern partitions. It needs only the counts of @sum. */
+struct stop_facts stop_facts_of_partitions(const struct stop_check *sum);
+/* The member `safe` of a check: nothing but its turn keeps the broker from stopping. */
+bool stop_is_harmless(const struct stop_facts *facts);
+/* Its member `waits_for_slot`. */
+bool stop_waits_for_slot(const struct stop_facts *facts);
+
+/* --- stopping beside the holders of the slot --- */
+
+struct join_facts {
+        bool leaving;   /* the broker is about to go away, with or without the slot */
+        bool same_rack; /* as the holders */
+        bool overtakes; /* see queue_overtakes() */
+        int32_t holders, max_holders;
+};
+
+/* Whether a broker may join the holders, provided that its stop is safe with all of them gone. */
+bool ruling_may_join(const struct join_facts *facts);
+
+/* --- a shutdown of the whole cluster that was not declared --- */
+
+#define SHUTDOWN_WINDOW_MS 10000
+
+struct shutdown_node {
+        bool serves; /* it is an online broker */
+        bool has_replicas;
+        bool expected_back; /* it holds the slot, and has not requested to stay down */
+        bool stops;         /* it has requested a stop with STOP_INTENT_STOP */
+        int64_t asked_ms;
+};
+
+/* Zero it, and add every node. */
+struct shutdown_tally {
+        int32_t stopping, staying, missing;
+        int64_t first_ms, last_ms;
+};
+
+enum shutdown_finding {
+        SHUTDOWN_NONE,
+        SHUTDOWN_POSSIBLE, /* no broker means to keep running: stops wait, but not without a limit */
+        SHUTDOWN_DETECTED, /* no stop waits */
+};
+
+void shutdown_add(struct shutdown_tally *tally, const struct shutdown_node *node);
+enum shutdown_finding shutdown_judge(const struct shutdown_tally *tally);

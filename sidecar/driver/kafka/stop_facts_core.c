@@ -1,0 +1,153 @@
+/* The facts of ruling_core.h, from the slot and the view of a Kafka cluster. */
+#include "driver/kafka/step_internal.h"
+
+#define POLL_GAP_MS 60000 /* a condition that was not seen for this long starts anew */
+
+/* Whether @holds has been true of the request's node at every poll for @limit_ms. */
+static bool has_lasted(const struct step *s, struct step_patience watched[STEP_WATCHED], bool holds,
+                       int64_t limit_ms)
+{
+        struct step_patience *p = watched;
+
+        for (int i = 1; i < STEP_WATCHED && p->node != s->broker; i++)
+                if (watched[i].node == s->broker || watched[i].last_ms < p->last_ms)
+                        p = &watched[i];
+        if (p->last_ms == 0 || p->node != s->broker || s->now_ms - p->last_ms > POLL_GAP_MS)
+                *p = (struct step_patience){.node = s->broker, .since_ms = s->now_ms};
+        p->last_ms = holds ? s->now_ms : 0;
+        return holds && s->now_ms - p->since_ms >= limit_ms;
+}
+
+static bool has_verdict(const struct step *s, int32_t node)
+{
+        const struct slot_drain *h = slot_held_by(s->slot, node);
+
+        return h && h->ready_ms != 0;
+}
+
+/* Whether the voters that are caught up and have not been allowed to stop are a majority. */
+static bool majority_stays(const struct step *s)
+{
+        int32_t voters = 0, staying = 0;
+
+        for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++) {
+                voters += n->voter;
+                staying += n->caught_up && !has_verdict(s, n->id);
+        }
+        return staying > voters / 2;
+}
+
+/* An offline node stops without the slot. But a running voter looks offline too: after a pause, and after
+ * every election until it has caught up. The stop of the active controller causes such an election. */
+static bool voter_may_be_running(struct step *s, const struct kafka_node *n)
+{
+        bool behind = s->view->controller_available && n && n->voter && !node_is_up(n);
+
+        /* The stop may be the cure for a hung controller, so the doubt has a limit. */
+        if (has_lasted(s, s->client->behind, behind, s->client->silent_ms) || !behind)
+                return false;
+        if (n->caught_up_ms > 0 && s->view->controller_ms - n->caught_up_ms >= s->client->silent_ms)
+                return false;
+        /* Its absence is expected, and the other nodes wait for it. */
+        if (has_verdict(s, n->id))
+                return false;
+        /* A combined node has lost its registration as well, which is proof enough while it is not needed. */
+        return !node_is_broker(n) || !majority_stays(s);
+}
+
+/* CAUSE_NONE if the node is up, or if no controller can say that it is not. */
+static enum stop_cause find_absence(struct step *s, const struct kafka_node *n)
+{
+        if (voter_may_be_running(s, n))
+                return CAUSE_VOTER_BEHIND;
+        if (!s->view->controller_available || node_is_up(n))
+                return CAUSE_NONE;
+        /* No broker reports the KRaft controllers during a migration, so an unknown node may be one. */
+        return s->view->migrating && !n ? CAUSE_QUORUM_UNKNOWN : CAUSE_OFFLINE;
+}
+
+static bool is_silent(struct step *s, const struct kafka_node *n)
+{
+        bool silent = n && n->registered && !n->responds;
+
+        /* A check predicts a stop that begins now. Before STEP_ASSESS, a response proves too little to end
+         * the count. */
+        if (s->request->op == DRIVER_CHECK || (!silent && !s->did[STEP_ASSESS]))
+                return silent;
+        /* The stop may be the cure for a hung broker, and its peers' view is enough to judge it. */
+        return !has_lasted(s, s->client->silent, silent, s->client->silent_ms) && silent;
+}
+
+static void add_controllers(struct step *s, struct stop_facts *f)
+{
+        bool absent = !s->view->controller_available, stopped_here = false;
+
+        slot_for_each_holder (h, s->slot)
+                stopped_here |= !h->registered && step_is_partner(s, h, s->broker);
+        if (has_lasted(s, s->client->orphaned, absent && stopped_here, s->client->no_controller_ms))
+                f->cure[CAUSE_CONTROLLER_STOPPED] = STOP_WAIT_NEVER;
+        if (absent)
+                f->cure[CAUSE_NO_CONTROLLER] = STOP_WAIT_CATCH_UP;
+        if (absent || !s->judged)
+                return;
+        if (s->check->quorum_unknown)
+                f->cure[CAUSE_QUORUM_UNKNOWN] = STOP_WAIT_NEVER;
+        else if (s->check->quorum == STOP_WAIT_NEVER)
+                f->cure[CAUSE_TOO_FEW_VOTERS] = STOP_WAIT_NEVER;
+        else
+                f->cure[CAUSE_QUORUM] = s->check->quorum;
+}
+
+/* A partition that is unwritable already counts too, because a holder may be the cause. */
+static bool is_safe_together(const struct step *s)
+{
+        if (!s->judged || s->request->whole_rack)
+                return false;
+        return stop_check_worth_waiting(&s->check->sum) == 0 && s->check->quorum == STOP_WAIT_NOTHING;
+}
+
+static enum stop_cause find_slot_cause(const struct step *s)
+{
+        if (s->access == SLOT_UNUSABLE)
+                return CAUSE_SLOT_UNUSABLE;
+        if (s->access == SLOT_UNAVAILABLE)
+                return CAUSE_SLOT_UNAVAILABLE;
+        if (step_cluster_stops(s))
+                return CAUSE_NONE;
+        if (step_rival(s, s->broker))
+                return CAUSE_SLOT_HELD;
+        if (step_active_drain(s, s->broker))
+                return CAUSE_NONE;
+        if (step_has_competitor(s))
+                return is_safe_together(s) ? CAUSE_NONE : CAUSE_SLOT_HELD;
+        return step_must_yield(s) ? CAUSE_QUEUED : CAUSE_NONE;
+}
+
+static void add_cause(struct stop_facts *f, enum stop_cause cause)
+{
+        bool permanent = cause == CAUSE_SLOT_UNUSABLE || cause == CAUSE_QUORUM_UNKNOWN;
+
+        if (cause != CAUSE_NONE)
+                f->cure[cause] = permanent ? STOP_WAIT_NEVER : STOP_WAIT_CATCH_UP;
+}
+
+struct stop_facts step_facts(struct step *s)
+{
+        const struct kafka_node *n = view_node(s->view, s->broker);
+        enum stop_cause absence = find_absence(s, n);
+        struct stop_facts f = s->judged ? stop_facts_of_partitions(&s->check->sum) : (struct stop_facts){0};
+
+        if (step_is_shutdown(s))
+                add_cause(&f, CAUSE_CLUSTER_SHUTDOWN);
+        add_cause(&f, absence);
+        if (absence != CAUSE_NONE)
+                return f;
+        add_cause(&f, find_slot_cause(s));
+        /* A stop behind another holder is not assessed, because it waits in any case. */
+        if (!s->judged && (s->did[STEP_ASSESS] || !stop_waits_for_slot(&f)))
+                add_cause(&f, CAUSE_SETTINGS_UNKNOWN);
+        if (is_silent(s, n))
+                add_cause(&f, CAUSE_BROKER_SILENT);
+        add_controllers(s, &f);
+        return f;
+}
