@@ -3,6 +3,8 @@ sidecar_lib = static_library('sidecar', files(
         'core/drain_core.c',
         'core/drain_facts_core.c',
         'core/drain_names.c',
+        'core/patience_core.c',
+        'core/progress_core.c',
         'doctor/doctor.c',
         'doctor/doctor_core.c',
         'doctor/findings.c',

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "core/patience_core.h"
+
 #define BIT(s) (UINT32_C(1) << (s))
 #define ENDINGS                                                                                              \
         (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_STALE) | BIT(DRAIN_UNKNOWN_BROKER) |   \
@@ -217,13 +219,6 @@ static void set_trouble(struct drain *d, enum drain_why why)
                 d->why = why;
 }
 
-int64_t drain_limit_ms(const struct drain *d)
-{
-        if (d->state != DRAIN_UNDOING && d->params.policy == DRAIN_HOLD)
-                return d->started_ms + d->params.hard_limit_ms;
-        return d->deadline_ms;
-}
-
 /* L4. `hold` is not decided here: it moves the limit (drain_limit_ms()), past which it proceeds like the
  * default.
  */
@@ -251,11 +246,13 @@ static void give_up_without_controller(struct drain *d, int64_t now_ms, struct d
  * one. */
 static bool waits_for_single(const struct drain *d)
 {
+        /* A failed hook would not prevent the stop, so one that blocks waits instead of refusing. */
+        bool wanted = d->params.single == DRAIN_SINGLE_WAIT ||
+                      (d->params.single == DRAIN_SINGLE_REFUSE && drain_blocks(d));
         bool otherwise_ready =
                 d->controller_state == CONTROLLER_CLEARED || (d->remaining == 0 && d->leaders == 0);
 
-        return d->params.single == DRAIN_SINGLE_WAIT && otherwise_ready &&
-               (d->rf1_led > 0 || d->own_single > 0);
+        return wanted && otherwise_ready && (d->rf1_led > 0 || d->own_single > 0);
 }
 
 /* What the deadline ended: a wait for somebody else, who then is the reason, or the drain itself. */
@@ -282,7 +279,7 @@ static void check_budgets(struct drain *d, int64_t now_ms, struct drain_effects 
                 give_up_without_controller(d, now_ms, fx);
         else if (now_ms >= drain_limit_ms(d))
                 apply_policy(d, why_too_late(d), now_ms, fx);
-        else if (!undoing && now_ms - d->contact_ms >= d->params.no_controller_ms)
+        else if (!undoing && now_ms >= patience_contact_limit_ms(d))
                 give_up_without_controller(d, now_ms, fx);
         else if (!undoing && d->silent_ms != DRAIN_NEVER &&
                  now_ms - d->silent_ms >= d->params.broker_silent_ms)
@@ -343,6 +340,15 @@ static void compare_views(struct drain *d, int64_t now_ms)
         }
 }
 
+/* Moving the leaders in a hurry does not make the stop safe, so that is no success. */
+static void succeed(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
+{
+        if (d->hurried && !d->params.overruled && d->ruling.gap >= GAP_UNCHECKED)
+                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
+        else
+                end(d, verdict, DRAIN_WHY_NONE, now_ms, fx);
+}
+
 static void judge_round(struct drain *d, int64_t now_ms, struct drain_effects *fx)
 {
         compare_views(d, now_ms);
@@ -357,7 +363,7 @@ static void judge_round(struct drain *d, int64_t now_ms, struct drain_effects *f
         } else if (d->moved != d->confirm_moved) {
                 d->confirm_moved = d->moved; /* L1: one poll after the *last* move */
         } else {
-                end(d, DRAIN_DRAINED, DRAIN_WHY_NONE, now_ms, fx);
+                succeed(d, DRAIN_DRAINED, now_ms, fx);
         }
 }
 
@@ -393,10 +399,12 @@ static void note_counts(struct drain *d, const struct drain_event *ev, int64_t n
 {
         int32_t remaining = ev->controller.remaining;
 
-        if (d->initial == DRAIN_UNKNOWN)
+        if (d->initial == DRAIN_UNKNOWN) {
                 d->initial = remaining;
+                patience_note_progress(d, now_ms);
+        }
         if (d->remaining == DRAIN_UNKNOWN || remaining < d->remaining || ev->controller.moved > d->moved)
-                d->progress_ms = now_ms;
+                patience_note_progress(d, now_ms);
         if (d->state == DRAIN_CONFIRMING && remaining != 0)
                 set_state(d, DRAIN_DRAINING);
         d->remaining = d->round_remaining = remaining;
@@ -457,7 +465,8 @@ static bool was_cancelled(const struct drain *d, enum drain_call call, const str
 /* L4: only at the beginning; what has moved by then is not given back for a topic that was created since. */
 static bool refuses_single(const struct drain *d, int32_t led)
 {
-        return d->params.single == DRAIN_SINGLE_REFUSE && d->initial == DRAIN_UNKNOWN && led > 0;
+        return d->params.single == DRAIN_SINGLE_REFUSE && d->initial == DRAIN_UNKNOWN && led > 0 &&
+               !drain_blocks(d);
 }
 
 /* A broker epoch also ends when the ZooKeeper session expires. The process then registers again and still has
@@ -499,7 +508,7 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
         } else {
                 note_counts(d, ev, now_ms);
                 if (state == CONTROLLER_CLEARED && !waits_for_single(d)) {
-                        end(d, DRAIN_CLEARED, DRAIN_WHY_NONE, now_ms, fx);
+                        succeed(d, DRAIN_CLEARED, now_ms, fx);
                 } else if (d->state == DRAIN_REQUESTING || waits(d)) {
                         set_state(d, DRAIN_DRAINING);
                         if (!d->broker_asked)
@@ -528,7 +537,7 @@ static void on_refused(struct drain *d, enum drain_call call, uint32_t random, i
 {
         if (d->state == DRAIN_UNDOING) {
                 end(d, DRAIN_ABORTED, DRAIN_WHY_UNDO_FAILED, now_ms, fx);
-        } else if (d->params.policy == DRAIN_HOLD) {
+        } else if (d->params.policy == DRAIN_HOLD || drain_blocks(d)) {
                 retry_elsewhere(d, call, random, fx);
                 d->why = DRAIN_WHY_REFUSED;
         } else {
@@ -536,7 +545,7 @@ static void on_refused(struct drain *d, enum drain_call call, uint32_t random, i
         }
 }
 
-/* D3: nothing failed; it is somebody else's turn. The deadline goes on meanwhile (L2). */
+/* D3: nothing failed; it is somebody else's turn. A fixed deadline goes on meanwhile (L2). */
 static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
         enum drain_phase to = ev->slot_held ? DRAIN_WAITING : DRAIN_WAITING_SAFE;
@@ -548,7 +557,7 @@ static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_m
         if (ev->controller.remaining != DRAIN_UNKNOWN)
                 d->remaining = ev->controller.remaining;
         d->why = ev->slot_held ? DRAIN_WHY_SLOT : DRAIN_WHY_UNSAFE;
-        if (!ev->slot_held && d->params.unsafe == DRAIN_UNSAFE_REFUSE) {
+        if (!ev->slot_held && d->params.unsafe == DRAIN_UNSAFE_REFUSE && !drain_blocks(d)) {
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
                 return;
         }
@@ -633,6 +642,7 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
                              struct drain_effects *fx)
 {
         d->broker_asked = d->broker_silent = false;
+        d->unresponsive_ms = DRAIN_NEVER;
         if (d->state == DRAIN_CONFIRMING && ev->broker.leaders != 0)
                 set_state(d, DRAIN_DRAINING);
         d->leaders = d->round_leaders = ev->broker.leaders;
@@ -645,6 +655,29 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_SINGLE, now_ms, fx);
 }
 
+/* A hung or dead broker protects nothing by waiting, and its restart may be what the cluster needs. */
+static void on_broker_failure(struct drain *d, const struct drain_event *ev, int64_t now_ms,
+                              struct drain_effects *fx)
+{
+        d->broker_asked = false;
+        d->broker_silent = true;
+        if (!patience_note_broker(d, ev->failure, now_ms))
+                return;
+        if (d->why == DRAIN_WHY_NO_CONTROLLER || d->why == DRAIN_WHY_ZOOKEEPER)
+                give_up_without_controller(d, now_ms, fx);
+        else
+                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
+}
+
+static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t now_ms)
+{
+        d->ruling = ev->ruling;
+        if (ev->queue.known)
+                d->all_stopping = ev->queue.all_stopping;
+        if (progress_note(&d->ahead, &ev->ahead))
+                patience_note_progress(d, now_ms);
+}
+
 static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
         struct drain_params params = d->params;
@@ -655,7 +688,7 @@ static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_
         d->state = state;
         d->endpoint = endpoint;
         d->started_ms = d->progress_ms = d->contact_ms = now_ms;
-        d->deadline_ms = now_ms + params.deadline_ms;
+        patience_start(d, now_ms);
         d->epoch = ev->epoch;
         set_state(d, DRAIN_REQUESTING);
         ask_broker(d, fx);
@@ -669,20 +702,22 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
                         start_round(d, fx);
                 break;
         case DRAIN_EV_CONTROLLER_ANSWER:
+                note_ruling(d, ev, now_ms);
                 on_answer(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_CONTROLLER_REFUSAL:
+                note_ruling(d, ev, now_ms);
                 on_refusal(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_CONTROLLER_FAILED:
+                note_ruling(d, ev, now_ms);
                 on_failure(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_BROKER_ANSWER:
                 on_broker_answer(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_BROKER_FAILED:
-                d->broker_asked = false;
-                d->broker_silent = true;
+                on_broker_failure(d, ev, now_ms, fx);
                 break;
         case DRAIN_EV_WRONG_HOST:
                 end(d, d->state == DRAIN_UNDOING ? DRAIN_ABORTED : DRAIN_INCOMPLETE, DRAIN_WHY_WRONG_HOST,
@@ -708,7 +743,7 @@ static int64_t earliest_of(const struct drain *d)
 
         if (d->state == DRAIN_UNDOING)
                 return t;
-        t = MIN(t, d->contact_ms + d->params.no_controller_ms);
+        t = MIN(t, patience_contact_limit_ms(d));
         if (d->silent_ms != DRAIN_NEVER)
                 t = MIN(t, d->silent_ms + d->params.broker_silent_ms);
         return t;
@@ -719,6 +754,8 @@ void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms,
         bool active = drain_phase_is_active(d->state);
 
         *ret = (struct drain_effects){.wake_ms = DRAIN_NEVER, .from = d->state};
+        if (active)
+                patience_update(d, now_ms);
         if (ev->type == DRAIN_EV_START && !active)
                 on_start(d, ev, now_ms, ret);
         else if (ev->type == DRAIN_EV_UNDO && d->state != DRAIN_UNDOING)
@@ -730,8 +767,10 @@ void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms,
         if (drain_phase_is_active(d->state) && d->call == DRAIN_CALL_NONE && !d->broker_asked &&
             d->next_ms == DRAIN_NEVER)
                 finish_round(d, ev, now_ms, ret);
-        if (drain_phase_is_active(d->state))
+        if (drain_phase_is_active(d->state)) {
+                patience_update(d, now_ms);
                 check_budgets(d, now_ms, ret);
+        }
         if (drain_phase_is_active(d->state))
                 ret->wake_ms = earliest_of(d);
         drain_check(d);
@@ -743,6 +782,8 @@ void drain_init(struct drain *d, const struct drain_params *params, int n_endpoi
                 .params = *params,
                 .state = DRAIN_IDLE,
                 .silent_ms = DRAIN_NEVER,
+                .unresponsive_ms = DRAIN_NEVER,
+                .disowned_ms = DRAIN_NEVER,
                 .next_ms = DRAIN_NEVER,
                 .n_endpoints = n_endpoints,
                 .epoch = DRAIN_UNKNOWN,
@@ -754,17 +795,6 @@ void drain_init(struct drain *d, const struct drain_params *params, int n_endpoi
                 .round_remaining = DRAIN_UNKNOWN,
                 .round_leaders = DRAIN_UNKNOWN,
         };
-}
-
-void drain_prolong(struct drain *d, const struct drain_params *params, int64_t now_ms)
-{
-        assert(drain_phase_is_active(d->state) && d->state != DRAIN_UNDOING);
-        if (now_ms + params->deadline_ms <= d->deadline_ms)
-                return;
-        d->params = *params;
-        d->params.hard_limit_ms += now_ms - d->started_ms;
-        d->deadline_ms = now_ms + params->deadline_ms;
-        d->ask_anew = true; /* the controller records the deadline */
 }
 
 void drain_hurry_undo(struct drain *d, int64_t now_ms)

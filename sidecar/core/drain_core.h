@@ -7,6 +7,7 @@
  *   - `drained` is entered only on positive evidence: the controller and the broker itself both said 0 in one
  *     round of polls, and said so again in the next one with no move in between (L1: unknown is never zero);
  *   - one budget bounds the whole of it (L2), one shorter budget bounds being without a controller (L5);
+ *     struct drain_terms says when they are extended;
  *   - every known endpoint is tried before a sleep (L3).
  *
  *          START                 PUT accepted             both views are 0
@@ -33,6 +34,9 @@
 #include <stdint.h>
 
 #include "base/util.h"
+#include "controller/model/queue_core.h"
+#include "controller/model/ruling_core.h"
+#include "core/progress_core.h"
 
 #define DRAIN_NEVER   INT64_MAX
 #define DRAIN_UNKNOWN (-1) /* a count nobody has told us; never to be read as 0 */
@@ -87,7 +91,7 @@ enum drain_unsafe { DRAIN_UNSAFE_WAIT, DRAIN_UNSAFE_REFUSE, DRAIN_UNSAFE_FORCE }
  */
 enum drain_single { DRAIN_SINGLE_IGNORE, DRAIN_SINGLE_WAIT, DRAIN_SINGLE_REFUSE };
 
-enum drain_policy { DRAIN_PROCEED, DRAIN_HOLD, DRAIN_ABORT, N_DRAIN_POLICIES }; /* L4 */
+enum drain_policy { DRAIN_PROCEED, DRAIN_HOLD, DRAIN_ABORT, DRAIN_BLOCK, N_DRAIN_POLICIES }; /* L4 */
 
 /* What the controller calls the state of a drain. */
 enum controller_drain_state {
@@ -105,6 +109,21 @@ enum controller_drain_state {
 
 enum drain_call { DRAIN_CALL_NONE, DRAIN_CALL_PUT, DRAIN_CALL_GET, DRAIN_CALL_DELETE };
 
+/* How long the caller can wait. Zeroed, the deadline is fixed. */
+struct drain_terms {
+        bool elastic;   /* no deadline was set, so it counts from the last progress */
+        bool unlimited; /* the platform can wait without a limit */
+        bool blocks; /* DRAIN_BLOCK applies, which requires `unlimited`; otherwise it means DRAIN_PROCEED */
+};
+
+/* What a request to the broker itself says about it. */
+enum broker_failure {
+        BROKER_MAY_SERVE, /* it has responded, or the failure is the client's */
+        BROKER_TIMES_OUT,
+        BROKER_PORT_CLOSED,
+        BROKER_NOT_LISTED, /* Kafka's brokers know it neither as a broker nor as a working voter */
+};
+
 struct drain_params {             /* durations in milliseconds */
         int64_t deadline_ms;      /* of the whole drain, the reserve already taken off (L2) */
         int64_t hard_limit_ms;    /* policy `hold` waits until here; at least deadline_ms */
@@ -119,6 +138,10 @@ struct drain_params {             /* durations in milliseconds */
         enum drain_unsafe unsafe;
         enum drain_single single;
         int64_t force_ms; /* before the limit: then what can be moved is moved, safe or not */
+        struct drain_terms terms;
+        bool local;     /* a service on the broker's host is stopping it */
+        bool watched;   /* the exit of its process will be noticed */
+        bool overruled; /* an operator has forced the stop, or declared a cluster shutdown */
 };
 
 enum drain_event_type {
@@ -148,7 +171,12 @@ struct drain_event {
         bool unsafe;      /* a refusal: not safe yet (D4) */
         bool drain_ended; /* a refusal: the drain with our id is over */
         int64_t epoch;
-        struct { /* the controller's view */
+        /* With a response or a refusal of the controller; zeroed where it has reported none. */
+        struct ruling ruling;
+        struct queue_report queue;
+        struct progress ahead;
+        enum broker_failure failure; /* with DRAIN_EV_BROKER_FAILED */
+        struct {                     /* the controller's view */
                 enum controller_drain_state state;
                 int64_t generation; /* the controller's epoch, DRAIN_UNKNOWN if absent */
                 bool ours; /* the answer bears the drain id we use (the shell adopts the id of a joined drain)
@@ -180,7 +208,7 @@ struct drain {
 
         int64_t started_ms, ended_ms;
         int64_t deadline_ms; /* absolute; of the undo while undoing */
-        int64_t progress_ms; /* a partition moved last */
+        int64_t progress_ms; /* a partition, or something ahead of the drain, moved last */
         int64_t contact_ms;  /* a controller with a quorum answered last */
         int64_t silent_ms;   /* since when the controller's 0 lacks the broker's own; DRAIN_NEVER: it does not
                               */
@@ -207,6 +235,14 @@ struct drain {
         int32_t leaders, own_single;                        /* as last heard from the broker */
         int32_t round_remaining, round_leaders;             /* as heard in this round */
         int32_t confirm_moved;                              /* `moved` when confirming began */
+
+        struct ruling ruling; /* of the last response; zeroed after a failure */
+        struct progress ahead;
+        int64_t hard_ms; /* the platform's limit, absolute */
+        /* Since when the broker has not responded, and has been unknown to the controller; or DRAIN_NEVER. */
+        int64_t unresponsive_ms, disowned_ms;
+        bool all_stopping; /* as last reported: no broker means to keep running */
+        bool hurried;      /* the deadline has overruled a wait */
 };
 
 void drain_init(struct drain *d, const struct drain_params *params, int n_endpoints);
@@ -232,7 +268,12 @@ int drain_phase_parse(const char *name, enum drain_phase *ret) must_check; /* -E
 int drain_phase_exit_status(enum drain_phase s);
 const char *drain_why_name(enum drain_why w); /* "" for none */
 const char *drain_why_text(enum drain_why w); /* for people */
-const char *drain_policy_name(enum drain_policy p);
+/* The protection that a stop lacks if it follows a drain in @state. @ruled: the gap of the last ruling. */
+enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled);
+
+/* Whether an unsafe stop would wait without a limit, and whether this one does so now. */
+bool drain_blocks(const struct drain *d);
+bool drain_is_blocked(const struct drain *d);
 
 /* D4: is the drain to be asked for although stopping the broker is not safe? By policy, or because the limit
  * is near and the stop goes on at the limit in any case: then leaderships that can move had better move. */

@@ -1,10 +1,12 @@
 /* What others want to know of a drain. Pure, and changes nothing. */
-#include "core/drain_core.h"
+#include "core/patience_core.h"
 
 bool drain_must_force(const struct drain *d, int64_t now_ms)
 {
         if (d->params.unsafe != DRAIN_UNSAFE_WAIT)
                 return d->params.unsafe == DRAIN_UNSAFE_FORCE;
+        if (drain_blocks(d))
+                return false;
         return (d->state == DRAIN_WAITING_SAFE || d->needed > 0) && d->params.policy != DRAIN_ABORT &&
                drain_limit_ms(d) - now_ms <= d->params.force_ms;
 }
@@ -17,8 +19,8 @@ bool drain_is_stalled(const struct drain *d, int64_t now_ms)
 bool drain_may_extend(const struct drain *d, int64_t now_ms)
 {
         /* Progress without a controller there is none: partitions move because it answers. */
-        return drain_phase_is_active(d->state) && now_ms < drain_limit_ms(d) &&
-               now_ms - d->contact_ms < d->params.no_controller_ms;
+        return drain_phase_is_active(d->state) && (drain_is_blocked(d) || now_ms < drain_limit_ms(d)) &&
+               now_ms < patience_contact_limit_ms(d);
 }
 
 int64_t drain_rate_milli(const struct drain *d, int64_t now_ms)
@@ -28,4 +30,38 @@ int64_t drain_rate_milli(const struct drain *d, int64_t now_ms)
         if (d->initial == DRAIN_UNKNOWN || d->remaining == DRAIN_UNKNOWN || end_ms <= d->started_ms)
                 return 0;
         return (int64_t)(d->initial - d->remaining) * 1000 * 1000 / (end_ms - d->started_ms);
+}
+
+enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled)
+{
+        static const enum stop_gap gaps[N_DRAIN_WHYS] = {
+                [DRAIN_WHY_NO_CONTROLLER] = GAP_UNCHECKED,
+                [DRAIN_WHY_ZOOKEEPER] = GAP_UNCHECKED,
+                [DRAIN_WHY_REFUSED] = GAP_UNCHECKED,
+                [DRAIN_WHY_WRONG_HOST] = GAP_UNCHECKED,
+                [DRAIN_WHY_SLOT] = GAP_NO_SLOT,
+                [DRAIN_WHY_SLOT_LOST] = GAP_NO_SLOT,
+                [DRAIN_WHY_UNSAFE] = GAP_UNSAFE,
+                [DRAIN_WHY_SINGLE] = GAP_SINGLE_REPLICA,
+        };
+
+        switch (state) {
+        /* No broker is left whose stop could be protected. */
+        case DRAIN_STALE:
+        case DRAIN_UNKNOWN_BROKER:
+        case DRAIN_BROKER_GONE:
+        case DRAIN_CLUSTER_STOP:
+                return GAP_NONE;
+        /* A drain that has failed is never protected, whatever was ruled before. */
+        case DRAIN_INCOMPLETE:
+        case DRAIN_NO_CONTROLLER:
+        case DRAIN_SKIPPED:
+        case DRAIN_ABORTED:
+        case DRAIN_LOST:
+                if (ruled != GAP_NONE)
+                        return ruled;
+                return gaps[why] != GAP_NONE ? gaps[why] : GAP_NOT_DRAINED;
+        default:
+                return ruled;
+        }
 }

@@ -1,4 +1,4 @@
-/* What the reasons and policies of drain_core.h are called, for machines and for people. */
+/* What the reasons of drain_core.h are called, for machines and for people. */
 #include "core/drain_core.h"
 
 static const struct {
@@ -11,8 +11,7 @@ static const struct {
         [DRAIN_WHY_REFUSED] = {"refused",
                                "the controller rejected the request: check the token and configuration"},
         [DRAIN_WHY_BUSY] = {"another_drain", "another drain is in progress"},
-        [DRAIN_WHY_BROKER_SILENT] = {"broker_silent",
-                                     "the controller reports 0 leaders, but the broker is not responding"},
+        [DRAIN_WHY_BROKER_SILENT] = {"broker_silent", "the broker is not responding"},
         [DRAIN_WHY_DISAGREE] = {"views_disagree",
                                 "the broker leads partitions but is unknown to the controller"},
         [DRAIN_WHY_CANCELLED] = {"cancelled", "another client cancelled the drain"},
@@ -30,8 +29,6 @@ static const struct {
         [DRAIN_WHY_SLOT] = {"slot_held", "another broker holds the drain slot"},
 };
 
-static const char *const policies[N_DRAIN_POLICIES] = {"proceed", "hold", "abort"};
-
 const char *drain_why_name(enum drain_why w)
 {
         return whys[w].name;
@@ -40,9 +37,4 @@ const char *drain_why_name(enum drain_why w)
 const char *drain_why_text(enum drain_why w)
 {
         return whys[w].text;
-}
-
-const char *drain_policy_name(enum drain_policy p)
-{
-        return policies[p];
 }

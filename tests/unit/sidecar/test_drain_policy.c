@@ -113,6 +113,7 @@ static void D3_a_wait_for_the_slot_that_was_too_long_is_the_reason_given(void **
                 [DRAIN_PROCEED] = DRAIN_INCOMPLETE,
                 [DRAIN_HOLD] = DRAIN_INCOMPLETE,
                 [DRAIN_ABORT] = DRAIN_ABORTED,
+                [DRAIN_BLOCK] = DRAIN_INCOMPLETE, /* the platform has a limit */
         };
 
         (void)state;
