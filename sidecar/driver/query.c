@@ -319,6 +319,11 @@ int query_run(const struct driver_config *config, const struct driver_request *r
         return loop_run(loop);
 }
 
+void query_keep_document(const struct controller_result *r, void *document)
+{
+        document_move(document, r->doc);
+}
+
 int querier_new(struct loop *loop, const struct driver_config *config, struct querier **ret)
 {
         cleanup_with(freep) struct querier *c = calloc(1, sizeof(*c));

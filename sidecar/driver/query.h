@@ -77,3 +77,5 @@ struct query *query_cancel(struct query *q);
 /* One walk on a loop of its own. Blocks, and returns 0 after it has called @fn. -ENOMEM, -EINVAL. */
 int query_run(const struct driver_config *config, const struct driver_request *request,
               struct query_policy policy, query_fn fn, void *userdata) must_check;
+/* A query_fn that moves the document, if there is one, into the struct document at @document. */
+void query_keep_document(const struct controller_result *r, void *document);

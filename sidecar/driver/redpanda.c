@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "driver/worker.h"
 
@@ -64,9 +65,7 @@ static int exchange(struct redpanda *p, const char *method, const char *path)
 
 static bool rejected_with(const struct redpanda *p, int status, const char *words)
 {
-        const char *message = json_string_value(json_object_get(p->body, "message"));
-
-        return p->status == status && message && strstr(message, words);
+        return p->status == status && strstr(json_get_text(p->body, "message"), words);
 }
 
 static int unknown(struct redpanda *p, const char *why)
@@ -82,14 +81,12 @@ static int replied(int r)
 
 static int expect_success(struct redpanda *p, int r)
 {
-        const char *message = json_string_value(json_object_get(p->body, "message"));
-
         if (r < 0 || p->status == DRIVER_OK)
                 return r;
         if (p->status == 404)
                 return unknown(p, "HTTP 404: this is not Redpanda's admin API");
         return replied(worker_reject(p->reply, p->status, "redpanda", "%s returned %d: %s",
-                                     p->request->endpoint, p->status, message ? message : ""));
+                                     p->request->endpoint, p->status, json_get_text(p->body, "message")));
 }
 
 static int get(struct redpanda *p, const char *path, json_t **ret)
@@ -114,11 +111,9 @@ static int set_maintenance(struct redpanda *p, const char *method, int32_t broke
 /* -1 if the member is absent or out of range. */
 static int32_t number(const json_t *o, const char *key)
 {
-        const json_t *v = json_object_get(o, key);
+        int64_t n = json_get_int(o, key, -1);
 
-        return json_is_integer(v) && json_integer_value(v) >= 0 && json_integer_value(v) <= INT32_MAX
-                       ? (int32_t)json_integer_value(v)
-                       : -1;
+        return n >= 0 && n <= INT32_MAX ? (int32_t)n : -1;
 }
 
 static json_t *known(int32_t n)

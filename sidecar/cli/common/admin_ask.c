@@ -62,8 +62,6 @@ static int ask(struct asking *a, const struct sidecar_config *config)
                 .body_bytes = BODY_BYTES,
                 .redirects = 3,
         };
-        if (a->o->ca_file)
-                driver.identity.ca = a->o->ca_file;
         return query_run(&driver, &a->request, policy, on_result, a);
 }
 

@@ -15,32 +15,12 @@
 
 /* The rows for Apache Kafka of the struct admin_target at @offset. */
 #define KAFKA_TARGET_OPTIONS(offset)                                                                         \
-        {"bootstrap-server",                                                                                 \
-         CLI_STRING,                                                                                         \
-         (offset) + offsetof(struct admin_target, bootstrap),                                                \
-         "HOST:PORT,…",                                                                                      \
-         "brokers of an Apache Kafka cluster, instead of --endpoints",                                       \
-         0,                                                                                                  \
-         0},                                                                                                 \
-                {"bootstrap",                                                                                \
-                 CLI_STRING,                                                                                 \
-                 (offset) + offsetof(struct admin_target, bootstrap),                                        \
-                 "HOST:PORT,…",                                                                              \
-                 NULL,                                                                                       \
-                 0,                                                                                          \
-                 0},                                                                                         \
-        {                                                                                                    \
-                "command-config", CLI_STRING, (offset) + offsetof(struct admin_target, command_config),      \
-                        "FILE",                                                                              \
-                        "Kafka client.properties with TLS and SASL settings (default: "                      \
-                        "$STEPDOWN_COMMAND_CONFIG)",                                                         \
-                        0, 0                                                                                 \
-        }
+        BOOTSTRAP_OPTIONS((offset) + offsetof(struct admin_target, bootstrap), false),                       \
+                COMMAND_CONFIG_OPTION((offset) + offsetof(struct admin_target, command_config))
 
 struct admin_options {
         struct admin_target target;
-        const char *ca_file; /* NULL: $STEPDOWN_CA_FILE, or the system's CAs */
-        int64_t timeout_ms;  /* for each of them, and for a new controller */
+        int64_t timeout_ms; /* for each of them, and for a new controller */
         bool json;
 };
 #define ADMIN_DEFAULTS                                                                                       \
@@ -66,7 +46,7 @@ struct admin_options {
                  0},                                                                                         \
                 {"ca-file",                                                                                  \
                  CLI_STRING,                                                                                 \
-                 offsetof(type, m.ca_file),                                                                  \
+                 offsetof(type, m.target.ca_file),                                                           \
                  "FILE",                                                                                     \
                  "PEM CA certificates for HTTPS listeners (default: $STEPDOWN_CA_FILE or the system's)",     \
                  0,                                                                                          \

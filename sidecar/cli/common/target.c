@@ -27,11 +27,6 @@ static int report(const char *verb, const char *error, int r)
 
 /* --- comparing clusters --- */
 
-static void keep_document(const struct controller_result *r, void *document)
-{
-        document_move(document, r->doc);
-}
-
 /* Returns the cluster's ID, or "" if it is unknown. */
 static const char *look_up(struct driver_config where, struct document *ret)
 {
@@ -41,7 +36,7 @@ static const char *look_up(struct driver_config where, struct document *ret)
         where.state_dir = NULL;
         where.call_timeout_ms = LOOKUP_MS;
         where.limits.body_bytes = BODY_BYTES;
-        if (query_run(&where, &request, (struct query_policy){0}, keep_document, ret) < 0)
+        if (query_run(&where, &request, (struct query_policy){0}, query_keep_document, ret) < 0)
                 return "";
         return ret->cluster.cluster_id ?: "";
 }
@@ -136,17 +131,17 @@ static enum broker_kind kind_of(const struct target *t, const struct sidecar_con
         return (enum broker_kind)file->broker_kind;
 }
 
-/* Loads @path into t->config, with the chosen address. @login: the client.properties, or NULL. */
-static int load(const char *verb, const char *path, enum broker_kind kind, const char *login, bool anonymous,
-                struct target *t)
+/* Loads @path into t->config, with the chosen address, and the TLS and login settings of @flags. */
+static int load(const char *verb, const char *path, enum broker_kind kind, const struct admin_target *flags,
+                bool anonymous, struct target *t)
 {
         const char *const settings[][2] = {
                 {"broker.kind", t->endpoints || t->bootstrap ? driver_of(kind)->name : NULL},
                 {"admin.endpoints", t->endpoints},
                 {"bootstrap.servers", t->endpoints ? SIDECAR_BOOTSTRAP_DEFAULT : t->bootstrap},
-                {"admin.tls.ca.file", getenv("STEPDOWN_CA_FILE")},
+                {"admin.tls.ca.file", flags->ca_file ?: getenv("STEPDOWN_CA_FILE")},
                 {"admin.token.file", anonymous ? "" : NULL},
-                {"client.properties", login},
+                {"client.properties", flags->command_config},
         };
         char *overrides[ARRAY_SIZE(settings) + 1] = {0};
         cleanup_with(freep) char *error = NULL;
@@ -180,11 +175,10 @@ static int drop_host_settings(const char *verb, const struct sidecar_config *fil
                 return 0;
         /* Without proof the token stays: the local broker may be down, or this host may have none. */
         if (t->match == CLUSTER_OTHER) {
-                char *ca_file = TAKE_PTR(t->config.admin_ca_file); /* it has just verified that cluster */
+                /* These CAs have just verified that cluster. */
+                cleanup_with(freep) char *ca_file = TAKE_PTR(t->config.admin_ca_file);
 
-                r = load(verb, NULL, kind_of(t, file), NULL, false, t);
-                free(t->config.admin_ca_file);
-                t->config.admin_ca_file = ca_file;
+                r = load(verb, NULL, kind_of(t, file), &(struct admin_target){.ca_file = ca_file}, false, t);
         }
         free(TAKE_PTR(t->config.state_dir));
         t->needs_broker |= file->broker_id >= 0;
@@ -226,7 +220,7 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
         if (anonymous && kind_of(ret, &file) == BROKER_STEPDOWN && (address || file_error == -EINVAL))
                 path = NULL;
         if (check_flags(verb, flags, &file, ret) < 0 ||
-            load(verb, path, kind_of(ret, &file), flags->command_config, anonymous, ret) < 0)
+            load(verb, path, kind_of(ret, &file), flags, anonymous, ret) < 0)
                 return -EINVAL;
         if (sidecar_config_log_in(&ret->config, &error) < 0)
                 return report(verb, error, -EINVAL);

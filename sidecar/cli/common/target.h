@@ -12,9 +12,30 @@
 /* The flags. Each may be NULL. */
 struct admin_target {
         const char *config; /* the sidecar's */
-        const char *endpoints;
+        const char *endpoints, *ca_file;
         const char *bootstrap, *command_config; /* select the Kafka protocol */
 };
+
+/* Rows of a subcommand's option table, for the string at @offset. */
+#define BOOTSTRAP_OPTIONS(offset, lists_alias)                                                               \
+        {"bootstrap",                                                                                        \
+         CLI_STRING,                                                                                         \
+         (offset),                                                                                           \
+         "HOST:PORT,…",                                                                                      \
+         (lists_alias) ? "the same as --bootstrap-server" : NULL,                                            \
+         0,                                                                                                  \
+         0},                                                                                                 \
+        {                                                                                                    \
+                "bootstrap-server", CLI_STRING, (offset), "HOST:PORT,…",                                     \
+                        "brokers, tried in order (default: $STEPDOWN_BOOTSTRAP, or this host's cluster)", 0, \
+                        0                                                                                    \
+        }
+#define COMMAND_CONFIG_OPTION(offset)                                                                        \
+        {                                                                                                    \
+                "command-config", CLI_STRING, (offset), "FILE",                                              \
+                        "client.properties with TLS and SASL settings (default: $STEPDOWN_COMMAND_CONFIG)",  \
+                        0, 0                                                                                 \
+        }
 
 enum target_use {
         TARGET_QUERY, /* works without the host's file or its secrets */

@@ -1,6 +1,5 @@
 #include "cli/dev/dev_net.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
@@ -8,15 +7,13 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "base/buf.h"
-#include "base/json_get.h"
-#include "cli/common/admin_ask.h"
+#include "driver/query.h"
 
 /* Below the ephemeral range, so that no outgoing connection takes the port of a stopped broker. */
-#define FIRST_PORT    30000
-#define N_PORTS       2768
-#define PROBE_SECONDS 2
-#define BODY_BYTES    (1 << 20)
+#define FIRST_PORT 30000
+#define N_PORTS    2768
+#define PROBE_MS   2000
+#define BODY_BYTES (1 << 20)
 
 static struct sockaddr_in loopback(int port)
 {
@@ -67,7 +64,7 @@ bool dev_zookeeper_is_ready(int port)
 {
         cleanup_with(closep) int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
         struct sockaddr_in address = loopback(port);
-        struct timeval timeout = {.tv_sec = PROBE_SECONDS};
+        struct timeval timeout = {.tv_sec = PROBE_MS / 1000};
         char response[1024] = "";
 
         /* Unlike "ruok", "srvr" reports a mode only after the data is loaded. */
@@ -78,40 +75,28 @@ bool dev_zookeeper_is_ready(int port)
                recv(fd, response, sizeof(response) - 1, MSG_WAITALL) > 0 && strstr(response, "Mode: ");
 }
 
-static size_t on_body(char *data, size_t size, size_t n, void *userdata)
+static bool ask(int port, enum driver_op op, struct document *ret)
 {
-        return buf_append(userdata, data, size * n) < 0 ? 0 : size * n;
-}
+        char endpoint[32];
+        const struct driver_config config = {.endpoints = endpoint,
+                                             .limits = {.connect_ms = PROBE_MS,
+                                                        .total_ms = PROBE_MS,
+                                                        .body_bytes = BODY_BYTES,
+                                                        .redirects = 3}};
+        const struct driver_request request = {.op = op, .broker = -1};
 
-/* NULL unless the request succeeds. */
-static json_t *get_json(int port, const char *path)
-{
-        cleanup_with(buf_donep) struct buf body = {.ceiling = BODY_BYTES};
-        CURL *curl = curl_easy_init();
-        char url[64];
-        bool ok;
-
-        (void)snprintf(url, sizeof(url), "http://127.0.0.1:%d%s", port, path);
-        ok = curl && !curl_easy_setopt(curl, CURLOPT_URL, url) &&
-             !curl_easy_setopt(curl, CURLOPT_PROXY, "") &&
-             !curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L) &&
-             !curl_easy_setopt(curl, CURLOPT_FAILONERROR, 1L) &&
-             !curl_easy_setopt(curl, CURLOPT_TIMEOUT, (long)PROBE_SECONDS) &&
-             !curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_body) &&
-             !curl_easy_setopt(curl, CURLOPT_WRITEDATA, &body) && !curl_easy_perform(curl);
-        curl_easy_cleanup(curl);
-        return ok ? json_loadb((const char *)body.data, body.len, 0, NULL) : NULL;
+        (void)snprintf(endpoint, sizeof(endpoint), "127.0.0.1:%d", port);
+        return query_run(&config, &request, (struct query_policy){0}, query_keep_document, ret) == 0 &&
+               ret->json;
 }
 
 bool dev_broker_is_ready(int admin_port, int n_brokers)
 {
-        json_auto_t *broker = get_json(admin_port, "/v1/broker"), *cluster = NULL;
         cleanup_with(document_done) struct document d = {0};
 
-        if (json_has_text(broker, "state", "starting") || !broker)
+        if (!ask(admin_port, DRIVER_OWN_STATUS, &d) || strcmp(d.own.state, "starting") == 0)
                 return false;
-        cluster = get_json(admin_port, "/v1/cluster");
-        return document_parse(DRIVER_CLUSTER, cluster, &d) == 0 && d.cluster.brokers.n == (size_t)n_brokers &&
+        return ask(admin_port, DRIVER_CLUSTER, &d) && d.cluster.brokers.n == (size_t)n_brokers &&
                d.cluster.common.freshness == DOC_CURRENT;
 }
 

@@ -42,20 +42,6 @@ static struct forecast watch(struct loop *loop, struct forecaster *forecaster, e
         return f;
 }
 
-static int load_config(const char *verb, const struct admin_options *o, struct target *t)
-{
-        int r = target_open(verb, &o->target, TARGET_QUERY, t);
-
-        if (r < 0)
-                return r;
-        t->config.request_ms = o->timeout_ms;
-        if (o->ca_file) {
-                free(t->config.admin_ca_file);
-                t->config.admin_ca_file = strdup(o->ca_file);
-        }
-        return 0;
-}
-
 void print_forecast(const char *verb, const struct admin_options *o, enum forecast_subject subject,
                     int32_t broker, bool patient, int64_t deadline_ms)
 {
@@ -65,8 +51,10 @@ void print_forecast(const char *verb, const struct admin_options *o, enum foreca
         char text[FORECAST_TEXT_SIZE], deadline[32];
         struct forecast f;
 
-        if (o->json || load_config(verb, o, &t) < 0 || !driver_has(t.config.broker_kind, DRIVER_FORECASTS) ||
-            loop_new("forecast", &loop) < 0 ||
+        if (o->json || target_open(verb, &o->target, TARGET_QUERY, &t) < 0)
+                return;
+        t.config.request_ms = o->timeout_ms;
+        if (!driver_has(t.config.broker_kind, DRIVER_FORECASTS) || loop_new("forecast", &loop) < 0 ||
             forecaster_new(loop, &t.config, on_sample, loop, &forecaster) < 0)
                 return;
         f = watch(loop, forecaster, subject, broker, patient);

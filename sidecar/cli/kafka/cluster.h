@@ -9,6 +9,7 @@
 #pragma once
 
 #include "cli/common/cli.h"
+#include "cli/common/target.h"
 #include "cli/kafka/kafka_admin.h"
 #include "zk/zk_admin.h"
 #include "zk/znode.h"
@@ -32,28 +33,9 @@ struct cluster_options {
          0,                                                                                                  \
          0},                                                                                                 \
                 CLUSTER_KAFKA_OPTIONS(type, m)
-#define COMMAND_CONFIG_OPTION(offset)                                                                        \
-        {                                                                                                    \
-                "command-config", CLI_STRING, (offset), "FILE",                                              \
-                        "client.properties with TLS and SASL settings (default: $STEPDOWN_COMMAND_CONFIG)",  \
-                        0, 0                                                                                 \
-        }
 /* CLUSTER_OPTIONS without --zookeeper. */
 #define CLUSTER_KAFKA_OPTIONS(type, m)                                                                       \
-        {"bootstrap",                                                                                        \
-         CLI_STRING,                                                                                         \
-         offsetof(type, m.bootstrap),                                                                        \
-         "HOST:PORT,…",                                                                                      \
-         "the same as --bootstrap-server",                                                                   \
-         0,                                                                                                  \
-         0},                                                                                                 \
-                {"bootstrap-server",                                                                         \
-                 CLI_STRING,                                                                                 \
-                 offsetof(type, m.bootstrap),                                                                \
-                 "HOST:PORT,…",                                                                              \
-                 "bootstrap brokers, tried in order (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)",       \
-                 0,                                                                                          \
-                 0},                                                                                         \
+        BOOTSTRAP_OPTIONS(offsetof(type, m.bootstrap), true),                                                \
                 COMMAND_CONFIG_OPTION(offsetof(type, m.command_config)), {"timeout",                         \
                                                                           CLI_DURATION_MS,                   \
                                                                           offsetof(type, m.timeout_ms),      \

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json_get.h"
 #include "base/text.h"
 #include "base/fs.h"
 #include "io/http_client.h"
@@ -128,9 +129,7 @@ void kube_target_done(struct kube_target *t)
 
 static const char *text_at(const json_t *o, const char *a, const char *b)
 {
-        const char *s = json_string_value(json_object_get(json_object_get(o, a), b));
-
-        return s ? s : "";
+        return json_get_text(json_object_get(o, a), b);
 }
 
 int kube_parse_set(const json_t *o, struct kube_set *ret)

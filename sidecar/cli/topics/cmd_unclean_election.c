@@ -21,9 +21,7 @@ static const struct cli_option options[] = {
         {"partition", CLI_INT32, AT(partition), "P", "with --topic: only this partition", 0, INT32_MAX},
         {"all", CLI_FLAG, AT(all), NULL, "all offline partitions", 0, 0},
         COMMAND_CONFIG_OPTION(AT(where.command_config)),
-        {"bootstrap", CLI_STRING, AT(where.bootstrap), "HOST:PORT,…", "the same as --bootstrap-server", 0, 0},
-        {"bootstrap-server", CLI_STRING, AT(where.bootstrap), "HOST:PORT,…",
-         "bootstrap brokers (default: $STEPDOWN_BOOTSTRAP or 127.0.0.1:9092)", 0, 0},
+        BOOTSTRAP_OPTIONS(AT(where.bootstrap), true),
         {"timeout", CLI_DURATION_MS, AT(where.timeout_ms), "TIME", "request timeout (default 30s)", 0, 0},
         {"json", CLI_FLAG, AT(where.json), NULL, "print one JSON document", 0, 0},
 };
