@@ -1,21 +1,24 @@
-"""Sidecars of the previous release beside those of this one, on one Apache Kafka cluster."""
+"""Sidecars of earlier releases beside those of this one, on one Apache Kafka cluster."""
 
 import json
 import sys
 import unittest
 
 import cluster as c
-from stock_kafka import StockKafkaCase, result_of
+from stock_kafka import Node, StockKafkaCase, metadata, result_of
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
+import turns
 
 
 class Released(StockKafkaCase):
+    commit = release.SECOND
+
     @classmethod
     def setUpClass(cls):
         try:
-            cls.released = release.build(release.SECOND)
+            cls.released = release.build(cls.commit)
         except release.NoHistoryError as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()
@@ -62,3 +65,21 @@ class Released(StockKafkaCase):
             node.kill_sidecar()
         self.succeed(self.old.stepdown("drain", "--undo", "--broker", self.new.id))
         c.wait_for("the previous release restores the orders", lambda: self.cluster.orders() == self.orders)
+
+
+class ThirdRelease(Released):
+    commit = release.THIRD
+
+    def out_of_sync(self):
+        """A node's metadata can be behind, so a replica counts if any node lists it in the ISR."""
+        views = [{(key, replica) for key, p in metadata(node).items() for replica in p["replicas"]
+                  if replica not in p["isr"]} for node in self.cluster.brokers]
+        return {replica for _, replica in set.intersection(*views)}
+
+    def test_they_take_turns_when_all_restart(self):
+        for build in (self.cluster.build, self.released):  # each version is in the majority once
+            self.cluster[3].build = build
+            self.cluster.use_sidecars()
+            self.settle()
+            turns.assert_take_turns(self, self.cluster.brokers, "cleared", Node.start_unit, self.out_of_sync)
+            self.cluster.wait_idle()

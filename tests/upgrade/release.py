@@ -7,7 +7,8 @@ import cluster as c
 
 FIRST = "3438131946b10cf85a19d0e570b04ff6479c8ea1"  # has neither consumer groups nor transactions
 SECOND = "45a997c61b135800c4e0e32f275ff1986cfe635e"
-COMMITS = (FIRST, SECOND)
+THIRD = "4f6f6c5f83b18330b487862288f1e39f30a80878"  # format version 3
+COMMITS = (FIRST, SECOND, THIRD)
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 

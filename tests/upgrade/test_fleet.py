@@ -56,5 +56,9 @@ class SecondRelease(FirstRelease):
     commit = release.SECOND
 
 
+class ThirdRelease(FirstRelease):
+    commit = release.THIRD
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -248,5 +248,9 @@ class RollingUpgradeFromSecondRelease(RollingUpgrade):
     workloads = (Stream, Idle, Commits, Transactions)
 
 
+class RollingUpgradeFromThirdRelease(RollingUpgradeFromSecondRelease):
+    commit = release.THIRD
+
+
 if __name__ == "__main__":
     unittest.main()
