@@ -9,25 +9,56 @@ import urllib.request
 from pathlib import Path
 
 import cluster as c
-from driver_contract import DriverContract
+from driver_contract import DriverContract, TopicContract
+from harness import PATIENT
 
 
-class Stepdown(DriverContract, unittest.TestCase):
-    ids = (1, 2, 3)
+def kill_all(processes):
+    for process in processes:
+        process.kill()
+        process.wait()
+
+
+class Stepdown(TopicContract, unittest.TestCase):
+    driver, ids = "stepdown", (1, 2, 3)
 
     def setUp(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="stepdown-contract-")))
         self.cluster = c.Cluster(folder)  # a declared cluster shutdown would outlast its test
         self.build = self.cluster.build
         self.addCleanup(self.cluster.down)
-        self.cluster.up(sidecars=False)
-        for broker in self.cluster.brokers:
-            broker.configure_sidecar(self.listeners(broker.id))
-            self.addCleanup((sidecar := broker.start_sidecar()).wait)
-            self.addCleanup(sidecar.kill)
-            c.wait_for("the sidecar listens", lambda b=broker: "sidecar-ready" in (b.dir / "sidecar.log").read_text())
+        self.cluster.share_zookeeper = True
+        self.cluster.up(sidecars=False, config=PATIENT)
+        self.sidecars = []
+        self.restart_sidecars()
         self.cluster.create_topic("orders", 6, 3, min_insync_replicas=2)
         self.cluster.wait_in_sync()
+
+    def restart_sidecars(self):
+        kill_all(self.sidecars)
+        for broker in self.cluster.brokers:
+            broker.configure_sidecar(self.settings | self.listeners(broker.id))
+            (broker.dir / "sidecar.log").unlink(missing_ok=True)
+            self.sidecars.append(broker.start_sidecar())
+            self.addCleanup(kill_all, self.sidecars)
+            c.wait_for("the sidecar listens", lambda b=broker: "sidecar-ready" in (b.dir / "sidecar.log").read_text())
+
+    def pid_of(self, broker):
+        return self.cluster[broker].pid()
+
+    def page_of(self, _broker):
+        return f"http://127.0.0.1:{self.cluster.get_any().admin_port}/"
+
+    def add_topic(self, name, replicas, **config):
+        self.cluster.create_topic(name, 3, replicas, **config)
+        self.cluster.wait_in_sync()
+
+    def remove_controller(self):
+        """Without ZooKeeper, no successor is elected."""
+        controller = self.cluster.controller()
+        self.cluster.stop_zookeeper()
+        controller.kill()
+        return self.cluster.get_any().id
 
     def config_of(self, broker):
         return self.cluster[broker].dir / "sidecar.yaml"
@@ -37,6 +68,19 @@ class Stepdown(DriverContract, unittest.TestCase):
 
     def bring_back(self, broker):
         self.cluster[broker].start()
+
+    def test_when_only_the_slot_is_in_the_way(self):
+        """Two brokers can be spared, which a KRaft quorum of three never allows."""
+        self.cluster.client("configs", "alter", "--topic", "orders", "--add-config", "min.insync.replicas=1",
+                            "--bootstrap", self.cluster.bootstrap, check=True)
+        self.hold_slot(2)
+        self.expect("""
+            check            | S     | exit=75 safe=true waits_for_slot=true
+            roll_dry_run     | S     | exit=0 result=ok
+            page             | S     | Not yet
+            sidecar_gate     | S     | allowed=false code=429 cause=slot
+            hook             | S     | exit=75 verdict=incomplete why=slot_held unprotected=true
+        """, deadline_s=6)
 
     def test_bootstrap_server_uses_the_controllers_slot(self):
         config = self.cluster.dir / "kafka.yaml"
@@ -79,13 +123,8 @@ class Stepdown(DriverContract, unittest.TestCase):
 
 
 class FakeRedpanda(DriverContract, unittest.TestCase):
-    ids = (0, 1, 2)
+    driver, ids = "redpanda", (0, 1, 2)
     keeps_history = counts_restarts = forecasts = False
-
-    def spawn(self, *command, **options):
-        process = self.enterContext(subprocess.Popen(command, **options))
-        self.addCleanup(process.kill)
-        return process
 
     def setUp(self):
         self.dir = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="stepdown-contract-")))
@@ -93,25 +132,37 @@ class FakeRedpanda(DriverContract, unittest.TestCase):
         fake = self.spawn("/usr/bin/python3", c.ROOT / "tests/unit/sidecar/fake_redpanda", "{}",
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.admin = [f"http://127.0.0.1:{port}" for port in json.loads(fake.stdout.readline())["ports"]]
+        self.pid, self.down, self.sidecars = fake.pid, [], []
+        self.restart_sidecars()
+
+    def restart_sidecars(self):
+        kill_all(self.sidecars)
         for i in self.ids:
             settings = {"broker.kind": "redpanda", "admin.endpoints": ",".join(self.admin[i:] + self.admin[:i]),
                         "control.socket": f"{self.dir}/{i}.sock", "state.dir": f"{self.dir}/{i}"} | self.listeners(i)
-            self.config_of(i).write_text(json.dumps(settings))
-            log = self.dir / f"{i}.log"
-            self.spawn(self.build / "sidecar/stepdown-sidecar", "--config", self.config_of(i),
-                       stderr=self.enterContext(log.open("w")))
-            c.wait_for("the sidecar listens", lambda log=log: "sidecar-ready" in log.read_text())
+            if self._testMethodName == "test_without_the_broker_itself":  # a dead broker cannot report its ID
+                settings["broker.id"] = i
+            self.sidecars.append(self.run_sidecar(self.config_of(i), self.settings | settings))
+
+    def pid_of(self, broker):
+        return None if broker in self.down else self.pid
 
     def config_of(self, broker):
         return self.dir / f"{broker}.yaml"
 
-    def set_down(self, brokers):
-        body = json.dumps({"down": brokers}).encode()
+    def set_state(self, **state):
+        body = json.dumps(state).encode()
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         opener.open(urllib.request.Request(f"{self.admin[0]}/_state", body, method="PUT")).close()
 
     def take_down(self, broker):
-        self.set_down([broker])
+        self.down = [broker]
+        self.set_state(down=self.down)
 
     def bring_back(self, _broker):
-        self.set_down([])
+        self.down = []
+        self.set_state(down=self.down)
+
+    def remove_controller(self):
+        self.set_state(controller=-1)
+        return self.ids[0]

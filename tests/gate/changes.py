@@ -19,8 +19,10 @@ def cluster(names):
     return jobs("cluster", names)
 
 
+CONTRACT = cluster("driver_contract") + jobs("kafka", "contract")
+
 # Every matching row applies. A file that matches none, such as those of broker/base and tests/support, runs all of
-# ./check. A row should take less than three minutes.
+# ./check. A row should take less than three minutes, apart from the contract.
 COVERAGE = {
     "broker/wire/*": unit("wire/* api/* client/* fuzz/*") + cluster("basics protocol clients groups transactions"),
     "broker/net/* broker/transport/*":
@@ -60,9 +62,10 @@ COVERAGE = {
         ["docs", *unit("broker/* fuzz/config"), *cluster("duration_units dynamic_defaults server_properties")],
     "broker/server/* broker/main.c":
         unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
-    "sidecar/driver/kafka/*":
-        ["kafka", "sim", *unit("sidecar/kafka_* sidecar/slot_record fuzz/kafka_driver"),
-         *jobs("kafka-all", "contract")],
+    "sidecar/driver/kafka/*": ["kafka", "sim", *unit("sidecar/kafka_* sidecar/slot_record fuzz/kafka_driver")],
+    "sidecar/kube/* sidecar/core/* sidecar/doctor/* sidecar/driver/[!k]* sidecar/cli/drain/*": CONTRACT,
+    "sidecar/cli/roll/roll_check* broker/*/stop_check_core* broker/http/status*": CONTRACT,
+    "tests/support/driver_c* tests/support/entry_points.py tests/support/released_members*": CONTRACT,
     "sidecar/driver/[!k]*": unit("sidecar/* cli/drain fuzz/admin_answer") + cluster("drain_output driver_contract"),
     "sidecar/[!cdk]* sidecar/co* sidecar/drain*":
         unit("sidecar/* cli/drain") + cluster("driver_contract hurry restart_intent") + jobs("systemd", "together"),

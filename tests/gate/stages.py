@@ -57,6 +57,7 @@ BUILD_TYPES = {
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
     "no-zookeeper": "-Dzookeeper=disabled",
 }
+KAFKA_BY_DEFAULT = ("test_contract", "test_restart")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_gate", "test_real_helm", "test_real_kafka", "test_real_restricted", "test_roll",
@@ -255,7 +256,7 @@ def end_to_end_stages(seed):
         stage("soak-short", "the soak's measurements", python("soak", env=seed)),
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               may_skip=False),
-        stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", ["test_restart"]), "fetch-kafka-4",
+        stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", KAFKA_BY_DEFAULT), "fetch-kafka-4",
               may_skip=False),
         stage("clients-debian", "consumer groups with Debian's clients",
               python("clients", ["test_debian", "test_published"])),
@@ -303,7 +304,7 @@ def long_stages():
         stage("peers", "every other test with Apache Kafka 3.9",
               slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
-              slow(python("kafka", without=["test_restart", "test_faults"]) + kafka_fault_jobs()),
+              slow(python("kafka", without=[*KAFKA_BY_DEFAULT, "test_faults"]) + kafka_fault_jobs()),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-release", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),

@@ -44,8 +44,13 @@ class Changed(unittest.TestCase):
         self.assertEqual([job.only for stage in selected if stage.name == "unit" for job in stage.jobs],
                          [["fuzz/transactions", "txn/*"]])
 
-    def test_the_kafka_driver_brings_a_stage_of_all(self):
-        self.assertIn("kafka-all/test_contract", jobs_of(for_change("sidecar/driver/kafka/upkeep.c")))
+    def test_a_module_can_bring_a_stage_of_all(self):
+        self.assertIn("kafka-all/test_page", jobs_of(for_change("sidecar/monitor/monitor.c")))
+
+    def test_the_contract_runs_by_default_and_for_the_kafka_driver_and_the_gates(self):
+        self.assertIn("kafka/test_contract", jobs_of(for_change("sidecar/driver/kafka/upkeep.c")))
+        for selected in (stages.select(TABLE, ["default"]), for_change("sidecar/kube/gate.c")):
+            self.assertLessEqual({"cluster/test_driver_contract", "kafka/test_contract"}, set(jobs_of(selected)))
 
     def test_a_test_file_runs_whole(self):
         self.assertEqual(jobs_of(for_change("tests/systemd/test_stop.py")),

@@ -1,77 +1,197 @@
-"""What every driver must do, through the sidecar, its probes, the eviction gate and the command line.
+"""What every driver must do, through the sidecar, its probes, the gates, the status page and the command line.
 
-A test case that mixes this in has three brokers with running sidecars, and partitions with three replicas and
-min.insync.replicas=2. It provides `ids`, `build`, `config_of()`, `take_down()` and `bring_back()`, and gives each
-sidecar the settings of `listeners()`.
+Each test_when_* and test_without_* arranges one state of the cluster, and has a table with these columns:
+
+    entry point, a method in entry_points.py | drivers | exit code and decisive values
+
+The drivers are Stepdown (S), Apache Kafka (K) and a fake of Redpanda (R). `gate` is the stand-alone gate. Every JSON
+document is also compared with released_members.txt. docs/internals/testing.md shows how to run one state.
 """
 
-import http.client
-import json
-import ssl
-import subprocess
-import tempfile
-
 import cluster as c
-from certificates import Authority
+from driver_case import DriverCase
 
 
-class DriverContract:
+class DriverContract(DriverCase):
     keeps_history = counts_restarts = forecasts = True
 
-    @classmethod
-    def listeners(cls, broker):
-        if "ports" not in vars(cls):
-            cls.ca, cls.ports = Authority(cls.enterClassContext(tempfile.TemporaryDirectory())), {}
-            cls.certificate = cls.ca.issue("gate")
-        probes, gate = cls.ports.setdefault(broker, (c.free_port(), c.free_port()))
-        return {"http.listener": f"127.0.0.1:{probes}", "gate.listener": f"127.0.0.1:{gate}",
-                "gate.statefulset": "streams/broker", "gate.tls.cert.file": str(cls.certificate[0]),
-                "gate.tls.key.file": str(cls.certificate[1]), "admin.request.timeout": "15s",
-                "admin.connect.timeout": "15s"}
+    def test_when_healthy(self):
+        self.expect("""
+            check            | S K R | exit=0 safe=true
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            reports          |     R | cluster=0 broker=0 drains=1 status=0
+            roll_dry_run     | S K   | exit=0 result=ok
+            roll_dry_run     |     R | exit=1 error=failed
+            doctor           | S K R | exit=0 protected=true
+            page             | S K   | Yes
+            gate_dry_run     |   K   | allowed=true
+            gate_warn        |   K   | allowed=true
+            sidecar_gate     | S K R | allowed=true
+            gate             |   K   | allowed=true
+            roll             |     R | exit=1 error=failed
+            hook             | S   R | exit=0 verdict=drained unprotected=false
+            hook             |   K   | exit=0 verdict=cleared unprotected=false
+            hook_stop        | S   R | exit=0 verdict=drained unprotected=false
+            hook_stop        |   K   | exit=0 verdict=cleared unprotected=false
+            roll_to_the_end  | S K   | runs=restart exit=0 state=complete
+        """)
 
-    def command(self, broker, verb, *args):
-        wait = [] if verb in ("drain", "roll") else ["--timeout", "15s"]
-        words = [self.build / "broker/cli/stepdown", verb, "--config", self.config_of(broker), "--json", *wait, *args]
-        return [str(word) for word in words]
+    def test_when_the_slot_is_held(self):
+        self.hold_slot(self.ids[1])
+        self.expect("""
+            check            | S K   | exit=75 safe=false waits_for_slot=true
+            check            |     R | exit=75 safe=true waits_for_slot=true
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            reports          |     R | cluster=0 broker=0 drains=1 status=0
+            roll_dry_run     | S K   | exit=75 result=not_yet error=incomplete
+            roll_dry_run     |     R | exit=1 error=failed
+            doctor           | S K R | exit=0 protected=true
+            page             | S K   | No
+            gate_dry_run     |   K   | allowed=true warning=slot
+            gate_warn        |   K   | allowed=true warning=slot
+            sidecar_gate     | S K R | allowed=false code=429 cause=slot
+            gate             |   K   | allowed=false code=429 cause=slot
+            roll             | S     | still waits
+            roll             |   K   | exit=80 state=stopped trouble=unsafe error=risk
+            roll             |     R | exit=1 error=failed
+            hook             | S K R | exit=75 verdict=incomplete why=slot_held unprotected=true
+        """, deadline_s=6)
 
-    def cli(self, broker, *args):
-        r = subprocess.run(self.command(broker, *args), stdin=subprocess.DEVNULL, capture_output=True, timeout=180,
-                           check=False)
-        return r.returncode, json.loads(r.stdout)
+    def test_when_a_shutdown_is_declared(self):
+        def declare(broker):
+            """An undo can end the shutdown, so each row gets a new one."""
+            self.undo(broker)
+            self.undo(self.ids[1])
+            self.until(broker, ["check", broker], lambda status, _: status == 0)
+            _, record = self.cli(self.ids[1], "drain", "--wait", "--cluster-shutdown", "--deadline", "1min")
+            self.assertEqual(record["verdict"], "cluster-stop", record)
 
-    def begin_drain(self, broker):
-        self.addCleanup(self.cli, broker, "drain", "--undo")
-        return self.enterContext(subprocess.Popen(self.command(broker, "drain", "--wait", "--deadline", "3min"),
-                                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE))
+        self.addCleanup(self.undo, self.ids[1])
+        declare(self.ids[0])
+        self.expect("""
+            check            | S     | exit=75 safe=false
+            check            |   K R | exit=0 safe=true
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            reports          |     R | cluster=0 broker=0 drains=1 status=0
+            roll_dry_run     | S     | exit=75 result=not_yet error=incomplete
+            roll_dry_run     |   K   | exit=0 result=ok
+            roll_dry_run     |     R | exit=1 error=failed
+            doctor           | S K R | exit=0 protected=true
+            page             | S     | No
+            page             |   K   | Yes
+            gate_dry_run     |   K   | allowed=true
+            gate_warn        |   K   | allowed=true
+            sidecar_gate     | S K R | allowed=true
+            gate             |   K   | allowed=true
+            roll             | S     | exit=80 state=stopped trouble=unsafe error=risk
+            roll             |   K   | exit=80 state=stopped trouble=drain_failed error=risk
+            roll             |     R | exit=1 error=failed
+            hook             | S K   | exit=0 verdict=cluster-stop unprotected=false
+            hook             |     R | exit=0 verdict=drained unprotected=false
+            hook_stop        | S K   | exit=0 verdict=cluster-stop unprotected=false
+            hook_stop        |     R | exit=0 verdict=drained unprotected=false
+        """, deadline_s=10, restore=declare)
 
-    def assert_drained(self, process):
-        record = json.loads(process.communicate(timeout=200)[0])
-        self.assertEqual((process.returncode, record["verdict"], record["remaining"]), (0, "drained", 0), record)
+    def test_without_a_node_that_restarts(self):
+        self.hold_slot(self.ids[2])
+        self.lose(self.ids[2])
+        self.expect("""
+            check            | S K   | exit=80 safe=false waits_for_slot=true
+            check            |     R | exit=75 safe=false waits_for_slot=true
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            reports          |     R | cluster=0 broker=0 drains=1 status=0
+            roll_dry_run     | S K   | exit=80 error=risk
+            roll_dry_run     |     R | exit=1 error=failed
+            doctor           | S K R | exit=0 protected=true
+            page             | S K   | No
+            gate_dry_run     |   K   | allowed=true warning=slot
+            gate_warn        |   K   | allowed=true warning=slot
+            sidecar_gate     | S K R | allowed=false code=429 cause=slot
+            gate             |   K   | allowed=false code=429 cause=slot
+            roll             | S K   | exit=80 error=risk
+            roll             |     R | exit=1 error=failed
+            hook_two_stops   | S   R | exit=75 verdict=incomplete why=slot_held unprotected=true
+            hook_two_stops   |   K   | exit=0 verdict=cluster-stop unprotected=false
+        """, deadline_s=12)
 
-    def until(self, broker, args, condition):
-        def holds():
-            status, body = self.cli(broker, *args)
-            return condition(status, body) and body
+    def test_without_a_peer(self):
+        """A hook moves leaders in the last third of its deadline, which must outlast a stall."""
+        self.lose(self.ids[2])
+        self.expect("""
+            check            | S K   | exit=80 safe=false
+            check            |     R | exit=75 safe=false
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            reports          |     R | cluster=0 broker=0 drains=1 status=0
+            roll_dry_run     | S K   | exit=80 error=risk
+            roll_dry_run     |     R | exit=1 error=failed
+            doctor           | S K R | exit=0 protected=true
+            page             | S K   | No
+            gate_dry_run     |   K   | allowed=true warning=unsafe
+            gate_warn        |   K   | allowed=true warning=unsafe
+            sidecar_gate     | S K R | allowed=false code=429 cause=unsafe
+            gate             |   K   | allowed=false code=429 cause=unsafe
+            roll             | S K   | exit=80 error=risk
+            roll             |     R | exit=1 error=failed
+            hook             | S   R | exit=0 verdict=drained unprotected=false
+            hook             |   K   | exit=75 verdict=incomplete why=unsafe unprotected=true
+        """, deadline_s=15)
 
-        return c.wait_for(f"{args} reports the expected state", holds, 120, 0.2)
+    def test_without_the_broker_itself(self):
+        """`hook` has no MAINPID here, as in the unit of an init script."""
+        self.configure({"broker.silent.budget": "4s"})
+        self.lose(self.ids[2])
+        self.expect("""
+            check            | S K   | exit=1 error=failed
+            check            |     R | exit=0 safe=true
+            reports          | S K   | cluster=0 broker=75 drains=0 status=0
+            reports          |     R | cluster=0 broker=75 drains=1 status=0
+            roll_dry_run     | S K   | exit=0 result=ok
+            roll_dry_run     |     R | exit=1 error=failed
+            doctor           | S     | exit=80 protected=false failed=controller
+            doctor           |   K   | exit=80 protected=false failed=node
+            doctor           |     R | exit=0 protected=true
+            page             | S     | not listed
+            page             |   K   | down
+            gate_dry_run     |   K   | allowed=true
+            gate_warn        |   K   | allowed=true
+            sidecar_gate     | S K   | allowed=true
+            sidecar_gate     |     R | allowed=false code=429 cause=no-controller
+            gate             |   K   | allowed=true
+            roll             | S K   | runs=start
+            roll             |     R | exit=1 error=failed
+            hook             | S K   | exit=0 verdict=unknown-broker unprotected=false
+            hook             |     R | exit=75 verdict=incomplete why=deadline unprotected=true
+            hook_after_crash | S K R | exit=0 record=none
+        """, broker=self.ids[2], deadline_s=15)
 
-    def evict(self, broker):
-        review = {"kind": "AdmissionReview", "apiVersion": "admission.k8s.io/v1", "request": {
-            "uid": "u", "operation": "CREATE", "resource": {"resource": "pods"}, "subResource": "eviction",
-            "namespace": "streams", "name": f"broker-{broker}"}}
-        context = ssl.create_default_context(cafile=self.ca.cert)
-        connection = http.client.HTTPSConnection("127.0.0.1", self.ports[self.ids[0]][1], timeout=60, context=context)
-        self.addCleanup(connection.close)
-        connection.request("POST", "/v1/evictions", json.dumps(review))
-        return json.load(connection.getresponse())["response"]
+    def test_without_the_controller(self):
+        """Nothing can be granted or undone. The gates' rows show their responses after no.controller.budget."""
+        self.timeout = "2s"
+        self.configure({"no.controller.budget": "8s", "admin.request.timeout": "2s", "admin.connect.timeout": "2s"})
+        self.expect("""
+            check            | S     | exit=69 error=unavailable
+            check            |   K   | exit=80 safe=false
+            check            |     R | exit=75 safe=false
+            roll_dry_run     | S K   | exit=69 error=unavailable
+            roll_dry_run     |     R | exit=1 error=failed
+            doctor           | S     | exit=80 protected=false failed=controller
+            doctor           |   K   | exit=80 protected=false failed=brokers,controller,slot
+            doctor           |     R | exit=0 protected=true
+            page             | S     | state unknown
+            page             |   K   | Unknown
+            gate_dry_run     |   K   | allowed=true warning=no-controller
+            gate_warn        |   K   | allowed=true warning=no-controller
+            sidecar_gate     | S K   | allowed=true warning=no-controller
+            sidecar_gate     |     R | allowed=false code=429 cause=no-controller
+            gate             |   K   | allowed=false code=429 cause=no-controller
+            roll             | S K   | exit=69 error=unavailable
+            roll             |     R | exit=1 error=failed
+            hook             | S     | exit=75 verdict=incomplete why=zookeeper_unavailable unprotected=true
+            hook             |   K   | exit=75 verdict=incomplete why=unsafe unprotected=true
+            hook             |     R | exit=75 verdict=incomplete why=no_controller unprotected=true
+        """, broker=self.remove_controller(), deadline_s=13, restore=lambda _: None)
 
-    def readiness(self, broker):
-        connection = http.client.HTTPConnection("127.0.0.1", self.ports[broker][0], timeout=60)
-        try:
-            connection.request("GET", "/readyz")
-            return connection.getresponse().status
-        finally:
-            connection.close()
+    # --- scenarios of several steps ---
 
     def test_a_healthy_cluster_is_described_and_ready(self):
         a, b, _ = self.ids
@@ -147,3 +267,81 @@ class DriverContract:
 
         self.addCleanup(self.cli, b, "drain", "--undo")
         c.wait_for("the gate names the holder", names_the_holder, interval=0.2)
+
+
+class TopicContract(DriverContract):
+    """Adds the states that need topics, which the fake of Redpanda lacks."""
+
+    def test_when_rf_2_has_min_isr_2(self):
+        self.add_topic("pairs", replicas=2, min_insync_replicas=2)
+        self.expect("""
+            check            | S K   | exit=80 safe=false
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            roll_dry_run     | S K   | exit=0 result=ok
+            doctor           | S     | exit=0 protected=true
+            doctor           |   K   | exit=80 protected=false failed=layout
+            page             | S K   | No
+            gate_dry_run     |   K   | allowed=true
+            gate_warn        |   K   | allowed=true
+            sidecar_gate     | S K   | allowed=true
+            gate             |   K   | allowed=true
+            roll             | S K   | runs=restart
+            hook             | S     | exit=0 verdict=drained unprotected=false
+            hook             |   K   | exit=0 verdict=cleared unprotected=true
+        """)
+
+    def test_when_rf_is_1(self):
+        self.add_topic("single", replicas=1, min_insync_replicas=1)
+        self.expect("""
+            check            | S K   | exit=80 safe=false
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            roll_dry_run     | S K   | exit=0 result=ok
+            doctor           | S K   | exit=0 protected=true
+            page             | S K   | No
+            gate_dry_run     |   K   | allowed=true
+            gate_warn        |   K   | allowed=true
+            sidecar_gate     | S K   | allowed=true
+            gate             |   K   | allowed=true
+            roll             | S K   | runs=restart
+            hook             | S     | exit=0 verdict=drained unprotected=false
+            hook             |   K   | exit=0 verdict=cleared unprotected=false
+        """)
+
+    def test_when_rf_is_1_and_the_policy_waits(self):
+        self.configure({"single.replica.policy": "wait"})
+        self.add_topic("awaited", replicas=1, min_insync_replicas=1)
+        self.expect("""
+            check            | S K   | exit=80 safe=false
+            reports          | S K   | cluster=0 broker=0 drains=0 status=0
+            roll_dry_run     | S K   | exit=0 result=ok
+            doctor           | S K   | exit=0 protected=true
+            page             | S K   | No
+            gate_dry_run     |   K   | allowed=true
+            gate_warn        |   K   | allowed=true
+            sidecar_gate     | S K   | allowed=true
+            gate             |   K   | allowed=true
+            roll             | S K   | exit=80 state=stopped trouble=drain_failed error=risk
+            hook             | S K   | exit=75 verdict=incomplete why=single_replica unprotected=true
+        """, deadline_s=8)
+
+
+class SlotTopicContract(TopicContract):
+    """Adds the states of a slot that is stored in a topic."""
+
+    def test_when_the_slot_topic_is_compacted(self):
+        self.add_topic("compacted", replicas=3, partitions=1, cleanup_policy="compact")
+        self.configure({"drain.slot.topic": "compacted"})
+        self.addCleanup(self.configure, {})  # or a sidecar would create the deleted topic again
+        self.expect("""
+            check            |   K   | exit=80 safe=false
+            reports          |   K   | cluster=0 broker=0 drains=0 status=0
+            roll_dry_run     |   K   | exit=0 result=ok
+            doctor           |   K   | exit=80 protected=false failed=slot
+            page             |   K   | No
+            gate_dry_run     |   K   | allowed=true
+            gate_warn        |   K   | allowed=true
+            sidecar_gate     |   K   | allowed=false code=403 cause=slot-topic
+            gate             |   K   | allowed=false code=429 cause=slot-topic
+            roll             |   K   | exit=80 state=stopped trouble=drain_failed error=risk
+            hook             |   K   | exit=75 verdict=incomplete why=refused unprotected=true
+        """, deadline_s=20)

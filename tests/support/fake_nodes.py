@@ -64,11 +64,12 @@ class FakeNodes(http.server.ThreadingHTTPServer):
                          "gate.tls.cert.file": cert, "gate.tls.key.file": key}
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
-    def evict(self, url, number):
+    def evict(self, url, number, dry_run=False):
         """Calls the webhook at @url, and returns its response."""
         review = {"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {
             "uid": str(uuid.uuid4()), "name": f"k-{number}", "namespace": "prod", "operation": "CREATE",
-            "resource": {"group": "", "version": "v1", "resource": "pods"}, "subResource": "eviction"}}
+            "resource": {"group": "", "version": "v1", "resource": "pods"}, "subResource": "eviction",
+            "dryRun": dry_run}}
         with urllib.request.urlopen(url, json.dumps(review).encode(), 60, context=self.trust) as response:
             return json.load(response)["response"]
 
