@@ -20,6 +20,13 @@ METRIC_GAUGE(finished, "stepdown_drain_end_time_seconds",
 METRIC_GAUGE(moved, "stepdown_drain_moved_partitions", "Partition leaders moved by the last drain");
 METRIC_GAUGE(blocked, "stepdown_drain_blocked_partitions",
              "Partitions that the active drain cannot move at present");
+METRIC_GAUGE(
+        stop_blocked, "stepdown_stop_blocked_seconds",
+        "Seconds for which deadline.policy block has held a stop while nothing ahead of it made progress");
+METRIC_GAUGE(open_ended, "stepdown_drain_deadline_extends",
+             "1 if progress extends the drain's deadline without a limit");
+METRIC_GAUGE(position, "stepdown_drain_queue_position",
+             "Position of the waiting stop in the queue, from 1; 0 if it has none");
 METRIC_COUNTER(unprotected, "stepdown_unprotected_stops_total", "Stops that went ahead without protection");
 METRIC_GAUGE(unprotected_at, "stepdown_unprotected_stop_time_seconds",
              "Unix time of the last stop that went ahead without protection; 0 if none is on record");
@@ -53,9 +60,10 @@ static void add_row(struct metric *m, char labels[40], const char *label, enum d
 
 void drain_metrics_init(void)
 {
-        static struct metric *const plain[] = {&stalled,        &failures,        &deadline, &started,
-                                               &finished,       &moved,           &blocked,  &unprotected,
-                                               &unprotected_at, &forecast_stalled};
+        static struct metric *const plain[] = {
+                &stalled,      &failures,   &deadline,    &started,        &finished,
+                &moved,        &blocked,    &unprotected, &unprotected_at, &forecast_stalled,
+                &stop_blocked, &open_ended, &position};
 
         for (int i = 0; i < N_DRAIN_PHASES; i++) {
                 enum drain_phase phase = (enum drain_phase)i;
@@ -105,6 +113,9 @@ void drain_metrics_note(const struct drain_status *s, enum drain_phase from)
                 metric_add(&unprotected, 1);
         note_unprotected(s);
         metric_set(&stalled, s->stalled);
+        metric_set(&stop_blocked, s->blocked_ms / 1000);
+        metric_set(&open_ended, drain_terms_are_open(s->terms));
+        metric_set(&position, drain_phase_is_waiting(s->state) ? s->queue.position : 0);
         metric_set(&failures, s->failures);
         metric_set(&deadline, MAX(s->deadline_in_ms, INT64_C(0)) / 1000);
         metric_set(&started, s->started_real_ms / 1000);

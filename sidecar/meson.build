@@ -18,6 +18,7 @@ sidecar_lib = static_library('sidecar', files(
         'drain/main_process.c',
         'drain/notify.c',
         'drain/sidecar_config.c',
+        'drain/terms_core.c',
         'drain/upkeep.c',
         'drain_metrics.c',
         'driver/affected_topics.c',

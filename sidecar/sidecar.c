@@ -28,8 +28,9 @@
 #include "shutdown_lock.h"
 
 #define LAST_EVENT_MS 1000
-#define HEARTBEAT_MS  1000 /* clients take three of them missing for a dead sidecar */
-#define CLOCK_SET_MS  1000 /* by so much the wall clock has been set, not slewed */
+#define HEARTBEAT_MS  1000  /* clients take three of them missing for a dead sidecar */
+#define CLOCK_SET_MS  1000  /* by so much the wall clock has been set, not slewed */
+#define EXTENDED_MS   60000 /* a deadline that keeps moving is saved at this interval */
 
 struct sidecar {
         struct sidecar_config *config;
@@ -67,9 +68,11 @@ static void note_disk(struct sidecar *s, const char *path, int error)
 /* Also when its deadline is another one by the wall clock: it was given more time, or the clock was set. */
 static bool is_written(const struct active_drain *old, const struct active_drain *a)
 {
-        return strcmp(old->drain_id, a->drain_id) == 0 && old->epoch == a->epoch &&
-               old->intent == a->intent &&
-               llabs(old->deadline_real_ms - a->deadline_real_ms) < CLOCK_SET_MS &&
+        int64_t slack_ms = drain_terms_are_open(a->terms) ? EXTENDED_MS : CLOCK_SET_MS;
+
+        return memcmp(&old->terms, &a->terms, sizeof(a->terms)) == 0 &&
+               strcmp(old->drain_id, a->drain_id) == 0 && old->epoch == a->epoch &&
+               old->intent == a->intent && llabs(old->deadline_real_ms - a->deadline_real_ms) < slack_ms &&
                old->replace == a->replace && old->force == a->force && old->cluster_stop == a->cluster_stop &&
                old->before_stop == a->before_stop;
 }
@@ -85,6 +88,7 @@ static void save_active(struct sidecar *s, const struct drain_status *st)
                 .started_real_ms = MIN(st->started_real_ms, now_ms),
                 .deadline_real_ms = now_ms + st->deadline_in_ms,
                 .replace = force.replace,
+                .terms = force.terms,
                 .force = force.force,
                 .cluster_stop = force.cluster_stop,
                 .before_stop = force.before_stop,
@@ -180,6 +184,14 @@ static void leave(struct sidecar *s)
                 loop_stop(s->loop);
 }
 
+/* A wait without a limit must not hold up this unit's stop. Its hook continues without the sidecar. */
+static bool delays_exit(const struct sidecar *s, const struct drain_status *st)
+{
+        bool is_long = drain_terms_are_open(st->terms) && st->elapsed_ms > s->config->drain_deadline_ms;
+
+        return drain_phase_is_active(st->state) && !st->terms.blocks && !is_long;
+}
+
 static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)
 {
         const struct drain_status *st = drain_run_status(run);
@@ -205,7 +217,7 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
                 tell_systemd(s, st);
         if (!drain_phase_is_active(st->state))
                 shutdown_lock_release(s->shutdown_lock);
-        if (s->terminating && !drain_phase_is_active(st->state))
+        if (s->terminating && !delays_exit(s, st))
                 leave(s);
 }
 
@@ -273,6 +285,7 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
                 .epoch = json_get_int(request, "epoch", DRAIN_UNKNOWN),
                 .deadline_ms = MAX(json_get_int(request, "deadline_ms", 0), INT64_C(0)),
                 .replace = json_get_flag(request, "replace"),
+                .terms = drain_terms_from_json(request),
                 .force = json_get_flag(request, "force"),
                 .cluster_stop = json_get_flag(request, "cluster_shutdown"),
                 .before_stop = json_get_flag(request, "before_stop"),
@@ -348,7 +361,7 @@ static const struct {
 } operations[] = {
         {"drain", do_drain},   {"drain-with-intent", do_drain}, {"undo", do_undo},
         {"status", do_status}, {"subscribe", do_status},        {"restarted", do_restarted},
-        {"doctor", do_doctor}, {"cluster", do_cluster},
+        {"doctor", do_doctor}, {"cluster", do_cluster},         {"drain-with-terms", do_drain},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -529,7 +542,8 @@ static int resume(struct sidecar *s)
                 .requested_by = a.requested_by,
                 .epoch = a.epoch,
                 .intent = a.intent,
-                .deadline_ms = left_ms,
+                .terms = a.terms,
+                .deadline_ms = a.terms.elastic ? 0 : left_ms,
                 .started_real_ms = a.started_real_ms,
                 .replace = a.replace,
                 .force = a.force,

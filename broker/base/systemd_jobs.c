@@ -43,8 +43,7 @@ static bool job_restarts(const char *unit, const char *type, const char *own_uni
         return strcmp(unit, own_unit) == 0 && (starts || strcmp(type, "restart") == 0);
 }
 
-/* Returns 1 if such a job exists, 0 if none does, or -errno. */
-static int find_restart_job(void)
+static int read_jobs(struct systemd_jobs *ret)
 {
         cleanup_with(sd_bus_close_unrefp) sd_bus *bus = NULL;
         cleanup_with(sd_bus_message_unrefp) sd_bus_message *jobs = NULL;
@@ -68,25 +67,29 @@ static int find_restart_job(void)
                 r = sd_bus_message_enter_container(jobs, 'a', "(usssoo)");
         if (r < 0)
                 return r;
-        while ((r = sd_bus_message_read(jobs, "(usssoo)", NULL, &unit, &type, NULL, NULL, NULL)) > 0)
-                if (job_restarts(unit, type, own_unit))
-                        return 1;
+        while ((r = sd_bus_message_read(jobs, "(usssoo)", NULL, &unit, &type, NULL, NULL, NULL)) > 0) {
+                ret->restarts |= job_restarts(unit, type, own_unit);
+                ret->host_goes_down |= strcmp(unit, "shutdown.target") == 0 && strcmp(type, "start") == 0;
+        }
         return r;
 }
 
-bool systemd_restart_pending(void)
+struct systemd_jobs systemd_pending_jobs(void)
 {
+        static bool warned;
+        struct systemd_jobs jobs = {0};
         const char *invocation = getenv("INVOCATION_ID");
         sd_id128_t id;
         int r;
 
         if (!invocation || sd_id128_from_string(invocation, &id) < 0)
-                return false;
-        r = find_restart_job();
-        if (r < 0)
+                return jobs;
+        r = read_jobs(&jobs);
+        if (r < 0 && !warned)
                 slog_warning("stop-intent-unknown",
                              "cannot read systemd's job list, so a restart counts as a stop; check that "
                              "D-Bus is running",
                              SL_ERR(r));
-        return r > 0;
+        warned |= r < 0;
+        return jobs;
 }

@@ -5,9 +5,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* True if systemd is restarting the caller's unit or rebooting the host. False outside a systemd unit, and
- * after logging a warning if the query fails. Blocks for at most five seconds. */
-bool systemd_restart_pending(void);
+struct systemd_jobs {
+        bool restarts;       /* the caller's unit, or the host */
+        bool host_goes_down; /* a reboot or a poweroff, which systemd does not delay indefinitely */
+};
+
+/* Both are false outside a systemd unit, and if the query fails, which logs a warning the first time. Blocks
+ * for at most five seconds. */
+struct systemd_jobs systemd_pending_jobs(void);
 
 struct sd_bus;
 

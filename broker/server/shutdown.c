@@ -380,7 +380,7 @@ void server_stop(struct server *s, const char *why)
                 return;
         }
         /* ExecStop= may have been skipped or have failed before it reported the intent. */
-        s->restarting = systemd_restart_pending();
+        s->restarting = systemd_pending_jobs().restarts;
         server_set_state(s, SERVER_HANDING_OVER);
         /* What is moved away now is not fetched any more, so that this broker stays out of the ISR (R9). */
         replica_manager_begin_shutdown(s->replicas);

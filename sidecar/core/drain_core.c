@@ -726,9 +726,6 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
         case DRAIN_EV_BROKER_GONE:
                 end(d, DRAIN_BROKER_GONE, DRAIN_WHY_NONE, now_ms, fx);
                 break;
-        case DRAIN_EV_SKIP:
-                end(d, DRAIN_SKIPPED, DRAIN_WHY_TERMINATED, now_ms, fx);
-                break;
         case DRAIN_EV_START:
         case DRAIN_EV_LOST:
         case DRAIN_EV_UNDO:

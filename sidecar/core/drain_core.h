@@ -18,7 +18,7 @@
  *                  no controller  -> no_controller, or incomplete when ZooKeeper is known to be the cause
  *                  400, 401, 403  -> the deadline's policy, at once        (L3: fail fast and loudly)
  *                  410            -> stale     404 -> unknown_broker       (L3, D2: nothing is left to do)
- *                  broker exited  -> broker_gone     SIGTERM -> skipped
+ *                  broker exited  -> broker_gone
  *                  it is of another host -> incomplete, at once
  *                  UNDO           -> undoing --> aborted   (also from idle and from the ended states),
  *                                    or unknown_broker
@@ -116,6 +116,12 @@ struct drain_terms {
         bool blocks; /* DRAIN_BLOCK applies, which requires `unlimited`; otherwise it means DRAIN_PROCEED */
 };
 
+/* Whether the wait can outlast any deadline. */
+static inline bool drain_terms_are_open(struct drain_terms t)
+{
+        return t.blocks || (t.elastic && t.unlimited);
+}
+
 /* What a request to the broker itself says about it. */
 enum broker_failure {
         BROKER_MAY_SERVE, /* it has responded, or the failure is the client's */
@@ -156,7 +162,6 @@ enum drain_event_type {
         DRAIN_EV_WRONG_HOST,  /* whom it drains is not the broker that is being stopped */
         DRAIN_EV_BROKER_GONE, /* its process has ended */
         DRAIN_EV_UNDO,
-        DRAIN_EV_SKIP, /* told to stop waiting */
         DRAIN_EV_LOST, /* the controller keeps an ended drain no longer: the broker may lead again */
         N_DRAIN_EVENTS
 };

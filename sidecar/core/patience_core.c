@@ -10,10 +10,7 @@ static bool is_delayed(const struct drain *d)
         if (drain_phase_is_waiting(d->state) || d->needed > 0 || d->why == DRAIN_WHY_SINGLE)
                 return true;
         /* Unknown is not safe. */
-        if (d->failures > 0 || d->zookeeper_down)
-                return true;
-        /* An earlier controller gives no ruling, and reports a leader without a successor in this way. */
-        return d->ruling.decision == RULING_NONE && d->controller_state == CONTROLLER_INCOMPLETE;
+        return d->failures > 0 || d->zookeeper_down;
 }
 
 bool drain_blocks(const struct drain *d)
@@ -47,10 +44,14 @@ void patience_start(struct drain *d, int64_t now_ms)
 
 static void restart_clock(struct drain *d, int64_t now_ms)
 {
+        int64_t before_ms = d->deadline_ms;
+
         if (d->params.terms.unlimited)
                 patience_start(d, now_ms);
         else
                 d->deadline_ms = MIN(now_ms + d->params.deadline_ms, d->hard_ms);
+        /* The controller forces leader changes near the deadline that it knows. */
+        d->ask_anew |= d->deadline_ms - before_ms > d->params.force_ms;
 }
 
 void patience_note_progress(struct drain *d, int64_t now_ms)
@@ -127,7 +128,7 @@ bool patience_note_broker(struct drain *d, enum broker_failure failure, int64_t 
 /* The host has begun to shut down, or the pod to terminate, so the platform's limit now applies. */
 static void impose_limit(struct drain *d, const struct drain_params *p, int64_t now_ms)
 {
-        d->params.terms.unlimited = d->params.terms.blocks = false;
+        d->params.terms = p->terms;
         d->hard_ms = now_ms + p->hard_limit_ms;
         d->deadline_ms = MIN(d->deadline_ms, d->hard_ms);
 }

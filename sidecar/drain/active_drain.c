@@ -13,12 +13,13 @@ int active_drain_write(const char *path, const struct active_drain *a)
         cleanup_with(json_decrefp) json_t *o = NULL;
         cleanup_with(freep) char *text = NULL;
 
-        o = json_pack("{s:s, s:s, s:s, s:i, s:I, s:I, s:I, s:b, s:b, s:b, s:b, s:s}", "drain_id", a->drain_id,
-                      "reason", a->reason, "requested_by", a->requested_by, "broker", (int)a->broker, "epoch",
-                      (json_int_t)a->epoch, "started_ms", (json_int_t)a->started_real_ms, "deadline_ms",
-                      (json_int_t)a->deadline_real_ms, "replace", (int)a->replace, "force", (int)a->force,
-                      "cluster_shutdown", (int)a->cluster_stop, "before_stop", (int)a->before_stop, "intent",
-                      stop_intent_name(a->intent));
+        o = json_pack("{s:s, s:s, s:s, s:i, s:I, s:I, s:I, s:b, s:b, s:b, s:b, s:s, s:o}", "drain_id",
+                      a->drain_id, "reason", a->reason, "requested_by", a->requested_by, "broker",
+                      (int)a->broker, "epoch", (json_int_t)a->epoch, "started_ms",
+                      (json_int_t)a->started_real_ms, "deadline_ms", (json_int_t)a->deadline_real_ms,
+                      "replace", (int)a->replace, "force", (int)a->force, "cluster_shutdown",
+                      (int)a->cluster_stop, "before_stop", (int)a->before_stop, "intent",
+                      stop_intent_name(a->intent), "terms", drain_terms_to_json(a->terms));
         text = o ? json_dumps(o, JSON_COMPACT) : NULL;
         return text ? fs_write_atomic(path, text, strlen(text)) : -ENOMEM;
 }
@@ -49,6 +50,7 @@ int active_drain_read(const char *path, struct active_drain *ret)
                                      .force = force,
                                      .cluster_stop = cluster_stop};
         ret->before_stop = json_is_true(json_object_get(o, "before_stop"));
+        ret->terms = drain_terms_from_json(o);
         ret->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         text_copy(ret->drain_id, sizeof(ret->drain_id), id);
         text_copy(ret->reason, sizeof(ret->reason), reason);

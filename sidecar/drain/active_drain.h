@@ -10,6 +10,7 @@ struct active_drain {
         int32_t broker;
         int64_t epoch;
         enum stop_intent intent;
+        struct drain_terms terms;
         int64_t started_real_ms, deadline_real_ms;
         bool replace, force, cluster_stop, before_stop; /* with what force it was asked for */
 };

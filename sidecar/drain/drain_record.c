@@ -39,7 +39,7 @@ static const struct event *const endings[N_DRAIN_PHASES] = {
 
 static void emit(const struct event *e, const struct drain_status *s)
 {
-        char line[512];
+        char line[DRAIN_LINE_SIZE];
 
         drain_status_line(s, line, sizeof(line));
         if (e->level <= slog_level_now())
@@ -80,6 +80,7 @@ void drain_record_change(struct drain_record *r, const struct drain_status *s, e
                 if (drain_status_unprotected(s))
                         slog_warning("stop-unprotected", "the broker stops without protection",
                                      SL_STR("drain_id", s->drain_id), SL_INT("broker", s->broker),
+                                     SL_STR("gap", stop_gap_name(drain_gap(s->state, s->why, s->ruling.gap))),
                                      SL_STR("why", drain_status_unprotected(s)));
                 emit(endings[s->state], s);
         } else if ((s->state == DRAIN_DRAINING || s->state == DRAIN_CONFIRMING) &&

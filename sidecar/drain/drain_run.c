@@ -16,6 +16,7 @@
 
 #define ANY_ENDPOINT (-1)
 #define REFRESH_MS   1000 /* at least, between two looks for the broker's own listener */
+#define OVERRULE_MS  600000
 
 struct drain_run {
         struct loop *loop;
@@ -39,7 +40,8 @@ struct drain_run {
         int64_t main_pid; /* 0: unknown */
         char invocation_id[INVOCATION_ID_SIZE];
         int64_t started_real_ms, ended_real_ms;
-        int64_t before_ms; /* how long it had gone on when this process took it up */
+        int64_t before_ms;          /* how long it had gone on when this process took it up */
+        int64_t overruled_until_ms; /* the next stop of the service does not block */
         struct drain_status status;
         char broker_message[256]; /* why the broker itself does not answer */
 
@@ -100,6 +102,7 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                 .strict = run->core.params.unsafe == DRAIN_UNSAFE_REFUSE,
                 .before_stop = run->before_stop,
                 .intent = run->status.intent,
+                .queues = drain_phase_is_waiting(run->core.state),
         };
         char reason[DRAIN_TEXT_MAX];
 
@@ -198,7 +201,9 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
         ev->controller.moved = a->moved;
         ev->controller.rf1_led = a->rf1_led;
         ev->controller.blocked = a->blocked_total;
-        ev->controller.needed = run->force ? 0 : a->isr_needed;
+        /* The core has its own rule for a controller without ZooKeeper. */
+        if (a->ruling.decision == RULING_WAIT && !a->zookeeper_down && !run->force)
+                ev->controller.needed = MAX(a->isr_needed, 1);
         /* D1: the drain that is in progress is the one we wait for, whoever began it. */
         if (exists && a->state != CONTROLLER_CANCELLED)
                 text_copy(run->status.drain_id, sizeof(run->status.drain_id), a->drain_id);
@@ -222,13 +227,34 @@ static int learn_endpoint(struct drain_run *run, const char *base)
         return at;
 }
 
+static struct progress observe_wait(const struct controller_result *res, const struct forecast *f)
+{
+        struct progress p = {
+                .left = {[PROGRESS_POSITION] = res->queue.position, [PROGRESS_UNSAFE] = res->blocked_total}};
+
+        if (res->slot->held) {
+                p.turn = res->slot->since_ms + res->slot->broker + 1;
+                p.left[PROGRESS_STAGES] = 1 + (strcmp(res->slot->state, "returning") != 0) +
+                                          (strcmp(res->slot->state, "draining") == 0);
+        }
+        if (f->phase != FORECAST_NONE && f->broker < INT32_MAX) {
+                p.awaited = f->broker + 1;
+                p.left[PROGRESS_LEADERS] = f->leaders;
+                p.left[PROGRESS_BACKLOG] = f->catch_up.bytes;
+                p.left[PROGRESS_SETTLING] = f->settle_left_ms;
+        }
+        return p;
+}
+
 static void on_controller(const struct controller_result *res, void *userdata)
 {
-        struct drain_event ev = {.endpoint = -1, .http_status = res->http_status};
+        struct drain_event ev = {
+                .endpoint = -1, .http_status = res->http_status, .ruling = res->ruling, .queue = res->queue};
         struct drain_run *run = userdata;
 
         set_message(run, res->message);
         run->has_cause = res->has_cause;
+        run->status.queue = res->queue;
         if (res->affected)
                 run->status.affected = *res->affected;
         if (res->error < 0) {
@@ -250,8 +276,10 @@ static void on_controller(const struct controller_result *res, void *userdata)
                                        res->n_blocked * sizeof(res->blocked[0]));
                 }
                 ev.drain_ended = res->drain_ended;
-                if (res->slot_held && res->slot)
+                if (res->slot_held || res->unsafe) {
                         run->status.slot = *res->slot;
+                        ev.ahead = observe_wait(res, &run->status.forecast);
+                }
         }
         feed(run, &ev);
 }
@@ -322,6 +350,23 @@ static void identify(struct drain_run *run, const struct broker_answer *local)
         drain_run_set_broker(run, local->broker);
 }
 
+static enum broker_failure classify_failure(const struct drain_run *run, int error)
+{
+        /* The endpoint is then another broker's. */
+        if (run->broker_mute)
+                return BROKER_MAY_SERVE;
+        switch (error) {
+        case -ETIMEDOUT:
+                return BROKER_TIMES_OUT;
+        case -ECONNREFUSED:
+                return BROKER_PORT_CLOSED;
+        case -EHOSTDOWN:
+                return BROKER_NOT_LISTED;
+        default:
+                return BROKER_MAY_SERVE;
+        }
+}
+
 static void on_broker(const struct controller_result *res, void *userdata)
 {
         struct drain_event ev = {.type = DRAIN_EV_BROKER_FAILED};
@@ -349,6 +394,7 @@ static void on_broker(const struct controller_result *res, void *userdata)
         } else if (a) {
                 note_wrong_broker(run, a);
         } else {
+                ev.failure = classify_failure(run, res->error);
                 text_copy(run->broker_message, sizeof(run->broker_message), res->message);
                 look_elsewhere(run);
         }
@@ -504,11 +550,30 @@ static int name_drain(struct drain_run *run, const struct drain_job *job)
         return r;
 }
 
-static void set_params(struct drain_run *run, int64_t deadline_ms, struct drain_params *ret)
+static void set_params(struct drain_run *run, const struct drain_job *job, struct drain_params *ret)
 {
-        sidecar_config_params(run->config, deadline_ms, ret);
+        sidecar_config_params(run->config, job->deadline_ms, ret);
         if (run->force)
                 ret->single = DRAIN_SINGLE_IGNORE;
+        ret->terms = job->terms;
+        /* The hook has just read the configuration, which may be newer than this process's. */
+        if (job->terms.blocks)
+                ret->policy = DRAIN_BLOCK;
+        ret->terms.elastic |= job->deadline_ms == 0 && !run->config->deadline_is_set;
+        /* A drain that is taken up again has used part of the platform's time. */
+        if (job->started_real_ms > 0 && !ret->terms.unlimited) {
+                ret->hard_limit_ms = MAX(ret->hard_limit_ms - run->before_ms, INT64_C(1));
+                ret->deadline_ms = MIN(ret->deadline_ms, ret->terms.elastic ? ret->hard_limit_ms : INT64_MAX);
+        }
+        ret->watched = job->main_pid > 0;
+        ret->local = job->local_stop || ret->watched;
+        /* Without a controller, only this process can remember the operator's decision for the stop. */
+        if (job->force || job->cluster_stop)
+                run->overruled_until_ms = clock_mono_ms() + OVERRULE_MS;
+        ret->overruled = job->force || job->cluster_stop;
+        ret->terms.blocks &= clock_mono_ms() >= run->overruled_until_ms;
+        if (run->local_stop)
+                run->overruled_until_ms = 0;
 }
 
 /* D1: the drain in progress is the one that is asked for; but it may be asked for with more force now, or
@@ -523,13 +588,14 @@ static int join(struct drain_run *run, const struct drain_job *job)
                 text_copy(run->status.reason, sizeof(run->status.reason), job->reason);
         run->replace |= job->replace;
         run->force |= job->force;
-        run->before_stop &= job->before_stop; /* a drain that an operator has requested moves the leaders */
+        /* A drain that an operator has requested moves the leaders, unless it only forces a waiting stop. */
+        run->before_stop &= job->before_stop || job->force;
         run->status.before_stop |= job->before_stop;
         run->status.intent = MAX(run->status.intent, job->intent);
         run->cluster_stop |= job->cluster_stop;
         if (job->local_stop || job->main_pid > 0)
                 set_service(run, job);
-        set_params(run, job->deadline_ms, &params);
+        set_params(run, job, &params);
         drain_prolong(&run->core, &params, clock_mono_ms());
         run->core.params.single = run->force ? DRAIN_SINGLE_IGNORE : run->core.params.single;
         return 0;
@@ -563,7 +629,7 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
         run->ended_real_ms = 0;
         run->started_real_ms = job->started_real_ms > 0 ? job->started_real_ms : clock_real_ms();
         run->before_ms = MAX(clock_real_ms() - run->started_real_ms, INT64_C(0));
-        set_params(run, job->deadline_ms, &run->core.params);
+        set_params(run, job, &run->core.params);
         drain_run_refresh(run);
         feed(run, &ev);
         return 0;
@@ -571,7 +637,8 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
 
 struct drain_job drain_run_force(const struct drain_run *run)
 {
-        return (struct drain_job){.replace = run->replace,
+        return (struct drain_job){.terms = run->core.params.terms,
+                                  .replace = run->replace,
                                   .force = run->force,
                                   .cluster_stop = run->cluster_stop,
                                   .before_stop = run->before_stop};
@@ -586,6 +653,7 @@ void drain_run_undo(struct drain_run *run)
                 run->before_ms = 0;
         /* Only a service whose hook is still waiting stops after an undo. */
         run->status.before_stop &= run->local_stop && drain_phase_is_active(run->core.state);
+        run->overruled_until_ms = 0;
         run->ended_real_ms = 0;
         feed(run, &(struct drain_event){.type = DRAIN_EV_UNDO});
 }
@@ -624,6 +692,8 @@ static void describe(struct drain_run *run, struct drain_status *s)
         if (s->why == DRAIN_WHY_BROKER_SILENT)
                 (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
                                run->broker_message);
+        else if (s->state == DRAIN_DRAINED && s->ruling.gap != GAP_NONE)
+                text_copy(s->message, sizeof(s->message), stop_gap_text(s->ruling.gap));
         else if (s->why == DRAIN_WHY_NONE || s->state == DRAIN_WAITING || s->state == DRAIN_WAITING_SAFE)
                 s->message[0] = '\0';
         else if (s->message[0] == '\0' ||
@@ -660,6 +730,13 @@ const struct drain_status *drain_run_status(struct drain_run *run)
                                 d->started_ms;
         s->deadline_in_ms = drain_phase_is_active(d->state) ? drain_limit_ms(d) - now_ms : 0;
         s->local_stop = run->local_stop;
+        s->ruling = d->ruling;
+        s->terms = d->params.terms;
+        s->terms.blocks = drain_is_blocked(d) && (d->state != DRAIN_REQUESTING || d->failures > 0);
+        s->blocked_ms = s->terms.blocks ? now_ms - d->progress_ms : 0;
+        /* A hook that blocks requests another drain instead. */
+        if (d->state == DRAIN_ABORTED && d->params.terms.blocks)
+                s->before_stop = false;
         s->forecast = drain_phase_is_waiting(d->state)
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)
                               : (struct forecast){.phase = FORECAST_NONE};

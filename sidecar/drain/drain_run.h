@@ -19,6 +19,7 @@ struct drain_job {
         const char *drain_id; /* NULL: one is made up */
         const char *reason, *requested_by;
         enum stop_intent intent;
+        struct drain_terms terms;
         int64_t epoch;           /* DRAIN_UNKNOWN: that of the broker as it is now */
         int64_t deadline_ms;     /* from now; 0: as configured */
         int64_t started_real_ms; /* of a drain that is taken up again; 0: now */
@@ -46,7 +47,8 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker);
 /* Begin; when a drain is active already this joins it (D1), and may give it more time or force. -ENOMEM, -EIO
  * (no random id), -EBUSY: one is being undone, and soon no more. */
 int drain_run_start(struct drain_run *run, const struct drain_job *job) must_check;
-/* With what force it was asked for so far: the members `replace`, `force`, `cluster_stop` and `before_stop`.
+/* With what force it was asked for so far: the members `terms`, `replace`, `force`, `cluster_stop` and
+ * `before_stop`.
  */
 struct drain_job drain_run_force(const struct drain_run *run);
 void drain_run_undo(struct drain_run *run);        /* D2: give leadership back */

@@ -162,6 +162,9 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "before_stop", json_boolean(s->before_stop));
         bad |= set(o, "local_stop", json_boolean(s->local_stop));
         bad |= set(o, "forecast", forecast_to_json(&s->forecast));
+        bad |= set(o, "queue", queue_to_json(&s->queue));
+        bad |= set(o, "terms", drain_terms_to_json(s->terms));
+        bad |= set(o, "blocked_seconds", json_real((double)s->blocked_ms / 1000.0));
         bad |= set(o, "unprotected", unprotected ? json_string(unprotected) : json_null());
         bad |= set(o, "forced_moves", s->forced.reported ? json_integer(s->forced.count) : json_null());
         bad |= set(o, "records_at_risk",
@@ -181,7 +184,8 @@ json_t *drain_status_to_json(const struct drain_status *s)
                 json_decref(o);
                 return NULL;
         }
-        return o;
+        return ruling_add_json(o, (struct ruling){s->ruling.decision, s->ruling.cause,
+                                                  drain_gap(s->state, s->why, s->ruling.gap)});
 }
 
 static int read_ms(const json_t *o, const char *key, int64_t *ret)
@@ -267,6 +271,13 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->before_stop = json_is_true(json_object_get(o, "before_stop"));
         ret->local_stop = json_is_true(json_object_get(o, "local_stop"));
         ret->forecast = forecast_from_json(json_object_get(o, "forecast"));
+        ret->queue = queue_from_json(json_object_get(o, "queue"));
+        ret->terms = drain_terms_from_json(o);
+        ret->ruling = ruling_from_json(o);
+        /* Earlier releases write neither a gap nor this time. */
+        if (!json_object_get(o, "gap") && json_is_string(json_object_get(o, "unprotected")))
+                ret->ruling.gap = GAP_UNSAFE;
+        (void)read_ms(o, "blocked_seconds", &ret->blocked_ms);
         ret->may_extend = json_is_true(json_object_get(o, "may_extend"));
         if (read_ints(o, ret) < 0 || slot_from_json(o, &ret->slot) < 0 || read_blocked(o, ret) < 0 ||
             read_ms(o, "rate", &ret->rate_milli) < 0 || read_ms(o, "seconds", &ret->elapsed_ms) < 0 ||
@@ -305,7 +316,7 @@ static void add(struct line *l, const char *fmt, ...)
 /* Who only looks at a drain does not know its deadline. */
 static void add_deadline(struct line *l, const struct drain_status *s)
 {
-        if (s->deadline_in_ms > 0)
+        if (s->deadline_in_ms > 0 && !s->terms.blocks)
                 add(l, " (deadline in %" PRId64 " s)", s->deadline_in_ms / 1000);
 }
 
@@ -362,8 +373,21 @@ static void add_forecast(struct line *l, const struct drain_status *s, const cha
         forecast_text(&s->forecast, text);
         catch_up_time_text(s->deadline_in_ms, time);
         add(l, "%s%s", before, text);
-        if (s->local_stop)
-                add(l, "; this stop is forced in %s", time);
+        if (s->local_stop && !s->terms.blocks)
+                add(l, "; this stop is forced in %s%s", time,
+                    s->terms.elastic ? " unless something ahead of it makes progress" : "");
+}
+
+static void add_outlook(struct line *l, const struct drain_status *s)
+{
+        char queue[FORECAST_TEXT_SIZE];
+
+        forecast_queue_text(&s->queue, queue);
+        if (queue[0] && drain_phase_is_waiting(s->state))
+                add(l, "; %s", queue);
+        if (s->terms.blocks)
+                add(l, "; deadline.policy is block: repair the cause, or run on this host: stepdown drain "
+                       "--force --reason TEXT");
 }
 
 /* Does something keep it from ending? What is led with one replica does only if it is waited for (L4). */
@@ -477,6 +501,7 @@ void drain_status_line(const struct drain_status *s, char *out, size_t size)
         else
                 add_progress(&l, s);
         add_forecast(&l, s, "; ");
+        add_outlook(&l, s);
         for (char *c = out; *c; c++)
                 if (*c == '\n' || *c == '\r')
                         *c = ' ';
@@ -514,19 +539,11 @@ bool drain_status_affects_topics(const struct drain_status *s)
 
 const char *drain_status_unprotected(const struct drain_status *s)
 {
-        if (!s->before_stop)
+        enum stop_gap gap = drain_gap(s->state, s->why, s->ruling.gap);
+        /* A drain is lost only if its broker has kept running. */
+        bool stops = s->before_stop && drain_phase_is_ended(s->state) && s->state != DRAIN_LOST;
+
+        if (!stops || gap == GAP_NONE)
                 return NULL;
-        switch (s->state) {
-        case DRAIN_CLEARED:
-        case DRAIN_DRAINED:
-                /* A verdict has a message only if the driver has reported a gap in the protection. */
-                return s->message[0] ? s->message : NULL;
-        case DRAIN_INCOMPLETE:
-        case DRAIN_NO_CONTROLLER:
-        case DRAIN_SKIPPED:
-        case DRAIN_ABORTED:
-                return s->message[0] ? s->message : "the drain ended without a verdict";
-        default:
-                return NULL;
-        }
+        return s->message[0] ? s->message : stop_gap_text(gap);
 }

@@ -4,7 +4,8 @@
  * Members of the JSON object (docs/reference/admin-api.md): drain_id broker epoch state verdict why message
  * remaining initial moved leaders rf1_led blocked blocked_total controller rate seconds deadline_in_seconds
  * stalled reason requested_by started_at ended_at slot intent affected_topics before_stop unprotected
- * forced_moves records_at_risk forecast local_stop. A count that is not known is null, never 0 (L1). */
+ * forced_moves records_at_risk forecast local_stop ruling ruling_cause gap queue terms blocked_seconds. A
+ * count that is not known is null, never 0 (L1). */
 #pragma once
 
 #include <jansson.h>
@@ -14,6 +15,9 @@
 #include "driver/query.h"
 #include "core/drain_core.h"
 #include "driver/forecast_core.h"
+#include "drain/terms_core.h"
+
+#define DRAIN_LINE_SIZE 1024
 
 struct drain_status {
         char drain_id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
@@ -33,7 +37,11 @@ struct drain_status {
         bool before_stop; /* the broker stops when this drain ends, whatever the verdict */
         bool local_stop;  /* a service is stopping, and the deadline ends its wait */
         struct forecast forecast;
-        struct slot_info slot; /* who holds the cluster's drain slot, as last heard */
+        struct ruling ruling; /* the last one; drain_gap() completes its gap */
+        struct queue_report queue;
+        struct drain_terms terms; /* `blocks` only while it does */
+        int64_t blocked_ms;       /* how long it has blocked without progress */
+        struct slot_info slot;    /* who holds the cluster's drain slot, as last heard */
         size_t n_blocked;
         struct blocked_partition blocked[BLOCKED_MAX];
         struct affected_topics affected;

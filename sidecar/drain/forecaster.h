@@ -1,7 +1,8 @@
 /* Keeps a forecast current while a stop waits, through any driver.
  *
  * It samples every two seconds for as long as it is asked, and otherwise holds no connection and no thread.
- * It has a driver of its own, so that it cannot delay a stop. No verdict depends on it. On the loop's thread.
+ * It has a driver of its own, so that it cannot delay a stop. No ruling depends on it, but the progress that
+ * it sees extends a wait. On the loop's thread.
  */
 #pragma once
 

@@ -26,7 +26,7 @@ void notify_extend(void)
 
 void notify_drain(const struct drain_status *s)
 {
-        char line[512] = NOTIFY_UNPROTECTED;
+        char line[DRAIN_LINE_SIZE] = NOTIFY_UNPROTECTED;
         size_t prefix = drain_status_unprotected(s) ? strlen(line) : 0;
 
         drain_status_line(s, line + prefix, sizeof(line) - prefix);

@@ -27,7 +27,7 @@ static const char *const stop_choices[] = {"clear", "drain", NULL};
 static const char *const single_choices[] = {"ignore", "wait", "refuse", NULL};
 static const char *const gate_choices[] = {"enforce", "warn", NULL};
 static const char *const failure_choices[] = {"ignore", "fail", NULL};
-static const char *const policy_choices[] = {"proceed", "hold", "abort", NULL};
+static const char *const policy_choices[] = {"proceed", "hold", "abort", "block", NULL};
 
 const struct config_row sidecar_config_rows[] = {
         {"broker.id", CONFIG_INT32, AT(broker_id), "-1", .min = -1, .max = INT32_MAX,
@@ -143,14 +143,15 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Directory with token and ca.crt; the token must allow creating events."},
         {"drain.deadline", CONFIG_DURATION_MS, AT(drain_deadline_ms), "25min", .max = DAY_MS,
          .reloadable = true,
-         .help = "Drain timeout; at most stop.timeout minus drain.reserve. 0: that maximum."},
+         .help = "Drain timeout; at most stop.timeout minus drain.reserve. 0: that maximum. Unless it is "
+                 "set, it counts from the last progress of the drain or of anything ahead of it."},
         {"drain.reserve", CONFIG_DURATION_MS, AT(drain_reserve_ms), "30s", .max = DAY_MS, .reloadable = true,
          .help = "Part of stop.timeout reserved for the broker to exit."},
         {"stop.timeout", CONFIG_DURATION_MS, AT(stop_timeout_ms), "30min", .min = 1, .max = DAY_MS,
          .reloadable = true,
          .help = "The platform's stop timeout: TimeoutStopSec= with extensions (at most 30min during a "
                  "reboot), or terminationGracePeriodSeconds. $TERMINATION_GRACE_PERIOD_SECONDS can shorten "
-                 "it."},
+                 "it. Unless it is set, it does not limit systemctl stop and restart."},
         {"broker.unit", CONFIG_STRING, AT(broker_unit), SIDECAR_BROKER_UNIT,
          .help = "The broker's systemd unit. At startup the sidecar rejects a drain.deadline above the "
                  "unit's TimeoutStopSec=, unless NotifyAccess= allows extending it; empty: no check."},
@@ -164,7 +165,8 @@ const struct config_row sidecar_config_rows[] = {
         {"deadline.policy", CONFIG_ENUM, AT(deadline_policy), "proceed", .choices = policy_choices,
          .reloadable = true,
          .help = "At the deadline: proceed (stop and report the remaining partitions), hold (wait until "
-                 "stop.timeout nearly expires) or abort (undo the drain)."},
+                 "stop.timeout nearly expires), abort (undo the drain) or block (under systemctl stop and "
+                 "restart, wait until the stop is safe or forced; in a reboot or a pod, proceed)."},
         {"unsafe.policy", CONFIG_ENUM, AT(unsafe_policy), "wait", .choices = unsafe_choices,
          .reloadable = true,
          .help = "While a stop would take a partition offline or below min.insync.replicas, and waiting can "
@@ -308,6 +310,7 @@ static int take_grace_period(struct sidecar_config *c, char **ret_error)
                 return config_problem(
                         ret_error, "TERMINATION_GRACE_PERIOD_SECONDS: '%s' is not a number of seconds", text);
         c->stop_timeout_ms = MIN(c->stop_timeout_ms, seconds * 1000);
+        c->stop_timeout_is_set = true;
         return 0;
 }
 
@@ -327,7 +330,8 @@ static int check(const struct sidecar_config *c, char **ret_error)
                                    "drain.reserve (%" PRId64 " s) leaves nothing of stop.timeout (%" PRId64
                                    " s) for the drain; shorten drain.reserve or raise stop.timeout",
                                    c->drain_reserve_ms / 1000, c->stop_timeout_ms / 1000);
-        else if (c->drain_deadline_ms + c->drain_reserve_ms > c->stop_timeout_ms)
+        else if ((c->deadline_is_set || c->stop_timeout_is_set) &&
+                 c->drain_deadline_ms + c->drain_reserve_ms > c->stop_timeout_ms)
                 r = config_problem(
                         ret_error,
                         "drain.deadline (%" PRId64 " s) plus drain.reserve (%" PRId64
@@ -385,7 +389,8 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
                         char **ret_error)
 {
         const struct config_sources from = {path, SIDECAR_ENV_PREFIX, overrides, NULL};
-        struct config_outcome outcome = {0};
+        bool given[ARRAY_SIZE(sidecar_config_rows)] = {0};
+        struct config_outcome outcome = {.given = given};
         int r;
 
         if (ret_error)
@@ -394,6 +399,10 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
         c->filled = outcome.filled;
         if (!c->filled)
                 return r;
+        for (size_t i = 0; i < sidecar_config_n_rows; i++) {
+                c->deadline_is_set |= given[i] && sidecar_config_rows[i].offset == AT(drain_deadline_ms);
+                c->stop_timeout_is_set |= given[i] && sidecar_config_rows[i].offset == AT(stop_timeout_ms);
+        }
         r = first_error(r, take_id(c, ret_error));
         r = first_error(r, take_grace_period(c, ret_error));
         r = first_error(r, check(c, ret_error));

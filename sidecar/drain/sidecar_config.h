@@ -33,9 +33,10 @@ struct sidecar_config {
         char *admin_ca_file, *admin_cert_file, *admin_key_file;
         char *http_listener, *http_cert_file, *http_key_file; /* http_listener "": none */
         int64_t drain_deadline_ms, drain_reserve_ms, stop_timeout_ms;
-        int deadline_policy; /* enum drain_policy */
-        int unsafe_policy;   /* enum drain_unsafe */
-        int single_policy;   /* enum drain_single */
+        bool deadline_is_set, stop_timeout_is_set; /* by the user, whatever the value */
+        int deadline_policy;                       /* enum drain_policy */
+        int unsafe_policy;                         /* enum drain_unsafe */
+        int single_policy;                         /* enum drain_single */
         int64_t short_deadline_ms, drained_hold_ms;
         bool shutdown_delay; /* hold logind's delay lock */
         int64_t exit_delay_ms, doctor_interval_ms, monitor_interval_ms;

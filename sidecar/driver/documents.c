@@ -186,6 +186,7 @@ static void read_common(struct reader *r, const json_t *o, struct doc_common *c)
         c->slot_unreadable = json_is_null(json_object_get(o, "slot_holders"));
         READ_LIST(r, o, "slot_holders", read_drain, c->holders);
         c->demotions = read_demotions(r, o);
+        c->queue = queue_from_json(json_object_get(o, "queue"));
 }
 
 static void read_risk(struct reader *r, const json_t *o, struct doc_risk *risk)
@@ -398,6 +399,22 @@ static void read_led(struct reader *r, const json_t *list, struct drain_answer *
                         read_blocked(r, json_array_get(list, i), "reason", &led[a->n_blocked++]);
 }
 
+/* An earlier controller gives no ruling, but reports the facts that can change after its grant. */
+static struct ruling derive_ruling(const struct drain_answer *a)
+{
+        bool lacks_successor = a->state == CONTROLLER_INCOMPLETE && a->remaining > 0;
+        struct stop_facts facts = {0};
+
+        if (a->state != CONTROLLER_DRAINING && a->state != CONTROLLER_DRAINED &&
+            a->state != CONTROLLER_INCOMPLETE)
+                return (struct ruling){RULING_NONE, CAUSE_NONE, GAP_NONE};
+        if (a->isr_needed > 0 || lacks_successor)
+                facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
+        else if (a->affected && a->affected->unwritable[0])
+                facts.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
+        return stop_ruling(&facts, (struct stop_policy){0});
+}
+
 static void read_drain_answer(struct reader *r, const json_t *o, struct drain_answer *a)
 {
         a->state = read_drain_state(r, o);
@@ -424,6 +441,10 @@ static void read_drain_answer(struct reader *r, const json_t *o, struct drain_an
         a->zookeeper_down = blames_zookeeper(o);
         a->slot = read_slot(json_object_get(o, "slot"));
         a->affected = read_affected(r, o);
+        a->queue = queue_from_json(json_object_get(o, "queue"));
+        a->ruling = ruling_from_json(o);
+        if (a->ruling.decision == RULING_NONE)
+                a->ruling = derive_ruling(a);
 }
 
 static void read_own_status(struct reader *r, const json_t *o, struct broker_answer *a)
@@ -562,6 +583,8 @@ void document_parse_refusal(const json_t *json, struct document *ret)
 {
         memset(ret, 0, sizeof(*ret));
         read_refusal(&(struct reader){.arena = &ret->arena}, json, &ret->refusal);
+        ret->refusal.ruling = ruling_from_json(json);
+        ret->refusal.queue = queue_from_json(json_object_get(json, "queue"));
 }
 
 void document_move(struct document *to, struct document *from)

@@ -11,7 +11,7 @@
 #include "base/catch_up_core.h"
 #include "controller/model/demotion_core.h"
 #include "controller/model/return_core.h"
-#include "controller/model/stop_check_core.h"
+#include "controller/model/ruling_json.h"
 #include "core/drain_core.h"
 #include "driver/affected_topics.h"
 #include "driver/driver.h"
@@ -57,6 +57,7 @@ struct doc_common {
         int32_t controller; /* -1: none, or unknown */
         enum doc_freshness freshness;
         bool cluster_shutdown, slot_unreadable;
+        struct queue_report queue;
         DOC_LIST(struct doc_drain) holders;
         const struct demotions *demotions; /* NULL if missing */
 };
@@ -150,6 +151,8 @@ struct forced_moves {
 };
 
 struct drain_answer {
+        struct ruling ruling; /* for a stop now; derived here if the cluster gives none */
+        struct queue_report queue;
         int32_t broker, controller; /* controller: -1 if not told */
         int64_t epoch, generation;  /* DRAIN_UNKNOWN if not told */
         char drain_id[DRAIN_TEXT_MAX];
@@ -196,6 +199,8 @@ struct catch_up_doc {
 
 /* The body of an error response. */
 struct refusal_doc {
+        struct ruling ruling;
+        struct queue_report queue;
         char code[64], message[256];
         struct slot_info holder;
         const struct affected_topics *affected;     /* NULL if not reported */

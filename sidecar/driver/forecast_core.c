@@ -48,6 +48,9 @@ struct forecast forecast_of_broker(const struct cluster_doc *c, int32_t id)
                 f.settle_left_ms = MAX(h->back.settle_left_ms, INT64_C(0));
                 f.leaders_owed = MAX(h->back.leaders_owed, 0);
         }
+        for (size_t i = 0; f.phase == FORECAST_STOPPING && i < c->brokers.n; i++)
+                if (c->brokers.items[i].id == id)
+                        f.leaders = c->brokers.items[i].leaders;
         return f;
 }
 
@@ -140,6 +143,31 @@ void forecast_text(const struct forecast *f, char out[FORECAST_TEXT_SIZE])
         if (f->phase != FORECAST_NONE)
                 (void)snprintf(out, FORECAST_TEXT_SIZE, "waiting for broker %" PRId32 ": %.200s", f->broker,
                                detail);
+}
+
+void forecast_queue_text(const struct queue_report *q, char out[FORECAST_TEXT_SIZE])
+{
+        char place[64], wait[32], total[32];
+
+        if (q->position > 0)
+                (void)snprintf(place, sizeof(place), "position %" PRId32 " of %" PRId32, q->position,
+                               q->length);
+        else
+                (void)snprintf(place, sizeof(place), "%" PRId32 " stop%s", q->length,
+                               q->length == 1 ? "" : "s");
+        catch_up_time_text(MAX(q->wait_ms, INT64_C(0)), wait);
+        catch_up_time_text(MAX(q->total_ms, INT64_C(0)), total);
+        if (q->length == 0)
+                out[0] = '\0';
+        else if (q->total_ms == QUEUE_UNKNOWN)
+                (void)snprintf(out, FORECAST_TEXT_SIZE, "%s in the queue", place);
+        else if (q->position == 0)
+                (void)snprintf(out, FORECAST_TEXT_SIZE, "%s in the queue, about %s for the whole queue",
+                               place, total);
+        else
+                (void)snprintf(out, FORECAST_TEXT_SIZE,
+                               "%s in the queue, about %s until its turn and %s for the whole queue", place,
+                               wait, total);
 }
 
 void forecast_bar(const struct forecast *f, char out[24])

@@ -20,6 +20,7 @@ enum forecast_phase {
 struct forecast {
         enum forecast_phase phase;
         int32_t broker, leaders_owed;
+        int32_t leaders; /* in FORECAST_STOPPING: that it still has; not in JSON */
         int64_t settle_left_ms;
         struct catch_up_forecast catch_up; /* in FORECAST_CATCHING_UP */
 };
@@ -44,6 +45,10 @@ void forecast_detail(const struct forecast *f, char out[FORECAST_TEXT_SIZE]);
 void forecast_text(const struct forecast *f, char out[FORECAST_TEXT_SIZE]);
 /* "[#####---------------] ", or empty if the progress is unknown. */
 void forecast_bar(const struct forecast *f, char out[24]);
+/* "position 3 of 11 in the queue, about 12 minutes until its turn and 44 minutes for the whole queue"; empty
+ * if no stop waits. */
+void forecast_queue_text(const struct queue_report *q, char out[FORECAST_TEXT_SIZE]);
+
 /* JSON null for FORECAST_NONE; NULL if out of memory. */
 json_t *forecast_to_json(const struct forecast *f);
 /* FORECAST_NONE unless @o is such an object. */

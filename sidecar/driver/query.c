@@ -65,6 +65,8 @@ static bool read_document(const struct query *q, struct document *d, struct cont
         r->doc = d;
         if (of_drain) {
                 r->drain = &d->drain;
+                r->ruling = d->drain.ruling;
+                r->queue = d->drain.queue;
                 r->affected = d->drain.affected;
         } else if (q->request.op == DRIVER_OWN_STATUS) {
                 r->broker = &d->own;
@@ -84,6 +86,8 @@ static void read_refusal(const struct refusal_doc *d, struct controller_result *
         r->slot_held = strcmp(d->code, "slot_held") == 0;
         r->unsafe = strcmp(d->code, "unsafe") == 0;
         r->slot = &d->holder;
+        r->ruling = d->ruling;
+        r->queue = d->queue;
         if (r->slot_held || r->unsafe) {
                 r->affected = d->affected;
                 r->blocked = d->blocked.items;
@@ -135,10 +139,11 @@ static void read_result(const struct query *q, struct document *d, char message[
                         read_refusal(&d->refusal, r);
                 explain_failure(q->request.op, r, &d->refusal, message);
         }
+        if (!cause[0] && r->drain && r->ruling.decision == RULING_GO)
+                cause = stop_gap_text(r->ruling.gap) ?: "";
         if (!cause[0] || !driver_op_is_drain(q->request.op))
                 return;
-        /* Only a document that the driver has composed reports the gap in a verdict as its cause. */
-        r->has_cause = r->slot_held || r->unsafe || (r->drain && !r->base[0]);
+        r->has_cause = r->slot_held || r->unsafe || r->drain;
         if (r->has_cause || r->http_status == DRIVER_DENIED)
                 text_copy(message, MESSAGE_SIZE, cause);
 }

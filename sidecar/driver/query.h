@@ -28,6 +28,10 @@ struct controller_result {
         const struct http_reply *raw; /* for passing the body on unchanged */
         const json_t *json;           /* NULL unless the body is a JSON object */
 
+        /* Of a drain operation, whether it has succeeded or not; zeroed if none was reported. */
+        struct ruling ruling;
+        struct queue_report queue;
+
         /* NULL unless the request succeeded. */
         struct document *doc;               /* document_move() keeps it beyond the callback */
         const struct drain_answer *drain;   /* of a drain operation; it may have another drain's ID */

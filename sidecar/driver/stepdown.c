@@ -66,7 +66,10 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
 
         if (routes[q->op].suffix)
                 (void)snprintf(id, sizeof(id), "%" PRId32 "%s", q->broker, routes[q->op].suffix);
-        if (q->op == DRIVER_DRAIN_START && q->ask->intent != STOP_INTENT_STOP) {
+        if (q->op == DRIVER_DRAIN_START && q->ask->force && !q->ask->hurried) {
+                query = "?overrule=1&intent=";
+                text_copy(value, sizeof(value), stop_intent_name(q->ask->intent));
+        } else if (q->op == DRIVER_DRAIN_START && q->ask->intent != STOP_INTENT_STOP) {
                 query = "?intent=";
                 text_copy(value, sizeof(value), stop_intent_name(q->ask->intent));
         } else if (q->op == DRIVER_DRAIN_POLL && q->ask && q->ask->drain_id[0]) {

@@ -52,7 +52,7 @@ static const char *const gap_texts[N_STOP_GAPS] = {
         [GAP_NO_SLOT] = "the broker does not hold the drain slot, so others may be stopping too",
         [GAP_UNCHECKED] = "the safety of the stop could not be checked",
         [GAP_QUORUM_UNKNOWN] = "the controller quorum cannot be checked",
-        [GAP_UNSAFE] = "the stop is not safe, but --force, unsafe.policy or the deadline ended the wait",
+        [GAP_UNSAFE] = "the stop is not safe: partitions or the controller quorum depend on this broker",
         [GAP_CONTROLLER_STOPPED] = ("the controller on this host has stopped, and no other is active: order "
                                     "the broker's unit After= the controller's"),
 };

@@ -117,14 +117,14 @@ static void print_not_started(const struct drain_status *st, bool by_sidecar)
 
 static void print_status(const struct options *o, const struct drain_status *st)
 {
-        char line[512];
+        char line[DRAIN_LINE_SIZE];
 
         if (o->json) {
                 json_out_print(drain_status_to_json(st));
                 return;
         }
         drain_status_line(st, line, sizeof(line));
-        printf("%s\n", line);
+        printf("%s%s\n", drain_status_unprotected(st) ? NOTIFY_UNPROTECTED : "", line);
 }
 
 static void print_blocked(const struct drain_status *st)
@@ -259,9 +259,18 @@ static bool goes_on(const struct drain_status *st)
         return st->state == DRAIN_SKIPPED || (st->state == DRAIN_INCOMPLETE && st->initial != DRAIN_UNKNOWN);
 }
 
-static enum stop_intent intent_of(const struct options *o)
+static bool has_hard_limit(const struct options *o, struct systemd_jobs jobs)
 {
-        if (o->restart || (under_exec_stop() && systemd_restart_pending()))
+        if (!under_exec_stop())
+                return o->before_stop &&
+                       (getenv("KUBERNETES_SERVICE_HOST") || getenv("TERMINATION_GRACE_PERIOD_SECONDS"));
+        /* Without the socket, the hook cannot extend the unit's TimeoutStopSec=. */
+        return jobs.host_goes_down || (getenv("INVOCATION_ID") && !getenv("NOTIFY_SOCKET"));
+}
+
+static enum stop_intent intent_of(const struct options *o, struct systemd_jobs jobs)
+{
+        if (o->restart || jobs.restarts)
                 return STOP_INTENT_RESTART;
         /* Without --wait no stop follows directly, and a loop over all brokers is not a cluster shutdown. */
         return o->wait || o->cluster_shutdown ? STOP_INTENT_STOP : STOP_INTENT_UNDECIDED;
@@ -270,13 +279,22 @@ static enum stop_intent intent_of(const struct options *o)
 static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
 {
         struct drain_session_options session;
+        struct systemd_jobs jobs = {0};
         bool by_sidecar;
         int r;
 
         fill_session(o, config, &session);
-        if (session.under_systemd)
+        if (session.under_systemd) {
                 notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
-        session.intent = intent_of(o);
+                jobs = systemd_pending_jobs();
+        }
+        session.intent = intent_of(o, jobs);
+        if (!o->undo)
+                session.terms = drain_terms_of(
+                        config, (struct drain_caller){.has_deadline = o->deadline_ms > 0,
+                                                      .before_stop = session.before_stop && o->wait,
+                                                      .is_exec_stop = session.under_systemd,
+                                                      .has_hard_limit = has_hard_limit(o, jobs)});
         if (!session.under_systemd)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
         r = drain_session_run(&session, config, st, &by_sidecar);

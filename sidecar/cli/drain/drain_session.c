@@ -13,6 +13,7 @@
 #include "base/process.h"
 #include "base/signals.h"
 #include "base/slog.h"
+#include "base/systemd_jobs.h"
 #include "cli/common/terminal.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
@@ -22,6 +23,7 @@
 #define SILENCE_MS    3500 /* the sidecar speaks every second */
 #define ASK_AGAIN_MS  200
 #define PROGRESS_MS   5000
+#define REVIEW_MS     5000
 #define LINE_BYTES    (256 * 1024)
 #define REQUEST_BYTES 8192
 
@@ -32,7 +34,7 @@ struct session {
         struct loop *loop;
         struct json_conn *sidecar; /* NULL: we do the work, or nobody does yet */
         struct drain_run *run;
-        struct loop_timer *tick, *silence, *again, *deadline;
+        struct loop_timer *tick, *silence, *again, *deadline, *review;
         struct signals *signals;
         struct loop_fd *main_process;
         int pid_fd;
@@ -42,9 +44,14 @@ struct session {
         struct drain_record record;
         int error;
         bool over;
+        bool sidecar_may_return; /* it was absent or has exited; it has not failed a request */
+        bool starts_again;       /* the last drain was cancelled, and the next one is not requested yet */
+        int64_t limited_real_ms; /* when the host began to shut down during the wait; 0: it has not */
 };
 
 static void go_direct(struct session *s, const char *why);
+static void ask_again_later(struct session *s);
+static int start_direct(struct session *s);
 
 /* --- what is seen --- */
 
@@ -59,7 +66,7 @@ static bool progress_line_due(const struct session *s, const struct drain_status
 
 static void show_progress(struct session *s, const struct drain_status *st)
 {
-        char line[512];
+        char line[DRAIN_LINE_SIZE];
 
         if (!s->o->live && !progress_line_due(s, st))
                 return;
@@ -103,7 +110,11 @@ static void see(struct session *s, const struct drain_status *st)
         show_progress(s, st);
         if (s->o->under_systemd && st->state != from)
                 notify_drain(st);
-        if (is_enough(s, st))
+        /* systemd cannot cancel a stop, so the end of the hook would let an unsafe one through. */
+        s->starts_again = st->state == DRAIN_ABORTED && s->params.terms.blocks && s->o->under_systemd;
+        if (s->starts_again)
+                ask_again_later(s);
+        else if (is_enough(s, st))
                 leave(s);
 }
 
@@ -112,8 +123,10 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
 {
         struct drain_status st = s->last;
 
-        if (drain_phase_is_ended(st.state))
+        if (drain_phase_is_ended(st.state) && !s->starts_again)
                 return;
+        st.before_stop |= s->o->before_stop && !s->o->undo;
+        st.terms.blocks = false;
         st.state = verdict;
         st.why = why;
         text_copy(st.message, sizeof(st.message), drain_why_text(why));
@@ -169,10 +182,17 @@ static void on_line_end(struct json_conn *c, int error, void *userdata)
 {
         (void)c;
         (void)error;
+        ((struct session *)userdata)->sidecar_may_return = true;
         go_direct(userdata, "lost the connection to the sidecar");
 }
 
 static const struct json_conn_ops sidecar_ops = {on_line, on_line_end};
+
+/* The drain to continue; "" for a new one. */
+static const char *current_id(const struct session *s)
+{
+        return s->starts_again ? "" : s->last.drain_id;
+}
 
 static json_t *request_json(const struct session *s, const char *op)
 {
@@ -181,8 +201,9 @@ static json_t *request_json(const struct session *s, const char *op)
 
         text_copy(reason, sizeof(reason), s->o->reason);
         text_copy(by, sizeof(by), s->o->requested_by);
-        o = json_pack("{s:s, s:s, s:s, s:I, s:b}", "op", op, "reason", reason, "requested_by", by,
-                      "deadline_ms", (json_int_t)s->params.deadline_ms, "subscribe", 1);
+        o = json_pack("{s:s, s:s, s:s, s:I, s:b, s:o, s:s}", "op", op, "reason", reason, "requested_by", by,
+                      "deadline_ms", (json_int_t)s->params.deadline_ms, "subscribe", 1, "terms",
+                      drain_terms_to_json(s->params.terms), "drain_id", current_id(s));
         /* a failure shows in the send */
         if (o && s->o->force) {
                 (void)json_object_set_new(o, "replace", json_true());
@@ -206,11 +227,13 @@ static json_t *request_json(const struct session *s, const char *op)
         return o;
 }
 
-/* An older sidecar would silently drop the intent of a "drain". It rejects the other operation, and this
- * process then drains directly. Without --wait the drain must stay with the sidecar, which renews its lease.
- */
+/* An older sidecar would silently drop the intent or the terms of a "drain". It rejects the other operations,
+ * and this process then drains directly. Without --wait the drain must stay with the sidecar, which renews
+ * its lease. */
 static const char *drain_op(const struct session *s)
 {
+        if (s->params.terms.blocks)
+                return "drain-with-terms";
         return s->o->intent == STOP_INTENT_RESTART && s->o->wait ? "drain-with-intent" : "drain";
 }
 
@@ -220,6 +243,11 @@ static int on_again(struct loop *l, void *userdata)
         cleanup_with(json_decrefp) json_t *request = NULL;
 
         (void)l;
+        if (!s->over && s->run) {
+                s->error = start_direct(s);
+                if (s->error < 0)
+                        leave(s);
+        }
         if (s->over || !s->sidecar)
                 return 0;
         request = request_json(s, drain_op(s));
@@ -258,14 +286,16 @@ static void on_run_change(struct drain_run *run, enum drain_phase from, void *us
 
 static int start_direct(struct session *s)
 {
-        int64_t left_ms = s->params.deadline_ms - (clock_mono_ms() - s->started_ms);
+        bool extends = s->params.terms.elastic || s->params.terms.blocks;
+        int64_t left_ms = s->params.deadline_ms - (extends ? 0 : clock_mono_ms() - s->started_ms);
         struct drain_job job = {
-                .drain_id = s->last.drain_id, /* the sidecar's, if it got as far as to name one */
+                .terms = s->params.terms,
+                .drain_id = current_id(s), /* the sidecar's, if it got as far as to name one */
                 .reason = s->o->reason,
                 .requested_by = s->o->requested_by,
                 .epoch = s->last.drain_id[0] != '\0' ? s->last.epoch : DRAIN_UNKNOWN,
                 .deadline_ms = MAX(left_ms, INT64_C(1)),
-                .started_real_ms = s->last.started_real_ms,
+                .started_real_ms = s->limited_real_ms ?: s->last.started_real_ms,
                 .replace = s->o->force,
                 .force = s->o->force,
                 .intent = s->o->intent,
@@ -279,6 +309,7 @@ static int start_direct(struct session *s)
 
         if (s->o->named && s->o->broker < 0 && s->last.broker < 0)
                 return -EDESTADDRREQ;
+        s->run = drain_run_free(s->run);
         r = drain_run_new(s->loop, s->config, on_run_change, s, &s->run);
         if (r < 0)
                 return r;
@@ -317,6 +348,43 @@ static int on_tick(struct loop *l, void *userdata)
         if (s->o->under_systemd)
                 notify_drain(&s->last);
         show_progress(s, &s->last);
+        return 0;
+}
+
+/* How long the sidecar is listened to: its own verdict at the same deadline comes first. An undo has a budget
+ * of its own, which may be longer than that of a drain. */
+static int64_t patience_ms(const struct drain_params *p, bool undo)
+{
+        if (undo)
+                return MAX(p->undo_ms, p->no_controller_ms) + 1000;
+        return (p->policy == DRAIN_HOLD || p->terms.elastic ? p->hard_limit_ms : p->deadline_ms) +
+               (p->policy == DRAIN_ABORT ? p->undo_ms : 1000);
+}
+
+/* A wait without a limit must notice what has changed since it began. */
+static int on_review(struct loop *l, void *userdata)
+{
+        int64_t began_ms = clock_mono_ms();
+        struct session *s = userdata;
+
+        (void)l;
+        if (s->o->under_systemd && systemd_pending_jobs().host_goes_down) {
+                s->params.terms.unlimited = s->params.terms.blocks = false;
+                s->started_ms = clock_mono_ms();
+                s->limited_real_ms = clock_real_ms();
+                loop_timer_arm(s->deadline, patience_ms(&s->params, false), 0);
+                ask_again_later(s);
+                return 0;
+        }
+        loop_timer_arm(s->review, REVIEW_MS, 0);
+        /* The query may have taken longer than the sidecar is allowed to be silent. */
+        if (clock_mono_ms() - began_ms > ASK_AGAIN_MS && s->sidecar && !s->starts_again)
+                loop_timer_arm(s->silence, SILENCE_MS, 0);
+        /* Only the sidecar exports the metric for the alert, and accepts --force without a controller. */
+        if (s->run && s->last.terms.blocks && s->sidecar_may_return && ask_sidecar(s, drain_op(s)) == 0) {
+                s->run = drain_run_free(s->run);
+                s->sidecar_may_return = false;
+        }
         return 0;
 }
 
@@ -376,6 +444,8 @@ static int set_up(struct session *s)
                 r = loop_add_timer(s->loop, on_again, s, &s->again);
         if (r == 0)
                 r = loop_add_timer(s->loop, on_deadline, s, &s->deadline);
+        if (r == 0)
+                r = loop_add_timer(s->loop, on_review, s, &s->review);
         return r;
 }
 
@@ -387,6 +457,7 @@ static void session_done(struct session *s)
         (void)loop_timer_remove(s->silence);
         (void)loop_timer_remove(s->again);
         (void)loop_timer_remove(s->deadline);
+        (void)loop_timer_remove(s->review);
         (void)signals_free(s->signals);
         (void)loop_fd_remove(s->main_process);
         (void)loop_free(s->loop);
@@ -410,16 +481,7 @@ static void session_init(struct session *s, const struct drain_session_options *
                          .leaders = DRAIN_UNKNOWN},
         };
         sidecar_config_params(config, o->deadline_ms, &s->params);
-}
-
-/* How long the sidecar is listened to: its own verdict at the same deadline comes first. An undo has a budget
- * of its own, which may be longer than that of a drain. */
-static int64_t patience_ms(const struct drain_params *p, bool undo)
-{
-        if (undo)
-                return MAX(p->undo_ms, p->no_controller_ms) + 1000;
-        return (p->policy == DRAIN_HOLD ? p->hard_limit_ms : p->deadline_ms) +
-               (p->policy == DRAIN_ABORT ? p->undo_ms : 1000);
+        s->params.terms = o->terms;
 }
 
 static int wait_for_verdict(struct session *s)
@@ -427,8 +489,12 @@ static int wait_for_verdict(struct session *s)
         int r;
 
         loop_timer_arm(s->tick, 0, NOTIFY_PERIOD_MS);
-        loop_timer_arm(s->deadline, patience_ms(&s->params, s->o->undo), 0);
+        if (drain_terms_are_open(s->params.terms))
+                loop_timer_arm(s->review, REVIEW_MS, 0);
+        else
+                loop_timer_arm(s->deadline, patience_ms(&s->params, s->o->undo), 0);
         r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
+        s->sidecar_may_return = r < 0;
         if (r < 0)
                 go_direct(s, r == -ENOENT ? "the sidecar is not running" : strerrordesc_np(-r));
         if (!s->over)
@@ -521,7 +587,11 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
                         a->slot.held && a->slot.broker == a->broker ? a->slot.intent : STOP_INTENT_UNDECIDED;
                 if (a->affected)
                         st->affected = *a->affected;
-                st->state = phases[a->state];
+                st->state = a->queue.position > 0 ? DRAIN_WAITING : phases[a->state];
+                st->ruling = a->ruling;
+                st->queue = a->queue;
+                if (st->state == DRAIN_DRAINED || st->state == DRAIN_CLEARED)
+                        message = stop_gap_text(a->ruling.gap) ?: "";
                 st->remaining = a->state == CONTROLLER_NONE ? DRAIN_UNKNOWN : a->remaining;
                 st->moved = a->moved;
                 st->forced = a->forced;

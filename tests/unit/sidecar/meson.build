@@ -13,6 +13,7 @@ foreach name, deps : {
     'drain_policy': [],
     'drain_record': [],
     'gate_core': [],
+    'patience': [],
     'drain_status': [],
     'host': [],
     'kafka_view': [],

@@ -567,21 +567,21 @@ static void a_drain_can_follow_an_ended_one(void **state)
         (void)state;
         init(&f, &standard, 1);
         start_accepted(&f, 4);
-        feed_type(&f, DRAIN_EV_SKIP);
-        assert_int_equal(f.d.state, DRAIN_SKIPPED);
+        feed_type(&f, DRAIN_EV_WRONG_HOST);
+        assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
         f.now += 5000;
         start_accepted(&f, 4);
         assert_int_equal(f.d.started_ms, f.now);
 }
 
-static void L10_broker_exit_and_skip_end_it_from_every_active_state(void **state)
+static void L10_broker_exit_and_wrong_host_end_it_from_every_active_state(void **state)
 {
-        static const enum drain_event_type ends[] = {DRAIN_EV_BROKER_GONE, DRAIN_EV_SKIP};
+        static const enum drain_event_type ends[] = {DRAIN_EV_BROKER_GONE, DRAIN_EV_WRONG_HOST};
         struct fixture f;
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(ends); i++) {
-                enum drain_phase want = i == 0 ? DRAIN_BROKER_GONE : DRAIN_SKIPPED;
+                enum drain_phase want = i == 0 ? DRAIN_BROKER_GONE : DRAIN_INCOMPLETE;
 
                 init(&f, &standard, 1);
                 feed_type(&f, ends[i]); /* idle: nothing to end */
@@ -594,7 +594,7 @@ static void L10_broker_exit_and_skip_end_it_from_every_active_state(void **state
                 assert_int_equal(f.d.state, want);
                 feed_type(&f, DRAIN_EV_UNDO);
                 feed_type(&f, ends[i]);
-                assert_int_equal(f.d.state, want);
+                assert_int_equal(f.d.state, i == 0 ? want : DRAIN_ABORTED);
         }
 }
 
@@ -612,7 +612,7 @@ static void L6_the_timer_is_extended_only_with_progress_or_a_controller_before_t
         assert_false(drain_may_extend(&f.d, f.now + standard.no_controller_ms));
         assert_false(drain_may_extend(&f.d, f.d.started_ms + standard.deadline_ms));
         assert_true(drain_is_stalled(&f.d, f.now + standard.stall_ms));
-        feed_type(&f, DRAIN_EV_SKIP);
+        feed_type(&f, DRAIN_EV_WRONG_HOST);
         assert_false(drain_may_extend(&f.d, f.now));
 }
 
@@ -850,7 +850,7 @@ int main(void)
                 cmocka_unit_test(an_undo_that_nobody_confirms_says_so),
                 cmocka_unit_test(an_undo_waits_for_no_controller_while_a_drain_is_asked_for),
                 cmocka_unit_test(a_drain_can_follow_an_ended_one),
-                cmocka_unit_test(L10_broker_exit_and_skip_end_it_from_every_active_state),
+                cmocka_unit_test(L10_broker_exit_and_wrong_host_end_it_from_every_active_state),
                 cmocka_unit_test(
                         L6_the_timer_is_extended_only_with_progress_or_a_controller_before_the_deadline),
                 cmocka_unit_test(L3_the_sleep_grows_to_its_ceiling),

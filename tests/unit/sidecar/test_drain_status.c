@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "auth/security_settings.h"
 #include "drain/drain_status.h"
 
 static struct drain_status sample(void)
@@ -103,9 +104,9 @@ static void an_object_with_a_member_missing_is_refused(void **state)
                 copy = json_copy(o);
                 assert_int_equal(json_object_del(copy, key), 0);
                 /* Older sidecars and their records lack these. */
-                if (strcmp(key, "intent") == 0 || strcmp(key, "affected_topics") == 0 ||
-                    strcmp(key, "unprotected") == 0 || strcmp(key, "forced_moves") == 0 ||
-                    strcmp(key, "records_at_risk") == 0 || strcmp(key, "forecast") == 0)
+                if (list_has("intent,affected_topics,unprotected,forced_moves,records_at_risk,forecast,"
+                             "ruling,ruling_cause,gap,queue,terms,blocked_seconds",
+                             ',', key))
                         assert_int_equal(drain_status_from_json(copy, &back), 0);
                 else
                         assert_int_equal(drain_status_from_json(copy, &back), -EBADMSG);
@@ -191,9 +192,16 @@ static void a_stop_is_unprotected_without_a_verdict_or_with_a_gap_in_it(void **s
         s.state = DRAIN_WAITING_SAFE;
         assert_null(drain_status_unprotected(&s));
         s.state = DRAIN_CLEARED;
-        assert_non_null(drain_status_unprotected(&s));
-        s.message[0] = '\0';
         assert_null(drain_status_unprotected(&s));
+        s.message[0] = '\0';
+        s.ruling.gap = GAP_TOO_FEW_REPLICAS;
+        assert_non_null(drain_status_unprotected(&s));
+        /* The record of an earlier release has no gap. */
+        o = drain_status_to_json(&s);
+        assert_int_equal(json_object_del(o, "gap"), 0);
+        assert_int_equal(drain_status_from_json(o, &back), 0);
+        assert_non_null(drain_status_unprotected(&back));
+        json_decref(o);
 }
 
 static void times_are_utc_with_milliseconds(void **state)
