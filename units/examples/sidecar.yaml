@@ -2,4 +2,5 @@
 broker.id: 1
 # List the local broker first. The others let a drain continue if it is unresponsive.
 admin.endpoints: http://10.0.0.11:9644,http://10.0.0.12:9644,http://10.0.0.13:9644
-drain.deadline: 25min
+# An unsafe `systemctl stop` or `restart` waits until it is safe, or until you force it.
+deadline.policy: block

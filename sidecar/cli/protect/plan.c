@@ -17,6 +17,7 @@
 #define MEMORY_PATH_SIZE 32
 #define TRY_TIMEOUT_MS   15000
 #define BOOTSTRAP        "bootstrap.servers"
+#define POLICY           "deadline.policy"
 #define CLIENT           "client.properties"
 
 /* A file for code that reads by path. Returns its descriptor, or -errno. */
@@ -218,6 +219,11 @@ static int plan_config(struct plan *p, const struct server_node *node)
                 r |= derive(p, "broker.id", id);
         if (p->files[FILE_CLIENT].text.len > 0)
                 r |= derive(p, CLIENT, p->names.client);
+        /* A host that was set up before, by this command or by hand, keeps its policy. */
+        if (json_object_get(earlier, POLICY))
+                r |= derive(p, POLICY, json_get_text(earlier, POLICY));
+        else if (json_object_size(earlier) == 0 && !json_object_get(p->operators, "broker.kind"))
+                r |= derive(p, POLICY, "block");
         r |= derive(p, "result.file", p->names.record);
         if (p->names.instance)
                 r |= derive(p, "control.socket", p->names.socket) |
