@@ -147,8 +147,18 @@ groups:
           description: Run `stepdown drain --status` on that host to see what blocks it.
           runbook: docs/operating/troubleshooting.md#a-stop-is-slow
 
+      - alert: StepdownStopBlocked
+        expr: stepdown_stop_blocked_seconds > 600
+        labels: {severity: critical}
+        annotations:
+          summary: "A stop on {{ $labels.instance }} is blocked, and nothing ahead of it makes progress"
+          description: The broker keeps serving. `stepdown drain --status` on that host names the cause and the way out.
+          runbook: docs/operating/waiting.md#a-stop-is-blocked
+
       - alert: StepdownWaitOutlastsDeadline
-        expr: stepdown_drain_forecast_seconds > stepdown_drain_deadline_seconds or stepdown_drain_forecast_stalled == 1
+        expr: >-
+          (stepdown_drain_forecast_seconds > stepdown_drain_deadline_seconds unless stepdown_drain_deadline_extends == 1)
+          or (stepdown_drain_forecast_stalled == 1 unless stepdown_stop_blocked_seconds > 0)
         for: 1m
         labels: {severity: critical}
         annotations:

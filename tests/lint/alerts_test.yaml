@@ -129,6 +129,25 @@ tests:
               description: Stops of other nodes wait for it if a partition or the quorum needs it.
               runbook: docs/operating/monitoring.md#kafkas-alerts
 
+  - name: a moving queue raises no alert, and a blocked stop does
+    interval: 1m
+    input_series:
+      - {series: 'stepdown_drain_deadline_seconds{job="a", instance="b1:9645"}', values: '1500x30'}
+      - {series: 'stepdown_drain_deadline_extends{job="a", instance="b1:9645"}', values: '1x30'}
+      - {series: 'stepdown_drain_forecast_seconds{job="a", instance="b1:9645"}', values: '3000x30'}
+      - {series: 'stepdown_stop_blocked_seconds{job="a", instance="b1:9645"}', values: '0+60x4 0+60x4 0+60x20'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: StepdownWaitOutlastsDeadline, exp_alerts: []}
+      - {eval_time: 15m, alertname: StepdownStopBlocked, exp_alerts: []}
+      - eval_time: 22m
+        alertname: StepdownStopBlocked
+        exp_alerts:
+          - exp_labels: {severity: critical, job: a, instance: 'b1:9645'}
+            exp_annotations:
+              summary: A stop on b1:9645 is blocked, and nothing ahead of it makes progress
+              description: The broker keeps serving. `stepdown drain --status` on that host names the cause and the way out.
+              runbook: docs/operating/waiting.md#a-stop-is-blocked
+
   - name: a forecast fits the deadline, exceeds it, or is stalled
     interval: 1m
     input_series:
