@@ -4,6 +4,7 @@
 #define PLACE_MS   600000 /* how long a place lasts without a renewal */
 #define VERDICT_MS 30000  /* how long waiters leave the topic to a new holder */
 #define SLACK_MS   5000
+#define EXIT_MS    120000 /* how long a broker may stay registered after its deadline */
 
 /* No verdict rests on the queue, so a query that knows no broker's clock may use this host's. */
 static int64_t time_now(const struct step *s)
@@ -103,6 +104,14 @@ int step_keep_place(struct step *s)
         return STEP_WRITE_PLACE;
 }
 
+/* A place ends with its deadline, but the broker is then stopping, and has not decided to stay. */
+static bool waits_or_exits(const struct step *s, const struct slot_node *n)
+{
+        if (n->queued_ms == 0 || !node_is_up(view_node(s->view, n->id)))
+                return false;
+        return has_place(s, n) || time_now(s) < n->asked_ms + n->place_ms + EXIT_MS;
+}
+
 static struct shutdown_node describe_node(const struct step *s, const struct kafka_node *n)
 {
         const struct slot_node noted = slot_node_of(s->slot, n->id);
@@ -120,7 +129,7 @@ static struct shutdown_node describe_node(const struct step *s, const struct kaf
                 node.stops =
                         h->intent == STOP_INTENT_STOP || (h->intent == STOP_INTENT_UNDECIDED && just_asked);
                 node.expected_back = !node.stops;
-        } else if (is_waiting(s, &noted)) {
+        } else if (is_waiting(s, &noted) || (noted.intent == STOP_INTENT_STOP && waits_or_exits(s, &noted))) {
                 node.stops = noted.intent == STOP_INTENT_STOP ||
                              (noted.intent == STOP_INTENT_UNDECIDED && just_asked);
         }
