@@ -108,11 +108,17 @@ static bool is_safe_together(const struct step *s)
 
 static enum stop_cause find_slot_cause(const struct step *s)
 {
+        const struct kafka_node *n = view_node(s->view, s->broker);
+
         if (s->access == SLOT_UNUSABLE)
                 return CAUSE_SLOT_UNUSABLE;
         if (s->access == SLOT_UNAVAILABLE)
                 return CAUSE_SLOT_UNAVAILABLE;
         if (step_cluster_stops(s))
+                return CAUSE_NONE;
+        /* No holder can return without a controller, and this node's restart may bring one back. The ruling
+         * must name the missing controller, so that the client tests whether the node is dead. */
+        if (!s->view->controller_available && !(n && n->responds))
                 return CAUSE_NONE;
         if (step_rival(s, s->broker))
                 return CAUSE_SLOT_HELD;
