@@ -252,9 +252,11 @@ static enum stop_cause find_slot_cause(const struct znode_slot *s, const struct 
         if (s->cluster_stop)
                 return CAUSE_CLUSTER_SHUTDOWN;
         for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
-                /* A second restart may be what its return needs. */
+                bool in_sync = h->state == SLOT_RETURNING && h->synced_ms != 0;
+
+                /* A second restart may be what its return needs. Once it is in sync, it has had its turn. */
                 if (h->broker == a->broker)
-                        return CAUSE_NONE;
+                        return in_sync && !a->beside && must_yield(s, a, now) ? CAUSE_QUEUED : CAUSE_NONE;
                 only_leaders = only_leaders && h->waits_for == RETURN_LEADERS;
         }
         if (a->beside || slot_may_share(s, a, now))
@@ -345,6 +347,10 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
                 return SLOT_HELD;
         }
         s->cluster_stop = s->cluster_stop || a->cluster_stop;
+        if (!same_life && rule(s, a, now).cause == CAUSE_QUEUED) {
+                note_waiter(s, a, now);
+                return SLOT_HELD;
+        }
         if (!same_life && rule(s, a, now).decision != RULING_GO)
                 return SLOT_UNSAFE; /* back, or undone, and not yet fit to go again */
         note_end(s, own, same_life ? SLOT_END_REPLACED : SLOT_END_RETURNED, a->reason, now);

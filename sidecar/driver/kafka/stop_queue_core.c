@@ -45,8 +45,9 @@ bool step_must_yield(const struct step *s)
         if (step_rank(s, s->broker) == RANK_LEAVING)
                 return false;
         for (const struct slot_drain *d = s->slot->drains; d < s->slot->drains + s->slot->n_drains; d++) {
-                /* This is the node's own drain or its partner's, whose turn it is. */
-                if (slot_drain_is_open(d) && step_holds(s, d))
+                /* This is the node's own drain or its partner's, whose turn lasts until it is in sync again.
+                 */
+                if (slot_drain_is_open(d) && step_holds(s, d) && step_return_of(s, d).wait < RETURN_SETTLING)
                         return false;
                 freed_ms = MAX(freed_ms, slot_drain_is_open(d) ? time_now(s) : d->ended_ms);
         }
