@@ -152,11 +152,25 @@ static void declare_shutdown(struct step *s)
         s->client->must_declare = true;
 }
 
+/* Whether the slot records a shutdown that the stops before it may not have read yet. */
+static bool shutdown_is_spreading(const struct step *s)
+{
+        int64_t since_ms = s->slot->cluster_stop_ms;
+
+        if (s->access != SLOT_READ || step_cluster_time(s) >= since_ms + ANNOUNCE_MS)
+                return false;
+        for (const struct slot_node *n = s->slot->nodes; n < s->slot->nodes + s->slot->n_nodes; n++)
+                if (n->stop_ms > 0 && since_ms - n->stop_ms <= SHUTDOWN_WINDOW_MS)
+                        return step_cluster_time(s) != 0;
+        return false;
+}
+
 /* Brokers that stop at once would take the slot's topic away from a waiting sidecar before its next poll. */
 static int join_shutdown(struct step *s)
 {
         struct step_client *c = s->client;
         bool noted = c->noted_stop[0] && strcmp(c->noted_stop, ask_of(s)->drain_id) == 0;
+        bool spreads;
 
         if (c->must_declare && !s->did[STEP_READ])
                 return STEP_READ;
@@ -167,7 +181,10 @@ static int join_shutdown(struct step *s)
         c->must_declare = false;
         if (noted && c->announce_until_ms == 0)
                 c->announce_until_ms = s->now_ms + ANNOUNCE_MS;
-        if (noted && !ask_of(s)->hurried && !is_forced(s) && s->now_ms < c->announce_until_ms)
+        /* A controller may request its stop after the last broker, and the topic needs the quorum too. */
+        spreads = noted ? s->now_ms < c->announce_until_ms
+                        : !ask_of(s)->cluster_stop && shutdown_is_spreading(s);
+        if (spreads && !ask_of(s)->hurried && !is_forced(s))
                 return wait_for(s, CAUSE_SHUTDOWN_SPREADS, GAP_NONE);
         return step_reply(s, state_reply(STATE_CLUSTER_STOP));
 }
