@@ -110,7 +110,7 @@ static bool waits_or_exits(const struct step *s, const struct slot_node *n)
 {
         if (n->queued_ms == 0 || !node_is_up(view_node(s->view, n->id)))
                 return false;
-        return has_place(s, n) || time_now(s) < n->asked_ms + n->place_ms + EXIT_MS;
+        return n->asked_ms == SLOT_NOW || time_now(s) < n->asked_ms + n->place_ms + EXIT_MS;
 }
 
 static struct shutdown_node describe_node(const struct step *s, const struct kafka_node *n)
