@@ -110,13 +110,17 @@ static void choose_address(const struct admin_target *flags, enum target_use use
 
         t->endpoints = flags->endpoints;
         t->bootstrap = flags->bootstrap;
-        if (t->endpoints || t->bootstrap || (flags->config && file_has_address))
+        if (t->endpoints || t->bootstrap)
                 return;
         /* A hook inherits its broker's environment, which may name any cluster. */
         if (use == TARGET_HOOK && (file_has_address || target_file(flags, use)))
                 return;
-        if (!flags->command_config)
+        /* Apache Kafka has no admin listener. */
+        if (!flags->command_config && !(flags->config && file->broker_kind == BROKER_KAFKA))
                 t->endpoints = variable("STEPDOWN_ENDPOINTS");
+        /* $STEPDOWN_BOOTSTRAP is often set for topic commands, so it yields to a file that the user names. */
+        if (flags->config && file_has_address)
+                return;
         /* Redpanda cannot be drained through the Kafka protocol. */
         if (!t->endpoints && use != TARGET_HOOK && file->broker_kind != BROKER_REDPANDA)
                 t->bootstrap = variable("STEPDOWN_BOOTSTRAP");

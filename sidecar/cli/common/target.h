@@ -1,6 +1,6 @@
-/* Which cluster a subcommand works on. The first of these that names an address decides: the flags, the file
- * given with --config, the environment, the host's sidecar configuration, and the local broker's default
- * port.
+/* Which cluster a subcommand works on. The first of these that names an address decides: the flags,
+ * $STEPDOWN_ENDPOINTS, the file given with --config, $STEPDOWN_BOOTSTRAP, the host's sidecar configuration,
+ * and the local broker's default port.
  *
  * The host's broker ID and its sidecar apply to a cluster that the user names only if that is provably the
  * host's own. The functions block, and report errors on stderr. Main thread. */

@@ -67,7 +67,8 @@ class TargetTest(SidecarCase):
         self.start_sidecar()
         for flags, env in (
             (["--endpoints", self.other], {}),
-            (["--config", self.other_file], {"STEPDOWN_ENDPOINTS": self.local}),
+            (["--config", self.other_file], {}),
+            (["--config", "/etc/stepdown/sidecar.yaml"], {"STEPDOWN_ENDPOINTS": self.other}),
             ([], {"STEPDOWN_ENDPOINTS": self.other}),
         ):
             for mode in ("--wait", "--status", "--clear-stale", "--undo"):
@@ -136,6 +137,7 @@ class TargetTest(SidecarCase):
         self.assertEqual(found(), "local")
         self.assertEqual(found(STEPDOWN_ENDPOINTS=self.other), "other")
         self.assertEqual(found("--endpoints", self.local, STEPDOWN_ENDPOINTS=self.other), "local")
+        self.assertEqual(found("--config", self.other_file, STEPDOWN_ENDPOINTS=self.local), "local")
         self.assertEqual(found("--config", self.other_file, STEPDOWN_BOOTSTRAP=CLOSED), "other")
         for command in (("cluster",), ("check", "1"), ("topics", "list")):
             for name in ("STEPDOWN_BOOTSTRAP", "STEPDOWN_ENDPOINTS"):
