@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/json_get.h"
 #include "base/parse.h"
+#include "controller/model/ruling_json.h"
 #include "driver/worker.h"
 
 /* An error from a step that has already stored the reply. */
@@ -27,6 +28,8 @@ struct redpanda {
         struct worker_reply *reply;
         int32_t broker;
         json_t *brokers, *health;
+        struct ruling ruling;
+        struct reason risk;
         /* The last HTTP exchange. */
         struct http_call *call;
         int error, status;
@@ -212,11 +215,25 @@ static bool find_risk(const struct redpanda *p, struct reason *ret)
                 reason_format(ret, "the cluster has no controller");
         else if (offline(p) > 0)
                 reason_format(ret, "%" PRId32 " partitions have no leader", offline(p));
-        else if (under_replicated(p) > 0 && is_alive(listed(p, p->broker)))
+        else if (under_replicated(p) > 0)
                 reason_format(ret, "%" PRId32 " partitions are under-replicated", under_replicated(p));
         else
                 return false;
         return true;
+}
+
+/* @risk describes CAUSE_CLUSTER_HEALTH. */
+static struct stop_facts gather_facts(const struct redpanda *p, struct reason *risk)
+{
+        struct stop_facts f = {0};
+
+        if (json_is_false(json_object_get(listed(p, p->broker), "is_alive")))
+                f.cure[CAUSE_OFFLINE] = STOP_WAIT_OFFLINE;
+        else if (find_risk(p, risk))
+                f.cure[CAUSE_CLUSTER_HEALTH] = STOP_WAIT_CATCH_UP;
+        if (holder(p) >= 0 && holder(p) != p->broker)
+                f.cure[CAUSE_SLOT_HELD] = STOP_WAIT_DRAINED;
+        return f;
 }
 
 static int load_brokers(struct redpanda *p)
@@ -266,30 +283,55 @@ static bool is_forced(const struct redpanda *p)
         return (p->request->ask && p->request->ask->force) || clock_mono_ms() < p->forced_until_ms;
 }
 
+/* Loads the cluster's state, and sets p->ruling and p->risk. */
+static int rule(struct redpanda *p)
+{
+        const struct drain_ask *ask = p->request->ask;
+        struct stop_facts facts;
+        int r = load_cluster(p);
+
+        if (r < 0)
+                return r;
+        facts = gather_facts(p, &p->risk);
+        p->ruling = stop_ruling(
+                &facts, (struct stop_policy){.forced = is_forced(p), .ignores_holders = ask && ask->replace});
+        return 0;
+}
+
+/* A dead broker would never report that its maintenance mode has finished. */
+static bool stops_dead_broker(const struct redpanda *p)
+{
+        const struct drain_ask *ask = p->request->ask;
+
+        return p->ruling.cause == CAUSE_OFFLINE && ask && ask->before_stop && !ask->renew_only;
+}
+
 static int respond_drain(struct redpanda *p, const char *state, int32_t remaining, bool unsafe)
 {
         const struct drain_ask *ask = p->request->ask;
 
         /* The mode has no ID, so every client regards it as its own drain. */
-        return worker_respond(p->reply, DRIVER_OK,
-                              json_pack("{s:i, s:s, s:s, s:i, s:i, s:i}", "broker", p->broker, "drain_id",
-                                        ask ? ask->drain_id : "", "state", state, "leaders_remaining",
-                                        remaining, "blocked_total", remaining, "isr_needed", (int)unsafe));
+        return worker_respond(
+                p->reply, DRIVER_OK,
+                ruling_add_json(json_pack("{s:i, s:s, s:s, s:i, s:i, s:i}", "broker", p->broker, "drain_id",
+                                          ask ? ask->drain_id : "", "state", state, "leaders_remaining",
+                                          remaining, "blocked_total", remaining, "isr_needed", (int)unsafe),
+                                p->ruling));
 }
 
 /* @cause may be NULL. */
 static int respond_wait(struct redpanda *p, const char *code, const char *message, const char *cause)
 {
         return worker_respond(p->reply, DRIVER_WAIT,
-                              json_pack("{s:s, s:s, s:s*, s:o}", "error", code, "message", message, "cause",
-                                        cause, "holder", holder_json(p)));
+                              ruling_add_json(json_pack("{s:s, s:s, s:s*, s:o}", "error", code, "message",
+                                                        message, "cause", cause, "holder", holder_json(p)),
+                                              p->ruling));
 }
 
 static int report_drain(struct redpanda *p)
 {
         cleanup_with(json_decrefp) json_t *own = NULL;
         bool cancelled = p->seen && p->request->op == DRIVER_DRAIN_POLL, unsafe;
-        struct reason risk;
         int r = load_own(p, &own);
 
         if (r < 0)
@@ -302,26 +344,35 @@ static int report_drain(struct redpanda *p)
                 return respond_drain(p, cancelled ? "cancelled" : "none", 0, false);
         if (leaders_of(own) < 0)
                 return unknown(p, "the broker has not started transferring leadership");
-        unsafe = !is_forced(p) && find_risk(p, &risk);
+        unsafe = p->ruling.decision != RULING_GO;
         return respond_drain(p, unsafe && leaders_of(own) == 0 ? "incomplete" : drain_state(own),
                              leaders_of(own), unsafe);
 }
 
 static int poll_drain(struct redpanda *p)
 {
-        int r = load_cluster(p);
+        int r = rule(p);
 
+        if (r == 0 && stops_dead_broker(p))
+                return respond_drain(p, "cleared", 0, false);
         return r < 0 ? r : report_drain(p);
+}
+
+/* Redpanda may know of a holder that its list did not show yet. */
+static int wait_for_holder(struct redpanda *p)
+{
+        if (p->ruling.decision == RULING_GO)
+                p->ruling = (struct ruling){RULING_WAIT, CAUSE_SLOT_HELD, GAP_NO_SLOT};
+        return replied(respond_wait(p, "slot_held", "another broker is in maintenance mode", NULL));
 }
 
 static int enter_maintenance(struct redpanda *p)
 {
-        static const char held[] = "another broker is in maintenance mode";
         int r = 0;
 
         if (holder(p) >= 0 && holder(p) != p->broker) {
                 if (!p->request->ask->replace)
-                        return replied(respond_wait(p, "slot_held", held, NULL));
+                        return wait_for_holder(p);
                 r = expect_success(p, set_maintenance(p, "DELETE", holder(p)));
         }
         if (r == 0)
@@ -329,14 +380,13 @@ static int enter_maintenance(struct redpanda *p)
         if (r == 0 && rejected_with(p, 400, "single node"))
                 return replied(respond_drain(p, "cluster_stop", 0, false));
         if (r == 0 && rejected_with(p, 400, "invalid state transition"))
-                return replied(respond_wait(p, "slot_held", held, NULL));
+                return wait_for_holder(p);
         return expect_success(p, r);
 }
 
 static int start_drain(struct redpanda *p)
 {
         const struct drain_ask *ask = p->request->ask;
-        struct reason risk;
         int r;
 
         if (ask->cluster_stop)
@@ -345,9 +395,11 @@ static int start_drain(struct redpanda *p)
                 return respond_drain(p, "cluster_stop", 0, false);
         if (ask->force && !ask->hurried)
                 p->forced_until_ms = clock_mono_ms() + OVERRIDE_MS;
-        r = load_cluster(p);
-        if (r == 0 && holder(p) < 0 && !is_forced(p) && find_risk(p, &risk))
-                return respond_wait(p, "unsafe", "the cluster is not healthy", risk.text);
+        r = rule(p);
+        if (r == 0 && stops_dead_broker(p))
+                return respond_drain(p, "cleared", 0, false);
+        if (r == 0 && holder(p) < 0 && p->ruling.decision != RULING_GO)
+                return respond_wait(p, "unsafe", "the cluster is not healthy", p->risk.text);
         if (r == 0)
                 r = enter_maintenance(p);
         return r < 0 ? r : report_drain(p);
@@ -448,23 +500,25 @@ static int broker(struct redpanda *p)
 static int check(struct redpanda *p)
 {
         struct reason risk;
-        json_t *conditions;
+        struct stop_facts facts;
+        json_t *conditions, *body;
         bool unsafe;
         int r = load_cluster(p);
 
         if (r < 0)
                 return r;
-        unsafe = find_risk(p, &risk);
+        facts = gather_facts(p, &risk);
+        unsafe = facts.cure[CAUSE_CLUSTER_HEALTH] != STOP_WAIT_NOTHING;
         conditions = unsafe ? json_pack("[{s:s, s:s, s:s}]", "name", "cluster_health", "message", risk.text,
                                         "goes_away", "catch_up")
                             : json_array();
+        body = json_pack("{s:i, s:b, s:{}, s:{}, s:o, s:s, s:o, s:b, s:b}", "broker", p->broker, "safe",
+                         stop_is_harmless(&facts), "risks", "estimate", "conditions", conditions,
+                         "drain_state", drain_state(listed(p, p->broker)), "slot_holders", holders_json(p),
+                         "waits_for_slot", stop_waits_for_slot(&facts), "controller_available",
+                         number(p->health, "controller_id") >= 0);
         return worker_respond(p->reply, DRIVER_OK,
-                              json_pack("{s:i, s:b, s:{}, s:{}, s:o, s:s, s:o, s:b, s:b}", "broker",
-                                        p->broker, "safe", !unsafe, "risks", "estimate", "conditions",
-                                        conditions, "drain_state", drain_state(listed(p, p->broker)),
-                                        "slot_holders", holders_json(p), "waits_for_slot",
-                                        holder(p) >= 0 && holder(p) != p->broker, "controller_available",
-                                        number(p->health, "controller_id") >= 0));
+                              ruling_add_json(body, stop_ruling(&facts, (struct stop_policy){0})));
 }
 
 /* --- the driver --- */
@@ -493,6 +547,7 @@ static int serve(void *state, const struct driver_request *request, struct worke
                         "Redpanda keeps no such record; see the sidecar's log or last-stop.json");
         p->request = request;
         p->reply = ret;
+        p->ruling = (struct ruling){0};
         p->broker = request->broker;
         r = operations[request->op](p);
         json_decref(TAKE_PTR(p->brokers));

@@ -99,6 +99,21 @@ class RedpandaTest(SidecarCase):
             self.assertIn(cause, result["message"])
             self.assertIsNone(self.state()["maintenance"])
 
+    def test_a_forced_unsafe_stop_is_unprotected(self):
+        self.redpanda(down=[2])
+        _, out, err = self.finish(self.drain("--wait", "--json", "--before-stop", "--force", "--reason", "test"))
+        result = json.loads(out)
+        self.assertEqual((result["verdict"], result["gap"]), ("drained", "unsafe"), err)
+        self.assertTrue(result["unprotected"])
+
+    def test_a_dead_broker_does_not_wait(self):
+        self.redpanda(down=[0], maintenance=1)
+        self.set("BROKER_ID", "0")
+        status, out, err = self.finish(self.drain("--wait", "--json", "--before-stop"))
+        result = json.loads(out)
+        self.assertEqual((status, result["ruling_cause"], result["unprotected"]), (0, "offline", None), err)
+        self.assertEqual(self.state()["maintenance"], 1)
+
     def test_the_holder_is_shown_without_invented_times(self):
         self.redpanda(own=2, maintenance=0)
         status, out, _ = self.finish(self.drain())
