@@ -70,7 +70,7 @@ class StatusPage(PageChecks, StockKafkaCase):
         self.cluster[3].stop()
         self.wait_text("#brokers tr:nth-child(3)", "down")
         for row in (1, 2):
-            self.wait_text(f"#brokers tr:nth-child({row})", "No", "below min.insync.replicas", "2 of its 3 voters")
+            self.wait_text(f"#brokers tr:nth-child({row})", "Not yet", "below min.insync.replicas", "2 of its 3 voters")
         self.wait_text("#summary", "2 nodes online · 1 down")
         self.wait_text("#drains", "active", "left to Kafka")
         self.screenshot()

@@ -93,16 +93,27 @@ function canStop(check) {
     .filter((name) => name in check.risks)
     .map((name) => describeRisk(name, check.risks[name]));
   reasons.push(...(check.conditions || []).map((c) => note(sentence(c.message))));
-  if (check.waits_for_slot) {
-    reasons.push(note(`Broker ${check.slot_holders.map((h) => h.broker).join(", ")} holds the drain slot.`));
+  if (check.waits_for_slot || check.ruling_cause === "leaders_returning") {
+    const holders = (check.slot_holders || []).map((h) => h.broker).join(", ");
+    reasons.push(note(holders ? `Broker ${holders} holds the drain slot.` : "Another stop has waited longer."));
   }
-  if (!check.safe) {
+  // An older controller gives no ruling.
+  if (check.ruling ? check.ruling === "reject" : !check.safe) {
     return [span("bad", "No"), ...reasons];
   }
-  if (check.drain_state === "draining" || check.drain_state === "incomplete") {
-    reasons.push(note("Its drain has not finished."));
+  if (check.ruling ? check.ruling !== "go" : reasons.length > 0) {
+    return [span("busy", "Not yet"), ...reasons];
   }
-  return reasons.length > 0 ? [span("busy", "Not yet"), ...reasons] : span("good", "Yes");
+  if (check.gap) {
+    return [span("bad", "Unprotected"), note(sentence(check.gap.replaceAll("_", " "))), ...reasons];
+  }
+  if (!check.safe) {
+    return [span("bad", "With an outage"), ...reasons];
+  }
+  if (check.drain_state === "draining" || check.drain_state === "incomplete") {
+    return [span("busy", "Not yet"), note("Its drain has not finished.")];
+  }
+  return span("good", "Yes");
 }
 
 // A round of checks takes long on a large cluster.
@@ -233,6 +244,11 @@ async function showSlot() {
   const lines = (await Promise.all(cluster.slot_holders.map(describeHolder))).flat();
   if (cluster.cluster_shutdown) {
     lines.push(element("p", "busy", "The whole cluster is shutting down."));
+  }
+  if (cluster.queue && cluster.queue.length > 0) {
+    const { length, total_ms: totalMs } = cluster.queue;
+    const forecast = totalMs === null ? "" : `, about ${count(Math.ceil(totalMs / 60000), "minute")} in all`;
+    lines.push(element("p", "busy", `${count(length, "stop")} in the queue${forecast}.`));
   }
   show("slot", lines.length > 0 ? lines : [note("Free.")]);
 }
