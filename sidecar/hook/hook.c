@@ -76,6 +76,8 @@ static int judge(const json_t *response, bool needs_verdict)
         static const char *const safe[] = {"cleared", "drained", "cluster-stop", "stale", "unknown-broker"};
         const json_t *status = json_object_get(response, "status");
         const char *error = json_get_text(response, "error"), *verdict = json_get_text(status, "verdict");
+        const char *unprotected = json_get_text(status, "unprotected"),
+                   *message = json_get_text(status, "message");
 
         if (strcmp(error, "permission_denied") == 0) {
                 (void)fprintf(stderr,
@@ -88,8 +90,10 @@ static int judge(const json_t *response, bool needs_verdict)
                 return RETRY;
         if (!needs_verdict)
                 return EX_OK;
-        printf("stepdown-hook: %s%s%s\n", verdict, json_get_text(status, "message")[0] ? ": " : "",
-               json_get_text(status, "message"));
+        if (unprotected[0])
+                printf("stepdown-hook: %s, UNPROTECTED: %s\n", verdict, unprotected);
+        else
+                printf("stepdown-hook: %s%s%s\n", verdict, message[0] ? ": " : "", message);
         for (size_t i = 0; i < ARRAY_SIZE(safe); i++)
                 if (strcmp(verdict, safe[i]) == 0)
                         return EX_OK;

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "base/text.h"
 #include "kube/api_server.h"
 
 #define PROGRESS_MS 30000
@@ -64,17 +65,21 @@ static void on_reply(const struct http_reply *r, void *userdata)
 
 static void tell(struct k8s_events *e, const struct kind *k, const struct drain_status *s)
 {
-        char line[512];
+        const char *unprotected = drain_status_unprotected(s);
+        char line[512], text[1024], message[sizeof(text)];
         const struct pod_event event = {.component = "stepdown-sidecar",
                                         .namespace = e->namespace,
                                         .pod = e->pod,
                                         .uid = e->uid,
                                         .reason = k->reason,
-                                        .type = k->type,
-                                        .message = line};
+                                        .type = unprotected ? "Warning" : k->type,
+                                        .message = message};
         int r;
 
         drain_status_line(s, line, sizeof(line));
+        (void)snprintf(text, sizeof(text), "%s%s%s", line, unprotected ? "; unprotected: " : "",
+                       unprotected ?: "");
+        text_copy(message, sizeof(message), text);
         r = api_server_post_event(e->api, &event, on_reply, e);
         if (r == 0)
                 e->pending++;
