@@ -22,7 +22,7 @@ sidecar_lib = static_library('sidecar', files(
         'drain/upkeep.c',
         'drain_metrics.c',
         'driver/affected_topics.c',
-        'driver/check_verdict_core.c',
+        'driver/check_facts_core.c',
         'driver/discovery.c',
         'driver/documents.c',
         'driver/driver.c',

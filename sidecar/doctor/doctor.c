@@ -50,6 +50,12 @@ static void send_request(struct doctor *d, enum driver_op op, const struct drain
         finish(d);
 }
 
+static void judge_queue(struct doctor *d, const json_t *document)
+{
+        doctor_judge_queue(d->has_fresh ? &d->fresh : d->config, &d->host,
+                           queue_from_json(json_object_get(document, "queue")), &d->findings);
+}
+
 static void on_examined(const struct controller_result *reply, void *userdata)
 {
         struct doctor *d = userdata;
@@ -58,6 +64,7 @@ static void on_examined(const struct controller_result *reply, void *userdata)
                 findings_add(&d->findings, "controller", FINDING_FAILED,
                              "check bootstrap.servers and the brokers' logs", "%s", reply->message);
         }
+        judge_queue(d, reply->json);
         finish(d);
 }
 
@@ -96,7 +103,8 @@ static void on_checked(const struct controller_result *reply, void *userdata)
         struct doctor *d = userdata;
 
         if (reply->doc) {
-                doctor_judge_check(reply->json, &d->findings);
+                doctor_judge_check(&reply->doc->check, &d->findings);
+                judge_queue(d, reply->json);
                 test_rights(d);
         } else {
                 findings_add(&d->findings, "controller", FINDING_FAILED, UNREACHABLE_FIX, "%s",

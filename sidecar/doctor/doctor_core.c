@@ -5,7 +5,11 @@
 #include <string.h>
 
 #include "base/json_get.h"
+#include "drain/terms_core.h"
+#include "driver/check_facts_core.h"
 #include "host/unit_core.h"
+
+#define PLAUSIBLE_TURN_MS 60000 /* few brokers stop, start and catch up faster */
 
 /* --- the hook --- */
 
@@ -161,6 +165,20 @@ static bool drop_in_shortens_timeout(const json_t *unit)
         return unit_parse_span(text, &own_ms) < 0 || own_ms > stop_timeout_ms(unit);
 }
 
+static bool timeout_is_fixed(const json_t *unit)
+{
+        return unit && !json_has_text(unit, "NotifyAccess", "exec") &&
+               !json_has_text(unit, "NotifyAccess", "all");
+}
+
+static struct drain_terms hook_terms(const struct sidecar_config *c, const struct doctor_host *h)
+{
+        return drain_terms_of(c, (struct drain_caller){.before_stop = true,
+                                                       .is_exec_stop = h->platform == PLATFORM_SYSTEMD,
+                                                       .has_hard_limit = h->platform == PLATFORM_POD ||
+                                                                         timeout_is_fixed(h->unit)});
+}
+
 static void judge_timeouts(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
 {
         const char *access = json_get_text(h->unit, "NotifyAccess");
@@ -169,12 +187,16 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
 
         sidecar_config_params(c, 0, &p);
         protect_fix(c, &fix);
-        if (h->unit && strcmp(access, "exec") != 0 && strcmp(access, "all") != 0 &&
-            p.deadline_ms > stop_timeout_ms(h->unit))
+        if (timeout_is_fixed(h->unit) && p.deadline_ms > stop_timeout_ms(h->unit))
                 findings_add(f, "timeouts", FINDING_FAILED, fix.text,
                              "systemd ends the wait after %" PRId64
                              " s, because NotifyAccess=%s keeps the hook from extending it to %" PRId64 " s",
                              stop_timeout_ms(h->unit) / 1000, access, p.deadline_ms / 1000);
+        else if (timeout_is_fixed(h->unit) && p.policy == DRAIN_BLOCK)
+                findings_add(f, "timeouts", FINDING_FAILED, fix.text,
+                             "deadline.policy is block, but NotifyAccess=%s keeps the hook from extending "
+                             "the unit's timeout",
+                             access);
         else if (h->unit && drop_in_shortens_timeout(h->unit))
                 findings_add(f, "timeouts", FINDING_FAILED,
                              "delete TimeoutStopSec= from the drop-in " UNIT_DROP_IN
@@ -185,6 +207,9 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
         else if (p.unsafe == DRAIN_UNSAFE_FORCE)
                 findings_add(f, "timeouts", FINDING_FAILED, "set unsafe.policy to wait",
                              "unsafe.policy is force, so an unsafe stop does not wait");
+        else if (hook_terms(c, h).blocks)
+                findings_add(f, "timeouts", FINDING_OK, "",
+                             "a stop waits until it is safe, except in a reboot");
         else if (p.deadline_ms <= c->short_deadline_ms)
                 findings_add(f, "timeouts", FINDING_WARNING,
                              "raise drain.deadline, and stop.timeout or the pod's grace period",
@@ -193,7 +218,9 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
                              p.deadline_ms / 1000);
         else
                 findings_add(f, "timeouts", FINDING_OK, "",
-                             "a stop waits up to %" PRId64 " s until it is safe", p.deadline_ms / 1000);
+                             "a stop waits up to %" PRId64 " s until it is safe%s", p.deadline_ms / 1000,
+                             drain_terms_are_open(hook_terms(c, h)) ? ", and longer while the queue moves"
+                                                                    : "");
 }
 
 void doctor_judge_host(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
@@ -292,21 +319,47 @@ void doctor_judge_identity(const struct sidecar_config *c, const struct doctor_h
 /* --- the cluster --- */
 
 /* A stop that is unsafe at present is still protected: it waits. */
-void doctor_judge_check(const json_t *check, struct findings *f)
+void doctor_judge_check(const struct check_doc *check, struct findings *f)
 {
-        int64_t never_safe = json_get_int(check, "never_safe", 0);
+        const struct stop_facts facts = check_facts(check);
+        const struct layout_flaw flaw = layout_judge(&facts);
+        struct reason why;
 
-        if (json_is_false(json_object_get(check, "zookeeper_available")))
+        if (check->common.freshness == DOC_NO_ZOOKEEPER)
                 findings_add(f, "controller", FINDING_FAILED, "restore ZooKeeper's quorum",
                              "the controller cannot reach ZooKeeper, so no leader can move");
         else
                 findings_add(f, "controller", FINDING_OK, "",
                              "the controller responds, and can judge a stop of broker %" PRId32, f->broker);
-        if (never_safe > 0)
-                findings_add(f, "layout", FINDING_WARNING,
-                             "add replicas to the topics that `stepdown check` lists, or lower their "
-                             "min.insync.replicas",
-                             "%" PRId64
-                             " partitions have too few replicas to survive any stop of this broker",
-                             never_safe);
+        check_explain(check, flaw.cause, &why);
+        if (flaw.cause != CAUSE_NONE)
+                findings_add(f, "layout", flaw.fails ? FINDING_FAILED : FINDING_WARNING, flaw.fix, "%s",
+                             why.text);
+}
+
+void doctor_judge_queue(const struct sidecar_config *c, const struct doctor_host *h, struct queue_report q,
+                        struct findings *f)
+{
+        const struct drain_terms terms = hook_terms(c, h);
+        bool measured = q.turn_ms != QUEUE_UNKNOWN, is_set = c->deadline_is_set || c->stop_timeout_is_set;
+        struct reason turn = {"no restart has been measured yet"};
+        struct drain_params p;
+        int64_t each_ms;
+        bool fits;
+
+        if (h->unit && c->deadline_policy != DRAIN_BLOCK)
+                findings_add(f, "deadline_policy", FINDING_WARNING, "set deadline.policy: block",
+                             "a stop that is still unsafe at its deadline goes ahead");
+        if (!is_set || terms.blocks || q.nodes < 2)
+                return;
+        sidecar_config_params(c, 0, &p);
+        each_ms = (terms.elastic || p.policy == DRAIN_HOLD ? p.hard_limit_ms : p.deadline_ms) / (q.nodes - 1);
+        if (measured)
+                reason_format(&turn, "a restart takes about %" PRId64 " s", q.turn_ms / 1000);
+        fits = each_ms >= (measured ? q.turn_ms : PLAUSIBLE_TURN_MS);
+        findings_add(f, "queue", fits ? FINDING_OK : FINDING_WARNING,
+                     fits ? "" : "raise or remove drain.deadline and stop.timeout",
+                     "if all %" PRId32 " nodes restart together, each has %" PRId64
+                     " s before the last stop is forced; %s",
+                     q.nodes, each_ms / 1000, turn.text);
 }

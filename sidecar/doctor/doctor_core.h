@@ -37,4 +37,8 @@ void doctor_judge_missing_hook(const json_t *unit, const char *name, const char 
 void doctor_judge_identity(const struct sidecar_config *config, const struct doctor_host *host,
                            const struct broker_answer *local, const char *why, struct findings *f);
 /* Adds "controller" and "layout" from the document of DRIVER_CHECK, for drivers without DRIVER_EXAMINE. */
-void doctor_judge_check(const json_t *check, struct findings *f);
+void doctor_judge_check(const struct check_doc *check, struct findings *f);
+/* Adds "queue" if the user has set a time limit: a warning unless it holds a restart of all nodes. Adds
+ * "deadline_policy" if a unit could block, but does not. */
+void doctor_judge_queue(const struct sidecar_config *config, const struct doctor_host *host,
+                        struct queue_report queue, struct findings *f);

@@ -224,7 +224,8 @@ static void read_risks(struct reader *r, const json_t *risks, struct check_doc *
 static void read_condition(struct reader *r, const json_t *o, void *ret)
 {
         *(struct doc_condition *)ret =
-                (struct doc_condition){text(r, o, "name"), text(r, o, "message"), read_wait(r, o)};
+                (struct doc_condition){text(r, o, "name"), text(r, o, "message"), read_wait(r, o),
+                                       stop_cause_parse(text(r, o, "cause"))};
 }
 
 static void read_unhealthy(struct reader *r, const json_t *o, void *ret)
@@ -246,6 +247,9 @@ static void read_check(struct reader *r, const json_t *o, struct check_doc *c)
         c->stuck = count(r, o, "stuck");
         c->unclean = count(r, o, "unclean");
         c->delays = count(r, o, "delays");
+        c->waiting_for = count(r, o, "waiting_for");
+        c->too_few_replicas = count(r, o, "too_few_replicas");
+        c->ruling = ruling_from_json(o);
         c->rack = text_or_null(r, o, "rack");
         c->drain_state = text(r, o, "drain_state");
         c->needs_no_slot = flag(r, o, "needs_no_slot");

@@ -73,6 +73,7 @@ struct doc_risk {
 struct doc_condition {
         const char *name, *message;
         enum stop_wait wait;
+        enum stop_cause cause; /* never CAUSE_NONE */
 };
 
 struct doc_member {
@@ -87,7 +88,9 @@ struct doc_member {
 struct check_doc {
         struct doc_common common;
         int32_t broker, leaders, replicas, stuck, unclean, delays;
-        const char *rack; /* NULL unless it judges all of `rack_brokers` */
+        int32_t waiting_for, too_few_replicas;
+        struct ruling ruling; /* for a stop with default settings; RULING_NONE from an earlier release */
+        const char *rack;     /* NULL unless it judges all of `rack_brokers` */
         struct doc_ids rack_brokers;
         struct doc_risk risks[N_STOP_RISKS];
         DOC_LIST(struct doc_condition) conditions;

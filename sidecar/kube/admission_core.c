@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "driver/check_verdict_core.h"
+#include "driver/check_facts_core.h"
 
 #define OVERRIDE_HINT "to stop it unchecked, annotate the pod with " POD_OVERRIDE "=true"
 
@@ -154,8 +154,8 @@ static enum admission_action wait_for_holder(struct admission *a, const struct d
 {
         return conclude(a, ADMISSION_WAITS, "node %" PRId32 " holds the drain slot (%s); %s", h->broker,
                         h->state,
-                        a->policy.by_rack ? "only brokers of its rack may join it, if that is safe"
-                                          : "nodes stop one at a time");
+                        a->policy.max_holders > 1 ? "only brokers of its rack may join it, if that is safe"
+                                                  : "nodes stop one at a time");
 }
 
 static bool is_leaving(const struct cluster_doc *c, int32_t node)
@@ -197,14 +197,20 @@ static const char *find_unannounced_stop(const struct admission *a, const struct
 static bool might_join(const struct admission *a, const struct cluster_doc *c, const struct doc_member *m,
                        int32_t holder)
 {
-        if (is_leaving(c, m->id))
-                return true;
-        if (!a->policy.by_rack || !m->rack[0])
-                return false;
-        for (size_t i = 0; i < c->brokers.n; i++)
+        struct join_facts f = {.leaving = is_leaving(c, m->id),
+                               .same_rack = m->rack && m->rack[0],
+                               .holders = 1, /* the driver may find that the others are back */
+                               .max_holders = a->policy.max_holders};
+
+        for (size_t i = 0; f.same_rack && i < c->brokers.n; i++)
                 if (c->brokers.items[i].id == holder)
-                        return strcmp(c->brokers.items[i].rack, m->rack) == 0;
-        return true;
+                        f.same_rack = strcmp(c->brokers.items[i].rack, m->rack) == 0;
+        return ruling_may_join(&f);
+}
+
+static enum admission_action take_slot(const struct admission *a)
+{
+        return a->previous[0] ? ADMISSION_END_PREVIOUS : ADMISSION_DRAIN;
 }
 
 static enum admission_action approach_slot(struct admission *a, const struct cluster_doc *c,
@@ -231,11 +237,9 @@ static enum admission_action approach_slot(struct admission *a, const struct clu
                 return ADMISSION_CHECK;
         /* Joining the drain of this pod's predecessor would let a replica release the slot during this stop.
          */
-        if (own && pod_of_drain(own->id, &old) && strcmp(old.uid, a->pod.uid) != 0) {
+        if (own && pod_of_drain(own->id, &old) && strcmp(old.uid, a->pod.uid) != 0)
                 text_copy(a->previous, sizeof(a->previous), own->id);
-                return ADMISSION_END_PREVIOUS;
-        }
-        return ADMISSION_DRAIN;
+        return online && a->policy.single != SINGLE_IGNORE ? ADMISSION_CHECK : take_slot(a);
 }
 
 enum admission_action admission_on_cluster(struct admission *a, const struct cluster_doc *c)
@@ -263,8 +267,11 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
         return approach_slot(a, c, m.member);
 }
 
-static enum admission_action clear(struct admission *a, const char *caveat)
+static enum admission_action clear(struct admission *a, enum stop_gap gap, const char *caveat)
 {
+        a->gap = gap;
+        if (gap != GAP_NONE && !caveat[0])
+                caveat = stop_gap_text(gap);
         return conclude(a, ADMISSION_CLEARED, "node %" PRId32 " may stop%s%.500s", a->node,
                         caveat[0] ? ", although " : "", caveat);
 }
@@ -281,17 +288,24 @@ static enum admission_action wait_for_replicas(struct admission *a, int64_t coun
 
 enum admission_action admission_on_check(struct admission *a, const struct check_doc *c)
 {
-        /* Like a roll, the gate waits for everything that waiting can change. */
-        struct check_verdict v = check_judge(c, (struct check_policy){.rolling = true});
+        const struct stop_facts facts = check_facts(c);
+        const struct ruling ruling = stop_ruling(&facts, (struct stop_policy){.single = a->policy.single});
+        struct gate_verdict v;
+        struct reason why;
 
-        if (c->waits_for_slot && c->common.holders.n > 0)
+        if (gate_single_forbids(c, a->policy.single, &v))
+                return admission_defer(a, v.message);
+        if (!only_observes(a))
+                return take_slot(a);
+        if (ruling.decision == RULING_GO)
+                return clear(a, ruling.gap, "");
+        if (ruling.cause == CAUSE_SLOT_HELD && c->common.holders.n > 0)
                 return wait_for_holder(a, c->common.holders.items);
-        if (v.level == CHECK_SAFE)
-                return clear(a, "");
-        if (v.cause == CHECK_PARTITIONS && v.example)
-                return wait_for_replicas(a, v.avoidable, v.example->topic, v.example->partition, "");
-        return conclude(a, ADMISSION_WAITS, "node %" PRId32 " cannot stop yet: %.500s", a->node,
-                        v.cause == CHECK_CONDITION ? v.condition->message : "see stepdown check");
+        check_explain(c, ruling.cause, &why);
+        /* The drain would be denied, as in admission_on_drain(). */
+        if (ruling.decision == RULING_REJECT)
+                return admission_on_failure(a, why.text, false);
+        return conclude(a, ADMISSION_WAITS, "node %" PRId32 " cannot stop yet: %.500s", a->node, why.text);
 }
 
 enum admission_action admission_on_drain(struct admission *a, const struct controller_result *r)
@@ -310,7 +324,8 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
                 return wait_for_holder(
                         a, &(struct doc_drain){.broker = r->slot->broker, .state = r->slot->state});
         gate_decide(&(struct gate_heard){.broker = a->node, .result = r}, &v);
-        return v.allow ? clear(a, r->has_cause ? r->message : "") : admission_defer(a, v.message);
+        return v.allow ? clear(a, r->ruling.gap, r->has_cause ? r->message : "")
+                       : admission_defer(a, v.message);
 }
 
 void admission_verdict(const struct admission *a, struct gate_verdict *ret)
@@ -323,6 +338,8 @@ void admission_verdict(const struct admission *a, struct gate_verdict *ret)
                 reason_format(&text, ADMISSION_PROBE_MESSAGE);
         else if (a->outcome == ADMISSION_WAITS)
                 text = a->why;
+        else if (a->gap != GAP_NONE)
+                reason_format(&text, GATE_UNPROTECTED "%.700s", a->why.text);
         else if (a->outcome == ADMISSION_WARNED || a->outcome == ADMISSION_UNGUARDED)
                 reason_format(&text, "%s: %.700s",
                               a->outcome == ADMISSION_WARNED ? "Stepdown would reject this"

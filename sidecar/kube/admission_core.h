@@ -3,7 +3,7 @@
  * Each function takes the result of one action and returns the next action, until ADMISSION_ANSWER:
  *
  *   begin -> READ_POD -> READ_PEERS... -> [READ_OWNER | READ_BUDGETS]
- *         -> READ_CLUSTER -> [END_PREVIOUS] -> DRAIN | CHECK
+ *         -> READ_CLUSTER -> [CHECK] -> [END_PREVIOUS] -> DRAIN     (a dry run or a warning ends with CHECK)
  *
  * Nothing is kept between admissions, because the drain slot is in Kafka. A rejection always has code 429:
  * any other ends `kubectl drain`. */
@@ -27,7 +27,7 @@ enum admission_action {
 enum admission_outcome {
         ADMISSION_FOREIGN,   /* not one of Kafka's pods */
         ADMISSION_EXEMPT,    /* its stop is a repair or a removal, or cannot harm */
-        ADMISSION_CLEARED,   /* its stop is safe */
+        ADMISSION_CLEARED,   /* the ruling is to go */
         ADMISSION_WAITS,     /* rejected */
         ADMISSION_WARNED,    /* it would wait, but this is a dry run or the gate only warns */
         ADMISSION_UNGUARDED, /* allowed by the override annotation or the failure policy */
@@ -38,7 +38,8 @@ struct admission_policy {
         const char *namespace, *probe_pod;
         struct id_rules rules;
         bool warn_only;
-        bool by_rack; /* drain.slot.max.unavailable is above 1 */
+        int32_t max_holders; /* drain.slot.max.unavailable */
+        enum single_replica_policy single;
 };
 
 /* What the gate answers to an eviction of the probe's pod. */
@@ -55,6 +56,7 @@ struct admission {
         int32_t node;        /* -1: unknown */
         char previous[DRAIN_TEXT_MAX];
         enum admission_outcome outcome;
+        enum stop_gap gap; /* of ADMISSION_CLEARED */
         struct reason why; /* with every outcome but ADMISSION_FOREIGN */
 };
 

@@ -84,7 +84,7 @@ static void post_event(struct admission_report *r, const struct admission *a)
                                         .pod = a->pod.name,
                                         .uid = a->pod.uid,
                                         .reason = events[a->outcome].reason,
-                                        .type = events[a->outcome].type,
+                                        .type = a->gap != GAP_NONE ? "Warning" : events[a->outcome].type,
                                         .message = message};
 
         (void)snprintf(text, sizeof(text), "%s: %s", gate_review_operation(&a->review), a->why.text);

@@ -269,7 +269,8 @@ void admissions_serve(struct admissions *s, struct http_request *r, const struct
         q->http = r;
         q->core.review = *review;
         q->core.policy.warn_only = s->config->gate_mode == GATE_MODE_WARN;
-        q->core.policy.by_rack = s->config->slot_max_unavailable > 1;
+        q->core.policy.max_holders = s->config->slot_max_unavailable;
+        q->core.policy.single = (enum single_replica_policy)s->config->single_policy;
         list_push_back(&s->requests, &q->node);
         loop_timer_arm(q->deadline, ANSWER_MS, 0);
         http_wait_begin(r);

@@ -58,10 +58,24 @@ static struct question *question_free(struct question *q)
         return NULL;
 }
 
+static void respond(struct question *q, const struct gate_verdict *v)
+{
+        slog_info("eviction-asked", v->allow ? "eviction allowed" : "eviction deferred",
+                  SL_STR("pod", q->review.pod), SL_INT("broker", q->broker), SL_STR("user", q->review.user),
+                  SL_STR("why", v->message), SL_STR("dry_run", q->review.dry_run ? "yes" : "no"));
+        http_reply_json(q->request, MHD_HTTP_OK, gate_answer(&q->review, v));
+        (void)question_free(q);
+}
+
+static enum single_replica_policy single_policy(const struct gate *g)
+{
+        return (enum single_replica_policy)g->config->single_policy;
+}
+
 static void answer(struct question *q, const struct controller_result *result)
 {
         struct gate *g = q->gate;
-        struct gate_heard heard = {.broker = q->broker, .result = result};
+        struct gate_heard heard = {.broker = q->broker, .result = result, .single = single_policy(g)};
         struct gate_verdict v;
 
         heard.patience_over =
@@ -72,23 +86,28 @@ static void answer(struct question *q, const struct controller_result *result)
                 gate_decide(&heard, &v);
         if (!v.allow && result && (result->slot_held || result->unsafe))
                 gate_add_forecast(&v, forecaster_ask(g->forecaster, FORECAST_FOR_STOP, q->broker));
-        slog_info("eviction-asked", v.allow ? "eviction allowed" : "eviction deferred",
-                  SL_STR("pod", q->review.pod), SL_INT("broker", q->broker), SL_STR("user", q->review.user),
-                  SL_STR("why", v.message), SL_STR("dry_run", q->review.dry_run ? "yes" : "no"));
-        http_reply_json(q->request, MHD_HTTP_OK, gate_answer(&q->review, &v));
-        (void)question_free(q);
+        respond(q, &v);
 }
 
 static void on_controller(const struct controller_result *r, void *userdata)
 {
         struct question *q = userdata;
         bool silent = r->error < 0 || r->http_status >= 500 || r->zookeeper_down;
+        struct gate_verdict v;
 
         if (silent) {
                 answer(q, NULL);
                 return;
         }
-        if (q->step != GATE_ANSWER || q->review.dry_run || gate_next(r) == GATE_ANSWER) {
+        if (q->step == GATE_CHECK && r->doc && !q->review.dry_run) {
+                q->step = GATE_ANSWER;
+                if (gate_single_forbids(&r->doc->check, single_policy(q->gate), &v))
+                        respond(q, &v);
+                else
+                        ask(q);
+                return;
+        }
+        if (q->step != GATE_ANSWER || gate_next(r) == GATE_ANSWER) {
                 answer(q, r);
                 return;
         }
@@ -114,10 +133,12 @@ static void ask(struct question *q)
                 .intent = STOP_INTENT_RESTART, /* the StatefulSet replaces an evicted pod */
                 .before_stop = true,
         };
-        const struct driver_request request = {.op = q->step == GATE_START ? DRIVER_DRAIN_START
-                                                                           : DRIVER_DRAIN_POLL,
-                                               .broker = q->broker,
-                                               .ask = &a};
+        static const enum driver_op ops[] = {[GATE_ANSWER] = DRIVER_DRAIN_POLL,
+                                             [GATE_RENEW] = DRIVER_DRAIN_POLL,
+                                             [GATE_START] = DRIVER_DRAIN_START,
+                                             [GATE_CHECK] = DRIVER_CHECK};
+        const struct driver_request request = {
+                .op = ops[q->step], .broker = q->broker, .ask = q->step == GATE_CHECK ? NULL : &a};
         const struct query_policy policy = {.rejection_is_final = true,
                                             .last_start_ms = q->until_ms - CALL_MS};
 
@@ -171,6 +192,8 @@ static void post_eviction(struct http_request *r)
                                .broker = broker,
                                .until_ms = clock_mono_ms() + TOTAL_MS,
                                .step = GATE_ANSWER};
+        if (review.dry_run || single_policy(g) != SINGLE_IGNORE)
+                q->step = GATE_CHECK;
         list_push_back(&g->questions, &q->node);
         http_wait_begin(r);
         ask(q);

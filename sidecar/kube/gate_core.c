@@ -9,6 +9,7 @@
 #include "base/json_get.h"
 #include "base/text.h"
 #include "base/parse.h"
+#include "driver/check_facts_core.h"
 
 #define TOO_MANY_REQUESTS 429
 #define RETRY_GAP_MS      60000 /* who asks again later than this has not been asking all the time */
@@ -134,6 +135,14 @@ static void nobody_answers(const struct gate_heard *h, struct gate_verdict *v)
                         h->broker);
 }
 
+/* The stand-alone gate returns 429 for these too. */
+static bool ends_kubectl_drain(int status)
+{
+        bool passes = status == DRIVER_BUSY || status == DRIVER_ENDED || status == DRIVER_WAIT;
+
+        return status >= 400 && status < 500 && !passes;
+}
+
 static void refused(const struct gate_heard *h, struct gate_verdict *v)
 {
         const struct controller_result *r = h->result;
@@ -143,6 +152,11 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
         } else if (r->has_cause) {
                 (void)snprintf(v->message, sizeof(v->message), "broker %" PRId32 " cannot stop yet: %.400s",
                                h->broker, r->message);
+        } else if (r->slot_held && r->slot && !r->slot->held) {
+                text_copy(v->message, sizeof(v->message),
+                          r->ruling.cause == CAUSE_QUEUED
+                                  ? "the drain slot is reserved for a stop that has waited longer"
+                                  : "the drain slot is not free yet");
         } else if (r->slot_held && r->slot && r->slot->broker == h->broker) { /* two have asked at once */
                 (void)snprintf(v->message, sizeof(v->message), "the drain of broker %" PRId32 " has started",
                                h->broker);
@@ -157,8 +171,7 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
                                " partitions would be unavailable or below min.insync.replicas; waiting for "
                                "other replicas",
                                h->broker, r->blocked_total);
-        } else if (r->http_status >= 400 && r->http_status < 500 && r->http_status != 409 &&
-                   r->http_status != 410 && r->http_status != TOO_MANY_REQUESTS) {
+        } else if (ends_kubectl_drain(r->http_status)) {
                 v->code = r->http_status; /* waiting does not change it (L3) */
                 (void)snprintf(v->message, sizeof(v->message),
                                "the brokers rejected the drain: %.300s; check the sidecar's admin.token.file "
@@ -184,6 +197,20 @@ static void still_draining(const struct gate_heard *h, const struct drain_answer
         if (a->n_blocked > 0 && strcmp(a->blocked[0].reason, "queued") != 0)
                 (void)snprintf(v->message + n, sizeof(v->message) - (size_t)n, "; [%s,%" PRId32 "] %s",
                                a->blocked[0].topic, a->blocked[0].partition, a->blocked[0].reason);
+}
+
+/* A drain that has finished proves nothing about now: another replica may have failed since. */
+static void obey_ruling(const struct gate_heard *h, struct gate_verdict *v)
+{
+        const struct controller_result *r = h->result;
+        const char *why = r->has_cause ? r->message : stop_gap_text(r->ruling.gap);
+
+        v->allow = r->ruling.decision == RULING_GO;
+        if (!v->allow)
+                (void)snprintf(v->message, sizeof(v->message), "broker %" PRId32 " cannot stop yet: %.400s",
+                               h->broker, why ?: stop_gap_text(GAP_UNCHECKED));
+        else if (r->ruling.gap != GAP_NONE)
+                (void)snprintf(v->message, sizeof(v->message), GATE_UNPROTECTED "%.400s", why);
 }
 
 enum gate_next gate_next(const struct controller_result *r)
@@ -214,22 +241,58 @@ void gate_decide(const struct gate_heard *h, struct gate_verdict *ret)
                 refused(h, ret);
         else if (r->drain->zookeeper_down)
                 nobody_answers(h, ret);
-        else if (r->drain->state == CONTROLLER_CLUSTER_STOP || r->drain->state == CONTROLLER_CLEARED ||
-                 (r->drain->state == CONTROLLER_DRAINED && r->drain->remaining == 0))
+        else if (r->drain->state == CONTROLLER_CLUSTER_STOP)
                 let_go(ret, "");
+        else if (r->drain->state == CONTROLLER_CLEARED ||
+                 (r->drain->state == CONTROLLER_DRAINED && r->drain->remaining == 0))
+                obey_ruling(h, ret);
         else
                 still_draining(h, r->drain, ret);
 }
 
+bool gate_single_forbids(const struct check_doc *c, enum single_replica_policy single,
+                         struct gate_verdict *ret)
+{
+        struct stop_facts all = check_facts(c), f = {0};
+
+        f.cure[CAUSE_SINGLE_REPLICA] = all.cure[CAUSE_SINGLE_REPLICA];
+        f.cure[CAUSE_CLUSTER_SHUTDOWN] = all.cure[CAUSE_CLUSTER_SHUTDOWN];
+        if (stop_ruling(&f, (struct stop_policy){.single = single}).decision == RULING_GO)
+                return false;
+        *ret = (struct gate_verdict){.code = TOO_MANY_REQUESTS};
+        (void)snprintf(ret->message, sizeof(ret->message),
+                       "%" PRId32 " partitions have their only replica on broker %" PRId32
+                       "; add replicas, or change single.replica.policy",
+                       c->risks[STOP_SINGLE_REPLICA].partitions, c->broker);
+        return true;
+}
+
 void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret)
 {
-        const struct drain_answer *a = h->result ? h->result->drain : NULL;
+        const struct check_doc *c = h->result && h->result->doc ? &h->result->doc->check : NULL;
+        struct reason why, text = {""};
+        struct stop_facts facts;
+        struct ruling ruling;
 
-        *ret = (struct gate_verdict){.allow = true};
-        if (a && (a->state == CONTROLLER_DRAINED || a->state == CONTROLLER_CLEARED))
+        if (!c) {
+                gate_decide(h, ret);
+                ret->allow = true;
                 return;
-        (void)snprintf(ret->message, sizeof(ret->message),
-                       "the eviction would wait until broker %" PRId32 " leads no partitions", h->broker);
+        }
+        facts = check_facts(c);
+        ruling = stop_ruling(&facts, (struct stop_policy){.single = h->single});
+        check_explain(c, ruling.cause, &why);
+        if (ruling.decision != RULING_GO)
+                reason_format(&text, "the eviction would %s: %.500s",
+                              ruling.decision == RULING_WAIT ? "wait" : "be rejected", why.text);
+        else if (ruling.gap != GAP_NONE)
+                reason_format(&text, GATE_UNPROTECTED "%.500s", why.text);
+        else if (ruling.cause == CAUSE_NONE && strcmp(c->drain_state, "drained") != 0 &&
+                 strcmp(c->drain_state, "cleared") != 0)
+                reason_format(&text, "the eviction would wait until broker %" PRId32 " leads no partitions",
+                              h->broker);
+        *ret = (struct gate_verdict){.allow = true};
+        text_copy(ret->message, sizeof(ret->message), text.text);
 }
 
 void gate_add_forecast(struct gate_verdict *v, struct forecast f)

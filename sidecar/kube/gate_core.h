@@ -37,7 +37,10 @@ struct gate_heard {
         int32_t broker;
         const struct controller_result *result; /* NULL: nobody answered */
         bool patience_over;                     /* and for so long that it is not waited for any more (L5) */
+        enum single_replica_policy single;
 };
+
+#define GATE_UNPROTECTED "the stop is unprotected: "
 
 struct gate_verdict {
         bool allow;
@@ -45,14 +48,18 @@ struct gate_verdict {
         char message[512]; /* why not, or a warning */
 };
 
-enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START };
+enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START, GATE_CHECK };
 
 /* What to do about what the controller said of a drain that nobody has been asked for: it goes on as long as
  * somebody renews it. */
 enum gate_next gate_next(const struct controller_result *r);
 /* L1: only a drain that has reached zero lets a pod go, or that there is nothing to drain. */
 void gate_decide(const struct gate_heard *h, struct gate_verdict *ret);
-/* A dry run is let go with what would be waited for. */
+/* Whether single.replica.policy forbids the stop. The cluster does not know that policy, so a gate checks it
+ * first: a pod that cannot stop must not keep the slot from the others. */
+bool gate_single_forbids(const struct check_doc *c, enum single_replica_policy single,
+                         struct gate_verdict *ret);
+/* Allows a dry run, with a warning that predicts the eviction from the result of DRIVER_CHECK. */
 void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret);
 /* Appends @f to the message of a rejection. */
 void gate_add_forecast(struct gate_verdict *v, struct forecast f);

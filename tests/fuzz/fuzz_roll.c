@@ -3,18 +3,24 @@
 #include "cli/roll/roll_check.h"
 #include "cli/roll/roll_record.h"
 #include "cli/roll/roll_watch.h"
-#include "driver/check_verdict_core.h"
+#include "driver/check_facts_core.h"
 #include "fuzz.h"
 
 /* Only a current document without partitions at risk is safe by every policy. */
 static void check_strictness(const struct check_doc *c)
 {
-        const struct check_policy strict = {.single_replica_counts = true, .one_copy_counts = true};
+        const struct stop_policy strict = {
+                .advisory = true, .single = SINGLE_REFUSE, .one_copy_counts = true};
+        const struct stop_facts facts = check_facts(c);
+        const struct ruling ruling = stop_ruling(&facts, strict);
 
-        if (check_judge(c, strict).level != CHECK_SAFE)
+        if (ruling.decision != RULING_GO || ruling.cause != CAUSE_NONE)
                 return;
-        FUZZ_CHECK(c->common.freshness == DOC_CURRENT && c->conditions.n == 0);
-        FUZZ_CHECK(check_judge(c, (struct check_policy){.rolling = true}).level == CHECK_SAFE);
+        FUZZ_CHECK(c->common.freshness == DOC_CURRENT);
+        for (size_t i = 0; i < c->conditions.n; i++)
+                FUZZ_CHECK(c->conditions.items[i].cause == CAUSE_CLUSTER_SHUTDOWN ||
+                           c->conditions.items[i].cause == CAUSE_LEADERS_RETURNING);
+        FUZZ_CHECK(stop_ruling(&facts, (struct stop_policy){.ignores_holders = true}).decision == RULING_GO);
         for (int k = 0; k < N_STOP_RISKS; k++)
                 FUZZ_CHECK(c->risks[k].partitions == 0);
 }
@@ -39,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
                         check_strictness(&d.check);
                 document_done(&d);
                 (void)!roll_parse_life(o, 1, &life);
-                (void)!roll_forecast_parse(o, true, &forecast);
+                (void)!roll_forecast_parse(o, SINGLE_REFUSE, &forecast);
                 (void)!kube_parse_set(o, &set);
                 if (kube_parse_pod(o, &pod) == 0)
                         (void)(kube_pod_is_at(&pod, "broker-1.x") ||

@@ -151,8 +151,9 @@ class ForecastChecks:
         measured = r"\d+ MB behind, about \d+ (s|minutes)"
         self.assertRegex(stepdown(waiter, "drain", "--status").stdout,
                          f"waiting for broker 3: {measured}.*; this stop is forced in 2\\d minutes")
-        self.assertRegex(stepdown(waiter, "check", waiter.id, "--forecast").stdout,
+        self.assertRegex(stepdown(waiter, "check", waiter.id, "--forecast", "--deadline", "25min").stdout,
                          f"waiting for broker 3: {measured}.*; a stop would be forced in 25 minutes")
+        self.assertNotIn("would be forced", stepdown(waiter, "check", waiter.id).stdout)
         self.assertRegex(stepdown(viewer, "broker", behind.id).stdout, r"forecast: \d+ MB behind")
         self.check_other_views(waiter, behind)
 

@@ -3,20 +3,26 @@
 #include <string.h>
 
 #include "base/json_get.h"
-#include "controller/model/stop_check_core.h"
+#include "driver/check_facts_core.h"
 
 void kafka_form_ignore_slot(json_t *document)
 {
+        static const char *const of_slot[] = {"ruling", "ruling_cause", "gap", "queue"};
         json_t *conditions = json_object_get(document, "conditions");
-        bool harmless = json_has_text(document, "worst", stop_risk_name(STOP_SAFE)) ||
-                        json_has_text(document, "worst", stop_risk_name(STOP_ONE_COPY));
+        cleanup_with(document_done) struct document d = {0};
+        struct stop_facts facts;
 
+        /* These rest on the Kafka driver's slot, and only the controller knows the real one. */
+        for (size_t i = 0; i < ARRAY_SIZE(of_slot); i++)
+                if (json_object_get(document, of_slot[i]))
+                        (void)json_object_set_new(document, of_slot[i], json_null());
         for (size_t i = json_array_size(conditions); i-- > 0;)
                 if (json_has_text(json_array_get(conditions, i), "name", "drain_slot_unavailable"))
                         (void)json_array_remove(conditions, i);
-        if (conditions)
-                (void)json_object_set_new(document, "safe",
-                                          json_boolean(harmless && json_array_size(conditions) == 0));
+        if (document_parse(DRIVER_CHECK, document, &d) < 0)
+                return;
+        facts = check_facts(&d.check);
+        (void)json_object_set_new(document, "safe", json_boolean(stop_is_harmless(&facts)));
 }
 
 /* Without memory, the document merely lacks a member. */
@@ -30,5 +36,8 @@ void kafka_form_complete(json_t *document, json_t *other)
                 (void)json_object_set_new(json_array_get(brokers, i), "roles", json_string("broker"));
         if (json_object_get(document, "drains"))
                 (void)json_object_set_new(document, "orders_pending_for", json_null());
+        /* These counts belong to the other document's risks. */
+        (void)json_object_del(other, "waiting_for");
+        (void)json_object_del(other, "too_few_replicas");
         (void)json_object_update_missing(document, other);
 }

@@ -6,8 +6,8 @@
 #include "cli/common/verbs.h"
 #include "cli/drain/document_print.h"
 #include "cli/drain/forecast_print.h"
-#include "drain/sidecar_config.h"
-#include "driver/check_verdict_core.h"
+#include "drain/terms_core.h"
+#include "driver/check_facts_core.h"
 
 struct options {
         struct admin_options where;
@@ -15,6 +15,7 @@ struct options {
         int32_t broker;
         int64_t deadline_ms;
         bool ignore_rf1, strict, forecast;
+        bool outlasts_deadline; /* the broker's stop hook may wait longer than deadline_ms */
 };
 
 static const struct cli_option options[] = {
@@ -55,9 +56,9 @@ static const struct {
         int status;
         const char *text;
 } levels[] = {
-        [CHECK_SAFE] = {CLI_OK, "it can be stopped"},
-        [CHECK_WAIT] = {CLI_INCOMPLETE, "not now; waiting helps"},
-        [CHECK_HARM] = {CLI_RISK, "stopping it does harm"},
+        [RULING_GO] = {CLI_OK, "it can be stopped"},
+        [RULING_WAIT] = {CLI_INCOMPLETE, "not now; waiting helps"},
+        [RULING_REJECT] = {CLI_RISK, "stopping it does harm"},
 };
 
 /* --- what is asked --- */
@@ -66,6 +67,7 @@ static int load_budget(const struct cli_verb *self, struct options *o)
 {
         cleanup_with(target_done) struct target t = {0};
         struct drain_params params;
+        struct drain_terms terms;
 
         if (!target_file(&o->where.target, TARGET_QUERY))
                 return 0;
@@ -74,6 +76,13 @@ static int load_budget(const struct cli_verb *self, struct options *o)
         if (t.match != CLUSTER_SAME || (t.config.broker_id >= 0 && t.config.broker_id != o->broker))
                 return 0; /* it is another broker's limit */
         sidecar_config_params(&t.config, o->deadline_ms, &params);
+        terms = drain_terms_of(
+                &t.config,
+                (struct drain_caller){.has_deadline = o->deadline_ms > 0,
+                                      .before_stop = true,
+                                      .is_exec_stop = true,
+                                      .has_hard_limit = getenv("KUBERNETES_SERVICE_HOST") != NULL});
+        o->outlasts_deadline = terms.blocks || terms.elastic || params.policy == DRAIN_HOLD;
         o->deadline_ms = params.deadline_ms; /* cut to what the platform's limit leaves (L2) */
         return 0;
 }
@@ -159,7 +168,7 @@ static void print_draining(const struct check_doc *c)
                 printf("its own drain is in progress: %s\n", c->drain_state);
 }
 
-static void print_check(const struct check_doc *c, enum check_level level)
+static void print_check(const struct check_doc *c, enum ruling_decision level)
 {
         if (c->rack) {
                 printf("rack %s (brokers ", c->rack);
@@ -193,7 +202,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 {
         struct options o = {.where = ADMIN_DEFAULTS, .broker = -1};
         cleanup_with(document_done) struct document d = {0};
-        struct check_verdict verdict;
+        struct stop_facts facts;
+        struct ruling ruling;
         int n, r;
 
         if (!cli_begin(self, argc, argv, &o, &n, &r))
@@ -212,12 +222,16 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                                        &d);
         if (r != CLI_OK)
                 return r;
-        verdict = check_judge(&d.check, (struct check_policy){.single_replica_counts = !o.ignore_rf1,
-                                                              .one_copy_counts = o.strict});
-        print_check(&d.check, verdict.level);
-        if (!o.rack && (verdict.level == CHECK_WAIT || verdict.avoidable > 0))
-                print_forecast(self->name, &o.where, FORECAST_FOR_STOP, o.broker, o.forecast, o.deadline_ms);
-        return levels[verdict.level].status;
+        facts = check_facts(&d.check);
+        ruling = stop_ruling(&facts,
+                             (struct stop_policy){.advisory = true,
+                                                  .single = o.ignore_rf1 ? SINGLE_IGNORE : SINGLE_REFUSE,
+                                                  .one_copy_counts = o.strict});
+        print_check(&d.check, ruling.decision);
+        if (!o.rack && (ruling.decision == RULING_WAIT || facts.cure[CAUSE_REPLICAS] != STOP_WAIT_NOTHING))
+                print_forecast(self->name, &o.where, FORECAST_FOR_STOP, o.broker, o.forecast,
+                               o.outlasts_deadline ? 0 : o.deadline_ms);
+        return levels[ruling.decision].status;
 }
 
 const struct cli_verb cli_verb_check = {

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "drain/drain_status.h"
+#include "driver/forecast_core.h"
 
 #define LISTED ((size_t)10) /* --json has up to 100 */
 
@@ -69,6 +70,8 @@ void print_demotions(const struct demotions *list, int32_t broker)
 
 void print_slot(const struct doc_common *c)
 {
+        char queue[FORECAST_TEXT_SIZE];
+
         print_demotions(c->demotions, -1);
         if (c->cluster_shutdown)
                 printf("cluster shutdown in progress: no broker waits for the drain slot\n");
@@ -88,6 +91,9 @@ void print_slot(const struct doc_common *c)
                 printf("%s%s%s%s\n", by[0] ? "; requested by " : "", by, reason[0] ? "; reason: " : "",
                        reason);
         }
+        forecast_queue_text(&c->queue, queue);
+        if (queue[0])
+                printf("waiting: %s\n", queue);
 }
 
 void print_staleness(const struct doc_common *c, const char *indent)

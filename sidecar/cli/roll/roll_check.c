@@ -1,59 +1,40 @@
 #include "cli/roll/roll_check.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "base/text.h"
-#include "driver/check_verdict_core.h"
+#include "driver/check_facts_core.h"
 
-static void explain(const struct check_doc *c, const struct check_verdict *v, struct roll_forecast *f)
-{
-        char example[160] = "";
-
-        if (v->example)
-                (void)snprintf(example, sizeof(example), ", e.g. [%.100s,%" PRId32 "]", v->example->topic,
-                               v->example->partition);
-        if (v->cause == CHECK_STALE)
-                text_copy(f->why, sizeof(f->why),
-                          c->common.freshness == DOC_NO_ZOOKEEPER ? "the controller cannot reach ZooKeeper"
-                                                                  : "the cluster has no active controller");
-        else if (v->cause == CHECK_SINGLE_REPLICA)
-                (void)snprintf(f->why, sizeof(f->why),
-                               "%" PRId32 " partitions have their only replica on this broker", f->single);
-        else if (v->cause == CHECK_BUDGET)
-                (void)snprintf(f->why, sizeof(f->why),
-                               "its drain would take about %" PRId64 " s, longer than --deadline allows",
-                               (f->drain_ms + 999) / 1000);
-        else if (v->cause == CHECK_CONDITION)
-                text_copy(f->why, sizeof(f->why), v->condition->message);
-        else if (v->cause == CHECK_PARTITIONS)
-                (void)snprintf(f->why, sizeof(f->why),
-                               "%" PRId64 " partition%s would be offline or below min.insync.replicas%s",
-                               v->avoidable, v->avoidable == 1 ? "" : "s", example);
-}
-
-int roll_forecast_parse(const json_t *body, bool refuse_single, struct roll_forecast *ret)
+int roll_forecast_parse(const json_t *body, enum single_replica_policy single, struct roll_forecast *ret)
 {
         static const enum roll_result results[] = {
-                [CHECK_SAFE] = ROLL_OK, [CHECK_WAIT] = ROLL_NOT_YET, [CHECK_HARM] = ROLL_HARM};
+                [RULING_GO] = ROLL_OK, [RULING_WAIT] = ROLL_NOT_YET, [RULING_REJECT] = ROLL_HARM};
         cleanup_with(document_done) struct document d = {0};
         const struct check_doc *c = &d.check;
-        struct check_verdict v;
+        struct stop_facts facts;
+        struct ruling ruling;
+        struct reason why;
+        int64_t offline;
 
         if (document_parse(DRIVER_CHECK, body, &d) < 0 || c->leaders == DOC_UNKNOWN ||
             c->replicas == DOC_UNKNOWN || c->estimate.ms == DOC_UNKNOWN)
                 return -EBADMSG;
-        v = check_judge(c, (struct check_policy){.single_replica_counts = refuse_single, .rolling = true});
+        facts = check_facts(c);
+        /* The roll's drain waits for the slot. */
+        ruling = stop_ruling(&facts, (struct stop_policy){.single = single, .ignores_holders = true});
+        offline = c->risks[STOP_UNAVAILABLE].by_wait[STOP_WAIT_NEVER];
         *ret = (struct roll_forecast){
-                .result = results[v.level],
+                .result = results[ruling.decision],
                 .leaders = c->leaders,
                 .replicas = c->replicas,
-                .single = (int32_t)v.single,
-                .never = (int32_t)v.never,
+                .single = (int32_t)(offline + c->risks[STOP_SINGLE_REPLICA].partitions),
+                .never = (int32_t)(offline + c->risks[STOP_BELOW_MIN_ISR].by_wait[STOP_WAIT_NEVER]),
                 .drain_ms = c->estimate.ms,
         };
-        explain(c, &v, ret);
+        /* Any stop may go ahead then, but without the drain that a roll requires. */
+        if (ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
+                ret->result = ROLL_NOT_YET;
+        check_explain(c, ret->result == ROLL_OK ? CAUSE_NONE : ruling.cause, &why);
+        text_copy(ret->why, sizeof(ret->why), why.text);
         return 0;
 }

@@ -4,6 +4,7 @@
 #include <jansson.h>
 
 #include "cli/roll/roll_core.h"
+#include "controller/model/ruling_core.h"
 
 struct roll_forecast {
         enum roll_result result; /* ROLL_OK, ROLL_NOT_YET or ROLL_HARM */
@@ -14,5 +15,12 @@ struct roll_forecast {
         char why[400]; /* it is not ROLL_OK; "" */
 };
 
-/* @body: of GET /v1/brokers/{id}/check. @refuse_single: such a partition is harm. -EBADMSG. */
-int roll_forecast_parse(const json_t *body, bool refuse_single, struct roll_forecast *ret) must_check;
+/* --refuse-rf1 overrides the @configured single.replica.policy, which the roll's drains obey. */
+static inline enum single_replica_policy roll_single_policy(bool refuse_rf1, int configured)
+{
+        return refuse_rf1 ? SINGLE_REFUSE : (enum single_replica_policy)configured;
+}
+
+/* @body: of GET /v1/brokers/{id}/check. -EBADMSG. */
+int roll_forecast_parse(const json_t *body, enum single_replica_policy single, struct roll_forecast *ret)
+        must_check;

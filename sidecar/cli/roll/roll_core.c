@@ -320,13 +320,37 @@ static void give_up(struct roll *r, struct roll_broker *b, enum roll_trouble why
         roll_end(r, why, b->id, now_ms);
 }
 
+void roll_on_slot_taken(struct roll *r, int32_t id)
+{
+        for (struct roll_broker *b = r->brokers; b < r->brokers + r->n; b++)
+                b->displaced = b->id != id && roll_is_away(b);
+}
+
+/* The cluster times only the holder of the slot, and only a holder's return shows how long that takes. */
+static bool displaced_is_settling(struct roll *r, struct roll_broker *b, bool in_sync, int64_t now_ms)
+{
+        if (b->now.back.wait == RETURN_SETTLING)
+                r->settle_ms = MAX(r->settle_ms, b->now.back.settle_left_ms);
+        b->in_sync_ms = in_sync ? b->in_sync_ms ?: now_ms : 0;
+        /* An unclean stop must end the roll without delay. */
+        if (!b->displaced || !in_sync || b->unclean)
+                return false;
+        for (const struct roll_broker *h = r->brokers; !r->settle_known && h < r->brokers + r->n; h++)
+                if (roll_is_away(h) && !h->displaced && !h->given_up)
+                        return true;
+        return now_ms - b->in_sync_ms < r->settle_ms;
+}
+
 static void advance_returning(struct roll *r, struct roll_broker *b, int64_t now_ms)
 {
         bool renewed = is_renewed(b, true);
 
         if (renewed && b->unchanged) {
                 start_over(b, ROLL_WAITING, now_ms);
+        } else if (displaced_is_settling(r, b, renewed && b->now.caught_up, now_ms)) {
+                b->progress_ms = now_ms;
         } else if (renewed && b->now.caught_up && b->now.back.wait == RETURN_DONE) {
+                r->settle_known |= !b->displaced && !b->was_down;
                 enter(b, ROLL_DONE, now_ms);
                 r->probed = false;
                 if (b->unclean)

@@ -135,7 +135,9 @@ struct roll_broker {
         /* not kept on disk */
         bool drained, down; /* by this process */
         bool given_up;
-        bool unchanged; /* the command between did not succeed, and it comes back as it was */
+        bool displaced;     /* the roll's next broker has taken the drain slot from it */
+        int64_t in_sync_ms; /* since when, if it is displaced; 0: it is not in sync */
+        bool unchanged;     /* the command between did not succeed, and it comes back as it was */
         enum roll_job job;
         int32_t attempts;
         int64_t since_ms, progress_ms, retry_at_ms;
@@ -157,6 +159,8 @@ struct roll {
         int32_t inherited;         /* brokers under way when it was taken up: max_away may be less by now */
         bool probed;               /* the probe has passed since the last restart */
         int64_t probe_since_ms;    /* since when the roll awaits it */
+        bool settle_known;         /* a holder of the slot has returned, and has shown settle_ms */
+        int64_t settle_ms;
         int32_t n;
         struct roll_broker brokers[ROLL_BROKERS_MAX]; /* in the order in which they are taken */
 };
@@ -175,6 +179,8 @@ void roll_resume(struct roll *r, int64_t now_ms);
  * been begun after the last result was reported. */
 bool roll_next(struct roll *r, const struct roll_look *look, int64_t now_ms, struct roll_order *ret);
 void roll_on_result(struct roll *r, int32_t id, enum roll_job job, enum roll_result result, int64_t now_ms);
+/* Broker @id takes the drain slot from the brokers that are away, so the roll must time their settling. */
+void roll_on_slot_taken(struct roll *r, int32_t id);
 /* End it: by the operator, or for what a back end has seen. */
 void roll_end(struct roll *r, enum roll_trouble why, int32_t who, int64_t now_ms);
 /* With a probe, the first stop, each stop after a restart, and the end of the roll wait until it passes. */

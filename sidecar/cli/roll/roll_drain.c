@@ -92,6 +92,20 @@ static void report_topics(const struct work *w, const char *effect, const char *
         free(text);
 }
 
+/* The host's stop record replaces this verdict, but not every roll can read one. */
+static void report_gap(const struct work *w, const struct drain_status *st, struct roll_note *note)
+{
+        const struct roll_backend_events *ev = w->drains->events;
+        char text[600];
+
+        note->verdict[0] = '\0';
+        if (!drain_status_unprotected(st))
+                return;
+        (void)snprintf(note->verdict, sizeof(note->verdict), "%s, unprotected", drain_phase_name(st->state));
+        (void)snprintf(text, sizeof(text), "its stop is unprotected: %.500s", drain_status_unprotected(st));
+        ev->say(w->id, text, ev->userdata);
+}
+
 static int on_over(struct loop *l, void *userdata)
 {
         cleanup_with(work_freep) struct work *w = userdata;
@@ -107,6 +121,7 @@ static int on_over(struct loop *l, void *userdata)
         if (w->job == ROLL_JOB_DRAIN && result == ROLL_OK) {
                 note->moved = st->moved;
                 note->drain_ms = st->state == DRAIN_CLEARED ? ROLL_UNKNOWN : st->elapsed_ms;
+                report_gap(w, st, note);
                 if (drain_status_affects_topics(st)) {
                         report_topics(w, "with unavailable partitions", st->affected.unavailable);
                         report_topics(w, "that reject acks=all", st->affected.unwritable);
@@ -120,7 +135,7 @@ static int on_over(struct loop *l, void *userdata)
 /* The slot (D3) is held by a broker that this very roll has taken down, and that has left: then
  * --max-unavailable says that this one may go as well, and the controller's gate says whether it is safe
  * (D4). */
-static bool holds_slot_for_us(const struct work *w, const struct drain_status *st)
+static bool max_unavailable_takes_slot(const struct work *w, const struct drain_status *st)
 {
         const struct roll_broker *holder = roll_find(&w->drains->record->roll, st->slot.broker);
 
@@ -153,9 +168,10 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
         w->drains->progress(w->id, st, w->drains->events->userdata);
         if (drain_phase_is_ended(st->state)) {
                 loop_timer_arm(w->over, 0, 0);
-        } else if (w->job == ROLL_JOB_DRAIN && holds_slot_for_us(w, st)) {
+        } else if (w->job == ROLL_JOB_DRAIN && max_unavailable_takes_slot(w, st)) {
                 fill_job(w, reason, &job);
                 job.replace = true;
+                roll_on_slot_taken(&w->drains->record->roll, w->id);
                 (void)!drain_run_start(run, &job); /* it joins the one that waits */
         }
 }

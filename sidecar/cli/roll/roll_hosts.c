@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "driver/query.h"
+#include "base/json_get.h"
 #include "base/list.h"
 #include "cli/roll/roll_backend.h"
 
@@ -81,6 +82,20 @@ static int run_command(struct host_job *j, const char *template)
         return r;
 }
 
+static bool ends_roll(const char *verdict, const char *result, enum stop_gap gap)
+{
+        /* Records of earlier releases name no gap. */
+        static const char *const failures[] = {"incomplete", "no-controller", "skipped", "aborted"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(failures); i++)
+                if (strcmp(verdict, failures[i]) == 0)
+                        return true;
+        if (result && strcmp(result, "success") != 0 && strcmp(result, "exit-code") != 0)
+                return true;
+        /* No later moment would be safer, and such a cluster must still be able to restart. */
+        return gap != GAP_NONE && gap != GAP_TOO_FEW_REPLICAS && gap != GAP_TOO_FEW_VOTERS;
+}
+
 /* systemd's result and the drain's verdict. "none" is no sign of harm: the broker was drained before. */
 static void read_verdict(const struct host_job *j, const char *output)
 {
@@ -91,13 +106,16 @@ static void read_verdict(const struct host_job *j, const char *output)
         const json_t *epoch = json_object_get(o, "epoch");
         const struct roll_broker *b = roll_find(&j->hosts->record->roll, j->id);
         bool harm, older = json_is_integer(epoch) && b->epoch >= 0 && json_integer_value(epoch) != b->epoch;
+        enum stop_gap gap = ruling_from_json(o).gap;
+        /* The roll's own drain has left a verdict only if it was unprotected. */
+        bool unprotected = gap != GAP_NONE || json_get_text(o, "unprotected")[0] ||
+                           roll_record_note(j->hosts->record, j->id)->verdict[0];
         char text[64];
 
         if (verdict && !older) {
-                harm = strcmp(verdict, "incomplete") == 0 || strcmp(verdict, "no-controller") == 0 ||
-                       (result && strcmp(result, "success") != 0 && strcmp(result, "exit-code") != 0);
-                (void)snprintf(text, sizeof(text), "%.40s%s%.20s", verdict, harm && result ? ", " : "",
-                               harm && result ? result : "");
+                harm = ends_roll(verdict, result, gap);
+                (void)snprintf(text, sizeof(text), "%.24s%s%.20s%s", verdict, harm && result ? ", " : "",
+                               harm && result ? result : "", unprotected ? ", unprotected" : "");
                 ev->verdict(j->id, text, !harm, ev->userdata);
         }
         json_decref(o);

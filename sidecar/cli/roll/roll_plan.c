@@ -21,6 +21,7 @@
 
 struct planning {
         const struct roll_options *o;
+        const struct sidecar_config *config;
         struct loop *loop;
         struct roll_watch *watch;
         struct roll_look look;
@@ -547,7 +548,9 @@ static int forecast(struct planning *p, const struct roll_broker *b, struct roll
                 return CLI_OK;
         body = get(p, (struct driver_request){
                               .op = DRIVER_CHECK, .broker = b->id, .budget_ms = p->o->deadline_ms});
-        r = body ? roll_forecast_parse(body, p->o->refuse_rf1, ret) : -EIO;
+        r = body ? roll_forecast_parse(body, roll_single_policy(p->o->refuse_rf1, p->config->single_policy),
+                                       ret)
+                 : -EIO;
         json_decref(body);
         return r < 0 ? refuse(CLI_UNAVAILABLE, "cannot check broker %" PRId32 ": %s", b->id, p->message)
                      : CLI_OK;
@@ -607,6 +610,7 @@ int roll_plan_show(const struct roll_options *o, const struct sidecar_config *co
         if (!p)
                 return refuse(CLI_FAILED, "out of memory");
         p->o = o;
+        p->config = config;
         r = look(p, config);
         if (r == CLI_OK)
                 r = show(p, record);

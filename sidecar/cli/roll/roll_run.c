@@ -274,8 +274,10 @@ static void on_forecast(const json_t *body, const char *message, void *userdata)
         struct run *run = userdata;
         struct roll_forecast f = {.result = ROLL_FAILED};
         int32_t id = run->checked;
+        enum single_replica_policy single =
+                roll_single_policy(run->setup->options->refuse_rf1, run->setup->config->single_policy);
 
-        if (!body || roll_forecast_parse(body, run->setup->options->refuse_rf1, &f) < 0)
+        if (!body || roll_forecast_parse(body, single, &f) < 0)
                 (void)snprintf(f.why, sizeof(f.why), "%.300s",
                                body ? "invalid response to the safety check" : message);
         else

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "driver/check_facts_core.h"
 #include "driver/kafka/kafka.h"
 #include "wire/error.h"
 
@@ -232,29 +233,23 @@ static void examine_slot(struct exam *e, struct finding *f)
 
 static void examine_layout(struct exam *e, struct finding *f)
 {
-        const struct kafka_check *c = e->step->check;
-        struct reason why;
+        struct layout_flaw flaw;
+        struct stop_facts facts;
 
         if (!e->step->judged)
                 return;
-        if (c->sum.doomed > 0) {
-                kafka_describe(e->k, CAUSE_TOO_FEW_REPLICAS, &why);
-                conclude(f, FAILED, "give those topics more replicas than min.insync.replicas", "%s",
-                         why.text);
-        } else if (c->quorum_unknown) {
-                kafka_describe(e->k, CAUSE_QUORUM_UNKNOWN, &why);
-                conclude(f, FAILED, "upgrade Kafka", "%s", why.text);
-        } else if (c->quorum == STOP_WAIT_NEVER) {
-                conclude(f, WARNING, "run at least three controllers",
-                         "every stop of this node costs the controller quorum, which has %" PRId32 " voters",
-                         c->voters);
-        } else if (c->sum.by_risk[STOP_SINGLE_REPLICA] > 0) {
-                conclude(f, WARNING, "add replicas; stepdown check lists the partitions",
-                         "%" PRId32 " partitions have a single replica and go offline with this broker",
-                         c->sum.by_risk[STOP_SINGLE_REPLICA]);
-        } else {
+        facts = step_facts(e->step);
+        flaw = layout_judge(&facts);
+        f->result = flaw.fails ? FAILED : WARNING;
+        f->fix = flaw.fix;
+        if (flaw.cause == CAUSE_NONE)
                 conclude(f, OK, "", "there are enough replicas and controllers for this node to stop");
-        }
+        else if (flaw.cause == CAUSE_SINGLE_REPLICA)
+                reason_format(&f->message,
+                              "%" PRId32 " partitions have a single replica and go offline with this broker",
+                              e->step->check->sum.by_risk[STOP_SINGLE_REPLICA]);
+        else
+                kafka_describe(e->k, flaw.cause, &f->message);
 }
 
 static void examine_controlled_shutdown(struct exam *e, struct finding *f)
@@ -325,6 +320,7 @@ int kafka_examine(struct kafka *k)
         };
         cleanup_with(json_decrefp) json_t *list = json_array();
         struct exam e = {.k = k, .step = &k->round->step};
+        struct queue_report queue = {0};
 
         for (size_t i = 0; i < ARRAY_SIZE(tests); i++) {
                 struct finding f = {UNKNOWN, {"not tested because of an earlier failure"}, ""};
@@ -338,6 +334,9 @@ int kafka_examine(struct kafka *k)
                                                     results[f.result], "message", message, "fix", f.fix)) < 0)
                         return -ENOMEM;
         }
+        if (e.has_view)
+                queue = step_queue(e.step);
         return worker_respond(k->reply, DRIVER_OK,
-                              json_pack("{s:i, s:O}", "broker", e.step->broker, "findings", list));
+                              json_pack("{s:i, s:O, s:o}", "broker", e.step->broker, "findings", list,
+                                        "queue", queue_to_json(&queue)));
 }

@@ -738,6 +738,27 @@ static void settle_second(struct rig *g, int64_t period_ms)
         run_until_over(g);
 }
 
+static void a_broker_that_lost_the_slot_settles_as_long_as_its_holder(void **state)
+{
+        struct roll_params two = params;
+        struct rig g;
+
+        (void)state;
+        two.max_away = 2;
+        set_up(&g, &two);
+        run_until(&g, 3, ROLL_DRAINING);
+        roll_on_slot_taken(&g.r, 3);
+        run_until(&g, 3, ROLL_RETURNING);
+        for (int64_t left_ms = 2 * params.heal_ms; left_ms > 0; left_ms -= STEP) {
+                g.b[3].back = (struct return_progress){.wait = RETURN_SETTLING, .settle_left_ms = left_ms};
+                tick(&g);
+                assert_int_equal(roll_find(&g.r, 2)->phase, ROLL_RETURNING);
+        }
+        g.b[3].back.wait = RETURN_DONE;
+        run_until_over(&g);
+        assert_int_equal(g.r.state, ROLL_COMPLETE);
+}
+
 static void settling_counts_as_progress_unless_it_keeps_starting_again(void **state)
 {
         struct rig g;
@@ -752,6 +773,7 @@ static void settling_counts_as_progress_unless_it_keeps_starting_again(void **st
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_broker_that_lost_the_slot_settles_as_long_as_its_holder),
                 cmocka_unit_test(settling_counts_as_progress_unless_it_keeps_starting_again),
                 cmocka_unit_test(one_after_the_other_and_the_controller_last),
                 cmocka_unit_test(no_broker_stops_before_the_probe_has_a_baseline),

@@ -32,7 +32,7 @@ static struct roll_forecast forecast(const char *risks, const char *more, bool r
                        "\"leaders\":4,\"replicas\":9,\"estimate\":{\"ms\":5000},\"risks\":{%s}%s}",
                        risks, more);
         o = parse(text);
-        assert_int_equal(roll_forecast_parse(o, refuse_single, &f), 0);
+        assert_int_equal(roll_forecast_parse(o, roll_single_policy(refuse_single, SINGLE_IGNORE), &f), 0);
         json_decref(o);
         return f;
 }
@@ -81,6 +81,23 @@ static void single_replicas_and_a_budget_too_short_are_harm_when_they_count(void
         assert_int_equal(forecast("", ",\"zookeeper_available\":false", false).result, ROLL_NOT_YET);
 }
 
+#define PERMANENT(cause)                                                                                     \
+        ",\"conditions\":[{\"message\":\"why\",\"goes_away\":\"never\",\"cause\":\"" cause "\"}]"
+
+static void a_forecast_rejects_what_the_drain_would(void **state)
+{
+        struct roll_forecast f = forecast("", PERMANENT("slot_unusable"), false);
+
+        (void)state;
+        assert_int_equal(f.result, ROLL_HARM);
+        assert_string_equal(f.why, "why");
+        assert_int_equal(forecast("", PERMANENT("quorum_unknown"), false).result, ROLL_HARM);
+        assert_int_equal(forecast("", PERMANENT("too_few_voters"), false).result, ROLL_OK);
+        assert_int_equal(forecast("", ",\"cluster_shutdown\":true", false).result, ROLL_NOT_YET);
+        assert_int_equal(forecast("", ",\"ruling\":\"wait\",\"ruling_cause\":\"new\"", false).result,
+                         ROLL_NOT_YET);
+}
+
 static void what_is_no_answer_is_refused(void **state)
 {
         static const char *const none[] = {
@@ -102,7 +119,7 @@ static void what_is_no_answer_is_refused(void **state)
                 document_done(&d);
                 assert_int_equal(document_parse(DRIVER_BROKER, o, &d), -EBADMSG);
                 assert_int_equal(roll_parse_life(o, 2, &life), -EBADMSG);
-                assert_int_equal(roll_forecast_parse(o, false, &f), -EBADMSG);
+                assert_int_equal(roll_forecast_parse(o, SINGLE_IGNORE, &f), -EBADMSG);
                 json_decref(o);
         }
 }
@@ -230,6 +247,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_forecast_counts_what_a_stop_would_make_worse_and_waiting_would_not),
                 cmocka_unit_test(single_replicas_and_a_budget_too_short_are_harm_when_they_count),
+                cmocka_unit_test(a_forecast_rejects_what_the_drain_would),
                 cmocka_unit_test(what_is_no_answer_is_refused),
                 cmocka_unit_test(a_life_is_told_by_its_start_and_only_by_the_broker_itself),
                 cmocka_unit_test(a_record_comes_back_as_it_was_written),

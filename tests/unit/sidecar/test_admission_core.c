@@ -107,6 +107,8 @@ static void assert_answer(enum admission_action action, enum admission_outcome o
         admission_verdict(&a, &v);
         assert_int_equal(v.allow, outcome != ADMISSION_WAITS);
         assert_int_equal(v.code, 429);
+        if (a.gap != GAP_NONE)
+                assert_contains(v.message, GATE_UNPROTECTED);
         if (outcome >= ADMISSION_WAITS)
                 assert_contains(v.message, why);
 }
@@ -367,6 +369,11 @@ static void only_a_verdict_or_an_offline_node_allows_the_stop(void **state)
         assert_int_equal(read_cluster("k-broker-0", READY RUNNING), ADMISSION_DRAIN);
         assert_answer(admission_on_drain(&a, &r), ADMISSION_WAITS, "4 leader partitions remain");
         drain.state = CONTROLLER_CLEARED;
+        r.ruling = (struct ruling){RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE};
+        assert_answer(admission_on_drain(&a, &r), ADMISSION_WAITS, "not safe");
+        r.ruling = (struct ruling){RULING_GO, CAUSE_TOO_FEW_VOTERS, GAP_TOO_FEW_VOTERS};
+        assert_answer(admission_on_drain(&a, &r), ADMISSION_CLEARED, "no voter to spare");
+        r.ruling = (struct ruling){.decision = RULING_GO};
         assert_answer(admission_on_drain(&a, &r), ADMISSION_CLEARED, "node 100 may stop");
         r = (struct controller_result){
                 .http_status = 429, .unsafe = true, .blocked = &blocked, .n_blocked = 1, .blocked_total = 5};
@@ -380,7 +387,8 @@ static void only_a_verdict_or_an_offline_node_allows_the_stop(void **state)
 
 static void warnings_and_dry_runs_never_take_the_slot(void **state)
 {
-        struct doc_condition quorum = {"controller_quorum", "the quorum needs 2", STOP_WAIT_CATCH_UP};
+        struct doc_condition quorum = {"controller_quorum", "the quorum needs 2", STOP_WAIT_CATCH_UP,
+                                       CAUSE_QUORUM};
         struct check_doc check = {.common.freshness = DOC_CURRENT, .conditions = {&quorum, 1}};
 
         (void)state;
@@ -392,8 +400,23 @@ static void warnings_and_dry_runs_never_take_the_slot(void **state)
                 assert_int_equal(admission_on_cluster(&a, &cluster), ADMISSION_CHECK);
                 assert_answer(admission_on_check(&a, &check), ADMISSION_WARNED, "the quorum needs 2");
         }
+        quorum = (struct doc_condition){"", "compacted", STOP_WAIT_NEVER, CAUSE_SLOT_UNUSABLE};
+        assert_answer(admission_on_check(&a, &check), ADMISSION_WARNED, "compacted");
         check.conditions.n = 0;
         assert_answer(admission_on_check(&a, &check), ADMISSION_CLEARED, "may stop");
+}
+
+static void a_single_replica_waits_without_the_slot(void **state)
+{
+        struct check_doc check = {.common.freshness = DOC_CURRENT};
+
+        (void)state;
+        a.policy.single = SINGLE_WAIT;
+        assert_int_equal(read_pod("", READY RUNNING), ADMISSION_READ_BUDGETS);
+        assert_int_equal(admission_on_cluster(&a, &cluster), ADMISSION_CHECK);
+        assert_int_equal(admission_on_check(&a, &check), ADMISSION_DRAIN);
+        check.risks[STOP_SINGLE_REPLICA].partitions = 2;
+        assert_answer(admission_on_check(&a, &check), ADMISSION_WAITS, "single.replica.policy");
 }
 
 static void only_a_ready_new_pod_proves_a_restart(void **state)
@@ -479,6 +502,7 @@ int main(void)
                 TEST(a_holder_blocks_other_online_nodes_and_its_own_successor),
                 TEST(only_a_verdict_or_an_offline_node_allows_the_stop),
                 TEST(warnings_and_dry_runs_never_take_the_slot),
+                TEST(a_single_replica_waits_without_the_slot),
                 TEST(only_a_ready_new_pod_proves_a_restart),
                 TEST(the_doctor_requires_one_pod_per_node),
                 TEST(the_probe_proves_the_webhook_and_hides_the_token),

@@ -84,6 +84,10 @@ static void each_defect_of_a_unit_is_found(void **state)
                 {FILES("TimeoutStopSec=0"), NULL, "timeouts:failed "},
                 {FILES("TimeoutStopSec=180"), NULL, ""},
                 {FILES(""), NULL, ""},
+                {"{'NotifyAccess': 'none', 'TimeoutStopUSec': 9000000000}", NULL, ""},
+                {"{'NotifyAccess': 'none', 'TimeoutStopUSec': 9000000000}", "deadline.policy=block",
+                 "timeouts:failed "},
+                {"{}", "deadline.policy=block", ""},
                 {"{}", "unsafe.policy=force", "timeouts:failed "},
                 {"{}", "drain.deadline=20s", "timeouts:warning "},
         };
@@ -206,6 +210,43 @@ static void a_malformed_report_is_an_error(void **state)
         }
 }
 
+static void a_set_limit_must_hold_the_queue_and_block_is_recommended(void **state)
+{
+        static const struct {
+                const char *setting;
+                int64_t turn_ms;
+                int warnings;
+        } cases[] = {
+                {"deadline.policy=block", 240000, 0},      {NULL, 240000, 1},
+                {"drain.deadline=25min", 240000, 2},       {"drain.deadline=25min", 120000, 1},
+                {"stop.timeout=30min", 240000, 2},         {"drain.deadline=25min", QUEUE_UNKNOWN, 1},
+                {"drain.deadline=5min", QUEUE_UNKNOWN, 2},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                given("{}", cases[i].setting);
+                assert_string_equal(judge(NULL), "");
+                doctor_judge_queue(&config, &host,
+                                   (struct queue_report){.nodes = 12, .turn_ms = cases[i].turn_ms}, &found);
+                assert_int_equal(findings_count(&found, FINDING_WARNING), cases[i].warnings);
+                assert_true(findings_are_protected(&found));
+        }
+}
+
+static void too_few_replicas_fail_and_a_single_one_warns(void **state)
+{
+        struct check_doc check = {.risks[STOP_SINGLE_REPLICA].partitions = 1};
+
+        (void)state;
+        found.n = 0;
+        doctor_judge_check(&check, &found);
+        assert_int_equal(findings_count(&found, FINDING_WARNING), 1);
+        check.too_few_replicas = 1;
+        doctor_judge_check(&check, &found);
+        assert_false(findings_are_protected(&found));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -218,6 +259,8 @@ int main(void)
                 cmocka_unit_test(a_stepdown_broker_must_run_in_the_unit),
                 cmocka_unit_test(a_pod_needs_its_hook_and_the_right_offset),
                 cmocka_unit_test(a_later_result_never_hides_a_worse_one),
+                cmocka_unit_test(a_set_limit_must_hold_the_queue_and_block_is_recommended),
+                cmocka_unit_test(too_few_replicas_fail_and_a_single_one_warns),
                 cmocka_unit_test(a_malformed_report_is_an_error),
         };
 

@@ -35,7 +35,10 @@ static struct gate_verdict decide_on(enum controller_drain_state state, int32_t 
 {
         struct drain_answer a = {.state = state, .remaining = remaining, .drain_id = "d"};
 
-        return decide(&(struct controller_result){.http_status = 200, .drain = &a, .message = ""}, false);
+        return decide(
+                &(struct controller_result){
+                        .http_status = 200, .drain = &a, .ruling.decision = RULING_GO, .message = ""},
+                false);
 }
 
 static void assert_waits(const struct gate_verdict *v, const char *part)
@@ -174,7 +177,7 @@ static void L5_silence_is_not_waited_for_without_end(void **state)
 static void a_drain_is_renewed_and_else_begun(void **state)
 {
         struct drain_answer a = {.state = CONTROLLER_DRAINING, .drain_id = "d"};
-        struct controller_result r = {.http_status = 200, .drain = &a};
+        struct controller_result r = {.http_status = 200, .drain = &a, .ruling.decision = RULING_GO};
 
         (void)state;
         assert_int_equal(gate_next(&r), GATE_RENEW);
@@ -190,8 +193,8 @@ static void a_drain_is_renewed_and_else_begun(void **state)
 
 static void a_dry_run_is_let_go_with_a_warning(void **state)
 {
-        struct drain_answer a = {.state = CONTROLLER_NONE};
-        struct controller_result r = {.http_status = 200, .drain = &a};
+        struct document d = {.check = {.common.freshness = DOC_CURRENT, .drain_state = "none"}};
+        struct controller_result r = {.http_status = 200, .doc = &d};
         struct gate_heard h = {.broker = 2, .result = &r};
         struct gate_verdict v;
 
@@ -199,6 +202,10 @@ static void a_dry_run_is_let_go_with_a_warning(void **state)
         gate_decide_dry(&h, &v);
         assert_true(v.allow);
         assert_non_null(strstr(v.message, "would wait"));
+        d.check.waits_for_slot = true;
+        gate_decide_dry(&h, &v);
+        assert_true(v.allow);
+        assert_non_null(strstr(v.message, "has waited longer"));
 }
 
 static void the_answer_is_what_the_api_server_passes_on(void **state)

@@ -102,6 +102,15 @@ class Gate(SidecarCase):
             self.assertIn("would wait", answer["warnings"][0])
         self.assertEqual(self.drains("PUT"), [])
 
+    def test_the_single_replica_policy_holds_an_eviction_without_the_slot(self):
+        self.fake(risks={"single_replica": {"partitions": 2, "already": 0, "goes_away": {"never": 2}}})
+        self.set("SINGLE_REPLICA_POLICY", "wait")
+        self.open_gate()
+        self.assertIn("single.replica.policy", self.evict()["status"]["message"])
+        self.assertEqual(self.drains("PUT"), [])
+        self.state("PUT", risks={})
+        wait_until("the eviction is allowed", lambda: self.evict()["allowed"])
+
     def test_pods_of_others_go_and_nobody_is_asked(self):
         self.fake()
         self.open_gate()
