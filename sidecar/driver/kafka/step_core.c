@@ -283,7 +283,7 @@ void step_judge(struct step *s)
                                         *own = step_active_drain(s, s->broker);
                 /* A holder that has left may only have been fenced, or the view may be older than its
                  * restart. So a concurrent stop does not rely on it until it has released the slot. */
-                bool stops = h && step_knows_slot(s) && step_holds(s, h) &&
+                bool stops = h && s->access != SLOT_UNUSABLE && step_holds(s, h) &&
                              (h->left_ms == 0 ||
                               (own ? own->concurrent || h->concurrent : step_may_join(s, h, s->broker)));
 

@@ -22,7 +22,7 @@ static bool has_verdict(const struct step *s, int32_t node)
 {
         const struct slot_drain *h = slot_held_by(s->slot, node);
 
-        return h && h->ready_ms != 0 && step_holds(s, h);
+        return h && h->ready_ms != 0 && s->access != SLOT_UNUSABLE && step_holds(s, h);
 }
 
 /* Whether the voters that are caught up and have not been allowed to stop are a majority. */
