@@ -260,15 +260,20 @@ enum step_state step_state_of(const struct step *s, int32_t broker)
 }
 
 /* --force takes the slot, but cannot recall the verdict of a service that is already stopping. */
-static bool was_displaced(const struct step *s, const struct slot_drain *own, int32_t node)
+static bool was_displaced(const struct step *s, int32_t node)
 {
-        if (!own || !own->forced)
+        int64_t forced_ms = 0;
+
+        slot_for_each_holder (h, s->slot)
+                if (h->forced && step_holds(s, h))
+                        forced_ms = h->started_ms;
+        if (forced_ms == 0 || s->access == SLOT_UNUSABLE)
                 return false;
         for (const struct slot_drain *d = s->slot->drains; d < s->slot->drains + s->slot->n_drains; d++) {
                 bool is_exiting = d->host[0] && d->ready_ms != 0 && d->left_ms == 0;
 
                 if (d->broker == node)
-                        return is_exiting && d->ended_ms != 0 && own->started_ms < expiry_of(d);
+                        return is_exiting && d->ended_ms != 0 && forced_ms < expiry_of(d);
         }
         return false;
 }
@@ -287,7 +292,7 @@ void step_judge(struct step *s)
                              (h->left_ms == 0 ||
                               (own ? own->concurrent || h->concurrent : step_may_join(s, h, s->broker)));
 
-                stops |= was_displaced(s, own, n->id);
+                stops |= was_displaced(s, n->id);
                 n->departing = stops || (heeds_notices && step_rank(s, n->id) == RANK_LEAVING);
         }
         view_check(s->view, s->broker, s->check);
