@@ -401,7 +401,10 @@ static int return_leaders(struct step *s)
         if (s->access != SLOT_READ || s->did[STEP_RESTORE] || s->did[STEP_WRITE_RELEASE])
                 return GO_ON;
         slot_for_each_holder (h, s->slot) {
-                if (step_return_of(s, h).wait != RETURN_LEADERS || (stops && h->broker == s->broker))
+                if (step_return_of(s, h).wait != RETURN_LEADERS)
+                        continue;
+                /* It would only hand them over again, unless other brokers stop first. */
+                if (stops && h->broker == s->broker && !step_must_yield(s))
                         continue;
                 if (!s->did[STEP_ELECT] && orders_plan_return(s->view, h->broker, s->batch) > 0)
                         return STEP_ELECT;
