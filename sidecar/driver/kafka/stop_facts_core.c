@@ -71,8 +71,8 @@ static bool is_silent(struct step *s, const struct kafka_node *n)
         bool silent = n && n->registered && !n->responds;
 
         /* A check predicts a stop that begins now. Before STEP_ASSESS, a response proves too little to end
-         * the count. */
-        if (s->request->op == DRIVER_CHECK || (!silent && !s->did[STEP_ASSESS]))
+         * the count, except behind a rival, where no assessment follows. */
+        if (s->request->op == DRIVER_CHECK || (!silent && !s->did[STEP_ASSESS] && !step_rival(s, s->broker)))
                 return silent;
         /* The stop may be the cure for a hung broker, and its peers' view is enough to judge it. */
         return !has_lasted(s, s->client->silent, silent, s->client->silent_ms) && silent;
