@@ -642,7 +642,7 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
                              struct drain_effects *fx)
 {
         d->broker_asked = d->broker_silent = false;
-        d->unresponsive_ms = DRAIN_NEVER;
+        d->silent_ms = d->unresponsive_ms = DRAIN_NEVER;
         if (d->state == DRAIN_CONFIRMING && ev->broker.leaders != 0)
                 set_state(d, DRAIN_DRAINING);
         d->leaders = d->round_leaders = ev->broker.leaders;
