@@ -473,7 +473,10 @@ static bool refuses_single(const struct drain *d, int32_t led)
  * to be drained, so as long as it responds, its own response decides (on_broker_epoch()). */
 static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
 {
-        if (d->process_ms == 0 || d->broker_silent) {
+        /* A paused process may have resumed and registered since it was last queried. */
+        bool may_have_resumed = verdict == DRAIN_STALE && d->broker_asked && d->disowned_ms == DRAIN_NEVER;
+
+        if (d->process_ms == 0 || (d->broker_silent && !may_have_resumed)) {
                 end(d, verdict, DRAIN_WHY_NONE, now_ms, fx);
                 return;
         }
