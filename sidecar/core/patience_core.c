@@ -136,6 +136,7 @@ static void impose_limit(struct drain *d, const struct drain_params *p, int64_t 
 void drain_prolong(struct drain *d, const struct drain_params *p, int64_t now_ms)
 {
         const struct drain_params before = d->params;
+        const int64_t hard_ms = d->hard_ms;
         /* An operator who follows a service's stop neither lifts its block nor frees it of its limit. */
         bool keeps_terms = before.local && !p->local;
         bool has_more_time = now_ms + p->deadline_ms > d->deadline_ms || (p->terms.blocks && !keeps_terms);
@@ -145,6 +146,10 @@ void drain_prolong(struct drain *d, const struct drain_params *p, int64_t now_ms
                 d->params = *p;
                 d->params.terms = keeps_terms ? before.terms : p->terms;
                 patience_start(d, now_ms);
+                if (keeps_terms && !before.terms.unlimited) {
+                        d->hard_ms = hard_ms;
+                        d->deadline_ms = MIN(d->deadline_ms, hard_ms);
+                }
                 d->ask_anew = true; /* the controller records the deadline */
         } else if (p->local && before.terms.unlimited && !p->terms.unlimited) {
                 impose_limit(d, p, now_ms);
