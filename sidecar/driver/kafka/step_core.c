@@ -180,6 +180,13 @@ bool step_competes(const struct step *s, const struct slot_drain *h, int32_t bro
         return h->broker != broker && !step_is_partner(s, h, broker);
 }
 
+/* A stop records that a drain is over before it relies on that. A check cannot write, so it assumes the
+ * record. */
+static bool still_counts(const struct step *s, const struct slot_drain *h)
+{
+        return s->request->op != DRIVER_CHECK || step_holds(s, h);
+}
+
 bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t broker)
 {
         const struct kafka_node *n = view_node(s->view, broker);
@@ -189,6 +196,8 @@ bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t bro
         bool follows_partner = false;
 
         slot_for_each_holder (other, s->slot) {
+                if (!still_counts(s, other))
+                        continue;
                 others += other->broker != broker;
                 /* Two hosts that reboot together would each wait for the other's broker to stop their
                  * controllers. */
@@ -204,13 +213,6 @@ bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t bro
                                                     .overtakes = limit > 1 && step_overtakes(s, broker),
                                                     .holders = others,
                                                     .max_holders = limit});
-}
-
-/* A stop records that a drain is over before it relies on that. A check cannot write, so it assumes the
- * record. */
-static bool still_counts(const struct step *s, const struct slot_drain *h)
-{
-        return s->request->op != DRIVER_CHECK || step_holds(s, h);
 }
 
 bool step_has_competitor(const struct step *s)
