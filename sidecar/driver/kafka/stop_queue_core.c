@@ -19,7 +19,11 @@ static bool has_place(const struct step *s, const struct slot_node *n)
 
 static bool is_waiting(const struct step *s, const struct slot_node *n)
 {
-        return has_place(s, n) && node_is_up(view_node(s->view, n->id));
+        const struct kafka_node *node = has_place(s, n) ? view_node(s->view, n->id) : NULL;
+
+        /* A controller that looks offline may only lag, and a check and a stop notice that at different
+         * times. */
+        return node_is_up(node) || (node && node->voter && !node_is_broker(node));
 }
 
 /* For a node without a place, that is all of them. */
