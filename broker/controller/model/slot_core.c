@@ -244,6 +244,18 @@ static bool must_yield(const struct znode_slot *s, const struct slot_ask *a, con
         return !a->sharing.leaving && queue_must_yield(ahead, now->mono_ms - s->last_held_ms, left_ms);
 }
 
+static enum stop_cause find_holders_cause(const struct znode_slot *s, const struct slot_holder *own,
+                                          const struct slot_ask *a, const struct slot_now *now)
+{
+        /* A second restart may be what its return needs. Once it is in sync, it has had its turn. */
+        if (own->state != SLOT_RETURNING || own->synced_ms == 0 || a->beside)
+                return CAUSE_NONE;
+        /* Others may have joined since, and rely on it. */
+        if (s->n_holders > 1 && !a->sharing.safe)
+                return CAUSE_SLOT_HELD;
+        return must_yield(s, a, now) ? CAUSE_QUEUED : CAUSE_NONE;
+}
+
 static enum stop_cause find_slot_cause(const struct znode_slot *s, const struct slot_ask *a,
                                        const struct slot_now *now)
 {
@@ -252,11 +264,8 @@ static enum stop_cause find_slot_cause(const struct znode_slot *s, const struct 
         if (s->cluster_stop)
                 return CAUSE_CLUSTER_SHUTDOWN;
         for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
-                bool in_sync = h->state == SLOT_RETURNING && h->synced_ms != 0;
-
-                /* A second restart may be what its return needs. Once it is in sync, it has had its turn. */
                 if (h->broker == a->broker)
-                        return in_sync && !a->beside && must_yield(s, a, now) ? CAUSE_QUEUED : CAUSE_NONE;
+                        return find_holders_cause(s, h, a, now);
                 only_leaders = only_leaders && h->waits_for == RETURN_LEADERS;
         }
         if (a->beside || slot_may_share(s, a, now))
@@ -336,6 +345,7 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
                                     const struct slot_now *now, const struct slot_holder **ret_holder)
 {
         bool same_life = own->epoch == a->epoch && own->state == SLOT_DRAINING;
+        struct ruling ruling;
 
         if (same_life && (s->cluster_stop || strcmp(own->drain_id, a->drain_id) == 0)) {
                 s->cluster_stop = s->cluster_stop || a->cluster_stop;
@@ -347,12 +357,13 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
                 return SLOT_HELD;
         }
         s->cluster_stop = s->cluster_stop || a->cluster_stop;
-        if (!same_life && rule(s, a, now).cause == CAUSE_QUEUED) {
+        ruling = rule(s, a, now);
+        if (!same_life && ruling.decision != RULING_GO) {
+                if (ruling.cause == CAUSE_REPLICAS)
+                        return SLOT_UNSAFE; /* back, or undone, and not yet fit to go again */
                 note_waiter(s, a, now);
                 return SLOT_HELD;
         }
-        if (!same_life && rule(s, a, now).decision != RULING_GO)
-                return SLOT_UNSAFE; /* back, or undone, and not yet fit to go again */
         note_end(s, own, same_life ? SLOT_END_REPLACED : SLOT_END_RETURNED, a->reason, now);
         return grant(s, a, now);
 }
