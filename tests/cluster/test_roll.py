@@ -193,6 +193,19 @@ class Roll(ClusterCase):
         drains = [self.drain_status(b.id)["state"] for b in self.cluster.brokers]
         self.assertEqual(drains, ["none"] * 3)
 
+    def test_an_unprotected_stop_ends_the_roll_unless_it_can_never_be_safe(self):
+        path = self.dir / "fake-stop.json"
+        for record, status, shown in (
+            ({"verdict": "skipped"}, 80, "skipped"),
+            ({"verdict": "drained", "gap": "unsafe"}, 80, "drained, unprotected"),
+            ({"verdict": "drained", "gap": "too_few_replicas"}, 0, "drained, unprotected"),
+        ):
+            self.state.unlink(missing_ok=True)
+            path.write_text(json.dumps(record))
+            r = self.roll("--verdict", f"cat {path}")
+            self.assertEqual(r.returncode, status, r.stdout + r.stderr)
+            self.assertIn(f"its stop: {shown}", r.stdout)
+
     def test_a_dry_run_says_the_order_and_changes_nothing(self):
         before, controller = self.lives(), self.cluster.controller().id
         r = self.roll("--dry-run", "--json")

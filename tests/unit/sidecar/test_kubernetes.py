@@ -9,6 +9,7 @@ import json
 import os
 import re
 import ssl
+import subprocess
 import sys
 import threading
 import unittest
@@ -236,6 +237,17 @@ class Events(SidecarCase):
         wait_until("its end is told", lambda: len(api.events) >= 2)
         self.assertEqual((api.events[-1]["reason"], api.events[-1]["type"]), ("DrainIncomplete", "Warning"))
         self.assertIn("6 leader partitions", api.events[-1]["message"])
+
+    def test_an_unprotected_stop_is_a_warning_and_the_hook_reports_it(self):
+        self.fake(ruled={"ruling": "go", "ruling_cause": "too_few_replicas", "gap": "too_few_replicas"})
+        api = self.api()
+        self.sidecar()
+        hook = os.path.join(os.path.dirname(self.programs[1]), "stepdown-hook")
+        status, out, _ = self.finish(self.spawn(hook, "prestop", stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.assertEqual(status, 0, out)
+        self.assertIn("drained, UNPROTECTED", out)
+        wait_until("its end is reported", lambda: len(api.events) >= 2)
+        self.assertEqual([e["type"] for e in api.events if e["reason"] == "Drained"], ["Warning"])
 
     def test_every_drain_that_was_told_of_has_an_end(self):
         self.fake(broker=9)
