@@ -75,12 +75,25 @@ static int read_config(const char *path, struct buf *out, struct reason *why)
         return 0;
 }
 
+/* An operator's line takes precedence over the block's, so a key that is in both is no error here. */
 static int read_default(json_t **ret, struct reason *why)
 {
+        cleanup_with(config_block_done) struct config_block block = {0};
         cleanup_with(buf_donep) struct buf text = {0};
-        int r = read_config(SIDECAR_CONFIG_DEFAULT, &text, why);
+        json_auto_t *settings = NULL;
 
-        return r < 0 ? r : read_settings(&text, SIDECAR_CONFIG_DEFAULT, ret, why);
+        if (read_config(SIDECAR_CONFIG_DEFAULT, &text, why) < 0)
+                return -EINVAL;
+        /* A damaged block matters only to the unit that owns the file, and plan_begin() reports it. */
+        if (config_block_split(buf_cstr(&text), &block) < 0)
+                return read_settings(&text, SIDECAR_CONFIG_DEFAULT, ret, why);
+        if (read_settings(&block.outside, SIDECAR_CONFIG_DEFAULT, &settings, why) < 0)
+                return -EINVAL;
+        if (json_object_update_missing(settings, block.given) < 0 ||
+            json_object_update_missing(settings, block.derived) < 0)
+                return reason_set(why, "out of memory");
+        *ret = TAKE_PTR(settings);
+        return 0;
 }
 
 bool plan_default_unit(char out[PROTECT_NAME_SIZE])
