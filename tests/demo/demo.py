@@ -21,6 +21,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import bad_config
 import cluster as c
 from host_cluster import HOSTS, HostsCluster, run
 from secure_cluster import SecureCluster
@@ -80,13 +81,14 @@ class ProcessCluster:
         self.ids = list(range(1, brokers + 1))
         self.cluster = self.cluster_class(directory / "cluster", build)
         self.busy = {}
+        self.sidecar_config = {}
 
     @property
     def bootstrap(self):
         return self.cluster.bootstrap
 
     def up(self):
-        self.cluster.up(len(self.ids), config={"zookeeper.session.timeout.ms": 6000})
+        self.cluster.up(len(self.ids), config={"zookeeper.session.timeout.ms": 6000}, sidecar_config=self.sidecar_config)
 
     def get(self, path, prefer=None):
         return self.cluster[prefer].try_get(path) if prefer else self.cluster.get(path)
@@ -98,13 +100,22 @@ class ProcessCluster:
         b = self.cluster[i]
         self.busy[i] = "deactivating (stop)"
         self.cluster.client(
-            *("drain", "--wait", "--deadline", "120s", "--socket", b.dir / "sidecar.sock", "--config", b.dir / "sidecar.yaml"),
+            *("drain", "--wait", "--before-stop", "--socket", b.dir / "sidecar.sock", "--config", b.dir / "sidecar.yaml"),
             *("--restart", "--result-file", b.dir / "last-stop.json"),
             timeout=180,
         )
         b.stop()
         del self.busy[i]
         b.start()
+
+    def start(self, i):
+        self.cluster[i].start()
+
+    def broker_config(self, i):
+        return self.cluster[i].dir / "broker.yaml"
+
+    def drain_status(self, i, *options):
+        return self.cluster.client("drain", "--status", "--config", self.cluster[i].dir / "sidecar.yaml", *options).stdout
 
     def kill(self, i):
         self.cluster[i].kill()
@@ -113,6 +124,8 @@ class ProcessCluster:
     def result(self, i):
         path = self.cluster[i].dir / "last-stop.json"
         return json.loads(path.read_text()) if path.exists() else None
+
+    last_drain = result
 
     def down(self):
         self.cluster.down()
@@ -213,6 +226,8 @@ class Demo:
         elif why:
             self.display.line(f"demo: running plain processes instead of systemd containers ({why})")
         self.cluster = kind(self.dir, build, 3)
+        if self.o.bad_config:
+            self.cluster.sidecar_config = bad_config.SIDECAR_SETTINGS
         self.build = build
 
     def note(self, text):
@@ -295,13 +310,16 @@ class Demo:
 
         def restart(i):
             self.cluster.restart(i)
-            restarted = time.monotonic()
-            c.wait_for(f"broker {i} is back in sync", lambda: (self.cluster.get(f"/v1/brokers/{i}") or {}).get("caught_up"), 60, 0.1)
-            self.report(i, leaders[i], restarted - start, time.monotonic() - restarted, self.cluster.result(i) or NO_RECORD)
+            self.report_return(i, leaders[i], start, self.cluster.result(i))
 
         self.note("all brokers: restarting concurrently")
         pool = ThreadPoolExecutor(len(leaders))
         self.watch("all brokers: restarting", lambda: list(pool.map(restart, leaders)))
+
+    def report_return(self, i, leaders, start, record):
+        restarted = time.monotonic()
+        c.wait_for(f"broker {i} is back in sync", lambda: (self.cluster.get(f"/v1/brokers/{i}") or {}).get("caught_up"), 60, 0.1)
+        self.report(i, leaders, restarted - start, time.monotonic() - restarted, record or NO_RECORD)
 
     def report(self, i, leaders, restart_s, sync_s, drained):
         row = {
@@ -350,6 +368,8 @@ class Demo:
             load.wait_flowing()
         if self.o.all_at_once:
             self.restart_all()
+        elif self.o.bad_config:
+            bad_config.BadConfig(self).run()
         else:
             for i in self.cluster.ids:
                 self.epochs = {b["id"]: b["epoch"] for b in self.cluster.get("/v1/cluster")["brokers"]}
@@ -415,6 +435,7 @@ def main():
     p = argparse.ArgumentParser(prog="./demo", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     how = p.add_mutually_exclusive_group()
     how.add_argument("--all-at-once", action="store_true", help="issue all three restarts concurrently")
+    how.add_argument("--bad-config", action="store_true", help="restart all brokers with a broken configuration, then repair it")
     how.add_argument("--unclean", action="store_true", help="kill each broker with SIGKILL instead of shutting it down gracefully")
     p.add_argument("--keep", action="store_true", help="leave the cluster running and print the commands to use and stop it")
     p.add_argument("--down", metavar="DIR", help="stop a cluster that was started with --keep")

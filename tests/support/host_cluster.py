@@ -51,6 +51,7 @@ class HostsCluster:
         self.build = build
         self.ids = list(range(1, brokers + 1))
         self.config = config or {}  # of the brokers, besides what _configure() sets
+        self.sidecar_config = {}
         self.zookeeper = None
 
     def hosts(self, verb, *args, **kwargs):
@@ -109,7 +110,8 @@ class HostsCluster:
             "log.dirs: /var/lib/stepdown-broker/data\n" + "".join(f"{k}: {v}\n" for k, v in self.config.items())
         )
         endpoints = ",".join(f"http://{self.address(j)}:9644" for j in [i, *[j for j in self.ids if j != i]])
-        (etc / "sidecar.yaml").write_text(f"broker.id: {i}\nadmin.endpoints: {endpoints}\n")
+        settings = {"broker.id": i, "admin.endpoints": endpoints, **self.sidecar_config}
+        (etc / "sidecar.yaml").write_text("".join(f"{k}: {v}\n" for k, v in settings.items()))
 
     def _all_up(self):
         v = self.get("/v1/cluster")
@@ -133,12 +135,25 @@ class HostsCluster:
     def restart(self, i):
         self.exec(i, "systemctl", "restart", "stepdown-broker")
 
+    def start(self, i):
+        self.exec(i, "systemctl", "start", "stepdown-broker")
+
+    def broker_config(self, i):
+        return self.root(i) / "etc/stepdown/broker.yaml"
+
+    def drain_status(self, i, *options):
+        return self.exec(i, "stepdown", "drain", "--status", *options).stdout
+
     def kill(self, i):
         self.exec(i, "systemctl", "kill", "--signal=KILL", "--kill-who=main", "stepdown-broker")
 
     def result(self, i):
         path = self.root(i) / "var/lib/stepdown-broker/last-stop.json"
         return json.loads(path.read_text()) if path.exists() else None
+
+    def last_drain(self, i):
+        """The sidecar's record. Unlike result(), it survives a start that fails."""
+        return json.loads((self.root(i) / "var/lib/stepdown-sidecar/last-drain.json").read_text())
 
     def down(self):
         self.hosts("down", check=False)
