@@ -92,6 +92,7 @@ DEFERRED = {
         "UnderStepdown.test_z_apache_kafka_becomes_controller_when_ours_ends_and_hands_back",
     ],
     "soak/test_soak": [],
+    "systemd/test_demo": [],
     "systemd/test_faults": ["Client", "Broker.test_a_broker_that_hangs_is_restarted_by_its_watchdog"],
     "systemd/test_installed": ["ShellUnit"],
     "systemd/test_restart_all": [
@@ -101,6 +102,7 @@ DEFERRED = {
     ],
     "systemd/test_roll": ["Roll.test_three_hosts_are_upgraded_under_load_by_a_roll_that_is_killed_on_the_way"],
     "systemd/test_stop": ["NobodyElse.test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five"],
+    "systemd/test_waiting": ["Reboot", "SickBroker", "WaysOutOfAnOutage", "WholeCluster"],
     "upgrade/test_fleet": [],
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.

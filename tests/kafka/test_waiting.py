@@ -1,0 +1,84 @@
+"""Queued and blocked stops of Apache Kafka under real systemd, on hosts that `stepdown protect` has set up."""
+
+import waiting_cases as cases
+from kafka_hosts import KafkaHosts
+from kafka_load import KafkaLoad
+from stock_kafka import in_parallel
+from waiting_hosts import WaitingHosts
+
+
+class Kafka(WaitingHosts):
+    hosts_class, load_class = KafkaHosts, KafkaLoad
+    unit, clean_verdict, start_s, hung_s = "kafka", "cleared", 60, 90
+    record_file = "var/lib/stepdown/kafka/last-stop.json"
+    broker_config, bad_line = "etc/kafka/server.properties", "num.network.threads=many\n"
+
+    @staticmethod
+    def set_up_hosts(cluster):
+        in_parallel(cluster.add_sidecar, cluster.ids)
+
+    def overview(self):
+        return self.cluster.query("cluster")
+
+    def lose_controller(self):
+        for i in (2, 3):
+            self.signal(i, "KILL")
+        self.wait("no controller is active", lambda: not self.overview().get("controller_available"))
+
+
+class Queue(cases.Queue, Kafka):
+    pass
+
+
+class BadConfiguration(cases.BadConfiguration, Kafka):
+    pass
+
+
+class WaysOut(cases.WaysOut, Kafka):
+    pass
+
+
+class WaysOutOfAnOutage(cases.WaysOutOfAnOutage, Kafka):
+    pass
+
+
+class SickBroker(cases.SickBroker, Kafka):
+    pass
+
+
+class WholeCluster(cases.WholeCluster, Kafka):
+    pass
+
+
+class Reboot(cases.Reboot, Kafka):
+    pass
+
+
+class Policy(Kafka):
+    def protect(self, *options):
+        """Returns every value that the file then has for the key."""
+        self.cluster.exec(1, "stepdown", "protect", "--no-verify", *options)
+        lines = self.sidecar_config(1).read_text().splitlines()
+        return [line.split()[1] for line in lines if line.startswith("deadline.policy:")]
+
+    def test_only_a_new_host_gets_block(self):
+        config = self.sidecar_config(1)
+        config.unlink()
+        self.assertEqual([self.protect(), self.protect()], [["block"], ["block"]])
+        manual = f"broker.kind: kafka\nbootstrap.servers: {self.cluster.bootstrap}\n"
+        for text, expected in ((config.read_text().replace("deadline.policy: block\n", ""), []),
+                               (manual, []), (manual + "deadline.policy: hold\n", ["hold"])):
+            with self.subTest(text):
+                config.write_text(text)
+                self.assertEqual([self.protect(), self.protect()], [expected, expected])
+
+    def test_the_documented_command_changes_the_policy_for_good(self):
+        options = cases.from_page(r"`stepdown protect (--set [^`]*)`").split()
+        self.assertEqual([self.protect(*options), self.protect()], [["proceed"], ["proceed"]])
+
+    def test_a_second_line_for_the_policy_is_reported_and_then_replaces_the_first(self):
+        self.sh(1, "echo 'deadline.policy: hold' >>/etc/stepdown/sidecar.yaml")
+        r = self.cluster.exec(1, "stepdown", "doctor", check=False)
+        self.assertNotEqual(r.returncode, 0)
+        self.assertRegex(r.stdout + r.stderr, r"sidecar\.yaml.*deadline\.policy. is already set in line")
+        self.assertEqual(self.protect(), ["hold"])

@@ -1,0 +1,230 @@
+"""What docs/operating/waiting.md promises for systemd. Each class is mixed into a WaitingHosts, once for Stepdown's
+broker and once for Apache Kafka."""
+
+import re
+import time
+
+import cluster as c
+from stock_kafka import in_parallel
+from waiting_hosts import BUDGET_S, DEADLINE_S, SIDECAR, TIMEOUT_STOP_S
+
+PAGE = c.ROOT / "docs/operating/waiting.md"
+
+
+def from_page(pattern):
+    return re.search(pattern, PAGE.read_text(), re.M | re.S)[1]
+
+
+class Queue:
+    def queue_up(self):
+        """Broker 2 stays down until release_start(). Brokers 3 and 1 wait, which is not the order of their IDs."""
+        for i in (2, 3):
+            self.hold_start(i)
+        self.systemctl(2, "restart")
+        self.assert_protected(2)
+        for position, i in enumerate((3, 1), 1):
+            self.systemctl(i, "restart")
+            self.wait_status(i, f"position {position} of {position} in the queue")
+
+    def test_a_queue_that_moves_outlasts_the_default_deadline(self):
+        deadline_s = 2 * self.start_s
+        self.configure("proceed", deadline_s)
+        with self.load_class(self.cluster, "orders", rate=50) as load:
+            self.queue_up()
+            queued = time.monotonic()
+            self.assert_keep_waiting((3, 1), deadline_s * 0.4)
+            self.release_start(2)
+            self.wait("the next broker stops", lambda: self.cluster.result(3) or self.cluster.result(1))
+            self.assert_keep_waiting([1], 0)
+            self.assert_protected(3)
+            self.wait_status(1, "position 1 of 1 in the queue, about ")
+            self.assert_keep_waiting([1], queued + deadline_s - time.monotonic())
+            self.release_start(3)
+            self.assertGreater(self.assert_protected(1)["seconds"], deadline_s)
+            self.wait_idle()
+            totals = load.finish()
+        self.assertEqual((totals["lost"], totals["failed"]), (0, 0), totals)
+
+    def test_a_deadline_that_is_set_expires_although_the_queue_moves(self):
+        deadline_s = self.start_s + 40  # the queue moves before its last 30 seconds
+        self.configure("proceed", deadline_s, f"drain.deadline: {deadline_s}s\n")
+        self.queue_up()
+        self.assert_keep_waiting((3, 1), 6)
+        self.release_start(2)
+        self.assert_protected(3)
+        record = self.assert_unprotected(1)
+        self.assertEqual(record["verdict"], "incomplete", record)
+        self.assertAlmostEqual(record["seconds"], deadline_s, delta=5)
+
+
+class BadConfiguration:
+    def test_one_broker_goes_down_and_the_others_serve_until_the_repair(self):
+        cl = self.cluster
+        good = {path: path.read_text() for path in (cl.root(i) / self.broker_config for i in cl.ids)}
+        for path, text in good.items():
+            self.addCleanup(path.write_text, text)
+            path.write_text(text + self.bad_line)
+        with self.load_class(cl, "orders", rate=50) as load:
+            in_parallel(lambda i: self.systemctl(i, "restart"), cl.ids)
+            [down] = self.wait("a start fails", lambda: [i for i in cl.ids if self.show(i, "SubState") == "failed"])
+            others = [i for i in cl.ids if i != down]
+            self.assert_keep_waiting(others, TIMEOUT_STOP_S)
+            earlier = {i: self.blocked_seconds(i) for i in others}
+            self.assert_keep_waiting(others, DEADLINE_S + 15 - TIMEOUT_STOP_S)
+            for i in others:
+                status = self.sh(i, f"systemctl status --full --lines=0 {self.unit}", check=False)
+                self.assertRegex(status, f"held by broker {down} .* of 2 in the queue.*stepdown drain --force")
+                self.assertGreater(self.blocked_seconds(i), earlier[i] + 15)
+            totals = load.finish()  # before the repair, so the two brokers have served every record
+        self.assertEqual((totals["lost"], totals["failed"]), (0, 0), totals)
+
+        for path, text in good.items():
+            path.write_text(text)
+        self.systemctl(down, "start")
+        for i in others:
+            self.assert_protected(i)
+        self.wait_idle()
+        self.assertEqual([self.blocked_seconds(i) for i in cl.ids], [0, 0, 0])
+
+
+class Forcing:
+    def force(self, i):
+        self.sh(i, from_page(r"^# (stepdown drain --force .*?)$"), check=False)
+        self.assert_unprotected(i, 30)
+
+
+class WaysOut(Forcing):
+    def test_neither_undo_nor_a_restart_of_the_sidecar_ends_the_wait_but_force_does(self):
+        self.lose_broker(3)
+        self.blocked_restart(1)
+        for command in ("stepdown drain --undo", f"timeout 30 systemctl restart {SIDECAR}"):
+            self.sh(1, command)
+            self.assert_keep_waiting([1], 8)  # the hook returns to a sidecar within five seconds
+            self.wait("the sidecar reports the block", lambda: self.blocked_seconds(1) > 0)
+        self.force(1)
+
+    def test_force_works_behind_the_holder_of_the_slot(self):
+        self.systemctl(3, "stop")
+        self.wait("broker 3 is down", lambda: self.show(3, "MainPID") == "0")
+        self.blocked_restart(1)
+        self.force(1)
+
+
+class WaysOutOfAnOutage(Forcing):
+    def test_force_works_without_a_sidecar(self):
+        self.lose_broker(3)
+        self.blocked_restart(1)
+        self.sh(1, f"timeout 30 systemctl stop {SIDECAR}; stepdown drain --undo")
+        self.assert_keep_waiting([1], 5)
+        self.force(1)
+
+    def test_force_works_without_a_controller(self):
+        self.lose_controller()
+        self.blocked_restart(1)
+        self.assert_keep_waiting([1], 2 * BUDGET_S)
+        self.force(1)
+
+    def test_without_both_the_hook_can_be_ended(self):
+        self.lose_controller()
+        self.blocked_restart(1)
+        self.sh(1, f"timeout 30 systemctl stop {SIDECAR}")
+        self.assert_keep_waiting([1], BUDGET_S + 5)
+        self.sh(1, from_page(r"`(systemctl kill [^`]*)UNIT`") + self.unit)
+        self.assert_unprotected(1, 30)
+
+
+class SickBroker:
+    def restart_hung_broker(self):
+        self.signal(1, "STOP")
+        self.systemctl(1, "restart")
+        record = self.wait_record(1)
+        self.assertLess(record["seconds"], self.hung_s, record)
+
+    def test_a_hung_broker_waits_only_briefly(self):
+        self.lose_broker(3)
+        self.restart_hung_broker()
+
+    def test_a_hung_broker_waits_only_briefly_without_a_controller(self):
+        self.lose_controller()
+        self.restart_hung_broker()
+        self.assert_unprotected(1)
+
+    def test_a_dead_broker_does_not_wait(self):
+        self.lose_broker(3)
+        self.blocked_restart(1)
+        pids = {i: self.show(i, "MainPID") for i in (1, 2)}
+        for i in pids:  # one dies during its stop, the other before it
+            self.signal(i, "KILL")
+        self.systemctl(2, "restart")
+        self.wait("both start", lambda: all(self.show(i, "MainPID") not in ("0", pids[i]) for i in pids), 20)
+        self.assertEqual(self.cluster.result(1)["verdict"], "broker-gone")
+
+
+class WholeCluster:
+    def test_a_declared_shutdown_does_not_wait(self):
+        self.sh(1, from_page(r"`(stepdown drain --cluster-shutdown)`"))
+        for i in self.cluster.ids:
+            self.systemctl(i, "stop")
+            record = self.wait_record(i, 30)
+            self.assertEqual((record["verdict"], record["unprotected"]), ("cluster-stop", None), record)
+            self.wait(f"broker {i} is down", lambda i=i: self.show(i, "MainPID") == "0")
+
+    def test_simultaneous_stops_are_a_shutdown(self):
+        in_parallel(lambda i: self.systemctl(i, "stop"), self.cluster.ids)
+        verdicts = [self.wait_record(i, 30)["verdict"] for i in self.cluster.ids]
+        self.assertGreaterEqual(verdicts.count("cluster-stop"), 2, verdicts)
+
+    def test_staggered_stops_wait_only_for_the_deadline(self):
+        self.systemctl(1, "stop")
+        self.assert_protected(1)
+        self.systemctl(2, "stop")
+        self.wait_status(2, "deadline.policy is block")
+        self.assert_keep_waiting([2], 15)  # stops within ten seconds would be a shutdown
+        self.systemctl(3, "stop")
+        for i in (2, 3):
+            self.assert_unprotected(i, 2 * DEADLINE_S)
+
+
+class Reboot:
+    def reboot(self, i):
+        self.sh(i, "systemctl reboot", check=False)  # the shutdown may kill this command
+
+    def test_a_reboot_is_limited_even_if_it_begins_during_a_blocked_stop(self):
+        self.lose_broker(3)
+        self.blocked_restart(1)
+        for i in (1, 2):
+            self.reboot(i)
+        self.wait("both hosts are off", lambda: self.is_off(1) and self.is_off(2), DEADLINE_S + 3 * TIMEOUT_STOP_S)
+        for i in (1, 2):
+            self.assertGreater(self.assert_unprotected(i)["seconds"], DEADLINE_S / 2)
+
+    def test_the_command_before_a_reboot_fails_if_its_deadline_expires(self):
+        command = from_page(r"^(stepdown drain [^\n]*) && systemctl reboot$")
+        self.lose_broker(3)
+        self.addCleanup(self.sh, 1, "stepdown drain --undo")
+        r = self.cluster.exec(1, *command.split(), "--deadline", "10s", check=False)
+        self.assertEqual(r.returncode, 75, r.stdout + r.stderr)
+
+    def test_the_unit_for_unattended_upgrades_reboots_only_when_that_is_safe(self):
+        units, name = self.cluster.root(1) / "etc/systemd/system", "reboot-when-safe.service"
+        (units / name).write_text(from_page(r"^```ini\n(.*?)^```"))
+        (units / "apt-daily-upgrade.service").write_text(
+            "[Unit]\nDescription=Fake upgrade\n[Service]\nType=oneshot\nExecStart=/bin/true\n")
+        self.sh(1, from_page(r"`(systemctl enable [^`]*)`"))
+
+        def upgrade():
+            self.sh(1, "touch /run/reboot-required; systemctl start apt-daily-upgrade")
+            self.wait("the reboot waits", lambda: self.blocked_seconds(1) > 0)
+
+        self.sh(1, f"rm -f /run/reboot-required; systemctl start {name}")
+        self.assertEqual(self.sh(1, f"systemctl show -P ConditionResult {name}"), "no")
+        self.lose_broker(3)
+        upgrade()
+        self.sh(1, from_page(r"`(systemctl stop reboot-when-safe[^`]*)`"))
+        self.wait("the reboot is called off", lambda: self.blocked_seconds(1) == 0)
+        upgrade()
+        self.wait("the deadline has passed", lambda: self.drain_status(1)["seconds"] > DEADLINE_S + 5)
+        self.assertEqual(self.show(1, "SubState"), "running")
+        self.systemctl(3, "start")
+        self.wait("the host is off", lambda: self.is_off(1), 300)
+        self.assertEqual(self.assert_protected(1)["intent"], "restart")
