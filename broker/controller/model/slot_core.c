@@ -348,7 +348,6 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
         struct ruling ruling;
 
         if (same_life && (s->cluster_stop || strcmp(own->drain_id, a->drain_id) == 0)) {
-                s->cluster_stop = s->cluster_stop || a->cluster_stop;
                 lease_anew(own, now);
                 return SLOT_GRANTED;
         }
@@ -356,7 +355,6 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
                 *ret_holder = own;
                 return SLOT_HELD;
         }
-        s->cluster_stop = s->cluster_stop || a->cluster_stop;
         ruling = rule(s, a, now);
         if (!same_life && ruling.decision != RULING_GO) {
                 if (ruling.cause == CAUSE_REPLICAS)
@@ -377,10 +375,11 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
         *ret_holder = NULL;
         if (slot_id_is_over(s, a->broker, a->named_epoch, a->drain_id))
                 return SLOT_OVER;
+        s->cluster_stop = s->cluster_stop || a->cluster_stop;
         if (own)
                 return take_again(s, own, a, now, ret_holder);
         note_waiter(s, a, now);
-        if (a->cluster_stop || find_shutdown(s, peers, n_peers, a->some_missing, now) == SHUTDOWN_DETECTED)
+        if (find_shutdown(s, peers, n_peers, a->some_missing, now) == SHUTDOWN_DETECTED)
                 s->cluster_stop = true;
         ruling = rule(s, a, now);
         if (ruling.decision == RULING_GO) {

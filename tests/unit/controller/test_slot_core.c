@@ -432,6 +432,14 @@ static void only_the_last_ended_drains_are_remembered(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void the_holder_can_declare_a_shutdown_under_another_drain_id(void **state)
+{
+        (void)state;
+        (void)take(1, "a");
+        assert_int_equal(take_as((struct slot_ask){.broker = 1, .cluster_stop = true}, "b"), SLOT_GRANTED);
+        assert_true(s->cluster_stop);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -446,6 +454,7 @@ int main(void)
                 TEST(another_controllers_slot_gets_a_whole_lease_whatever_the_clocks_say),
                 TEST(all_within_ten_seconds_are_a_cluster_stop_and_two_of_three_are_not),
                 TEST(a_third_that_asks_later_or_is_only_down_makes_no_cluster_stop),
+                TEST(the_holder_can_declare_a_shutdown_under_another_drain_id),
                 TEST(a_stop_is_recognised_by_a_successor_unless_it_is_long_ago),
                 TEST(one_restart_among_stops_prevents_a_cluster_shutdown),
                 TEST(an_undecided_request_counts_once_it_becomes_a_stop),
