@@ -191,6 +191,20 @@ static void a_reassignment_is_not_reordered_and_its_new_replica_is_not_behind(vo
         assert_int_equal(view_plan_demotion(&view, view.partitions, 1, order), DEMOTION_REASSIGNING);
 }
 
+static void the_slots_topic_must_stay_writable_only_for_concurrent_stops(void **state)
+{
+        (void)state;
+        given(1, "123", "12", 2);
+        view.slot_topic = view.topics->name;
+        assert_int_equal(waited_for(-1), 0);
+        given(1, "123", "1", 2);
+        view.slot_topic = view.topics->name;
+        assert_int_equal(waited_for(-1), 1);
+        given(1, "123", "123", 2);
+        view.slot_topic = view.topics->name;
+        assert_int_equal(waited_for(2), 1);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -201,6 +215,7 @@ int main(void)
                 cmocka_unit_test(a_replica_in_an_offline_directory_is_lost_and_not_behind),
                 cmocka_unit_test(a_demotion_puts_an_in_sync_replica_first_and_the_broker_last),
                 cmocka_unit_test(a_reassignment_is_not_reordered_and_its_new_replica_is_not_behind),
+                cmocka_unit_test(the_slots_topic_must_stay_writable_only_for_concurrent_stops),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
