@@ -242,6 +242,7 @@ static json_t *drain_json(const struct znode_drain *d)
         (void)json_object_set_new(o, "returned_ms", number_or_null(d->returned_ms, d->returned_ms > 0));
         (void)json_object_set_new(o, "isr_remaining", json_integer(d->isr_remaining));
         (void)json_object_set_new(o, "rf1_led", json_integer(d->single));
+        (void)json_object_set_new(o, "gap", d->gap[0] ? json_string(d->gap) : json_null());
         (void)json_object_set_new(o, "by_reason", reasons);
         (void)json_object_set_new(o, "left", left_json(d));
         (void)json_object_set_new(o, "controller", json_integer(d->controller));

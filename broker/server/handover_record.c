@@ -58,7 +58,10 @@ static int print(const struct handover_record *r, const struct handover_end *e, 
         int64_t took_ms = clock_mono_ms() - r->started_mono_ms;
         const char *why = r->consequence[0] ? r->consequence : e->leaders_left > 0 ? r->trouble : "";
         char started[32], ended[32], at_risk[24] = "null";
+        char unprotected[sizeof(r->consequence) + 2] = "null";
 
+        if (r->consequence[0] || (e->leaders_left > 0 && strcmp(e->verdict, "drained") != 0))
+                (void)snprintf(unprotected, sizeof(unprotected), "\"%s\"", why[0] ? why : "leaders remained");
         if (r->records_at_risk >= 0)
                 (void)snprintf(at_risk, sizeof(at_risk), "%" PRId64, r->records_at_risk);
         format_utc(r->started_real_ms, started);
@@ -70,10 +73,11 @@ static int print(const struct handover_record *r, const struct handover_end *e, 
                           ",\n  \"moved\": %" PRId32 ",\n  \"remaining\": %" PRId32
                           ",\n  \"forced_moves\": %" PRId32 ",\n  \"records_at_risk\": %s"
                           ",\n  \"seconds\": %" PRId64 ".%03d,\n  \"started_at\": \"%s\",\n"
-                          "  \"ended_at\": \"%s\"\n}\n",
+                          "  \"ended_at\": \"%s\",\n  \"unprotected\": %s\n}\n",
                           e->broker, e->epoch, e->verdict, why, r->reason, r->leaders,
                           r->leaders > e->leaders_left ? r->leaders - e->leaders_left : 0, e->leaders_left,
-                          r->forced_moves, at_risk, took_ms / 1000, (int)(took_ms % 1000), started, ended);
+                          r->forced_moves, at_risk, took_ms / 1000, (int)(took_ms % 1000), started, ended,
+                          unprotected);
 }
 
 void handover_record_end(const struct handover_record *r, const struct handover_end *e)

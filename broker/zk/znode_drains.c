@@ -27,6 +27,7 @@ static const struct member {
         {"reason", TEXT, AT(reason), SIZE_OF(reason), 0},
         {"requested_by", TEXT, AT(requested_by), SIZE_OF(requested_by), 0},
         {"verdict", TEXT, AT(verdict), SIZE_OF(verdict), 0},
+        {"gap", TEXT, AT(gap), SIZE_OF(gap), 0},
         {"started_ms", INT64, AT(started_ms), 0, 0},
         {"deadline_ms", INT64, AT(deadline_ms), 0, 0},
         {"drained_ms", INT64, AT(drained_ms), 0, 0},

@@ -225,6 +225,16 @@ class DriverContract(DriverCase):
         else:
             self.assertEqual(status, 1, history)
 
+    def test_a_forced_stop_that_is_unsafe_names_its_gap(self):
+        a, _, down = self.ids
+        self.lose(down)
+        self.until(a, ["check", a], lambda _, check: check.get("gap") == "unsafe")
+        self.addCleanup(self.undo, a)
+        status, record = self.cli(a, "drain", "--wait", "--before-stop", "--force", "--reason", "test")
+        self.assertEqual((status, record["gap"], bool(record["unprotected"])), (0, "unsafe", True), record)
+        if self.keeps_history:
+            self.assertEqual(self.cli(a, "drains", "--broker", a)[1]["drains"][0]["gap"], "unsafe")
+
     def test_force_takes_the_slot(self):
         a, b, _ = self.ids
         self.assert_drained(self.begin_drain(a))

@@ -46,14 +46,18 @@ void drain_answer_held(struct controller *c, struct drain_call *q)
 }
 
 /* A grant does not settle it: another replica can fail while the broker drains. */
-static struct ruling rule_now(const struct controller *c, const struct ctx_broker *b,
-                              const struct stop_check *sum, int32_t isr_needed)
+static struct ruling rule_and_record(struct controller *c, const struct ctx_broker *b,
+                                     const struct stop_check *sum, int32_t isr_needed)
 {
         struct stop_facts facts = stop_check_facts(c, b, c->drains->slot.cur, sum, false, NULL);
+        struct ruling ruling;
 
         if (isr_needed > 0 && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
                 facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
-        return stop_ruling(&facts, (struct stop_policy){.forced = b->drain && b->drain->overruled});
+        ruling = stop_ruling(&facts, (struct stop_policy){.forced = b->drain && b->drain->overruled});
+        if (b->drain)
+                drain_history_gap(c, b->drain, ruling.gap);
+        return ruling;
 }
 
 /* Polls skip this pass over all partitions while the controller is busy moving leaders. */
@@ -83,7 +87,7 @@ void drain_answer(struct controller *c, struct drain_call *q, int16_t error, boo
         if (b && b->alive && needs_ruling(q, &status) &&
             stop_check_broker(c, b, q->ask == ASK_START ? RISKS_LISTED : 0, &a, &risks) == 0) {
                 status.risks = q->ask == ASK_START ? &risks : NULL;
-                status.ruling = rule_now(c, b, &risks, status.isr_needed);
+                status.ruling = rule_and_record(c, b, &risks, status.isr_needed);
                 status.queue = slot_report_queue(c, c->drains->slot.cur, b->id);
         }
         /* Polls skip this pass over all partitions while the controller is busy moving them. */
@@ -105,6 +109,7 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
                                                  .holder = slot_ahead_of(c->drains->slot.cur, b->id),
                                                  .isr_needed = b->drain->needed,
                                                  .forced = b->drain->forced};
+        struct stop_check sum;
 
         if (!remaining) {
                 drain_refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
@@ -117,6 +122,8 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
                         remaining[res.n++] = (struct controller_partition){.topic = p->topic->name,
                                                                            .partition = p->number};
         }
+        if (stop_check_broker(c, b, 0, NULL, &sum) == 0)
+                (void)rule_and_record(c, b, &sum, res.isr_needed);
         reply(q, &res);
 }
 

@@ -408,6 +408,18 @@ void drain_history_begin(struct controller *c, struct drain *d)
         dirty(c);
 }
 
+void drain_history_gap(struct controller *c, struct drain *d, enum stop_gap gap)
+{
+        ptrdiff_t i = find_drain(c, d);
+        struct znode_drain *z = i < 0 ? NULL : &c->drains->history->items[i];
+        const char *name = stop_gap_name(gap) ?: "";
+
+        if (!z || strcmp(z->gap, name) == 0)
+                return;
+        (void)snprintf(z->gap, sizeof(z->gap), "%s", name);
+        dirty(c);
+}
+
 void drain_history_changed(struct controller *c, struct drain *d, int from)
 {
         ptrdiff_t i = find_drain(c, d);

@@ -7,6 +7,7 @@
  * repeated, and what cannot be kept is said. Controller thread; internal to controller/. */
 #pragma once
 
+#include "controller/model/ruling_json.h"
 #include "zk/znode_drains.h"
 
 struct controller;
@@ -38,6 +39,8 @@ void drain_history_tick(struct controller *c);   /* often: writes what waits, cl
 void drain_history_begin(struct controller *c, struct drain *d);
 /* Its state has changed from @from. */
 void drain_history_changed(struct controller *c, struct drain *d, int from);
+/* Records the protection that a stop of its broker would lack now. */
+void drain_history_gap(struct controller *c, struct drain *d, enum stop_gap gap);
 /* It is about to be forgotten; its broker and the counts are still as they were. NOT: drained or broker-gone,
  * whichever it is. */
 void drain_history_end(struct controller *c, struct drain *d, enum drain_verdict_kind kind);

@@ -76,6 +76,8 @@ static void print_drain(const json_t *d)
         print_words(" by ", json_get_text(d, "requested_by"));
         print_words(": ", json_get_text(d, "reason"));
         printf("\n");
+        if (ruling_from_json(d).gap != GAP_NONE)
+                printf("  unprotected: %s\n", stop_gap_text(ruling_from_json(d).gap));
         print_reasons(d);
 }
 

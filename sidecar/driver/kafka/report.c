@@ -442,7 +442,7 @@ static json_t *drain_json(const struct slot_drain *d)
 {
         bool ready = d->ready_ms != 0, drained = ready && d->demote && d->remaining == 0;
 
-        return json_pack("{s:s, s:i, s:I, s:s, s:s, s:s?, s:I, s:o, s:o, s:o, s:i, s:i, s:i, s:o}",
+        return json_pack("{s:s, s:i, s:I, s:s, s:s, s:s?, s:I, s:o, s:o, s:o, s:i, s:i, s:i, s:o, s:s?}",
                          "drain_id", d->id, "broker", d->broker, "epoch", (json_int_t)d->epoch, "reason",
                          d->reason, "requested_by", d->requested_by, "verdict",
                          d->verdict[0] ? d->verdict : NULL, "started_ms", (json_int_t)d->started_ms,
@@ -450,7 +450,7 @@ static json_t *drain_json(const struct slot_drain *d)
                          time_json(drained ? 0 : d->ready_ms), "ended_ms", time_json(d->ended_ms), "leaders",
                          d->leaders, "replicas", d->replicas, "moved",
                          ready && d->demote ? MAX(d->leaders - d->remaining, 0) : 0, "remaining",
-                         ready ? json_integer(d->remaining) : json_null());
+                         ready ? json_integer(d->remaining) : json_null(), "gap", d->gap[0] ? d->gap : NULL);
 }
 
 int kafka_report_drains(struct kafka *k)

@@ -32,6 +32,7 @@
 struct slot_drain {
         char id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
         char verdict[16];          /* empty while it holds the slot */
+        char gap[24];              /* the name of the protection that its stop lacked; may be empty */
         char host[SLOT_HOST_SIZE]; /* whose service is stopping the node; empty if unknown */
         int32_t broker, intent;
         bool registered; /* it was a registered broker at the start, not only a controller */

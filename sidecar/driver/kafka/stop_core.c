@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "controller/model/ruling_json.h"
 #include "driver/kafka/step_internal.h"
 
 #define ANNOUNCE_MS   5000
@@ -353,6 +354,7 @@ static int give_verdict(struct step *s, enum step_state verdict)
         if (h->ready_ms == 0)
                 h->ready_ms = SLOT_NOW;
         h->remaining = s->remaining;
+        text_copy(h->gap, sizeof(h->gap), stop_gap_name(ruling.gap) ?: "");
         renew(s, h);
         /* The write fails if the slot has changed hands since it was read. */
         return step_commit(s, (struct step_reply){.kind = REPLY_STATE, .state = verdict, .ruling = ruling});
