@@ -55,7 +55,8 @@ class StatusPage(PageChecks, DrainCase):
         self.addCleanup(self.undo, 2)
         moved = self.wait_drained(2)["moved"]
         self.wait_text("#slot", "Broker 2", "kernel upgrade", f"drained: {moved} leaders moved, 0 remaining")
-        self.wait_text("#brokers tr:nth-child(1)", "Not yet", "below min.insync.replicas", "Broker 2 holds the drain slot")
+        self.wait_text("#brokers tr:nth-child(1)", "Not yet", "below min.insync.replicas",
+                       "Broker 2 holds the drain slot")
         self.wait_text("#brokers tr:nth-child(2)", "zone-b\thealthy\t0\t", "Yes")
         self.wait_text("#drains", "active", "kernel upgrade\tsystemd")
         self.wait_text("#groups", "billing\torders\t0\t1,247", "shipping\torders\t0\t7")
