@@ -33,12 +33,23 @@ static bool wants_demotion(const struct step *s)
         return !ask_of(s)->before_stop || s->client->drain_on_stop;
 }
 
+/* While the slot is unwritable, a whole restart can pass without a record. */
+static bool is_earlier_stop(const struct step *s, const struct slot_drain *h)
+{
+        bool has_stopped = h->host[0] && h->ready_ms != 0;
+
+        if (!has_stopped || !s->request->local_stop || !ask_of(s))
+                return false;
+        return strcmp(h->id, ask_of(s)->drain_id) != 0;
+}
+
 static bool is_forced(const struct step *s)
 {
         const struct slot_drain *h = own_drain(s);
 
-        return (h && h->forced) ||
-               (s->client->forced_broker == s->broker && s->now_ms < s->client->forced_until_ms);
+        if (s->client->forced_broker == s->broker && s->now_ms < s->client->forced_until_ms)
+                return true;
+        return h && h->forced && !is_earlier_stop(s, h);
 }
 
 /* Near the deadline a demotion moves what it can. A stop that moves nothing has no reason to hurry. */
