@@ -176,6 +176,8 @@ struct stop_facts stop_facts_of_partitions(const struct stop_check *sum)
 
         if (sum->gate > 0)
                 f.cure[CAUSE_REPLICAS] = outage_cure(sum, STOP_WAIT_OFFLINE);
+        else if (sum->unconfirmed > 0)
+                f.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
         if (sum->doomed > 0)
                 f.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
         if (affected > (int64_t)sum->gate + sum->doomed)

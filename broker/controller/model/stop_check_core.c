@@ -191,6 +191,23 @@ static void excuse_sick(const struct election_replica *me, struct stop_verdict *
         v->wait = MAX(v->wait, (enum stop_wait)STOP_WAIT_OFFLINE);
 }
 
+/* A frozen or dead broker stays in the ISR until its session expires. */
+static int32_t count_unheard(const struct stop_check_partition *p, const struct election_replica *me)
+{
+        int32_t n = 0;
+
+        for (const struct election_replica *r = p->state.replicas;
+             r < p->state.replicas + p->state.n_replicas; r++) {
+                /* Each drain requests a sign of life. Only that drain waits for the responses. */
+                bool unheard = r->voice == VOICE_SILENT || (r->voice == VOICE_ASKED && me->draining);
+
+                if (!unheard || !r->assigned || r->leaving || stops(p, r->id))
+                        continue;
+                n += serves(p, r) && can_replace(p, r, me) && !is_departing(r, me);
+        }
+        return n;
+}
+
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret)
 {
         const struct election_replica *me = self(p);
@@ -227,6 +244,9 @@ void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict 
         ret->unclean = ret->risk == STOP_UNAVAILABLE && p->state.unclean && o.unclean;
         if (health_is_sick(me->health))
                 excuse_sick(me, ret);
+        else
+                ret->unconfirmed = classify(o.in_sync - count_unheard(p, me), factor, min_isr) >
+                                   MAX(ret->risk, (enum stop_risk)STOP_ONE_COPY);
 }
 
 void stop_check_add(struct stop_check *sum, const struct stop_check_item *item)
@@ -243,6 +263,7 @@ void stop_check_add(struct stop_check *sum, const struct stop_check_item *item)
         sum->already[v->risk] += v->risk != STOP_SAFE && v->before >= v->risk;
         sum->gate += harmed && v->wait != STOP_WAIT_NEVER;
         sum->doomed += (harmed || indispensable) && v->wait == STOP_WAIT_NEVER;
+        sum->unconfirmed += v->unconfirmed;
         sum->delays += v->delays;
         sum->unclean += v->unclean;
         sum->never_safe += v->never_safe;

@@ -45,11 +45,12 @@ struct stop_verdict {
         enum stop_risk risk;
         enum stop_risk before; /* what holds already while it runs; `risk` is worse, or as bad */
         enum stop_wait wait;
-        bool leads;      /* its leadership would have to move (RF > 1) */
-        bool delays;     /* not in sync here while the partition needs it: stopping puts off the repair */
-        bool unclean;    /* UNAVAILABLE, and unclean.leader.election.enable would lose messages instead */
-        bool never_safe; /* RF <= min.insync.replicas: stopping any replica blocks acks=all */
-        int32_t left;    /* members of the ISR without it */
+        bool leads;       /* its leadership would have to move (RF > 1) */
+        bool delays;      /* not in sync here while the partition needs it: stopping puts off the repair */
+        bool unclean;     /* UNAVAILABLE, and unclean.leader.election.enable would lose messages instead */
+        bool never_safe;  /* RF <= min.insync.replicas: stopping any replica blocks acks=all */
+        bool unconfirmed; /* the drain relies on a replica whose broker has not responded to the controller */
+        int32_t left;     /* members of the ISR without it */
 };
 
 void stop_check_judge(const struct stop_check_partition *p, struct stop_verdict *ret);
@@ -73,8 +74,8 @@ struct stop_check {
         int32_t gate;   /* that D4 holds it up for: offline or below min.insync.replicas, not so already, and
                            waiting can change it */
         int32_t doomed; /* the same, but no wait can change it */
-        int32_t delays, unclean, never_safe;          /* partitions of which that holds */
-        struct stop_check_item *listed[N_STOP_RISKS]; /* the caller's memory, `max` each; NULL: no list */
+        int32_t delays, unclean, never_safe, unconfirmed; /* partitions of which that holds */
+        struct stop_check_item *listed[N_STOP_RISKS];     /* the caller's memory, `max` each; NULL: no list */
         size_t n_listed[N_STOP_RISKS], max;
 };
 

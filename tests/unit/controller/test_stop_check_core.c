@@ -14,6 +14,7 @@
  *   i in the ISR   o out of it, alive   D draining, in the ISR   d draining, out of it
  *   X dead, in the ISR   x dead, out of it   b restarted, still in the ISR
  *   l in the ISR, leaves the assignment     n in the ISR, not assigned at all
+ *   A asked for a sign of life, S silent: in the ISR
  *   C damaged, F on a full disk, H on a hung disk: in the ISR; in lower case: out of it */
 struct row {
         const char *replicas;
@@ -117,12 +118,15 @@ static struct stop_verdict judge(const struct row *row, struct stop_check_partit
                         .draining = strchr("Dd", *s) != NULL,
                         .bounced = *s == 'b',
                         .leaving = *s == 'l',
+                        .voice = *s == 'A'   ? VOICE_ASKED
+                                 : *s == 'S' ? VOICE_SILENT
+                                             : VOICE_HEARD,
                         .sick = *s == 'C',
                         .health = strchr("Ff", *s) ? HEALTH_DISK_FULL
                                   : *s == 'H'      ? HEALTH_DISK_HUNG
                                                    : HEALTH_HEALTHY,
                 };
-                if (strchr("iDXblnCFH", *s))
+                if (strchr("iDXblnCFHAS", *s))
                         isr[p->state.n_isr++] = id;
         }
         stop_check_judge(p, &v);
@@ -141,6 +145,28 @@ static void each_partition_gets_the_verdict_of_the_table(void **state)
                         fail_msg("\"%s\" leader %d min %d: %s, %s, before %s, left %d, never safe %d",
                                  rows[i].replicas, rows[i].leader, rows[i].min_isr, stop_risk_name(v.risk),
                                  stop_wait_name(v.wait), stop_risk_name(v.before), v.left, v.never_safe);
+        }
+}
+
+static void a_needed_replica_must_have_responded(void **state)
+{
+        static const struct {
+                const char *replicas;
+                int32_t min_isr;
+                bool unconfirmed;
+        } cases[] = {
+                {"i1 i2 S3", 2, true},  {"D1 i2 A3", 2, true},     {"d1 i2 S3", 2, true},
+                {"i1 S2", 1, true},     {"i1 i2 A3", 2, false},    {"i1 i2 S3", 1, false},
+                {"S1 i2 i3", 2, false}, {"i1 i2 i3 S4", 2, false},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                const struct row row = {
+                        .replicas = cases[i].replicas, .leader = 2, .min_isr = cases[i].min_isr};
+
+                assert_int_equal(judge(&row, &(struct stop_check_partition){0}).unconfirmed,
+                                 cases[i].unconfirmed);
         }
 }
 
@@ -309,6 +335,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(each_partition_gets_the_verdict_of_the_table),
+                cmocka_unit_test(a_needed_replica_must_have_responded),
                 cmocka_unit_test(what_is_waited_for_takes_the_risk_away),
                 cmocka_unit_test(a_topic_that_is_deleted_or_not_yet_written_is_no_risk),
                 cmocka_unit_test(a_replica_that_catches_up_is_told_when_it_is_needed),
