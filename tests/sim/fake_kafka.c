@@ -6,11 +6,16 @@
 #define HISTORY  4 /* drains; a short history keeps the copies cheap */
 #define ATTEMPTS 10
 
-static const char *const topic_names[FAKE_PARTITIONS] = {"a", "b", "c"};
+static char topic_names[FAKE_PARTITIONS][3]; /* the partition's index, in two letters */
 
 static struct arena log_memory; /* what records refer to */
 
 /* --- the cluster --- */
+
+static int32_t index_of(const char *topic)
+{
+        return (topic[0] - 'a') * 26 + topic[1] - 'a';
+}
 
 void fake_init(struct fake_kafka *k, enum fake_layout layout)
 {
@@ -21,7 +26,7 @@ void fake_init(struct fake_kafka *k, enum fake_layout layout)
         k->layout = layout;
         k->election_error = STEP_NOT_DONE;
         k->n_nodes = layout == FAKE_SEPARATE ? 6 : brokers;
-        k->now = (struct fake_state){0};
+        k->now = (struct fake_state){.n_partitions = 3};
         for (int32_t id = 1; id <= k->n_nodes; id++)
                 k->now.nodes[id] = (struct fake_node){.broker = id <= brokers,
                                                       .voter = layout == FAKE_COMBINED || id > brokers ||
@@ -29,18 +34,21 @@ void fake_init(struct fake_kafka *k, enum fake_layout layout)
                                                       .up = true,
                                                       .listed = true,
                                                       .min_isr = 2};
-        for (int32_t i = 0; i < FAKE_PARTITIONS; i++) {
+        for (int32_t i = 0; i < k->now.n_partitions; i++) {
                 struct fake_partition *p = &k->now.partitions[i];
 
-                for (int32_t r = 0; r < FAKE_REPLICAS; r++) {
-                        p->order[r] = (i + r) % brokers + 1;
-                        p->isr |= 1U << p->order[r];
-                }
+                p->n_replicas = p->n_isr = 3;
+                for (int32_t r = 0; r < p->n_replicas; r++)
+                        p->order[r] = p->isr[r] = (i + r) % brokers + 1;
                 p->leader = p->order[0];
+        }
+        for (int32_t i = 0; i < FAKE_PARTITIONS; i++) {
+                topic_names[i][0] = (char)('a' + i / 26);
+                topic_names[i][1] = (char)('a' + i % 26);
         }
         k->now_ms = 1000;
         k->controller_skew_ms = k->slot_end = k->n_saved = 0;
-        k->slot_unusable = false;
+        k->slot_unusable = k->slot_replicated = k->settings_unknown = k->quorum_without_times = false;
         k->slot.n_drains = k->slot.n_nodes = k->slot.orders_done = 0;
         k->slot.cluster_stop_ms = 0;
         k->slot.has_orders = false;
@@ -48,22 +56,33 @@ void fake_init(struct fake_kafka *k, enum fake_layout layout)
 
 bool fake_has_controller(const struct fake_kafka *k, const struct fake_state *s)
 {
-        int32_t voters = 0;
+        int32_t voters = 0, up = 0;
 
-        for (int32_t id = 1; id <= k->n_nodes; id++)
-                voters += s->nodes[id].voter && s->nodes[id].up;
-        return k->layout == FAKE_ZOOKEEPER ? !s->zookeeper_down : voters >= 2;
+        if (k->layout == FAKE_ZOOKEEPER)
+                return !s->zookeeper_down;
+        for (int32_t id = 1; id <= k->n_nodes; id++) {
+                voters += s->nodes[id].voter;
+                up += s->nodes[id].voter && s->nodes[id].up;
+        }
+        return up > voters / 2;
 }
 
-bool fake_hosts(const struct fake_partition *p, int32_t node)
+static bool slot_is_readable(const struct fake_kafka *k)
 {
-        return ids_contain(p->order, FAKE_REPLICAS, node);
+        int32_t leader = k->now.partitions->leader;
+
+        return !k->slot_replicated || (leader > 0 && k->now.nodes[leader].up);
+}
+
+bool fake_slot_is_writable(const struct fake_kafka *k)
+{
+        return slot_is_readable(k) && (!k->slot_replicated || k->now.partitions->n_isr >= 2);
 }
 
 bool fake_is_in_sync(const struct fake_kafka *k, int32_t node)
 {
-        for (const struct fake_partition *p = k->now.partitions; p < k->now.partitions + FAKE_PARTITIONS; p++)
-                if (fake_hosts(p, node) && p->leader > 0 && !(p->isr & 1U << node))
+        fake_for_each_partition (p, &k->now)
+                if (fake_hosts(p, node) && p->leader > 0 && !fake_in_isr(p, node))
                         return false;
         return k->now.nodes[node].up && k->now.nodes[node].listed;
 }
@@ -72,22 +91,22 @@ int32_t fake_leaders(const struct fake_kafka *k, int32_t node)
 {
         int32_t n = 0;
 
-        for (int32_t i = 0; i < FAKE_PARTITIONS; i++)
-                n += k->now.partitions[i].leader == node;
+        for (int32_t i = 0; i < k->now.n_partitions; i++)
+                n += k->now.partitions[i].leader == node && k->now.partitions[i].n_replicas > 1;
         return n;
 }
 
 static bool can_lead(const struct fake_kafka *k, const struct fake_partition *p, int32_t node)
 {
-        return k->now.nodes[node].listed && (p->isr & 1U << node);
+        return k->now.nodes[node].listed && fake_in_isr(p, node);
 }
 
 static void elect_missing_leaders(struct fake_kafka *k)
 {
-        for (struct fake_partition *p = k->now.partitions; p < k->now.partitions + FAKE_PARTITIONS; p++) {
+        fake_for_each_partition (p, &k->now) {
                 if (p->leader > 0 && !can_lead(k, p, p->leader))
                         p->leader = -1;
-                for (int32_t r = 0; r < FAKE_REPLICAS && p->leader < 0; r++)
+                for (int32_t r = 0; r < p->n_replicas && p->leader < 0; r++)
                         if (can_lead(k, p, p->order[r]))
                                 p->leader = p->order[r];
         }
@@ -96,9 +115,9 @@ static void elect_missing_leaders(struct fake_kafka *k)
 void fake_fence(struct fake_kafka *k, int32_t node)
 {
         k->now.nodes[node].listed = false;
-        for (struct fake_partition *p = k->now.partitions; p < k->now.partitions + FAKE_PARTITIONS; p++)
-                if (p->isr != 1U << node)
-                        p->isr &= ~(1U << node);
+        fake_for_each_partition (p, &k->now)
+                if (p->n_isr > 1)
+                        fake_leave_isr(p, node);
         elect_missing_leaders(k);
 }
 
@@ -114,8 +133,10 @@ void fake_catch_up(struct fake_kafka *k, int32_t node, int32_t partition)
 {
         struct fake_partition *p = &k->now.partitions[partition];
 
-        if (fake_hosts(p, node) && k->now.nodes[node].up && p->leader > 0 && k->now.nodes[p->leader].up)
-                p->isr |= 1U << node;
+        if (!fake_hosts(p, node) || fake_in_isr(p, node))
+                return;
+        if (k->now.nodes[node].up && p->leader > 0 && k->now.nodes[p->leader].up)
+                p->isr[p->n_isr++] = node;
 }
 
 /* --- the slot --- */
@@ -164,9 +185,11 @@ void fake_record_of(const struct fake_client *c, enum step_action action, struct
         ret->not_before_ms = c->step.not_before_ms;
         ret->n_orders = action == STEP_WRITE_ORDERS ? c->batch.n_orders : 0;
         for (int32_t i = 0; i < ret->n_orders; i++) {
-                ret->orders[i].partition = c->batch.orders[i].topic[0] - 'a';
-                memcpy(ret->orders[i].before, c->batch.orders[i].before, sizeof(ret->orders[i].before));
-                memcpy(ret->orders[i].after, c->batch.orders[i].after, sizeof(ret->orders[i].after));
+                size_t size = (size_t)c->batch.orders[i].n * sizeof(int32_t);
+
+                ret->orders[i].partition = index_of(c->batch.orders[i].topic);
+                memcpy(ret->orders[i].before, c->batch.orders[i].before, size);
+                memcpy(ret->orders[i].after, c->batch.orders[i].after, size);
         }
 }
 
@@ -240,18 +263,20 @@ enum step_action fake_next(const struct fake_kafka *k, struct fake_client *c)
 
 static void view_partitions(const struct fake_kafka *k, struct fake_client *c)
 {
-        for (int32_t i = 0; i < FAKE_PARTITIONS; i++) {
+        for (int32_t i = 0; i < k->now.n_partitions; i++) {
                 const struct fake_partition *p = &k->now.partitions[i];
                 struct metadata_response_partition *m = &c->metadata[i];
 
                 *m = (struct metadata_response_partition){.leader_id = p->leader,
-                                                          .replica_nodes = {c->orders[i], FAKE_REPLICAS},
+                                                          .replica_nodes = {c->orders[i], p->n_replicas},
                                                           .isr_nodes = {c->isrs[i], 0}};
-                for (int32_t r = 0; r < FAKE_REPLICAS; r++) {
+                for (int32_t r = 0; r < p->n_replicas; r++) {
                         c->orders[i][r] = p->order[r];
                         c->view.nodes[p->order[r] - 1].replicas++;
-                        if (p->isr & 1U << p->order[r])
+                        if (fake_in_isr(p, p->order[r]))
                                 c->isrs[i][m->isr_nodes.n++] = p->order[r];
+                        else if (p->leader > 0)
+                                c->view.nodes[p->order[r] - 1].in_sync = false;
                 }
                 c->topics[i] = (struct kafka_topic){.name = topic_names[i],
                                                     .min_isr = 1,
@@ -261,7 +286,7 @@ static void view_partitions(const struct fake_kafka *k, struct fake_client *c)
         }
         c->view.topics = c->topics;
         c->view.partitions = c->partitions;
-        c->view.n_topics = c->view.n_partitions = FAKE_PARTITIONS;
+        c->view.n_topics = c->view.n_partitions = k->now.n_partitions;
 }
 
 static void view(const struct fake_kafka *k, struct fake_client *c)
@@ -272,7 +297,8 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
         v->kraft = k->layout != FAKE_ZOOKEEPER;
         v->controller_available = fake_has_controller(k, &k->now);
         quorum = v->kraft && v->controller_available;
-        v->controller_ms = quorum ? FAKE_EPOCH_MS + k->now_ms + k->controller_skew_ms : 0;
+        v->controller_ms =
+                quorum && !k->quorum_without_times ? FAKE_EPOCH_MS + k->now_ms + k->controller_skew_ms : 0;
         v->n_nodes = k->n_nodes;
         for (int32_t id = 1; id <= k->n_nodes; id++) {
                 const struct fake_node *f = &k->now.nodes[id];
@@ -285,7 +311,7 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
                 n->voter = quorum && f->voter;
                 n->caught_up = n->voter && f->listed;
                 n->caught_up_ms = n->caught_up ? v->controller_ms : f->caught_up_ms;
-                n->in_sync = v->controller_available && fake_is_in_sync(k, id);
+                n->in_sync = v->controller_available && f->up && f->listed;
                 n->replicas = n->min_isr = 0;
         }
         view_partitions(k, c);
@@ -293,9 +319,9 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
 
 static void assess(const struct fake_kafka *k, struct fake_client *c)
 {
-        for (int32_t i = 0; i < FAKE_PARTITIONS; i++) {
-                c->topics[i].inherits = true;
-                c->topics[i].min_isr = k->now.nodes[c->step.broker].min_isr;
+        for (int32_t i = 0; i < k->now.n_partitions; i++) {
+                c->topics[i].inherits = k->now.partitions[i].min_isr == 0;
+                c->topics[i].min_isr = k->now.partitions[i].min_isr ?: k->now.nodes[c->step.broker].min_isr;
         }
         for (int32_t id = 1; id <= k->n_nodes; id++)
                 c->view.nodes[id - 1].min_isr = c->view.nodes[id - 1].responds ? k->now.nodes[id].min_isr : 0;
@@ -317,10 +343,10 @@ static enum step_outcome apply(struct fake_kafka *k, const struct order_batch *b
         if (!fake_has_controller(k, &k->now))
                 return STEP_FAILED;
         for (const struct replica_order *o = b->orders; o < b->orders + b->n_orders; o++)
-                memcpy(k->now.partitions[o->topic[0] - 'a'].order, restore ? o->before : o->after,
-                       sizeof(k->now.partitions->order));
+                memcpy(k->now.partitions[index_of(o->topic)].order, restore ? o->before : o->after,
+                       (size_t)o->n * sizeof(int32_t));
         for (int32_t i = 0; elect && i < b->n_elections; i++) {
-                struct fake_partition *p = &k->now.partitions[b->elections[i]->topic->name[0] - 'a'];
+                struct fake_partition *p = &k->now.partitions[index_of(b->elections[i]->topic->name)];
 
                 if (can_lead(k, p, p->order[0]))
                         p->leader = p->order[0];
@@ -338,7 +364,7 @@ static void read_orders(const struct fake_kafka *k, struct fake_client *c)
                 if (o->offset < c->slot.orders_from || o->offset >= s->slot_end)
                         continue;
                 s->saved[s->n_saved] = (struct replica_order){.topic = topic_names[o->partition],
-                                                              .n = FAKE_REPLICAS,
+                                                              .n = k->now.partitions[o->partition].n_replicas,
                                                               .sequence = s->n_saved,
                                                               .before = o->before,
                                                               .after = o->after};
@@ -351,6 +377,12 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
         switch (action) {
         case STEP_READ:
         case STEP_REREAD:
+                if (!slot_is_readable(k)) {
+                        c->step.access = SLOT_UNAVAILABLE;
+                        c->slot.cluster_stop_ms = 0;
+                        c->slot.has_orders = false;
+                        return STEP_OK;
+                }
                 copy_slot(&c->slot, &k->slot);
                 c->step.access = SLOT_READ;
                 c->step.slot_end = k->slot_end;
@@ -361,6 +393,8 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
         case STEP_VERIFY:
                 return k->slot_unusable ? STEP_DENIED : STEP_OK;
         case STEP_ASSESS:
+                if (k->settings_unknown)
+                        return STEP_FAILED;
                 assess(k, c);
                 return STEP_OK;
         case STEP_CONFIRM:
@@ -396,6 +430,10 @@ struct step_reply fake_serve(struct fake_kafka *k, struct fake_client *c)
         for (enum step_action action; (action = fake_next(k, c)) != STEP_REPLY;) {
                 bool again = action == STEP_RETRY;
 
+                if (step_is_write(action) && !fake_slot_is_writable(k)) {
+                        step_done(&c->step, action, STEP_FAILED);
+                        continue;
+                }
                 if (step_is_write(action) && !k->slot_unusable) {
                         fake_record_of(c, action, &record);
                         again = !fake_append(k, &record);

@@ -2,17 +2,15 @@
  *
  * It models what the core observes: registration, ISRs, leaders, replica orders, the quorum and the slot's
  * log. A dead node stays registered and in its ISRs until it is fenced. Every broker hosts one replica of
- * each of three topics, unless there are more brokers. Node IDs start at 1. */
+ * each of three topics, unless there are more brokers. A test may replace that layout. */
 #pragma once
 
 #include "driver/kafka/step_core.h"
+#include "fake_state.h"
 
-#define FAKE_NODES      6
-#define FAKE_PARTITIONS 3
-#define FAKE_REPLICAS   3
-#define FAKE_ORDERS     256
-#define FAKE_LEASE_MS   20000
-#define FAKE_EPOCH_MS   INT64_C(1700000000000) /* the brokers' clock when the monotonic one is 0 */
+#define FAKE_ORDERS   256
+#define FAKE_LEASE_MS 20000
+#define FAKE_EPOCH_MS INT64_C(1700000000000) /* the brokers' clock when the monotonic one is 0 */
 
 enum fake_layout {
         FAKE_COMBINED,  /* nodes 1 to 3 */
@@ -20,26 +18,6 @@ enum fake_layout {
         FAKE_ZOOKEEPER, /* brokers 1 to 4 */
         FAKE_SIX,       /* brokers 1 to 6, of which 1, 5 and 6 are voters */
         N_FAKE_LAYOUTS
-};
-
-struct fake_node {
-        bool broker, voter;
-        bool up, listed;
-        char rack; /* 0: none */
-        int32_t min_isr, starts;
-        int64_t caught_up_ms; /* of a voter that is not listed; 0: before the last election */
-};
-
-struct fake_partition {
-        int32_t order[FAKE_REPLICAS], leader;
-        unsigned isr; /* a bit per node ID */
-};
-
-/* What an observer could see at one instant. */
-struct fake_state {
-        struct fake_node nodes[FAKE_NODES + 1];
-        struct fake_partition partitions[FAKE_PARTITIONS];
-        bool zookeeper_down;
 };
 
 struct fake_order {
@@ -60,6 +38,9 @@ struct fake_kafka {
         struct fake_state now;
         int64_t now_ms, controller_skew_ms;
         bool slot_unusable;
+        bool slot_replicated;             /* its log is only as available as partition 0 */
+        bool settings_unknown;            /* STEP_ASSESS fails */
+        bool quorum_without_times;        /* as before Kafka 3.3 */
         enum step_outcome election_error; /* of STEP_ELECT; STEP_NOT_DONE: none */
         struct slot_state slot;
         int64_t slot_end;
@@ -89,8 +70,9 @@ struct fake_client {
 
 void fake_init(struct fake_kafka *k, enum fake_layout layout);
 bool fake_has_controller(const struct fake_kafka *k, const struct fake_state *s);
-bool fake_hosts(const struct fake_partition *p, int32_t node);
 bool fake_is_in_sync(const struct fake_kafka *k, int32_t node);
+bool fake_slot_is_writable(const struct fake_kafka *k);
+/* Of the partitions that have several replicas. */
 int32_t fake_leaders(const struct fake_kafka *k, int32_t node);
 /* The controller unregisters the node, and removes it from every ISR that has another member. */
 void fake_fence(struct fake_kafka *k, int32_t node);

@@ -3,6 +3,7 @@
  *
  *   - no two nodes have a verdict at once, apart from a broker and a controller on one host;
  *   - every verdict is true, by a definition of a safe stop that shares no code with the driver;
+ *   - a cluster shutdown was declared, or every broker has requested to stay down;
  *   - once the faults end, the slot becomes free, every replica order is restored, and a stop is cleared.
  *
  * In further schedules, brokers are demoted and stop by rack. The racks are random, so they often share a
@@ -80,6 +81,7 @@ struct actor {
         struct fake_client client;
         enum phase phase;
         bool busy, must_report_restart;
+        bool asked_to_stay_down;
         enum step_action next;
         int64_t stalled_until_ms;
         char drain_id[16];
@@ -96,9 +98,10 @@ static struct {
         struct actor actors[FAKE_NODES + 1];
         struct fake_record record, late;
         bool has_late, late_replaces, trace;
-        bool fleet;   /* with racks and demotions */
-        bool overdue; /* a reordering was sent later than the driver allows for */
-        uint64_t concurrent, reordered;
+        bool fleet;    /* with racks and demotions */
+        bool overdue;  /* a reordering was sent later than the driver allows for */
+        bool declared; /* a cluster shutdown */
+        uint64_t concurrent, reordered, declared_stops, detected_stops;
         struct fake_state initial;
         uint64_t random;
         enum guard without;
@@ -167,8 +170,13 @@ static void check_concurrent_stops(const struct actor *a)
                 sim.concurrent += id != a->client.node && has_permit(id) && k->layout != FAKE_SEPARATE;
         }
         check_together(a, &a->confirmed, voters, "concurrent stops cost the quorum");
-        for (int32_t i = 0; i < FAKE_PARTITIONS; i++)
-                check_together(a, &a->seen, a->seen.partitions[i].isr, "concurrent stops block acks=all");
+        fake_for_each_partition (p, &a->seen) {
+                unsigned isr = 0;
+
+                for (int32_t i = 0; i < p->n_isr; i++)
+                        isr |= 1U << p->isr[i];
+                check_together(a, &a->seen, isr, "concurrent stops block acks=all");
+        }
 }
 
 static void check_exclusion(struct actor *a)
@@ -197,13 +205,13 @@ static void check_partition(const struct actor *a, const struct fake_partition *
 {
         int32_t node = a->client.node, left = 0, needed = 0;
 
-        for (int32_t r = 0; r < FAKE_REPLICAS; r++) {
+        for (int32_t r = 0; r < p->n_replicas; r++) {
                 if (p->order[r] != node && survives(a, p->order[r])) {
-                        left += (p->isr >> p->order[r] & 1) != 0;
+                        left += fake_in_isr(p, p->order[r]);
                         needed = MAX(needed, k->now.nodes[p->order[r]].min_isr);
                 }
         }
-        if (!(p->isr & 1U << node) || p->leader < 0)
+        if (!fake_in_isr(p, node) || p->leader < 0)
                 return;
         expect(left > 0, "the stop takes a partition offline");
         expect(left >= needed || left + 1 < k->now.nodes[p->leader].min_isr, "the stop blocks acks=all");
@@ -231,10 +239,26 @@ static bool commits_verdict(const struct actor *a)
         return a->next == STEP_WRITE_FINAL && is_verdict(&a->client.step.reply);
 }
 
+static void check_shutdown(void)
+{
+        for (int32_t id = 1; !sim.declared && id <= k->n_nodes; id++) {
+                bool has_replicas = false;
+
+                fake_for_each_partition (p, &k->now)
+                        has_replicas |= fake_hosts(p, id);
+                expect(!has_replicas || sim.actors[id].asked_to_stay_down,
+                       "a broker has no part in a cluster shutdown");
+        }
+        sim.declared_stops += sim.declared;
+        sim.detected_stops += !sim.declared;
+}
+
 static void check_decision(const struct actor *a)
 {
         const struct step_reply *r = &a->client.step.reply;
 
+        if (a->next == STEP_REPLY && r->kind == REPLY_STATE && r->state == STATE_CLUSTER_STOP)
+                check_shutdown();
         if (commits_verdict(a) && r->state == STATE_DRAINED)
                 expect(a->led == 0, "a drained broker leads");
         if ((commits_verdict(a) && r->ruling.gap == GAP_NONE) ||
@@ -376,6 +400,21 @@ static void request_stop(struct actor *a, bool before_stop, bool force)
         a->must_report_restart = false;
 }
 
+static void request_any_stop(struct actor *a)
+{
+        static const enum stop_intent intents[] = {STOP_INTENT_RESTART, STOP_INTENT_UNDECIDED,
+                                                   STOP_INTENT_STOP, STOP_INTENT_STOP};
+        struct drain_ask *ask = &a->client.ask;
+        bool before_stop = below(2) == 0;
+
+        request_stop(a, before_stop, below(30) == 0);
+        ask->intent = intents[below(ARRAY_SIZE(intents))];
+        ask->cluster_stop = below(300) == 0;
+        ask->queues = below(4) == 0;
+        a->asked_to_stay_down |= ask->intent == STOP_INTENT_STOP;
+        sim.declared |= ask->cluster_stop;
+}
+
 static void prepare_request(struct actor *a)
 {
         static const enum driver_op ops[] = {[IDLE] = DRIVER_UPKEEP,
@@ -411,7 +450,7 @@ static void choose_request(struct actor *a)
         uint32_t choice = below(12);
 
         if (a->phase == IDLE && choice < 5 && k->now.nodes[a->client.node].up)
-                request_stop(a, below(2) == 0, below(30) == 0);
+                request_any_stop(a);
         else if (a->phase == HOLDING && choice < 6)
                 stop_node(a);
         else if ((a->phase == HOLDING && choice < 9) || (a->phase == REQUESTING && below(25) == 0))
@@ -436,7 +475,7 @@ static void take_reply(struct actor *a)
         a->busy = false;
         if (op == DRIVER_RESTARTED)
                 a->must_report_restart = r->kind != REPLY_DONE;
-        else if (op == DRIVER_DRAIN_START && is_verdict(r))
+        else if (op == DRIVER_DRAIN_START && (is_verdict(r) || r->state == STATE_CLUSTER_STOP))
                 a->phase = HOLDING;
         else if (r->kind == REPLY_DONE || r->kind == REPLY_REJECT || r->kind == REPLY_UNKNOWN_NODE ||
                  r->kind == REPLY_STALE || r->kind == REPLY_UNDONE)
@@ -513,8 +552,8 @@ static void disturb_partition(int32_t id, uint32_t kind)
         struct fake_partition *p = &k->now.partitions[below(FAKE_PARTITIONS)];
 
         if (kind == 0 && p->leader > 0 && p->leader != id)
-                p->isr &= ~(1U << id);
-        else if (kind == 1 && (p->isr & 1U << id) && k->now.nodes[id].listed)
+                fake_leave_isr(p, id);
+        else if (kind == 1 && fake_in_isr(p, id) && k->now.nodes[id].listed)
                 p->leader = id;
 }
 
@@ -564,7 +603,7 @@ static void set_up(uint64_t seed)
 {
         sim.random = seed * UINT64_C(0x9E3779B97F4A7C15);
         sim.violation = NULL;
-        sim.has_late = false;
+        sim.has_late = sim.declared = false;
         fake_init(k, sim.fleet && below(2) == 0 ? FAKE_SIX : (enum fake_layout)below(FAKE_SIX));
         sim.overdue = false;
         k->slot_unusable = below(25) == 0;
@@ -578,7 +617,7 @@ static void set_up(uint64_t seed)
                 a->client.memory.back.settle_ms = below(4) == 0 ? below(2000) : 0;
                 a->client.memory.back.leaders_ms = below(2) == 0 ? below(2000) : 0;
                 a->phase = IDLE;
-                a->busy = a->must_report_restart = false;
+                a->busy = a->must_report_restart = a->asked_to_stay_down = false;
                 a->stalled_until_ms = a->permit_until_ms = 0;
                 k->now.nodes[id].min_isr = below(3) == 0 && !sim.fleet ? 1 : 2;
                 if (sim.fleet && k->now.nodes[id].broker)
@@ -602,7 +641,7 @@ static void check_and_undo_demotions(struct actor *a)
 
         run_upkeep(a, 2, FAKE_LEASE_MS);
         for (const struct fake_partition *p = k->now.partitions; p < k->now.partitions + FAKE_PARTITIONS; p++)
-                for (int32_t r = 0; r < FAKE_REPLICAS; r++)
+                for (int32_t r = 0; r < p->n_replicas; r++)
                         expect(demotions_rank(list, p->leader, 0) <= demotions_rank(list, p->order[r], 0),
                                "a demoted broker leads needlessly");
         for (int32_t id = 1; id <= k->n_nodes; id++) {
@@ -634,6 +673,8 @@ static void check_recovery(void)
                 expect(sim.overdue || memcmp(k->now.partitions[i].order, sim.initial.partitions[i].order,
                                              sizeof(sim.initial.partitions->order)) == 0,
                        "a replica order is not restored");
+        /* A cluster shutdown and the places of vanished waiters end by themselves. */
+        k->now_ms += STEP_OVERRIDE_MS + 2 * FAKE_LEASE_MS;
         a->client.memory.drain_on_stop = false;
         request_stop(a, true, false);
         prepare_request(a);
@@ -706,6 +747,7 @@ static void no_schedule_breaks_an_invariant(void **state)
                 (unsigned long long)sim.shared, (unsigned long long)sim.rejected,
                 (unsigned long long)sim.void_records, (unsigned long long)sim.reverts);
         /* A simulation in which nothing happens proves nothing. */
+        assert_true(runs < 1000 || (sim.declared_stops > runs / 100 && sim.detected_stops > runs / 1000));
         assert_true(runs < 1000 ||
                     (sim.cleared > runs / 2 && sim.drained > runs / 2 && sim.void_records > runs));
         assert_true(runs < 1000 ||

@@ -80,7 +80,7 @@ static void a_relapse_restarts_the_settling_time(void **state)
         given_node_1_restarted(SETTLE_MS, 0, false);
         catch_up(FAKE_PARTITIONS);
         assert_true(next_stop_waits_after(0));
-        kafka.now.partitions[1].isr &= ~(1U << 1);
+        fake_leave_isr(&kafka.now.partitions[1], 1);
         assert_true(next_stop_waits_after(SETTLE_MS - 100));
         catch_up(FAKE_PARTITIONS);
         assert_true(next_stop_waits_after(100));
