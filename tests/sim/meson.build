@@ -28,3 +28,16 @@ test('sim/fleet', exe, suite: 'sim', protocol: 'exitcode', timeout: 120)
 
 exe = executable('test_sim_kafka_fleet', ['test_kafka_fleet.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
 test('sim/kafka_fleet', exe, suite: 'sim', protocol: 'exitcode')
+
+wrapped = []
+foreach name : ['stop_ruling', 'shutdown_add', 'shutdown_judge', 'ruling_may_join', 'stop_check_worth_waiting',
+                'queue_must_yield', 'progress_note', 'drain_handle', 'drain_gap']
+    wrapped += '-Wl,--wrap=' + name
+endforeach
+exe = executable('test_sim_stops',
+    ['test_stops.c', 'fake_kafka.c', 'fleet_hook.c', 'fleet_judge.c', 'fleet_kafka.c', 'fleet_plan.c', 'fleet_rules.c',
+     'fleet_stepdown.c', 'fleet_world.c'],
+    c_args: ['-DFAKE_NODES=205', '-DFAKE_PARTITIONS=200'], link_args: wrapped,
+    dependencies: [sidecar_dep, controller_dep, cmocka_dep])
+test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
+    args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
