@@ -92,6 +92,10 @@ class Forcing:
         self.sh(i, from_page(r"^# (stepdown drain --force .*?)$"), check=False)
         self.assert_unprotected(i, 30)
 
+    def end_hook(self, i):
+        self.sh(i, from_page(r"`(systemctl kill [^`]*)UNIT`") + self.unit)
+        return self.assert_unprotected(i, 30)
+
 
 class WaysOut(Forcing):
     def test_neither_undo_nor_a_restart_of_the_sidecar_ends_the_wait_but_force_does(self):
@@ -108,6 +112,12 @@ class WaysOut(Forcing):
         self.wait("broker 3 is down", lambda: self.show(3, "MainPID") == "0")
         self.blocked_restart(1)
         self.force(1)
+
+    def test_a_hook_that_is_ended_reports_no_forecast(self):
+        self.lose_broker(3)
+        self.blocked_restart(1)
+        self.wait_status(1, "waiting for broker 3")
+        self.assertIsNone(self.end_hook(1)["forecast"])
 
 
 class WaysOutOfAnOutage(Forcing):
@@ -129,8 +139,7 @@ class WaysOutOfAnOutage(Forcing):
         self.blocked_restart(1)
         self.sh(1, f"timeout 30 systemctl stop {SIDECAR}")
         self.assert_keep_waiting([1], BUDGET_S + 5)
-        self.sh(1, from_page(r"`(systemctl kill [^`]*)UNIT`") + self.unit)
-        self.assert_unprotected(1, 30)
+        self.end_hook(1)
 
 
 class SickBroker:

@@ -133,6 +133,7 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
         st.ended_real_ms = clock_real_ms();
         st.may_extend = false;
         st.deadline_in_ms = 0;
+        st.forecast = (struct forecast){.phase = FORECAST_NONE};
         if (st.started_real_ms == 0)
                 st.started_real_ms = st.ended_real_ms - (clock_mono_ms() - s->started_ms);
         st.elapsed_ms = MAX(st.elapsed_ms, clock_mono_ms() - s->started_ms);
