@@ -269,7 +269,8 @@ class ThreeKindsOfUnit(ProtectCase):
                 ("hook", f"rm {drop_in}/stepdown.conf; {reload}")):
             with self.subTest(check):
                 self.sh(1, damage)
-                self.assertEqual(self.failures(1), {check})
+                # The drop-in also has the NotifyAccess= that deadline.policy: block needs.
+                self.assertEqual(self.failures(1), {"hook", "timeouts"} if check == "hook" else {check})
                 if check == "hook":
                     metrics = self.sh(1, "curl -s http://127.0.0.1:9645/metrics").splitlines()
                     self.assertIn("stepdown_protected 0", metrics)
