@@ -174,6 +174,12 @@ def kafka_fault_jobs(count=5, runs=10):
     return [job(i) for i in range(count)]
 
 
+def kafka_waiting_jobs():
+    """Two halves, because the whole file would fill a shard."""
+    [job], half = python("kafka", ["test_waiting"]), ["BadConfiguration", "Policy", "Queue", "Reboot"]
+    return [with_arguments(job, half, name="test_waiting-queue"), without_tests(job, half)]
+
+
 def build_stages():
     def stage(name, title, jobs):
         return Stage(name, title, Phase.BUILD, (), jobs, needs=())
@@ -306,7 +312,8 @@ def long_stages():
         stage("peers", "every other test with Apache Kafka 3.9",
               slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
-              slow(python("kafka", without=[*KAFKA_BY_DEFAULT, "test_faults"]) + kafka_fault_jobs()),
+              slow(python("kafka", without=[*KAFKA_BY_DEFAULT, "test_faults", "test_waiting"]) + kafka_fault_jobs()
+                   + kafka_waiting_jobs()),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-release", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),
