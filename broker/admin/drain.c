@@ -170,7 +170,7 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
         (void)snprintf(message, sizeof(message),
                        "stopping broker %d now takes %d partitions offline or below min.insync.replicas; "
                        "retry when more replicas are in sync",
-                       (int)s->broker_id, s->risks ? (int)s->risks->gate : 0);
+                       (int)s->broker_id, s->risks ? (int)(s->risks->gate + s->risks->unconfirmed) : 0);
         o = json_pack("{s:s, s:s, s:i, s:s, s:I}", "error", "unsafe", "message", message, "broker",
                       (int)s->broker_id, "state", "waiting_for_in_sync", "since_ms", (json_int_t)s->since_ms);
         if (o)

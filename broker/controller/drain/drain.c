@@ -190,7 +190,7 @@ static bool is_needed(const struct controller *c, const struct ctx_broker *b, si
                 return false;
         drain_view(c, b, i, true, replicas, &view);
         drain_partition_judge(&view, &v);
-        return v.needed;
+        return v.needed || v.need == DRAIN_NEED_WAIT;
 }
 
 /* Ask more followers to stop, as far as there is room for them; goes on where it left off. */

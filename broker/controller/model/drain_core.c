@@ -92,6 +92,15 @@ static bool leader_serves(const struct drain_partition *p)
         return false;
 }
 
+/* Whether the replica is needed depends on signs of life that are due within a moment. */
+static bool awaits_sign_of_life(const struct drain_partition *p)
+{
+        for (int i = 0; p->min_isr > 1 && i < p->state.n_replicas; i++)
+                if (p->state.replicas[i].voice == VOICE_ASKED && in_isr(p, p->state.replicas[i].id))
+                        return true;
+        return false;
+}
+
 static void judge_followed(const struct drain_partition *p, struct drain_verdict *ret)
 {
         ret->in_isr = p->state.n_isr > 1 && in_isr(p, p->broker_id);
@@ -101,7 +110,7 @@ static void judge_followed(const struct drain_partition *p, struct drain_verdict
                 ret->stuck = !p->stop_sent && !p->busy;
                 ret->reason = DRAIN_REASON_MIN_ISR;
         } else if (!p->stopped) {
-                ret->need = p->stop_sent ? DRAIN_NEED_WAIT : DRAIN_NEED_STOP;
+                ret->need = p->stop_sent || awaits_sign_of_life(p) ? DRAIN_NEED_WAIT : DRAIN_NEED_STOP;
                 ret->reason = DRAIN_REASON_STOP_REPLICA_PENDING;
         } else if (ret->in_isr && !leader_serves(p)) {
                 ret->need = DRAIN_NEED_WAIT;

@@ -78,7 +78,8 @@ static bool needs_draining_under(const struct election_input *in, int32_t leader
                 if (!serves(r) || !in_isr(in, r->id) || is_worse(in, r, leader))
                         continue;
                 with += !r->draining || !r->mute;
-                without += !r->draining;
+                /* A frozen or dead broker is about to leave the ISR. */
+                without += !r->draining && r->voice != VOICE_SILENT;
         }
         return without < in->min_isr && with >= in->min_isr && replicas > in->min_isr;
 }

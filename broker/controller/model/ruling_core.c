@@ -165,8 +165,8 @@ static enum stop_wait outage_cure(const struct stop_check *sum, enum stop_wait l
         enum stop_wait cure =
                 MAX(hardest_cure(sum, STOP_UNAVAILABLE, limit), hardest_cure(sum, STOP_BELOW_MIN_ISR, limit));
 
-        /* Counts that contradict each other must not cancel the cause. */
-        return cure == STOP_WAIT_NOTHING ? limit : cure;
+        /* No risk is listed for a replica that has only failed to respond so far. */
+        return cure == STOP_WAIT_NOTHING ? STOP_WAIT_CATCH_UP : cure;
 }
 
 struct stop_facts stop_facts_of_partitions(const struct stop_check *sum)
@@ -174,10 +174,8 @@ struct stop_facts stop_facts_of_partitions(const struct stop_check *sum)
         int64_t affected = (int64_t)sum->by_risk[STOP_UNAVAILABLE] + sum->by_risk[STOP_BELOW_MIN_ISR];
         struct stop_facts f = {0};
 
-        if (sum->gate > 0)
+        if (sum->gate > 0 || sum->unconfirmed > 0)
                 f.cure[CAUSE_REPLICAS] = outage_cure(sum, STOP_WAIT_OFFLINE);
-        else if (sum->unconfirmed > 0)
-                f.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
         if (sum->doomed > 0)
                 f.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
         if (affected > (int64_t)sum->gate + sum->doomed)

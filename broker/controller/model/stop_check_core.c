@@ -263,7 +263,7 @@ void stop_check_add(struct stop_check *sum, const struct stop_check_item *item)
         sum->already[v->risk] += v->risk != STOP_SAFE && v->before >= v->risk;
         sum->gate += harmed && v->wait != STOP_WAIT_NEVER;
         sum->doomed += (harmed || indispensable) && v->wait == STOP_WAIT_NEVER;
-        sum->unconfirmed += v->unconfirmed;
+        sum->unconfirmed += v->unconfirmed && !(harmed && v->wait != STOP_WAIT_NEVER);
         sum->delays += v->delays;
         sum->unclean += v->unclean;
         sum->never_safe += v->never_safe;

@@ -58,12 +58,12 @@ static json_t *risks_json(const struct stop_check *sum)
 
 json_t *stop_check_add_json(json_t *check, const struct stop_check *sum, const struct stop_facts *facts)
 {
-        json_t *members =
-                json_pack("{s:b, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:i, s:o}", "waits_for_slot",
-                          stop_waits_for_slot(facts), "safe", stop_is_harmless(facts), "worst",
-                          stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions, "leaders",
-                          sum->leaders, "delays", sum->delays, "never_safe", sum->never_safe, "waiting_for",
-                          sum->gate, "too_few_replicas", sum->doomed, "risks", risks_json(sum));
+        json_t *members = json_pack("{s:b, s:b, s:s, s:i, s:i, s:i, s:i, s:i, s:i, s:o}", "waits_for_slot",
+                                    stop_waits_for_slot(facts), "safe", stop_is_harmless(facts), "worst",
+                                    stop_risk_name(stop_check_worst(sum)), "partitions", sum->partitions,
+                                    "leaders", sum->leaders, "delays", sum->delays, "never_safe",
+                                    sum->never_safe, "waiting_for", sum->gate + sum->unconfirmed,
+                                    "too_few_replicas", sum->doomed, "risks", risks_json(sum));
 
         if (json_object_update_new(check, members) < 0)
                 json_decref(TAKE_PTR(check));
@@ -93,7 +93,7 @@ json_t *stop_check_summary_json(const struct stop_check *sum)
                         (void)json_array_append_new(list, item);
                 }
         }
-        (void)json_object_set_new(o, "waiting_for", json_integer(sum->gate));
+        (void)json_object_set_new(o, "waiting_for", json_integer(sum->gate + sum->unconfirmed));
         (void)json_object_set_new(o, "list", list);
         return o;
 }
