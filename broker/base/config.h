@@ -30,6 +30,7 @@ struct config_row {
         const char *const *choices; /* NULL-terminated */
         bool reloadable;
         const char *help;
+        const char *preset; /* a value that an installer writes; a second line for the key overrides it */
 };
 
 enum config_key_class {

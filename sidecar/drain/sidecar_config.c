@@ -163,7 +163,7 @@ const struct config_row sidecar_config_rows[] = {
          .help = "How long to wait for a drain request after SIGTERM. For a sidecar container that receives "
                  "SIGTERM as the broker's preStop hook starts."},
         {"deadline.policy", CONFIG_ENUM, AT(deadline_policy), "proceed", .choices = policy_choices,
-         .reloadable = true,
+         .preset = "block", .reloadable = true,
          .help = "At the deadline: proceed (stop and report the remaining partitions), hold (wait until "
                  "stop.timeout nearly expires), abort (undo the drain) or block (under systemctl stop and "
                  "restart, wait until the stop is safe or forced; in a reboot or a pod, proceed)."},

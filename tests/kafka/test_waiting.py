@@ -76,9 +76,7 @@ class Policy(Kafka):
         options = cases.from_page(r"`stepdown protect (--set [^`]*)`").split()
         self.assertEqual([self.protect(*options), self.protect()], [["proceed"], ["proceed"]])
 
-    def test_a_second_line_for_the_policy_is_reported_and_then_replaces_the_first(self):
+    def test_a_second_line_for_the_policy_overrides_and_then_replaces_the_first(self):
         self.sh(1, "echo 'deadline.policy: hold' >>/etc/stepdown/sidecar.yaml")
-        r = self.cluster.exec(1, "stepdown", "doctor", check=False)
-        self.assertNotEqual(r.returncode, 0)
-        self.assertRegex(r.stdout + r.stderr, r"sidecar\.yaml.*deadline\.policy. is already set in line")
+        self.cluster.exec(1, "stepdown-sidecar", "--check-config")
         self.assertEqual(self.protect(), ["hold"])

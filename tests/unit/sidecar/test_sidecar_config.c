@@ -47,6 +47,27 @@ static void L2_a_deadline_past_the_limit_is_refused_with_both_numbers(void **sta
         sidecar_config_done(&c);
 }
 
+static void an_operators_policy_overrides_the_installed_one_in_either_order(void **state)
+{
+        static const char *const pairs[][2] = {{"block", "hold"}, {"hold", "block"}, {"hold", "abort"}};
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(pairs); i++) {
+                struct sidecar_config c = {0};
+                FILE *file = tmpfile();
+                char path[64];
+
+                assert_non_null(file);
+                assert_true(dprintf(fileno(file), "deadline.policy: %s\ndeadline.policy: %s\n", pairs[i][0],
+                                    pairs[i][1]) > 0);
+                (void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fileno(file));
+                assert_int_equal(sidecar_config_load(path, NULL, &c, NULL), i < 2 ? 0 : -EINVAL);
+                assert_int_equal(c.deadline_policy, DRAIN_HOLD);
+                sidecar_config_done(&c);
+                assert_int_equal(fclose(file), 0);
+        }
+}
+
 static void L2_the_reserve_is_taken_off_the_limit(void **state)
 {
         struct sidecar_config c = {0};
@@ -153,6 +174,7 @@ int main(void)
 {
         static const struct CMUnitTest tests[] = {
                 cmocka_unit_test(the_defaults_are_valid),
+                cmocka_unit_test(an_operators_policy_overrides_the_installed_one_in_either_order),
                 cmocka_unit_test(L2_a_deadline_past_the_limit_is_refused_with_both_numbers),
                 cmocka_unit_test(L2_the_reserve_is_taken_off_the_limit),
                 cmocka_unit_test(spans_are_read_as_systemctl_prints_them),
