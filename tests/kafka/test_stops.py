@@ -21,7 +21,8 @@ class Stops(StockKafkaCase):
         first, _, down = self.cluster.brokers
         down.stop()
         r = c.wait_for("the check fails", lambda: (r := self.cluster.ask("check", 1)).returncode == 80 and r)
-        self.assertIn(f"below_min_isr: {len(metadata(first))} partitions", r.stdout)
+        partitions = [key for key in metadata(first) if key[0] != "__stepdown"]
+        self.assertIn(f"below_min_isr: {len(partitions)} partitions", r.stdout)
         self.assertRegex(r.stdout, r"\[(orders|later),0\] leader")
         self.assertIn("the controller quorum needs 2 of its 3 voters, and 1 would remain", r.stdout)
         stop = first.begin_stop()
