@@ -187,3 +187,7 @@ size_t znode_log_dir_event_encode(int32_t broker_id, char out[ZNODE_SMALL_SIZE])
 size_t znode_damage_event_encode(int32_t broker_id, char out[ZNODE_SMALL_SIZE]);
 bool znode_log_dir_event_is_damage(const char *s, size_t len);
 int znode_log_dir_event_decode(const char *s, size_t len, int32_t *ret_broker_id) must_check;
+
+/* Overwrites the trailing commas in JSON text, which Kafka 0.8 accepted. The other bytes keep their places,
+ * so the line and column of a later error are those of the input. */
+void znode_blank_trailing_commas(char *s, size_t len);

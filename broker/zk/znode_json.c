@@ -8,7 +8,7 @@
 
 /* Blank out a comma after an element that only white space separates from the closing bracket, outside
  * strings. */
-static void drop_trailing_commas(char *s, size_t len)
+void znode_blank_trailing_commas(char *s, size_t len)
 {
         bool in_string = false;
         size_t comma = SIZE_MAX; /* the last thing seen is a comma after an element, here */
@@ -52,7 +52,7 @@ int znode_parse(const char *s, size_t len, bool any, bool lenient, json_t **ret)
                 if (!copy)
                         return -ENOMEM;
                 memcpy(copy, s, len);
-                drop_trailing_commas(copy, len);
+                znode_blank_trailing_commas(copy, len);
                 j = load(copy, len, any);
         }
         if (!j || (!any && !json_is_object(j)))

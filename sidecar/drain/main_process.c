@@ -65,3 +65,10 @@ enum main_process main_process_is(int64_t main_pid, int64_t pid, int64_t started
                 return MAIN_PROCESS_UNKNOWN;
         return as_old ? MAIN_PROCESS_OWN : MAIN_PROCESS_OTHER;
 }
+
+int64_t process_start_ticks(int64_t pid)
+{
+        int64_t ticks;
+
+        return read_stat(pid, STARTED_FIELD, &ticks) < 0 ? 0 : ticks;
+}

@@ -14,3 +14,5 @@ enum main_process {
  * tells them, 0: it does not. Two signs have to agree: process ids are alike on hosts that are alike, and
  * others in a container; and clocks are set. What the main process started is its own. */
 enum main_process main_process_is(int64_t main_pid, int64_t pid, int64_t started_real_ms);
+/* When the process started, in clock ticks since boot; 0: there is none. */
+int64_t process_start_ticks(int64_t pid);

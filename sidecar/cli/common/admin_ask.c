@@ -65,12 +65,6 @@ static int ask(struct asking *a, const struct sidecar_config *config)
         return query_run(&driver, &a->request, policy, on_result, a);
 }
 
-static int report_error(const char *verb, const char *error, int r)
-{
-        (void)fprintf(stderr, "stepdown %s: %s\n", verb, error ? error : strerrordesc_np(-r));
-        return r;
-}
-
 /* On a Stepdown cluster only the admin API knows the drain slot, but a query must also work for a client that
  * may use only the Kafka listeners. @unknown: why the admin listener was not found, or NULL. */
 static int ask_both_listeners(const char *verb, struct asking *a, struct sidecar_config *config,
@@ -84,7 +78,7 @@ static int ask_both_listeners(const char *verb, struct asking *a, struct sidecar
         /* The history is kept with the slot. */
         if (a->request.op == DRIVER_DRAINS) {
                 kafka_form_complete(a->doc.json, NULL);
-                return unknown ? report_error(verb, unknown, -EINVAL) : 0;
+                return unknown ? cli_fail(-EINVAL, verb, "%s", unknown) : 0;
         }
         config->broker_kind = BROKER_KAFKA;
         r = ask(&kafka, config);
@@ -108,7 +102,7 @@ static int ask_bootstrap_server(const char *verb, struct asking *a, struct sidec
                 !driver_op_is_demotion(a->request.op) && (error || config->broker_kind == BROKER_STEPDOWN);
         if (a->completes)
                 return ask_both_listeners(verb, a, config, error);
-        return r < 0 ? report_error(verb, error, r) : ask(a, config);
+        return r < 0 ? cli_fail(r, verb, "%s", error ?: strerrordesc_np(-r)) : ask(a, config);
 }
 
 int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
@@ -129,10 +123,8 @@ int admin_ask_document(const char *verb, const struct admin_options *o, struct d
         else if (r == 0 && a.doc.json)
                 document_move(ret, &a.doc);
         document_done(&a.doc);
-        if (r < 0) {
-                (void)fprintf(stderr, "stepdown %s: cannot send the request: out of memory\n", verb);
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(CLI_FAILED, verb, "cannot send the request: out of memory");
         if (a.status == CLI_UNAVAILABLE)
                 (void)fprintf(stderr, "stepdown %s: no response from %s (last: %s)%s\n", verb,
                               t.config.broker_kind == BROKER_KAFKA ? "the cluster" : "a controller", a.last,

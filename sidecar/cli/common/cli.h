@@ -62,6 +62,7 @@ struct cli_exit_row {
         int status;
         const char *help; /* "": nothing more than cli_exits says */
 };
+extern const struct cli_exit_row cli_common_exits[]; /* success, failure, usage and unavailable */
 
 struct cli_verb {
         const char *name;
@@ -98,3 +99,5 @@ bool cli_wants_json(const struct cli_verb *verb, int argc, char **argv);
 void cli_print_verb_help(const struct cli_verb *verb, FILE *to);
 /* One line, "stepdown VERB: SENTENCE; see stepdown VERB --help", on stderr. Returns CLI_USAGE. */
 int cli_usage(const struct cli_verb *verb, const char *sentence, ...) printf_like(2, 3);
+/* One line, "stepdown VERB: SENTENCE", on stderr. Returns @result, an exit status or -errno. */
+int cli_fail(int result, const char *verb, const char *sentence, ...) printf_like(3, 4);

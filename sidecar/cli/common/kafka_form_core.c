@@ -1,7 +1,5 @@
 #include "cli/common/kafka_form_core.h"
 
-#include <string.h>
-
 #include "base/json_get.h"
 #include "driver/check_facts_core.h"
 

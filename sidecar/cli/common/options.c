@@ -22,6 +22,10 @@ const struct cli_exit_meaning cli_exits[] = {
         {0, NULL, NULL},
 };
 
+const struct cli_exit_row cli_common_exits[] = {
+        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL},
+};
+
 const struct cli_exit_meaning *cli_exit_find(int status)
 {
         for (const struct cli_exit_meaning *e = cli_exits; e->name; e++)
@@ -80,9 +84,19 @@ static bool is_action(const struct cli_verb *verb, const char *word)
 
 static int complain(const struct cli_verb *verb, const char *what, const char *argument)
 {
-        (void)fprintf(stderr, "stepdown %s: %s '%s'; see stepdown %s --help\n", verb->name, what, argument,
-                      verb->name);
-        return -EINVAL;
+        return cli_fail(-EINVAL, verb->name, "%s '%s'; see stepdown %s --help", what, argument, verb->name);
+}
+
+int cli_fail(int result, const char *verb, const char *sentence, ...)
+{
+        va_list args;
+
+        (void)fprintf(stderr, "stepdown %s: ", verb);
+        va_start(args, sentence);
+        (void)vfprintf(stderr, sentence, args);
+        va_end(args);
+        (void)fputc('\n', stderr);
+        return result;
 }
 
 int cli_usage(const struct cli_verb *verb, const char *sentence, ...)

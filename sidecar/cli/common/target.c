@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/json_get.h"
+#include "cli/common/cli.h"
 #include "client/command_config.h"
 #include "io/json_lines.h"
 
@@ -21,8 +22,7 @@ static const char *variable(const char *name)
 
 static int report(const char *verb, const char *error, int r)
 {
-        (void)fprintf(stderr, "stepdown %s: %s\n", verb, error ?: strerrordesc_np(-r));
-        return r;
+        return cli_fail(r, verb, "%s", error ?: strerrordesc_np(-r));
 }
 
 /* --- comparing clusters --- */

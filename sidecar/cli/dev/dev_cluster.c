@@ -3,7 +3,6 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <jansson.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -14,18 +13,6 @@
 #define STATE_FILE   "stepdown-dev.json"
 #define CONFIG_BYTES 65536
 #define USER_MARKER  "# Add your settings below this line. stepdown dev up rewrites the lines above it.\n"
-
-int dev_fail(int error, const char *format, ...)
-{
-        va_list args;
-
-        (void)fputs("stepdown dev: ", stderr);
-        va_start(args, format);
-        (void)vfprintf(stderr, format, args);
-        va_end(args);
-        (void)fputc('\n', stderr);
-        return error;
-}
 
 static void name_processes(struct dev_cluster *c)
 {

@@ -10,6 +10,8 @@
 
 #include "cli/dev/dev_process.h"
 
+#include "cli/common/cli.h"
+
 #define DEV_BROKERS_MAX 9
 
 struct dev_broker {
@@ -36,4 +38,4 @@ void dev_cluster_print_bootstrap(const struct dev_cluster *c, FILE *to);
 void dev_cluster_print_endpoints(const struct dev_cluster *c, FILE *to);
 
 /* Prints "stepdown dev: MESSAGE" on stderr and returns @error. */
-int dev_fail(int error, const char *format, ...) printf_like(2, 3);
+#define dev_fail(error, ...) cli_fail(error, "dev", __VA_ARGS__)

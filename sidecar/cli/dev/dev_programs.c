@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/common/cli.h"
+
 #define BUILD_SUBDIR "/sidecar/cli"
 
 static bool find_in(const char *dir, const char *subdir, const char *name, char ret[PATH_MAX])
@@ -45,8 +47,7 @@ static bool find_own(const char *name, const char *in_build_tree, char ret[PATH_
 
 static int report_missing(const char *what, const char *fix)
 {
-        (void)fprintf(stderr, "stepdown dev: cannot find %s; %s\n", what, fix);
-        return -ENOENT;
+        return cli_fail(-ENOENT, "dev", "cannot find %s; %s", what, fix);
 }
 
 int dev_programs_find(struct dev_programs *ret)

@@ -104,9 +104,8 @@ static int find_rack(const struct cli_verb *self, struct options *o)
                         o->broker = d.cluster.brokers.items[i].id;
                         return CLI_OK;
                 }
-        (void)fprintf(stderr, "stepdown %s: no online broker has broker.rack '%s'; see stepdown cluster\n",
-                      self->name, o->rack);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, self->name, "no online broker has broker.rack '%s'; see stepdown cluster",
+                        o->rack);
 }
 
 /* --- what is said --- */

@@ -34,10 +34,6 @@ static const struct cli_option options[] = {
         ADMIN_OPTIONS(struct options, where),
 };
 
-static const struct cli_exit_row exits[] = {
-        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL},
-};
-
 static void print_broker(const struct doc_member *b, int32_t controller)
 {
         const char *state = b->drain_state, *fault = b->health.fault;
@@ -196,6 +192,6 @@ const struct cli_verb cli_verb_cluster = {
                    "through any of its brokers.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
-        .exits = exits,
+        .exits = cli_common_exits,
         .run = run,
 };

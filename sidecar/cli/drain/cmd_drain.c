@@ -214,11 +214,9 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
 
         fill_session(o, config, &session);
         r = drain_session_status(&session, config, st);
-        if (r < 0) {
-                (void)fprintf(stderr, "stepdown drain: no response: %s%s\n",
-                              st->message[0] ? st->message : strerrordesc_np(-r), o->hint);
-                return CLI_UNAVAILABLE;
-        }
+        if (r < 0)
+                return cli_fail(CLI_UNAVAILABLE, "drain", "no response: %s%s",
+                                st->message[0] ? st->message : strerrordesc_np(-r), o->hint);
         print_status(o, st);
         if (!o->json) {
                 print_blocked(st);
@@ -298,10 +296,8 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
         if (!session.under_systemd)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
         r = drain_session_run(&session, config, st, &by_sidecar);
-        if (r == -EDESTADDRREQ) {
-                (void)fprintf(stderr, "stepdown drain: specify the broker with --broker N\n");
-                return CLI_USAGE;
-        }
+        if (r == -EDESTADDRREQ)
+                return cli_fail(CLI_USAGE, "drain", "specify the broker with --broker N");
         if (r < 0) {
                 (void)fprintf(stderr, "stepdown drain: %s\n", strerrordesc_np(-r));
                 if (session.under_systemd && o->wait)
@@ -360,21 +356,16 @@ static int check_usage(const struct options *o, int n_args)
 {
         int modes = o->status + o->undo + o->clear_stale + o->record_exit;
 
-        if (o->force && (!o->reason || o->reason[0] == '\0')) {
-                (void)fprintf(stderr, "stepdown drain: --force requires --reason TEXT, which is recorded\n");
-                return -EINVAL;
-        }
-        if (o->restart && o->cluster_shutdown) {
-                (void)fprintf(stderr, "stepdown drain: use either --restart or --cluster-shutdown\n");
-                return -EINVAL;
-        }
+        if (o->force && (!o->reason || o->reason[0] == '\0'))
+                return cli_fail(-EINVAL, "drain", "--force requires --reason TEXT, which is recorded");
+        if (o->restart && o->cluster_shutdown)
+                return cli_fail(-EINVAL, "drain", "use either --restart or --cluster-shutdown");
         if (n_args == 0 && modes <= 1 && !(modes == 1 && o->wait && !o->undo))
                 return 0;
-        (void)fprintf(stderr, "stepdown drain: %s; see stepdown drain --help\n",
-                      n_args > 0
-                              ? "unexpected argument (specify the broker with --broker N)"
-                              : "specify only one of --wait, --status, --undo, --clear-stale, --record-exit");
-        return -EINVAL;
+        return cli_fail(
+                -EINVAL, "drain", "%s; see stepdown drain --help",
+                n_args > 0 ? "unexpected argument (specify the broker with --broker N)"
+                           : "specify only one of --wait, --status, --undo, --clear-stale, --record-exit");
 }
 
 static int do_record_exit(const struct options *o, const struct sidecar_config *config)

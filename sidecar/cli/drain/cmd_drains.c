@@ -1,10 +1,8 @@
 /* stepdown drains: the record of the last drains of the cluster (D12). */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/json_get.h"
-#include "base/parse.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/verbs.h"
 #include "cli/drain/document_print.h"
@@ -19,10 +17,6 @@ static const struct cli_option options[] = {
         {"broker", CLI_INT32, offsetof(struct options, broker), "N", "only drains of this broker", 0,
          INT32_MAX},
         ADMIN_OPTIONS(struct options, where),
-};
-
-static const struct cli_exit_row exits[] = {
-        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL},
 };
 
 /* Anybody may have asked, in any words: they stay on their line. */
@@ -114,6 +108,6 @@ const struct cli_verb cli_verb_drains = {
                    "through any of its brokers.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
-        .exits = exits,
+        .exits = cli_common_exits,
         .run = run,
 };

@@ -454,11 +454,6 @@ static void session_done(struct session *s)
 {
         (void)json_conn_free(s->sidecar);
         (void)drain_run_free(s->run);
-        (void)loop_timer_remove(s->tick);
-        (void)loop_timer_remove(s->silence);
-        (void)loop_timer_remove(s->again);
-        (void)loop_timer_remove(s->deadline);
-        (void)loop_timer_remove(s->review);
         (void)signals_free(s->signals);
         (void)loop_fd_remove(s->main_process);
         (void)loop_free(s->loop);

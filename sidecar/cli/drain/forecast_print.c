@@ -1,7 +1,6 @@
 #include "cli/drain/forecast_print.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"

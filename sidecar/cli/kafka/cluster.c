@@ -25,11 +25,8 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         c->verb = verb;
         c->o = o;
         arena_init(&c->arena, 0);
-        if (o->zookeeper && o->bootstrap) {
-                (void)fprintf(stderr, "stepdown %s: specify either --zookeeper or --bootstrap, not both\n",
-                              verb);
-                return CLI_USAGE;
-        }
+        if (o->zookeeper && o->bootstrap)
+                return cli_fail(CLI_USAGE, verb, "specify either --zookeeper or --bootstrap, not both");
         if (o->command_config || getenv("STEPDOWN_COMMAND_CONFIG"))
                 slog_set_default_level(SLOG_ERROR); /* a failed login is reported as the command's error */
         r = target_load_brokers(verb, &flags, &brokers);
@@ -38,10 +35,8 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         if (brokers.len > 0)
                 bootstrap = arena_strndup(&c->arena, (char *)brokers.data, brokers.len) ?: "";
         kafka_admin_init(&c->kafka, bootstrap, o->timeout_ms);
-        if (zk_auth_configure(digest_file, digest_file && *digest_file, &why) < 0) {
-                (void)fprintf(stderr, "stepdown %s: %s\n", verb, why.text);
-                return CLI_USAGE;
-        }
+        if (zk_auth_configure(digest_file, digest_file && *digest_file, &why) < 0)
+                return cli_fail(CLI_USAGE, verb, "%s", why.text);
         if (!o->zookeeper)
                 return CLI_OK;
         r = zk_admin_open(o->zookeeper, o->timeout_ms, &c->zk, c->error);

@@ -25,37 +25,6 @@ static int refuse(char error[JSON_FILE_TEXT_SIZE], const char *path, const char 
         return -EBADMSG;
 }
 
-static bool is_blank(char c)
-{
-        return c == ' ' || c == '\t' || c == '\n' || c == '\r';
-}
-
-/* Overwrite a comma that only white space separates from the closing bracket; the bytes keep their places, so
- * that line and column of a later error are those of the file. */
-static void blank_trailing_commas(char *s, size_t len)
-{
-        size_t comma = SIZE_MAX;
-        bool in_string = false;
-        char last = '[';
-
-        for (size_t i = 0; i < len; i++) {
-                char c = s[i];
-
-                if (in_string) {
-                        in_string = c != '"';
-                        i += c == '\\';
-                        continue;
-                }
-                if (is_blank(c))
-                        continue;
-                if ((c == ']' || c == '}') && comma != SIZE_MAX)
-                        s[comma] = ' ';
-                comma = c == ',' && last != '[' && last != '{' && last != ',' ? i : SIZE_MAX;
-                in_string = c == '"';
-                last = c;
-        }
-}
-
 int json_file_load(const char *path, json_t **ret, char error[JSON_FILE_TEXT_SIZE])
 {
         cleanup_with(buf_donep) struct buf text = {0};
@@ -71,7 +40,7 @@ int json_file_load(const char *path, json_t **ret, char error[JSON_FILE_TEXT_SIZ
         }
         if (text.len == 0)
                 return refuse(error, path, "the file is empty; it must contain a JSON object");
-        blank_trailing_commas((char *)text.data, text.len);
+        znode_blank_trailing_commas((char *)text.data, text.len);
         j = json_loadb((const char *)text.data, text.len, JSON_REJECT_DUPLICATES, &why);
         if (!j)
                 return refuse(error, path, "malformed JSON at line %d, column %d: %s", MAX(why.line, 1),

@@ -9,6 +9,9 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "wire/api_versions.h"
+#include "wire/create_topics.h"
+#include "wire/delete_topics.h"
+#include "wire/error.h"
 
 #define CLIENT_ID     "stepdown-cli"
 #define RETRY_WAIT_MS 200
@@ -359,4 +362,18 @@ int kafka_admin_ask_controller(struct kafka_admin *k, const struct wire_api *api
         if (r == 0)
                 *ret_response = response;
         return r;
+}
+
+bool kafka_admin_creation_moved(const void *response)
+{
+        const struct create_topics_response *res = response;
+
+        return res->topics.n > 0 && res->topics.items[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+bool kafka_admin_deletion_moved(const void *response)
+{
+        const struct delete_topics_response *res = response;
+
+        return res->responses.n > 0 && res->responses.items[0].error_code == KAFKA_NOT_CONTROLLER;
 }

@@ -42,6 +42,9 @@ int kafka_admin_metadata(struct kafka_admin *k, const char *topic, struct metada
 int kafka_admin_ask_controller(struct kafka_admin *k, const struct wire_api *api, int16_t max_version,
                                const void *body, bool (*is_moved)(const void *response), void **ret_response)
         must_check;
+/* @is_moved for a CreateTopics and a DeleteTopics request with one topic. */
+bool kafka_admin_creation_moved(const void *response);
+bool kafka_admin_deletion_moved(const void *response);
 /* Where the active controller listens, by Metadata. -EAGAIN: there is none now. */
 int kafka_admin_controller(struct kafka_admin *k, int32_t *ret_id, char host[256], uint16_t *ret_port)
         must_check;

@@ -7,7 +7,6 @@
 #include "base/config.h"
 #include "base/json_get.h"
 #include "base/properties.h"
-#include "host/unit_core.h"
 
 #define PROVIDER "broker"
 #define KEY_SIZE 384

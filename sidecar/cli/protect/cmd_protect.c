@@ -1,5 +1,4 @@
 /* `stepdown protect`: adds the sidecar and the stop hook to the systemd unit of an Apache Kafka node. */
-#include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 
@@ -9,7 +8,6 @@
 #include "cli/common/verbs.h"
 #include "cli/protect/findings_print.h"
 #include "cli/protect/install.h"
-#include "host/unit_core.h"
 
 #define VERIFY_MS    (10 * 60 * 1000)
 #define REPORT_BYTES ((size_t)1 << 20)
@@ -51,8 +49,7 @@ static const char *const action_names[] = {"keep", "create", "update", "delete"}
 
 static int fail(int status, const struct reason *why)
 {
-        (void)fprintf(stderr, "stepdown protect: %s\n", why->text);
-        return status;
+        return cli_fail(status, "protect", "%s", why->text);
 }
 
 /* --- output --- */

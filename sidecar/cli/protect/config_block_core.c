@@ -7,7 +7,6 @@
 #include "auth/security_settings.h"
 #include "base/json_get.h"
 #include "base/parse.h"
-#include "host/unit_core.h"
 
 #define BEGIN         "# BEGIN stepdown protect"
 #define END           "# END stepdown protect"

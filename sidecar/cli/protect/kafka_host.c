@@ -5,7 +5,6 @@
 
 #include "base/json_get.h"
 #include "host/kafka_process.h"
-#include "host/unit_core.h"
 
 /* As Java's getCanonicalHostName(). */
 static void canonical_hostname(char out[256])

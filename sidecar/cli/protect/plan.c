@@ -11,7 +11,6 @@
 #include "cli/common/admin_ask.h"
 #include "cli/protect/client_core.h"
 #include "host/kafka_process.h"
-#include "host/unit_core.h"
 
 #define CONFIG_BYTES     ((size_t)1 << 20)
 #define MEMORY_PATH_SIZE 32

@@ -61,15 +61,11 @@ static int read_files(struct reassign *x)
                 r = json_file_topics(x->o->topics_file, &x->topics, error);
         else if (file)
                 r = json_file_partitions(file, true, &x->list, error);
-        if (r < 0) {
-                (void)fprintf(stderr, "stepdown reassign: %s\n", error);
-                return CLI_USAGE;
-        }
-        if ((file && x->list.n == 0) || (x->o->topics_file && x->topics.n == 0)) {
-                (void)fprintf(stderr, "stepdown reassign: Partition reassignment data file %s is empty\n",
-                              file ? file : x->o->topics_file);
-                return CLI_USAGE;
-        }
+        if (r < 0)
+                return cli_fail(CLI_USAGE, "reassign", "%s", error);
+        if ((file && x->list.n == 0) || (x->o->topics_file && x->topics.n == 0))
+                return cli_fail(CLI_USAGE, "reassign", "Partition reassignment data file %s is empty",
+                                file ? file : x->o->topics_file);
         return CLI_OK;
 }
 

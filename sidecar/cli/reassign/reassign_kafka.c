@@ -140,26 +140,6 @@ static size_t count(const struct list_partition_reassignments_response *res)
         return n;
 }
 
-static int take_list(const struct list_partition_reassignments_response *res, struct znode_partition_list *l)
-{
-        l->items = calloc(count(res) + 1, sizeof(*l->items));
-        if (!l->items)
-                return -ENOMEM;
-        for (int32_t i = 0; i < res->topics.n; i++)
-                for (int32_t k = 0; k < res->topics.items[i].partitions.n; k++) {
-                        struct wire_str name = res->topics.items[i].name;
-
-                        l->items[l->n] = (struct znode_partition){
-                                .topic = strndup(name.data, (size_t)MAX(name.len, 0)),
-                                .partition = res->topics.items[i].partitions.items[k].partition_index,
-                        };
-                        if (!l->items[l->n].topic)
-                                return -ENOMEM;
-                        l->n++;
-                }
-        return 0;
-}
-
 static int ask_list(struct cluster *c, const struct list_partition_reassignments_response **ret)
 {
         const struct wire_api *api = wire_api_find(KEY_LIST_PARTITION_REASSIGNMENTS);
@@ -182,20 +162,27 @@ static int ask_list(struct cluster *c, const struct list_partition_reassignments
 
 int reassign_kafka_list(struct cluster *c, struct znode_partition_list *ret)
 {
-        const struct list_partition_reassignments_response *res;
         struct znode_partition_list l = {0};
+        struct reassign_moving *all;
+        size_t n;
         int r;
 
-        r = ask_list(c, &res);
+        r = reassign_kafka_moving(c, &all, &n);
         if (r < 0)
                 return r;
-        r = take_list(res, &l);
-        partitions_sort(&l);
-        if (r < 0)
-                znode_partitions_done(&l);
-        else
-                *ret = l;
-        return r;
+        l.items = calloc(n + 1, sizeof(*l.items));
+        if (!l.items)
+                return -ENOMEM;
+        for (; l.n < n; l.n++) {
+                l.items[l.n].partition = all[l.n].partition;
+                l.items[l.n].topic = strdup(all[l.n].topic);
+                if (!l.items[l.n].topic) {
+                        znode_partitions_done(&l);
+                        return -ENOMEM;
+                }
+        }
+        *ret = l;
+        return 0;
 }
 
 static int by_topic(const void *a, const void *b)

@@ -88,9 +88,8 @@ int reassign_parse_brokers(struct arena *a, const char *text, int32_t **ret, int
                 one[strcspn(one, " ")] = '\0';
                 if (parse_int32(one, 0, INT32_MAX, &ids[n]) < 0)
                         return -EINVAL;
-                for (int32_t i = 0; i < n; i++)
-                        if (ids[i] == ids[n])
-                                return -EINVAL;
+                if (ids_contain(ids, n, ids[n]))
+                        return -EINVAL;
                 n++;
         }
         *ret = ids;

@@ -22,8 +22,7 @@
 
 static int refuse(const char *sentence)
 {
-        (void)fprintf(stderr, "stepdown reassign: %s\n", sentence);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "reassign", "%s", sentence);
 }
 
 static void print_document(const struct znode_partition_list *l)

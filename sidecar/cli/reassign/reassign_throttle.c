@@ -22,17 +22,9 @@ struct ids {
         size_t n;
 };
 
-static bool has(const struct ids *s, int32_t id)
-{
-        for (size_t i = 0; i < s->n; i++)
-                if (s->items[i] == id)
-                        return true;
-        return false;
-}
-
 static int add(struct arena *a, struct ids *s, int32_t id)
 {
-        if (has(s, id))
+        if (ids_contain(s->items, (int64_t)s->n, id))
                 return 0;
         if ((s->n & (s->n - 1)) == 0) { /* full at every power of two */
                 int32_t *items = arena_alloc(a, MAX(s->n * 2, (size_t)1), sizeof(*items));
@@ -123,7 +115,7 @@ static int put_move(struct plan *p, const char *topic, int32_t partition, const 
                 p->topic = topic;
         }
         for (size_t i = 0; r == 0 && i < to->n; i++) {
-                if (has(from, to->items[i]))
+                if (ids_contain(from->items, (int64_t)from->n, to->items[i]))
                         continue;
                 copies = true;
                 r = put_replica(p, &p->followers, partition, to->items[i]);
@@ -141,7 +133,7 @@ static int without(struct arena *a, const struct ids *all, const struct ids *som
 
         *ret = (struct ids){0};
         for (size_t i = 0; r == 0 && i < all->n; i++)
-                if (!has(some, all->items[i]))
+                if (!ids_contain(some->items, (int64_t)some->n, all->items[i]))
                         r = add(a, ret, all->items[i]);
         return r;
 }

@@ -43,10 +43,6 @@ static const struct cli_option options[] = {
         CLUSTER_KAFKA_OPTIONS(struct options, where),
 };
 
-static const struct cli_exit_row exits[] = {
-        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL},
-};
-
 struct position {
         int64_t next, end;
 };
@@ -274,7 +270,7 @@ const struct cli_verb cli_verb_consume = {
                 "group and commits no offset. --json prints one object per record, with its key and headers.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
-        .exits = exits,
+        .exits = cli_common_exits,
         .run = run,
         .json_lines = true,
 };

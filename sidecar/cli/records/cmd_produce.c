@@ -37,10 +37,6 @@ static const struct cli_option options[] = {
         CLUSTER_KAFKA_OPTIONS(struct options, where),
 };
 
-static const struct cli_exit_row exits[] = {
-        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL},
-};
-
 struct queue {
         struct buf records; /* of struct record_spec, which point into the input */
         struct buf batch;   /* the first n_sent of them; a retry must send the same batch */
@@ -314,6 +310,6 @@ const struct cli_verb cli_verb_produce = {
         .details = "Each line becomes one record, written idempotently with acks=all. The topic must exist.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
-        .exits = exits,
+        .exits = cli_common_exits,
         .run = run,
 };

@@ -247,11 +247,9 @@ static int do_status(const struct roll_options *o, const char *path)
         cleanup_with(freep) struct roll_record *record = calloc(1, sizeof(*record));
         int r = record ? read_state(path, record) : -ENOMEM;
 
-        if (r < 0) {
-                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
-                              r == -ENOENT ? "no rolling restart is recorded" : why_no_state(r));
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(CLI_FAILED, "roll", "%s: %s", path,
+                                r == -ENOENT ? "no rolling restart is recorded" : why_no_state(r));
         roll_show_record(record, o->json);
         roll_record_done(record);
         return CLI_OK;
@@ -313,14 +311,12 @@ static int run_record(const struct roll_options *given, const char *path, struct
                 return CLI_FAILED;
         if (target_open("roll", &o->target, TARGET_CHANGE, &t) < 0)
                 return CLI_USAGE;
-        if (!driver_has(t.config.broker_kind, DRIVER_COUNTS_RESTARTS)) {
-                (void)fprintf(stderr,
-                              "stepdown roll: broker.kind %s does not report restarts, so a roll cannot "
-                              "verify them; "
-                              "restart each broker's unit instead\n",
-                              driver_of(t.config.broker_kind)->name);
-                return CLI_FAILED;
-        }
+        if (!driver_has(t.config.broker_kind, DRIVER_COUNTS_RESTARTS))
+                return cli_fail(CLI_FAILED, "roll",
+                                "broker.kind %s does not report restarts, so a roll cannot "
+                                "verify them; "
+                                "restart each broker's unit instead",
+                                driver_of(t.config.broker_kind)->name);
         if (t.config.broker_kind == BROKER_KAFKA)
                 use_kafka_unit(o, &t.config, commands);
         show->mode = o->json                           ? ROLL_SHOW_JSON
@@ -346,10 +342,8 @@ static int pin_context(struct roll_options *o, struct kubeconfig *ret)
 {
         struct reason why;
 
-        if (kubeconfig_load(o->kubeconfig, o->context, ret, &why) < 0) {
-                (void)fprintf(stderr, "stepdown roll: %s\n", why.text);
-                return -EINVAL;
-        }
+        if (kubeconfig_load(o->kubeconfig, o->context, ret, &why) < 0)
+                return cli_fail(-EINVAL, "roll", "%s", why.text);
         o->kubeconfig = kubeconfig_text(ret->origin, "files");
         o->context = kubeconfig_text(ret->origin, "context");
         o->namespace = o->namespace ?: kubeconfig_text(ret->origin, "namespace");
@@ -365,12 +359,10 @@ static int do_new(const struct cli_verb *self, struct roll_options *o, const cha
 
         if (r == 0)
                 roll_record_done(record);
-        if (open || (r < 0 && r != -ENOENT)) {
-                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
-                              open ? "a rolling restart is unfinished: use --resume or --abort"
-                                   : why_no_state(r));
-                return CLI_FAILED;
-        }
+        if (open || (r < 0 && r != -ENOENT))
+                return cli_fail(CLI_FAILED, "roll", "%s: %s", path,
+                                open ? "a rolling restart is unfinished: use --resume or --abort"
+                                     : why_no_state(r));
         memset(record, 0, sizeof(*record));
         if (o->statefulset && kube_uses_kubeconfig(o) && pin_context(o, &pinned) < 0)
                 return CLI_USAGE;
@@ -384,11 +376,9 @@ static int do_again(const struct cli_verb *self, int argc, char **argv, struct r
         cleanup_with(json_decrefp) json_t *kept = NULL; /* @o points into it */
         int r = read_state(path, record);
 
-        if (r < 0) {
-                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
-                              r == -ENOENT ? "no rolling restart is in progress" : why_no_state(r));
-                return CLI_FAILED;
-        }
+        if (r < 0)
+                return cli_fail(CLI_FAILED, "roll", "%s: %s", path,
+                                r == -ENOENT ? "no rolling restart is in progress" : why_no_state(r));
         if (record->roll.state == ROLL_COMPLETE) { /* a caller that goes on until it succeeds is done */
                 roll_show_record(record, o->json);
                 return CLI_OK;
@@ -423,14 +413,12 @@ static int run_locked(const struct cli_verb *self, int argc, char **argv, struct
         cleanup_with(closep) int lock = o->dry_run ? -1 : roll_lock(path);
         int r;
 
-        if (!record || (lock < 0 && !o->dry_run)) {
-                (void)fprintf(stderr, "stepdown roll: %s: %s\n", path,
-                              !record                ? "out of memory"
-                              : lock == -EWOULDBLOCK ? "locked by another stepdown roll process"
-                              : lock == -ENOENT      ? "no such directory; choose another file with --state"
-                                                     : strerrordesc_np(-lock));
-                return CLI_FAILED;
-        }
+        if (!record || (lock < 0 && !o->dry_run))
+                return cli_fail(CLI_FAILED, "roll", "%s: %s", path,
+                                !record                ? "out of memory"
+                                : lock == -EWOULDBLOCK ? "locked by another stepdown roll process"
+                                : lock == -ENOENT      ? "no such directory; choose another file with --state"
+                                                       : strerrordesc_np(-lock));
         r = o->resume || o->abort ? do_again(self, argc, argv, o, path, record)
                                   : do_new(self, o, path, record);
         roll_record_done(record);

@@ -177,13 +177,12 @@ static void find_stuck_container(const json_t *statuses, struct kube_pod *p)
         json_array_foreach(statuses, i, item)
         {
                 const json_t *waiting = json_object_get(json_object_get(item, "state"), "waiting");
-                const char *reason = json_string_value(json_object_get(waiting, "reason"));
-                const char *message = json_string_value(json_object_get(waiting, "message"));
+                const char *reason = json_get_text(waiting, "reason");
+                const char *message = json_get_text(waiting, "message");
 
-                for (size_t k = 0; reason && k < ARRAY_SIZE(reasons); k++)
+                for (size_t k = 0; k < ARRAY_SIZE(reasons); k++)
                         if (strcmp(reason, reasons[k]) == 0)
-                                (void)snprintf(p->stuck, sizeof(p->stuck), "%.40s: %.140s", reason,
-                                               message ? message : "");
+                                (void)snprintf(p->stuck, sizeof(p->stuck), "%.40s: %.140s", reason, message);
         }
 }
 
@@ -197,12 +196,11 @@ static void find_stuck(const json_t *status, struct kube_pod *p)
         find_stuck_container(json_object_get(status, "containerStatuses"), p);
         json_array_foreach(json_object_get(status, "conditions"), i, item)
         {
-                const char *reason = json_string_value(json_object_get(item, "reason"));
-                const char *message = json_string_value(json_object_get(item, "message"));
+                const char *reason = json_get_text(item, "reason");
+                const char *message = json_get_text(item, "message");
 
-                if (reason && strcmp(reason, "Unschedulable") == 0)
-                        (void)snprintf(p->stuck, sizeof(p->stuck), "Unschedulable: %.140s",
-                                       message ? message : "");
+                if (strcmp(reason, "Unschedulable") == 0)
+                        (void)snprintf(p->stuck, sizeof(p->stuck), "Unschedulable: %.140s", message);
         }
 }
 
@@ -266,7 +264,7 @@ static void on_reply(const struct http_reply *r, void *userdata)
                 r->error < 0 ? NULL : json_loadb(r->body, r->body_len, 0, NULL);
         struct kube_reply reply = {
                 .error = r->error, .status = r->status, .body = json_is_object(body) ? body : NULL};
-        const char *message = json_string_value(json_object_get(reply.body, "message"));
+        const char *message = json_get_text(reply.body, "message");
 
         c->call = NULL;
         reply.retry = c->login && kube_login_on_status(c->login, r->status);
@@ -274,7 +272,7 @@ static void on_reply(const struct http_reply *r, void *userdata)
                 (void)snprintf(reply.message, sizeof(reply.message),
                                "the API server is not responding: %.200s", r->detail);
         else
-                text_copy(reply.message, sizeof(reply.message), message ? message : "");
+                text_copy(reply.message, sizeof(reply.message), message);
         if (r->status >= 400 && !reply.message[0])
                 (void)snprintf(reply.message, sizeof(reply.message), "HTTP %d", r->status);
         c->fn(&reply, c->userdata);

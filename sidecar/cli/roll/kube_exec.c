@@ -3,7 +3,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/fs.h"
 #include "base/process.h"
 
 #define GROUP          "client.authentication.k8s.io"

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/json_get.h"
-#include "base/parse.h"
 #include "cli/kafka/kafka_admin.h"
 #include "cli/roll/probe_traffic.h"
 #include "client/command_config.h"
@@ -43,13 +42,6 @@ static int32_t list_places(struct kafka_admin *k, const struct metadata_response
         return n;
 }
 
-static bool creation_moved(const void *response)
-{
-        const struct create_topics_response *res = response;
-
-        return res->topics.n > 0 && res->topics.items->error_code == KAFKA_NOT_CONTROLLER;
-}
-
 static int create(struct kafka_admin *k, const char *name, const struct probe_place *places, int32_t n)
 {
         /* With min.insync.replicas=1, this topic never delays a stop that the others allow. */
@@ -68,7 +60,7 @@ static int create(struct kafka_admin *k, const char *name, const struct probe_pl
                         i, {replicas[i], probe_assign(places, n, i, replicas[i])}};
         r = kafka_admin_ask_controller(k, wire_api_find(KEY_CREATE_TOPICS), 7,
                                        &(struct create_topics_request){{&topic, 1}, TIMEOUT_MS, false},
-                                       creation_moved, (void **)&res);
+                                       kafka_admin_creation_moved, (void **)&res);
         if (r < 0 || res->topics.n != 1)
                 return r < 0 ? r : -EBADMSG;
         result = res->topics.items;
@@ -88,25 +80,21 @@ static int ensure_topic(const char *name, struct roll_record *record)
 
         kafka_admin_init(&k, json_get_text(record->probe, "bootstrap"), TIMEOUT_MS);
         r = kafka_admin_metadata(&k, name, &m);
-        if (r < 0) {
-                (void)fprintf(
-                        stderr,
-                        "stepdown roll: cannot probe: %s; name a Kafka listener with --bootstrap-server, "
-                        "and its settings with --command-config\n",
-                        k.error);
-                return CLI_UNAVAILABLE;
-        }
+        if (r < 0)
+                return cli_fail(CLI_UNAVAILABLE, "roll",
+                                "cannot probe: %s; name a Kafka listener with --bootstrap-server, "
+                                "and its settings with --command-config",
+                                k.error);
         if (m->topics.n == 1 && m->topics.items->partitions.n > 0)
                 return CLI_OK;
         r = create(&k, name, places, list_places(&k, m, &record->roll, places));
         if (r == 0)
                 return json_object_set_new(record->probe, "created", json_string(name)) < 0 ? CLI_FAILED
                                                                                             : CLI_OK;
-        (void)fprintf(stderr,
-                      "stepdown roll: cannot create topic %s: %s; allow it, or name a topic with a partition "
-                      "per broker in --probe-topic\n",
-                      name, k.error[0] ? k.error : strerrordesc_np(-r));
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "roll",
+                        "cannot create topic %s: %s; allow it, or name a topic with a partition "
+                        "per broker in --probe-topic",
+                        name, k.error[0] ? k.error : strerrordesc_np(-r));
 }
 
 /* A Stepdown cluster's admin API needs no client settings, so none may have been loaded yet. */
@@ -117,8 +105,7 @@ static int log_in(const struct roll_options *o, const struct sidecar_config *con
         if (config->broker_kind == BROKER_KAFKA || o->target.bootstrap ||
             command_config_load(NULL, &why) == 0)
                 return CLI_OK;
-        (void)fprintf(stderr, "stepdown roll: %s\n", why.text);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "roll", "%s", why.text);
 }
 
 int probe_topic_prepare(const struct roll_options *o, const struct sidecar_config *config,
@@ -140,13 +127,6 @@ int probe_topic_prepare(const struct roll_options *o, const struct sidecar_confi
         return o->resume && json_object_get(record->probe, "bootstrap") ? CLI_OK : status;
 }
 
-static bool deletion_moved(const void *response)
-{
-        const struct delete_topics_response *res = response;
-
-        return res->responses.n > 0 && res->responses.items->error_code == KAFKA_NOT_CONTROLLER;
-}
-
 void probe_topic_remove(const struct roll_record *record)
 {
         cleanup_with(kafka_admin_donep) struct kafka_admin k = {0};
@@ -158,8 +138,8 @@ void probe_topic_remove(const struct roll_record *record)
         if (name.len <= 0)
                 return;
         kafka_admin_init(&k, json_get_text(record->probe, "bootstrap"), TIMEOUT_MS);
-        if (kafka_admin_ask_controller(&k, wire_api_find(KEY_DELETE_TOPICS), 5, &req, deletion_moved,
-                                       (void **)&res) == 0 &&
+        if (kafka_admin_ask_controller(&k, wire_api_find(KEY_DELETE_TOPICS), 5, &req,
+                                       kafka_admin_deletion_moved, (void **)&res) == 0 &&
             res->responses.n == 1) {
                 int16_t code = res->responses.items->error_code;
 

@@ -14,9 +14,9 @@
 #include <sys/wait.h>
 
 #include "base/buf.h"
-#include "base/fs.h"
 #include "base/process.h"
 #include "base/text.h"
+#include "drain/main_process.h"
 
 #define KILL_AFTER_MS 5000
 
@@ -137,7 +137,6 @@ void command_words_done(struct command_words *w)
 /* --- processes --- */
 
 struct command {
-        struct loop *loop;
         struct loop_fd *end;
         struct loop_timer *limit;
         pid_t pid;
@@ -149,24 +148,6 @@ struct command {
         void *userdata;
 };
 
-/* When the process started, in clock ticks since boot; 0: there is none. */
-static int64_t born_at(int64_t pid)
-{
-        cleanup_with(buf_donep) struct buf b = {0};
-        char path[64], *field;
-        const char *text;
-
-        buf_init(&b, 4096);
-        (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/stat", pid);
-        if (fs_read_file(path, 4000, &b) < 0)
-                return 0;
-        text = buf_cstr(&b);
-        field = text ? strrchr(text, ')') : NULL; /* its name may hold anything */
-        for (int i = 0; field && i < 20; i++)
-                field = strchr(field + 1, ' ');
-        return field ? strtoll(field, NULL, 10) : 0;
-}
-
 int command_process_open(const struct command_process *p)
 {
         int fd;
@@ -176,7 +157,7 @@ int command_process_open(const struct command_process *p)
         fd = process_open((pid_t)p->pid);
         if (fd < 0)
                 return -errno;
-        if (born_at(p->pid) == p->born)
+        if (process_start_ticks(p->pid) == p->born)
                 return fd;
         (void)close(fd);
         return -ESRCH;
@@ -277,7 +258,6 @@ int command_new(struct loop *loop, const struct command_words *words, int64_t ti
 
         if (!c)
                 return -ENOMEM;
-        c->loop = loop;
         c->fn = fn;
         c->userdata = userdata;
         c->pidfd = c->gate = c->output = -1;
@@ -285,7 +265,7 @@ int command_new(struct loop *loop, const struct command_words *words, int64_t ti
         if (r < 0)
                 return r;
         (void)setpgid(c->pid, c->pid); /* whoever of the two comes first */
-        c->born = born_at(c->pid);
+        c->born = process_start_ticks(c->pid);
         c->pidfd = process_open(c->pid);
         if (c->pidfd < 0)
                 return -errno;

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -33,19 +32,7 @@ struct planning {
         char pods[ROLL_BROKERS_MAX][64];   /* their uids */
 };
 
-static int refuse(int status, const char *fmt, ...) printf_like(2, 3);
-
-static int refuse(int status, const char *fmt, ...)
-{
-        va_list ap;
-
-        (void)fprintf(stderr, "stepdown roll: ");
-        va_start(ap, fmt);
-        (void)vfprintf(stderr, fmt, ap);
-        va_end(ap);
-        (void)fprintf(stderr, "\n");
-        return status;
-}
+#define refuse(status, ...) cli_fail(status, "roll", __VA_ARGS__)
 
 /* --- asking --- */
 

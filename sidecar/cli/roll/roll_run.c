@@ -498,8 +498,6 @@ static void done(struct run *run)
         (void)forecaster_free(run->forecaster);
         (void)roll_watch_free(run->watch);
         (void)signals_free(run->signals);
-        (void)loop_timer_remove(run->next_look);
-        (void)loop_timer_remove(run->refresh);
         (void)loop_free(run->loop);
         free(run->saved);
 }

@@ -206,9 +206,7 @@ const struct cli_verb cli_verb_users = {
         .details = "Use --zookeeper to create the first users, before any broker runs.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
-        .exits =
-                (const struct cli_exit_row[]){
-                        {CLI_OK, ""}, {CLI_FAILED, ""}, {CLI_USAGE, ""}, {CLI_UNAVAILABLE, ""}, {0, NULL}},
+        .exits = cli_common_exits,
         .run = run,
         .actions = "list|set|delete",
 };

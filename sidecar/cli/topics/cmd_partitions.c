@@ -38,14 +38,6 @@ static const struct cli_option options[] = {
         CLUSTER_OPTIONS(struct partitions_options, where),
 };
 
-static const struct cli_exit_row exits[] = {
-        {CLI_OK, "success; with --zookeeper: written for the controller to apply"},
-        {CLI_FAILED, "the cluster rejected the request; see standard error"},
-        {CLI_USAGE, ""},
-        {CLI_UNAVAILABLE, ""},
-        {0, NULL},
-};
-
 static int failed(const struct partitions_options *o, int16_t error, struct wire_str why)
 {
         return topic_report(&o->where, o->topic, "adding partitions", error, why, NULL);
@@ -290,7 +282,7 @@ const struct cli_verb cli_verb_partitions = {
                    "The new partitions have the replication factor of partition 0.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
-        .exits = exits,
+        .exits = topic_report_exits,
         .run = run,
         .actions = "add",
 };

@@ -122,8 +122,7 @@ static int refused(const char *why)
 {
         puts("Failed to start preferred replica election");
         (void)fflush(stdout);
-        (void)fprintf(stderr, "stepdown preferred-election: %s\n", why);
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "preferred-election", "%s", why);
 }
 
 static int by_kafka(struct election *e)
@@ -192,10 +191,8 @@ static int choose(struct election *e)
         if (e->all && !e->c->zk)
                 return CLI_OK;
         r = cluster_metadata(e->c, e->o->topic, &m);
-        if (r == 0 && e->o->topic && !cluster_topic(m, e->o->topic)) {
-                (void)fprintf(stderr, "stepdown preferred-election: topic %s doesn't exist!\n", e->o->topic);
-                return CLI_FAILED;
-        }
+        if (r == 0 && e->o->topic && !cluster_topic(m, e->o->topic))
+                return cli_fail(CLI_FAILED, "preferred-election", "topic %s doesn't exist!", e->o->topic);
         if (r == 0 && !e->o->file)
                 r = partitions_choose(m, e->o->topic, e->o->partition, &e->list);
         if (r < 0)
@@ -216,8 +213,7 @@ static int read_file(struct election *e)
 
         if (!e->o->file || json_file_partitions(e->o->file, false, &e->list, error) == 0)
                 return CLI_OK;
-        (void)fprintf(stderr, "stepdown preferred-election: %s\n", error);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, "preferred-election", "%s", error);
 }
 
 static int elect(struct election *e)

@@ -101,8 +101,7 @@ static int compile(const char *expression, regex_t *ret)
         if (r == 0)
                 return 0;
         (void)regerror(r, ret, why, sizeof(why));
-        (void)fprintf(stderr, "stepdown state-changes: --logs-regex '%s': %s\n", expression, why);
-        return -EINVAL;
+        return cli_fail(-EINVAL, "state-changes", "--logs-regex '%s': %s", expression, why);
 }
 
 static int by_path(const void *a, const void *b)
@@ -244,8 +243,7 @@ static int merge(const struct merge_options *o, const struct state_log_filter *f
                 r = -EIO;
         if (r == 0)
                 return CLI_OK;
-        (void)fprintf(stderr, "stepdown state-changes: %s\n", error[0] ? error : "cannot write the output");
-        return CLI_FAILED;
+        return cli_fail(CLI_FAILED, "state-changes", "%s", error[0] ? error : "cannot write the output");
 }
 
 static int run(const struct cli_verb *self, int argc, char **argv)

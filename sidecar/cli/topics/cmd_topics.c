@@ -48,14 +48,6 @@ static const struct cli_option options[] = {
         CLUSTER_OPTIONS(struct topics_options, where),
 };
 
-static const struct cli_exit_row exits[] = {
-        {CLI_OK, "success; with --zookeeper: written for the controller to apply"},
-        {CLI_FAILED, "the cluster rejected the request; see standard error"},
-        {CLI_USAGE, ""},
-        {CLI_UNAVAILABLE, ""},
-        {0, NULL},
-};
-
 static int report(const struct topics_options *o, const char *doing, int16_t error, struct wire_str why)
 {
         return topic_report(&o->where, o->topic, doing, error, why, NULL);
@@ -72,11 +64,10 @@ static int read_wanted(struct cluster *c, const struct topics_options *o, struct
 {
         int r = 0;
 
-        if (o->assignment && (o->partitions || o->replication_factor)) {
-                (void)fprintf(stderr, "stepdown topics: --replica-assignment-list cannot be combined with a "
-                                      "partition count or replication factor\n");
-                return CLI_USAGE;
-        }
+        if (o->assignment && (o->partitions || o->replication_factor))
+                return cli_fail(CLI_USAGE, "topics",
+                                "--replica-assignment-list cannot be combined with a "
+                                "partition count or replication factor");
         if (o->assignment)
                 r = placement_parse(&c->arena, o->assignment, 0, &ret->assignment);
         if (r == -EINVAL)
@@ -121,13 +112,6 @@ static int fill_topic(struct arena *a, const struct topics_options *o, const str
         return 0;
 }
 
-static bool create_moved(const void *response)
-{
-        const struct create_topics_response *res = response;
-
-        return res->topics.n > 0 && res->topics.items[0].error_code == KAFKA_NOT_CONTROLLER;
-}
-
 static int create_by_kafka(struct cluster *c, const struct topics_options *o, const struct wanted *w)
 {
         struct create_topics_request_topic topic = {0};
@@ -139,7 +123,7 @@ static int create_by_kafka(struct cluster *c, const struct topics_options *o, co
                 .api = api,
                 .max_version = 7,
                 .request = &req,
-                .is_moved = create_moved,
+                .is_moved = kafka_admin_creation_moved,
                 .partitions = o->assignment ? (int32_t)w->assignment.n_partitions : o->partitions,
                 .replication_factor = o->replication_factor,
                 .assignment = &w->assignment,
@@ -249,13 +233,6 @@ static int create(struct cluster *c, const struct topics_options *o)
 
 /* --- delete --- */
 
-static bool delete_moved(const void *response)
-{
-        const struct delete_topics_response *res = response;
-
-        return res->responses.n > 0 && res->responses.items[0].error_code == KAFKA_NOT_CONTROLLER;
-}
-
 /* With ZooKeeper, a deletion completes only when every replica is deleted. Returns false if none is offline.
  */
 static bool explain_pending_deletion(struct cluster *c, const struct topic_change *change)
@@ -309,7 +286,7 @@ static int delete_by_kafka(struct cluster *c, const struct topics_options *o)
                 .api = api,
                 .max_version = 5,
                 .request = &req,
-                .is_moved = delete_moved,
+                .is_moved = kafka_admin_deletion_moved,
                 .deleted = true,
         };
         void *response;
@@ -416,7 +393,7 @@ const struct cli_verb cli_verb_topics = {
                 "create also accepts the old names --partition and --replica.",
         .options = options,
         .n_options = ARRAY_SIZE(options),
-        .exits = exits,
+        .exits = topic_report_exits,
         .run = run,
         .actions = "list|describe|create|delete",
 };

@@ -62,11 +62,9 @@ static int report(const struct elect_leaders_response *res, bool json)
         cleanup_with(json_decrefp) json_t *results = json_array();
         int status = CLI_OK;
 
-        if (res->error_code != KAFKA_NONE) {
-                (void)fprintf(stderr, "stepdown unclean-election: the controller rejected the request: %s\n",
-                              kafka_error_name(res->error_code));
-                return CLI_FAILED;
-        }
+        if (res->error_code != KAFKA_NONE)
+                return cli_fail(CLI_FAILED, "unclean-election", "the controller rejected the request: %s",
+                                kafka_error_name(res->error_code));
         for (int32_t i = 0; i < res->replica_election_results.n; i++) {
                 const struct elect_leaders_response_replica_election_result *t =
                         &res->replica_election_results.items[i];
@@ -93,10 +91,8 @@ static int elect(struct cluster *c, const struct options *o)
         int r;
 
         r = cluster_metadata(c, o->topic, &m);
-        if (r == 0 && o->topic && !cluster_topic(m, o->topic)) {
-                (void)fprintf(stderr, "stepdown unclean-election: topic %s does not exist\n", o->topic);
-                return CLI_FAILED;
-        }
+        if (r == 0 && o->topic && !cluster_topic(m, o->topic))
+                return cli_fail(CLI_FAILED, "unclean-election", "topic %s does not exist", o->topic);
         if (r == 0 && o->topic)
                 r = partitions_choose(m, o->topic, o->partition, &list);
         if (r == 0)

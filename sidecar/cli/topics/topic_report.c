@@ -6,6 +6,14 @@
 #include "cli/common/json_out.h"
 #include "wire/error.h"
 
+const struct cli_exit_row topic_report_exits[] = {
+        {CLI_OK, "success; with --zookeeper: written for the controller to apply"},
+        {CLI_FAILED, "the cluster rejected the request; see standard error"},
+        {CLI_USAGE, ""},
+        {CLI_UNAVAILABLE, ""},
+        {0, NULL},
+};
+
 int topic_report(const struct cluster_options *o, const char *topic, const char *doing, int16_t error,
                  struct wire_str why, json_t *partitions)
 {
@@ -39,7 +47,5 @@ int topic_report(const struct cluster_options *o, const char *topic, const char 
 
 int topic_report_bad_assignment(const char *verb, const char *text)
 {
-        (void)fprintf(stderr, "stepdown %s: --replica-assignment-list '%s' is not of the form 1:2,2:3\n",
-                      verb, text);
-        return CLI_USAGE;
+        return cli_fail(CLI_USAGE, verb, "--replica-assignment-list '%s' is not of the form 1:2,2:3", text);
 }

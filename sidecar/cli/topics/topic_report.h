@@ -11,3 +11,4 @@ int topic_report(const struct cluster_options *o, const char *topic, const char 
                  struct wire_str why, json_t *partitions);
 /* --replica-assignment-list @text is malformed. */
 int topic_report_bad_assignment(const char *verb, const char *text);
+extern const struct cli_exit_row topic_report_exits[]; /* of the subcommands that change a topic */

@@ -142,10 +142,8 @@ int topics_list(struct cluster *c, const struct topics_list_options *o)
         r = cluster_metadata(c, o->topic, &m);
         if (r < 0)
                 return cluster_fail(c, r);
-        if (o->topic && !cluster_topic(m, o->topic)) {
-                (void)fprintf(stderr, "stepdown topics: topic %s doesn't exist!\n", o->topic);
-                return CLI_FAILED;
-        }
+        if (o->topic && !cluster_topic(m, o->topic))
+                return cli_fail(CLI_FAILED, "topics", "topic %s doesn't exist!", o->topic);
         r = o->heading && !c->zk ? topic_extents_ask(c, m, &extents) : 0;
         if (r < 0)
                 return cluster_fail(c, r);
