@@ -26,6 +26,7 @@ struct options {
 struct option_row {
         const char *name, *arg, *help;
         int (*set)(struct options *o, const char *value);
+        size_t flag; /* without an argument: the offset of the bool that it sets */
 };
 
 static int set_config(struct options *o, const char *value)
@@ -43,41 +44,14 @@ static int set_override(struct options *o, const char *value)
         return 0;
 }
 
-static int set_check(struct options *o, const char *value)
-{
-        (void)value;
-        o->check = true;
-        return 0;
-}
-
-static int set_help(struct options *o, const char *value)
-{
-        (void)value;
-        o->help = true;
-        return 0;
-}
-
-static int set_help_config(struct options *o, const char *value)
-{
-        (void)value;
-        o->help_config = true;
-        return 0;
-}
-
-static int set_version(struct options *o, const char *value)
-{
-        (void)value;
-        o->version = true;
-        return 0;
-}
-
 static const struct option_row option_rows[] = {
-        {"--config", "FILE", "configuration file (default " SIDECAR_CONFIG_DEFAULT ")", set_config},
-        {"--set", "KEY=VALUE", "override one key; may be repeated", set_override},
-        {"--check-config", NULL, "check the configuration and exit", set_check},
-        {"--help", NULL, "print this help and every configuration key", set_help},
-        {"--help-config", NULL, "list every key with its default", set_help_config},
-        {"--version", NULL, "print the version", set_version},
+        {"--config", "FILE", "configuration file (default " SIDECAR_CONFIG_DEFAULT ")", set_config, 0},
+        {"--set", "KEY=VALUE", "override one key; may be repeated", set_override, 0},
+        {"--check-config", NULL, "check the configuration and exit", NULL, offsetof(struct options, check)},
+        {"--help", NULL, "print this help and every configuration key", NULL, offsetof(struct options, help)},
+        {"--help-config", NULL, "list every key with its default", NULL,
+         offsetof(struct options, help_config)},
+        {"--version", NULL, "print the version", NULL, offsetof(struct options, version)},
 };
 
 static int usage_error(const char *what, const char *argument)
@@ -99,9 +73,13 @@ static int parse_option(struct options *o, int argc, char **argv, int *at)
                         continue;
                 if (!row->arg && value)
                         return usage_error("this option takes no value:", arg);
-                if (row->arg && !value && *at + 1 < argc)
+                if (!row->arg) {
+                        *(bool *)((char *)o + row->flag) = true;
+                        return 0;
+                }
+                if (!value && *at + 1 < argc)
                         value = argv[++*at];
-                if (row->arg && !value)
+                if (!value)
                         return usage_error("missing value for", arg);
                 return row->set(o, value) < 0 ? usage_error("too many uses of", arg) : 0;
         }

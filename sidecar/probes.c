@@ -5,7 +5,6 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/parse.h"
 #include "http/http_server.h"
 #include "kube/renewal.h"
 #include "monitor/monitor.h"

@@ -293,11 +293,8 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
                 .main_pid = json_get_int(request, "main_pid", 0),
                 .invocation_id = json_get_text(request, "invocation_id"),
         };
-        const char *wrong = wrong_broker(s, request);
         int r;
 
-        if (wrong)
-                return error_line(wrong);
         if (stop_intent_parse(json_string_value(json_object_get(request, "intent")), &job.intent) < 0)
                 return error_line("bad_intent");
         r = drain_run_start(s->run, &job);
@@ -306,35 +303,26 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
         return r < 0 ? error_line("internal") : status_line(drain_run_status(s->run));
 }
 
-static json_t *do_undo(struct sidecar *s, const json_t *request)
+static json_t *do_status(struct sidecar *s, const json_t *request)
 {
-        const char *wrong = wrong_broker(s, request);
-
-        if (wrong)
-                return error_line(wrong);
-        drain_run_undo(s->run);
+        (void)request;
         return status_line(drain_run_status(s->run));
 }
 
-static json_t *do_status(struct sidecar *s, const json_t *request)
+static json_t *do_undo(struct sidecar *s, const json_t *request)
 {
-        const char *wrong = wrong_broker(s, request);
-
-        return wrong ? error_line(wrong) : status_line(drain_run_status(s->run));
+        drain_run_undo(s->run);
+        return do_status(s, request);
 }
 
 /* Whatever this sidecar was doing concerned the previous process. */
 static json_t *do_restarted(struct sidecar *s, const json_t *request)
 {
-        const char *wrong = wrong_broker(s, request);
-
-        if (wrong)
-                return error_line(wrong);
         drain_run_broker_gone(s->run);
         drain_hold_end(&s->hold);
         upkeep_restarted(s->upkeep);
         doctor_note_hook(s->config);
-        return status_line(drain_run_status(s->run));
+        return do_status(s, request);
 }
 
 /* An examination takes seconds, so the client repeats the request until it is no longer pending. */
@@ -358,10 +346,17 @@ static json_t *do_cluster(struct sidecar *s, const json_t *request)
 static const struct {
         const char *op;
         json_t *(*fn)(struct sidecar *s, const json_t *request);
+        bool of_broker; /* rejected if it names another broker than this sidecar's */
 } operations[] = {
-        {"drain", do_drain},   {"drain-with-intent", do_drain}, {"undo", do_undo},
-        {"status", do_status}, {"subscribe", do_status},        {"restarted", do_restarted},
-        {"doctor", do_doctor}, {"cluster", do_cluster},         {"drain-with-terms", do_drain},
+        {"drain", do_drain, true},
+        {"drain-with-intent", do_drain, true},
+        {"undo", do_undo, true},
+        {"status", do_status, true},
+        {"subscribe", do_status, true},
+        {"restarted", do_restarted, true},
+        {"doctor", do_doctor, false},
+        {"cluster", do_cluster, false},
+        {"drain-with-terms", do_drain, true},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -370,12 +365,14 @@ static void on_request(struct control_peer *p, const json_t *request, void *user
         struct sidecar *s = userdata;
 
         for (size_t i = 0; i < ARRAY_SIZE(operations); i++) {
+                const char *wrong;
                 json_t *reply;
                 bool ok;
 
                 if (strcmp(operations[i].op, op) != 0)
                         continue;
-                reply = operations[i].fn(s, request);
+                wrong = operations[i].of_broker ? wrong_broker(s, request) : NULL;
+                reply = wrong ? error_line(wrong) : operations[i].fn(s, request);
                 ok = json_get_flag(reply, "ok");
                 control_reply(p, reply);
                 /* Who was refused would take what becomes of somebody else's request for its own. */
@@ -574,42 +571,27 @@ static int make_paths(struct sidecar *s)
         return 0;
 }
 
-static int listen_for_probes(struct sidecar *s)
+static int open_optional_parts(struct sidecar *s)
 {
         cleanup_with(freep) char *error = NULL;
-        int r;
+        int r = 0;
 
-        if (s->config->http_listener[0] == '\0')
-                return 0;
-        r = probes_new(s->loop, s->config, s->run, s->protection, &s->probes, &error);
-        if (r < 0 && error)
-                slog_error("probes-failed", error, SL_STR("http_listener", s->config->http_listener));
-        return r;
-}
-
-static int open_gate(struct sidecar *s)
-{
-        cleanup_with(freep) char *error = NULL;
-        int r;
-
-        if (s->config->gate_listener[0] == '\0')
-                return 0;
-        r = gate_new(s->loop, s->config, &s->gate, &error);
-        if (r < 0 && error)
-                slog_error("gate-failed", error, SL_STR("gate_listener", s->config->gate_listener));
-        return r;
-}
-
-static int connect_to_kubernetes(struct sidecar *s)
-{
-        cleanup_with(freep) char *error = NULL;
-        int r;
-
-        if (s->config->kubernetes_pod[0] == '\0')
-                return 0;
-        r = k8s_events_new(s->loop, s->config, &s->events, &error);
-        if (r < 0 && error)
-                slog_error("events-failed", error, SL_STR("kubernetes_pod", s->config->kubernetes_pod));
+        if (s->config->http_listener[0] != '\0') {
+                r = probes_new(s->loop, s->config, s->run, s->protection, &s->probes, &error);
+                if (r < 0 && error)
+                        slog_error("probes-failed", error, SL_STR("http_listener", s->config->http_listener));
+        }
+        if (r == 0 && s->config->gate_listener[0] != '\0') {
+                r = gate_new(s->loop, s->config, &s->gate, &error);
+                if (r < 0 && error)
+                        slog_error("gate-failed", error, SL_STR("gate_listener", s->config->gate_listener));
+        }
+        if (r == 0 && s->config->kubernetes_pod[0] != '\0') {
+                r = k8s_events_new(s->loop, s->config, &s->events, &error);
+                if (r < 0 && error)
+                        slog_error("events-failed", error,
+                                   SL_STR("kubernetes_pod", s->config->kubernetes_pod));
+        }
         return r;
 }
 
@@ -639,11 +621,7 @@ static int set_up(struct sidecar *s)
         if (r == 0)
                 r = control_server_new(s->loop, s->config->control_socket, on_request, s, &s->control);
         if (r == 0)
-                r = listen_for_probes(s);
-        if (r == 0)
-                r = open_gate(s);
-        if (r == 0)
-                r = connect_to_kubernetes(s);
+                r = open_optional_parts(s);
         return r;
 }
 
@@ -679,9 +657,6 @@ struct sidecar *sidecar_free(struct sidecar *s)
         (void)protection_free(s->protection);
         (void)upkeep_free(s->upkeep);
         (void)drain_run_free(s->run);
-        (void)loop_timer_remove(s->heartbeat);
-        (void)loop_timer_remove(s->refresh);
-        (void)loop_timer_remove(s->leave);
         (void)signals_free(s->signals);
         (void)loop_free(s->loop);
         json_decref(s->cluster);

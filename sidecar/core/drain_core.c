@@ -10,8 +10,7 @@
 #define BIT(s) (UINT32_C(1) << (s))
 #define ENDINGS                                                                                              \
         (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_STALE) | BIT(DRAIN_UNKNOWN_BROKER) |   \
-         BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_SKIPPED) | BIT(DRAIN_ABORTED) | BIT(DRAIN_CLUSTER_STOP) |        \
-         BIT(DRAIN_CLEARED))
+         BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_ABORTED) | BIT(DRAIN_CLUSTER_STOP) | BIT(DRAIN_CLEARED))
 #define WAITS (BIT(DRAIN_WAITING) | BIT(DRAIN_WAITING_SAFE))
 #define ANEW  (BIT(DRAIN_REQUESTING) | BIT(DRAIN_UNDOING))
 #define KEPT  (ANEW | BIT(DRAIN_LOST)) /* the controller keeps the broker drained after the end */
@@ -39,8 +38,7 @@ static const struct {
                               ENDINGS | BIT(DRAIN_REQUESTING) | BIT(DRAIN_DRAINING) | BIT(DRAIN_DRAINED) |
                                       BIT(DRAIN_UNDOING)},
         [DRAIN_UNDOING] = {"undoing", ACTIVE, 75,
-                           BIT(DRAIN_ABORTED) | BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_SKIPPED) |
-                                   BIT(DRAIN_UNKNOWN_BROKER)},
+                           BIT(DRAIN_ABORTED) | BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_UNKNOWN_BROKER)},
         [DRAIN_DRAINED] = {"drained", ENDED, 0, KEPT},
         [DRAIN_INCOMPLETE] = {"incomplete", ENDED, 75, KEPT},
         [DRAIN_NO_CONTROLLER] = {"no-controller", ENDED, 69, ANEW},
@@ -247,8 +245,8 @@ static void give_up_without_controller(struct drain *d, int64_t now_ms, struct d
 static bool waits_for_single(const struct drain *d)
 {
         /* A failed hook would not prevent the stop, so one that blocks waits instead of refusing. */
-        bool wanted = d->params.single == DRAIN_SINGLE_WAIT ||
-                      (d->params.single == DRAIN_SINGLE_REFUSE && drain_blocks(d));
+        bool wanted =
+                d->params.single == SINGLE_WAIT || (d->params.single == SINGLE_REFUSE && drain_blocks(d));
         bool otherwise_ready =
                 d->controller_state == CONTROLLER_CLEARED || (d->remaining == 0 && d->leaders == 0);
 
@@ -465,7 +463,7 @@ static bool was_cancelled(const struct drain *d, enum drain_call call, const str
 /* L4: only at the beginning; what has moved by then is not given back for a topic that was created since. */
 static bool refuses_single(const struct drain *d, int32_t led)
 {
-        return d->params.single == DRAIN_SINGLE_REFUSE && d->initial == DRAIN_UNKNOWN && led > 0 &&
+        return d->params.single == SINGLE_REFUSE && d->initial == DRAIN_UNKNOWN && led > 0 &&
                !drain_blocks(d);
 }
 

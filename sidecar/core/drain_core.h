@@ -87,10 +87,6 @@ enum drain_why {
 
 enum drain_unsafe { DRAIN_UNSAFE_WAIT, DRAIN_UNSAFE_REFUSE, DRAIN_UNSAFE_FORCE }; /* L4, D4 */
 
-/* L4: partitions with one replica go offline with their broker, and nobody but an operator can change that.
- */
-enum drain_single { DRAIN_SINGLE_IGNORE, DRAIN_SINGLE_WAIT, DRAIN_SINGLE_REFUSE };
-
 enum drain_policy { DRAIN_PROCEED, DRAIN_HOLD, DRAIN_ABORT, DRAIN_BLOCK, N_DRAIN_POLICIES }; /* L4 */
 
 /* What the controller calls the state of a drain. */
@@ -142,7 +138,8 @@ struct drain_params {             /* durations in milliseconds */
         int64_t backoff_min_ms, backoff_max_ms;
         enum drain_policy policy;
         enum drain_unsafe unsafe;
-        enum drain_single single;
+        /* L4: partitions with one replica go offline with their broker; only an operator can change that. */
+        enum single_replica_policy single;
         int64_t force_ms; /* before the limit: then what can be moved is moved, safe or not */
         struct drain_terms terms;
         bool local;     /* a service on the broker's host is stopping it */

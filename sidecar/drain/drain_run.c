@@ -19,7 +19,6 @@
 #define OVERRULE_MS  600000
 
 struct drain_run {
-        struct loop *loop;
         struct loop_timer *timer;
         const struct sidecar_config *config;
         struct querier *client;
@@ -53,8 +52,6 @@ struct drain_run {
         drain_run_fn on_change;
         void *userdata;
 };
-
-static void feed(struct drain_run *run, const struct drain_event *ev);
 
 /* --- what the core asks for --- */
 
@@ -212,8 +209,7 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
         /* A new controller counts from zero, which must not erase what its predecessor forced. */
         if (a->forced.reported && a->forced.count >= run->status.forced.count)
                 run->status.forced = a->forced;
-        run->status.n_blocked =
-                a->only_single && run->core.params.single == DRAIN_SINGLE_IGNORE ? 0 : a->n_blocked;
+        run->status.n_blocked = a->only_single && run->core.params.single == SINGLE_IGNORE ? 0 : a->n_blocked;
         if (a->n_blocked > 0)
                 memcpy(run->status.blocked, a->blocked, a->n_blocked * sizeof(a->blocked[0]));
 }
@@ -554,7 +550,7 @@ static void set_params(struct drain_run *run, const struct drain_job *job, struc
 {
         sidecar_config_params(run->config, job->deadline_ms, ret);
         if (run->force)
-                ret->single = DRAIN_SINGLE_IGNORE;
+                ret->single = SINGLE_IGNORE;
         ret->terms = job->terms;
         /* The hook has just read the configuration, which may be newer than this process's. */
         if (job->terms.blocks)
@@ -597,7 +593,7 @@ static int join(struct drain_run *run, const struct drain_job *job)
                 set_service(run, job);
         set_params(run, job, &params);
         drain_prolong(&run->core, &params, clock_mono_ms());
-        run->core.params.single = run->force ? DRAIN_SINGLE_IGNORE : run->core.params.single;
+        run->core.params.single = run->force ? SINGLE_IGNORE : run->core.params.single;
         return 0;
 }
 
@@ -761,7 +757,6 @@ int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_
 
         if (!run)
                 return -ENOMEM;
-        run->loop = loop;
         run->config = config;
         run->on_change = on_change;
         run->userdata = userdata;

@@ -8,7 +8,6 @@
 #include <time.h>
 
 #include "base/text.h"
-#include "driver/query.h"
 
 /* Members that are plain integers in both directions. `nullable`: DRAIN_UNKNOWN is written as null. */
 static const struct int_member {

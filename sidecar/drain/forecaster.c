@@ -3,7 +3,6 @@
 #include "drain/forecaster.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "base/clock.h"
 

@@ -438,7 +438,7 @@ void sidecar_config_params(const struct sidecar_config *c, int64_t deadline_ms, 
                 .backoff_max_ms = c->backoff_max_ms,
                 .policy = (enum drain_policy)c->deadline_policy,
                 .unsafe = (enum drain_unsafe)c->unsafe_policy,
-                .single = (enum drain_single)c->single_policy,
+                .single = (enum single_replica_policy)c->single_policy,
         };
 }
 

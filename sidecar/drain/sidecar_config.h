@@ -36,7 +36,7 @@ struct sidecar_config {
         bool deadline_is_set, stop_timeout_is_set; /* by the user, whatever the value */
         int deadline_policy;                       /* enum drain_policy */
         int unsafe_policy;                         /* enum drain_unsafe */
-        int single_policy;                         /* enum drain_single */
+        int single_policy;                         /* enum single_replica_policy */
         int64_t short_deadline_ms, drained_hold_ms;
         bool shutdown_delay; /* hold logind's delay lock */
         int64_t exit_delay_ms, doctor_interval_ms, monitor_interval_ms;

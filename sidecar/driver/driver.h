@@ -69,7 +69,6 @@ enum driver_status {
         DRIVER_ENDED = 410,
         DRIVER_WAIT = 429,
         DRIVER_UNSUPPORTED = 501,
-        DRIVER_UNAVAILABLE = 503,
 };
 
 struct drain_ask {

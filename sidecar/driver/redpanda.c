@@ -9,7 +9,6 @@
 
 #include "base/clock.h"
 #include "base/json_get.h"
-#include "base/parse.h"
 #include "controller/model/ruling_json.h"
 #include "driver/worker.h"
 

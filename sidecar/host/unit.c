@@ -11,7 +11,6 @@
 #include "base/json_get.h"
 #include "base/parse.h"
 #include "base/systemd_jobs.h"
-#include "host/unit_core.h"
 
 #define SYSTEMD         "org.freedesktop.systemd1"
 #define TIMEOUT_US      5000000

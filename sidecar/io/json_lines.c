@@ -13,7 +13,6 @@
 #define READ_BYTES 4096 /* taken in one wake-up: bounds its work */
 
 struct json_conn {
-        struct loop *loop;
         struct loop_fd *source;
         int fd;
         size_t max_in;
@@ -141,7 +140,6 @@ int json_conn_new(struct loop *loop, int fd, size_t max_in, size_t max_out, cons
                 (void)close(fd);
                 return -ENOMEM;
         }
-        c->loop = loop;
         c->fd = fd;
         c->max_in = max_in;
         c->ops = ops;

@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "base/list.h"
-#include "base/text.h"
 #include "drain/forecaster.h"
 #include "kube/admission_report.h"
 #include "kube/slot_watch.h"

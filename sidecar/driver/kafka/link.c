@@ -4,7 +4,6 @@
 
 #include "base/parse.h"
 #include "base/slog.h"
-#include "driver/endpoints.h"
 #include "driver/kafka/kafka.h"
 #include "wire/api_versions.h"
 #include "wire/describe_configs.h"

@@ -1,6 +1,5 @@
 /* The replies of step_core.h as documents and messages. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "base/text.h"
 #include "controller/model/stop_check_json.h"

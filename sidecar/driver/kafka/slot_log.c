@@ -1,5 +1,4 @@
 /* Reads and appends the records of slot_record.h. */
-#include <inttypes.h>
 #include <string.h>
 
 #include "auth/security_settings.h"

@@ -1,5 +1,4 @@
 /* Collects what view_core.h decides from. */
-#include <inttypes.h>
 #include <string.h>
 
 #include "base/clock.h"

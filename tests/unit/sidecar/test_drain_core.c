@@ -758,7 +758,7 @@ static void any_sequence_of_events_keeps_the_invariants(void **state)
 
                 p.policy = (enum drain_policy)(walk % N_DRAIN_POLICIES);
                 p.unsafe = (enum drain_unsafe)(walk / 3 % 3);
-                p.single = (enum drain_single)(walk / 9 % 3);
+                p.single = (enum single_replica_policy)(walk / 9 % 3);
                 init(&f, &p, 1 + walk % 4);
                 feed_type(&f, DRAIN_EV_START);
                 for (int i = 0; i < 200; i++) {

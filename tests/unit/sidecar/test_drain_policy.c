@@ -157,7 +157,7 @@ static void L4_single_replicas_can_be_waited_for(void **state)
         struct fixture f;
 
         (void)state;
-        p.single = DRAIN_SINGLE_WAIT;
+        p.single = SINGLE_WAIT;
         start(&f, &p, 0, 2);
         for (int i = 0; i < 5; i++) {
                 round_at_zero(&f, 2);
@@ -184,7 +184,7 @@ static void L4_single_replicas_can_refuse_the_drain_before_anything_moves(void *
         struct fixture f;
 
         (void)state;
-        p.single = DRAIN_SINGLE_REFUSE;
+        p.single = SINGLE_REFUSE;
         start(&f, &p, 7, 1);
         assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
         assert_int_equal(f.d.why, DRAIN_WHY_SINGLE);
@@ -212,7 +212,7 @@ static void L4_they_refuse_it_also_after_a_wait_for_the_slot(void **state)
         struct fixture f;
 
         (void)state;
-        p.single = DRAIN_SINGLE_REFUSE;
+        p.single = SINGLE_REFUSE;
         init(&f, &p, 3);
         feed_type(&f, DRAIN_EV_START);
         feed_type(&f, DRAIN_EV_BROKER_FAILED); /* an Apache Kafka broker has no admin listener */
