@@ -46,7 +46,7 @@ class DriverContract(DriverCase):
             roll_dry_run     | S K   | exit=75 result=not_yet error=incomplete
             roll_dry_run     |     R | exit=1 error=failed
             doctor           | S K R | exit=0 protected=true
-            page             | S K   | No
+            page             | S K   | Not yet
             gate_dry_run     |   K   | allowed=true warning=slot
             gate_warn        |   K   | allowed=true warning=slot
             sidecar_gate     | S K R | allowed=false code=429 cause=slot
@@ -73,18 +73,16 @@ class DriverContract(DriverCase):
             check            |   K R | exit=0 safe=true
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
             reports          |     R | cluster=0 broker=0 drains=1 status=0
-            roll_dry_run     | S     | exit=75 result=not_yet error=incomplete
-            roll_dry_run     |   K   | exit=0 result=ok
+            roll_dry_run     | S K   | exit=75 result=not_yet error=incomplete
             roll_dry_run     |     R | exit=1 error=failed
             doctor           | S K R | exit=0 protected=true
-            page             | S     | No
+            page             | S     | With an outage
             page             |   K   | Yes
             gate_dry_run     |   K   | allowed=true
             gate_warn        |   K   | allowed=true
             sidecar_gate     | S K R | allowed=true
             gate             |   K   | allowed=true
-            roll             | S     | exit=80 state=stopped trouble=unsafe error=risk
-            roll             |   K   | exit=80 state=stopped trouble=drain_failed error=risk
+            roll             | S K   | exit=80 state=stopped trouble=unsafe error=risk
             roll             |     R | exit=1 error=failed
             hook             | S K   | exit=0 verdict=cluster-stop unprotected=false
             hook             |     R | exit=0 verdict=drained unprotected=false
@@ -103,15 +101,14 @@ class DriverContract(DriverCase):
             roll_dry_run     | S K   | exit=80 error=risk
             roll_dry_run     |     R | exit=1 error=failed
             doctor           | S K R | exit=0 protected=true
-            page             | S K   | No
+            page             | S K   | Not yet
             gate_dry_run     |   K   | allowed=true warning=slot
             gate_warn        |   K   | allowed=true warning=slot
             sidecar_gate     | S K R | allowed=false code=429 cause=slot
             gate             |   K   | allowed=false code=429 cause=slot
             roll             | S K   | exit=80 error=risk
             roll             |     R | exit=1 error=failed
-            hook_two_stops   | S   R | exit=75 verdict=incomplete why=slot_held unprotected=true
-            hook_two_stops   |   K   | exit=0 verdict=cluster-stop unprotected=false
+            hook_two_stops   | S K R | exit=75 verdict=incomplete why=slot_held unprotected=true
         """, deadline_s=12)
 
     def test_without_a_peer(self):
@@ -125,15 +122,14 @@ class DriverContract(DriverCase):
             roll_dry_run     | S K   | exit=80 error=risk
             roll_dry_run     |     R | exit=1 error=failed
             doctor           | S K R | exit=0 protected=true
-            page             | S K   | No
+            page             | S K   | Not yet
             gate_dry_run     |   K   | allowed=true warning=unsafe
             gate_warn        |   K   | allowed=true warning=unsafe
             sidecar_gate     | S K R | allowed=false code=429 cause=unsafe
             gate             |   K   | allowed=false code=429 cause=unsafe
             roll             | S K   | exit=80 error=risk
             roll             |     R | exit=1 error=failed
-            hook             | S   R | exit=0 verdict=drained unprotected=false
-            hook             |   K   | exit=75 verdict=incomplete why=unsafe unprotected=true
+            hook             | S K R | exit=75 verdict=incomplete why=unsafe unprotected=true
         """, deadline_s=15)
 
     def test_without_the_broker_itself(self):
@@ -154,13 +150,12 @@ class DriverContract(DriverCase):
             page             |   K   | down
             gate_dry_run     |   K   | allowed=true
             gate_warn        |   K   | allowed=true
-            sidecar_gate     | S K   | allowed=true
-            sidecar_gate     |     R | allowed=false code=429 cause=no-controller
+            sidecar_gate     | S K R | allowed=true
             gate             |   K   | allowed=true
             roll             | S K   | runs=start
             roll             |     R | exit=1 error=failed
             hook             | S K   | exit=0 verdict=unknown-broker unprotected=false
-            hook             |     R | exit=75 verdict=incomplete why=deadline unprotected=true
+            hook             |     R | exit=0 verdict=cleared unprotected=false
             hook_after_crash | S K R | exit=0 record=none
         """, broker=self.ids[2], deadline_s=15)
 
@@ -288,15 +283,14 @@ class TopicContract(DriverContract):
             check            | S K   | exit=80 safe=false
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
             roll_dry_run     | S K   | exit=0 result=ok
-            doctor           | S     | exit=0 protected=true
-            doctor           |   K   | exit=80 protected=false failed=layout
-            page             | S K   | No
-            gate_dry_run     |   K   | allowed=true
-            gate_warn        |   K   | allowed=true
-            sidecar_gate     | S K   | allowed=true
-            gate             |   K   | allowed=true
+            doctor           | S K   | exit=80 protected=false failed=layout
+            page             | S K   | Unprotected
+            gate_dry_run     |   K   | allowed=true warning=unsafe
+            gate_warn        |   K   | allowed=true warning=unsafe
+            sidecar_gate     | S K   | allowed=true warning=unsafe
+            gate             |   K   | allowed=true warning=unsafe
             roll             | S K   | runs=restart
-            hook             | S     | exit=0 verdict=drained unprotected=false
+            hook             | S     | exit=0 verdict=drained unprotected=true
             hook             |   K   | exit=0 verdict=cleared unprotected=true
         """)
 
@@ -307,7 +301,7 @@ class TopicContract(DriverContract):
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
             roll_dry_run     | S K   | exit=0 result=ok
             doctor           | S K   | exit=0 protected=true
-            page             | S K   | No
+            page             | S K   | With an outage
             gate_dry_run     |   K   | allowed=true
             gate_warn        |   K   | allowed=true
             sidecar_gate     | S K   | allowed=true
@@ -323,14 +317,14 @@ class TopicContract(DriverContract):
         self.expect("""
             check            | S K   | exit=80 safe=false
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
-            roll_dry_run     | S K   | exit=0 result=ok
+            roll_dry_run     | S K   | exit=75 result=not_yet error=incomplete
             doctor           | S K   | exit=0 protected=true
-            page             | S K   | No
-            gate_dry_run     |   K   | allowed=true
-            gate_warn        |   K   | allowed=true
-            sidecar_gate     | S K   | allowed=true
-            gate             |   K   | allowed=true
-            roll             | S K   | exit=80 state=stopped trouble=drain_failed error=risk
+            page             | S K   | With an outage
+            gate_dry_run     |   K   | allowed=true warning=single-replica
+            gate_warn        |   K   | allowed=true warning=single-replica
+            sidecar_gate     | S K   | allowed=false code=429 cause=single-replica
+            gate             |   K   | allowed=false code=429 cause=single-replica
+            roll             | S K   | exit=80 state=stopped trouble=unsafe error=risk
             hook             | S K   | exit=75 verdict=incomplete why=single_replica unprotected=true
         """, deadline_s=8)
 
@@ -345,13 +339,13 @@ class SlotTopicContract(TopicContract):
         self.expect("""
             check            |   K   | exit=80 safe=false
             reports          |   K   | cluster=0 broker=0 drains=0 status=0
-            roll_dry_run     |   K   | exit=0 result=ok
+            roll_dry_run     |   K   | exit=80 result=harm error=risk
             doctor           |   K   | exit=80 protected=false failed=slot
             page             |   K   | No
-            gate_dry_run     |   K   | allowed=true
-            gate_warn        |   K   | allowed=true
+            gate_dry_run     |   K   | allowed=true warning=slot-topic
+            gate_warn        |   K   | allowed=true warning=slot-topic
             sidecar_gate     |   K   | allowed=false code=403 cause=slot-topic
             gate             |   K   | allowed=false code=429 cause=slot-topic
-            roll             |   K   | exit=80 state=stopped trouble=drain_failed error=risk
+            roll             |   K   | exit=80 state=stopped trouble=unsafe error=risk
             hook             |   K   | exit=75 verdict=incomplete why=refused unprotected=true
         """, deadline_s=20)
