@@ -290,8 +290,8 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
 /* --- the line for people --- */
 
 struct line {
-        char *at;
-        size_t left;
+        char *text;
+        size_t size;
 };
 
 static void add(struct line *l, const char *fmt, ...) printf_like(2, 3);
@@ -299,17 +299,11 @@ static void add(struct line *l, const char *fmt, ...) printf_like(2, 3);
 static void add(struct line *l, const char *fmt, ...)
 {
         va_list ap;
-        int n;
+        size_t len = strlen(l->text);
 
         va_start(ap, fmt);
-        n = vsnprintf(l->at, l->left, fmt, ap);
+        (void)vsnprintf(l->text + len, l->size - len, fmt, ap);
         va_end(ap);
-        if (n > 0) {
-                size_t used = MIN((size_t)n, l->left - 1);
-
-                l->at += used;
-                l->left -= used;
-        }
 }
 
 /* Who only looks at a drain does not know its deadline. */
@@ -482,7 +476,7 @@ static void add_verdict(struct line *l, const struct drain_status *s)
 
 void drain_status_line(const struct drain_status *s, char *out, size_t size)
 {
-        struct line l = {.at = out, .left = size};
+        struct line l = {.text = out, .size = size};
 
         out[0] = '\0';
         if (s->state == DRAIN_IDLE)
@@ -510,9 +504,10 @@ void drain_status_live_line(const struct drain_status *s, char *out, size_t size
 {
         char bar[24];
 
+        out[0] = '\0';
         forecast_bar(&s->forecast, bar);
         if (s->forecast.phase >= FORECAST_CATCHING_UP)
-                add_forecast(&(struct line){.at = out, .left = size}, s, bar);
+                add_forecast(&(struct line){.text = out, .size = size}, s, bar);
         else
                 drain_status_line(s, out, size);
 }

@@ -6,20 +6,11 @@
 
 #include "base/parse.h"
 
-static size_t count(const char *s, char c)
-{
-        size_t n = 0;
-
-        for (; *s; s++)
-                n += *s == c;
-        return n;
-}
-
 static int parse_replicas(struct arena *a, char *text, struct znode_assignment *ret)
 {
         char *rest = text, *one;
 
-        ret->replicas = arena_alloc(a, count(text, ':') + 1, sizeof(*ret->replicas));
+        ret->replicas = arena_alloc(a, strlen(text) + 1, sizeof(*ret->replicas));
         if (!ret->replicas)
                 return -ENOMEM;
         while ((one = strsep(&rest, ":"))) {
@@ -37,7 +28,7 @@ int placement_parse(struct arena *a, const char *text, int32_t first, struct zno
         struct znode_topic t = {0};
         int r = 0;
 
-        t.partitions = arena_alloc(a, count(text, ',') + 1, sizeof(*t.partitions));
+        t.partitions = arena_alloc(a, strlen(text) + 1, sizeof(*t.partitions));
         if (!copy || !t.partitions)
                 return -ENOMEM;
         while (r == 0 && (one = strsep(&rest, ","))) {

@@ -3,15 +3,6 @@
 #include <errno.h>
 #include <string.h>
 
-static size_t count(const char *s, char c)
-{
-        size_t n = 0;
-
-        for (; *s; s++)
-                n += *s == c;
-        return n;
-}
-
 /* "k=v,k=v" behind what is there, into the arena. A word without '=' belongs to the value before it, as in
  * cleanup.policy=compact,delete. */
 static int parse_settings(struct arena *a, const char *text, struct znode_config *ret)
@@ -53,7 +44,7 @@ int setting_list_parse(struct arena *a, const char *option, const struct cli_lis
         int r = 0;
 
         for (size_t i = 0; i < l->n; i++)
-                most += count(l->items[i], ',') + 1;
+                most += strlen(l->items[i]) + 1;
         ret->entries = arena_alloc(a, most + 1, sizeof(*ret->entries));
         if (!ret->entries)
                 return -ENOMEM;

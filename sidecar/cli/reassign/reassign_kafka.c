@@ -140,26 +140,6 @@ static size_t count(const struct list_partition_reassignments_response *res)
         return n;
 }
 
-static int ask_list(struct cluster *c, const struct list_partition_reassignments_response **ret)
-{
-        const struct wire_api *api = wire_api_find(KEY_LIST_PARTITION_REASSIGNMENTS);
-        const struct list_partition_reassignments_response *res;
-        struct list_partition_reassignments_request req;
-        void *response;
-        int r;
-
-        wire_init(api->request, &req); /* null topics, the default: all of them */
-        req.timeout_ms = (int32_t)MIN(c->o->timeout_ms, (int64_t)INT32_MAX);
-        r = kafka_admin_ask_controller(&c->kafka, api, LIST_MAX_VERSION, &req, list_moved, &response);
-        if (r < 0)
-                return r;
-        res = response;
-        if (res->error_code != KAFKA_NONE)
-                return refused(c, res->error_code, res->error_message);
-        *ret = res;
-        return 0;
-}
-
 int reassign_kafka_list(struct cluster *c, struct znode_partition_list *ret)
 {
         struct znode_partition_list l = {0};
@@ -195,14 +175,22 @@ static int by_topic(const void *a, const void *b)
 
 int reassign_kafka_moving(struct cluster *c, struct reassign_moving **ret, size_t *ret_n)
 {
+        const struct wire_api *api = wire_api_find(KEY_LIST_PARTITION_REASSIGNMENTS);
         const struct list_partition_reassignments_response *res;
+        struct list_partition_reassignments_request req;
+        void *response;
         struct reassign_moving *all;
         size_t n = 0;
         int r;
 
-        r = ask_list(c, &res);
+        wire_init(api->request, &req); /* null topics, the default: all of them */
+        req.timeout_ms = (int32_t)MIN(c->o->timeout_ms, (int64_t)INT32_MAX);
+        r = kafka_admin_ask_controller(&c->kafka, api, LIST_MAX_VERSION, &req, list_moved, &response);
         if (r < 0)
                 return r;
+        res = response;
+        if (res->error_code != KAFKA_NONE)
+                return refused(c, res->error_code, res->error_message);
         all = arena_alloc(&c->arena, count(res) + 1, sizeof(*all));
         if (!all)
                 return -ENOMEM;
