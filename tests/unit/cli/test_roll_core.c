@@ -746,9 +746,8 @@ static void a_broker_that_lost_the_slot_settles_as_long_as_its_holder(void **sta
         (void)state;
         two.max_away = 2;
         set_up(&g, &two);
-        run_until(&g, 3, ROLL_DRAINING);
-        roll_on_slot_taken(&g.r, 3);
         run_until(&g, 3, ROLL_RETURNING);
+        roll_on_slot_taken(&g.r, 3);
         for (int64_t left_ms = 2 * params.heal_ms; left_ms > 0; left_ms -= STEP) {
                 g.b[3].back = (struct return_progress){.wait = RETURN_SETTLING, .settle_left_ms = left_ms};
                 tick(&g);
