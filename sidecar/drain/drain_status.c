@@ -7,42 +7,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/json_get.h"
 #include "base/text.h"
-
-/* Members that are plain integers in both directions. `nullable`: DRAIN_UNKNOWN is written as null. */
-static const struct int_member {
-        const char *key;
-        size_t offset;
-        size_t size;
-        bool nullable;
-} int_members[] = {
-#define ROW(key, member, nullable)                                                                           \
-        {                                                                                                    \
-                key, offsetof(struct drain_status, member), sizeof(((struct drain_status *)0)->member),      \
-                        nullable                                                                             \
-        }
-        ROW("broker", broker, true),         ROW("epoch", epoch, true),
-        ROW("remaining", remaining, true),   ROW("initial", initial, true),
-        ROW("moved", moved, false),          ROW("leaders", leaders, true),
-        ROW("rf1_led", rf1_led, false),      ROW("blocked_total", blocked_total, false),
-        ROW("controller", controller, true), ROW("failures", failures, false),
-#undef ROW
-};
-
-static const struct text_member {
-        const char *key;
-        size_t offset, size;
-} text_members[] = {
-#define ROW(member)                                                                                          \
-        {                                                                                                    \
-#member, offsetof(struct drain_status, member), sizeof(((struct drain_status *)0)->member)   \
-        }
-        ROW(drain_id),
-        ROW(reason),
-        ROW(requested_by),
-        ROW(message),
-#undef ROW
-};
 
 void format_time_utc(int64_t real_ms, char out[32])
 {
@@ -67,33 +33,9 @@ static int parse_time_utc(const char *text, int64_t *ret_ms)
         return 0;
 }
 
-static int64_t load_int(const struct drain_status *s, const struct int_member *m)
+static json_t *count_to_json(int64_t n)
 {
-        const char *at = (const char *)s + m->offset;
-        int64_t wide;
-        int32_t narrow;
-
-        if (m->size == sizeof(wide)) {
-                memcpy(&wide, at, sizeof(wide));
-                return wide;
-        }
-        memcpy(&narrow, at, sizeof(narrow));
-        return narrow;
-}
-
-static int store_int(struct drain_status *s, const struct int_member *m, int64_t v)
-{
-        char *at = (char *)s + m->offset;
-        int32_t narrow = (int32_t)v;
-
-        if (m->size == sizeof(v)) {
-                memcpy(at, &v, sizeof(v));
-                return 0;
-        }
-        if (v < INT32_MIN || v > INT32_MAX)
-                return -EBADMSG;
-        memcpy(at, &narrow, sizeof(narrow));
-        return 0;
+        return n == DRAIN_UNKNOWN ? json_null() : json_integer(n);
 }
 
 static json_t *blocked_to_json(const struct drain_status *s)
@@ -138,14 +80,20 @@ static int fill_json(const struct drain_status *s, json_t *o)
         const char *unprotected = drain_status_unprotected(s);
         int bad = 0;
 
-        for (size_t i = 0; i < ARRAY_SIZE(text_members); i++)
-                bad |= set(o, text_members[i].key, json_string((const char *)s + text_members[i].offset));
-        for (size_t i = 0; i < ARRAY_SIZE(int_members); i++) {
-                int64_t v = load_int(s, &int_members[i]);
-                bool unknown = int_members[i].nullable && v == DRAIN_UNKNOWN;
-
-                bad |= set(o, int_members[i].key, unknown ? json_null() : json_integer(v));
-        }
+        bad |= set(o, "drain_id", json_string(s->drain_id));
+        bad |= set(o, "reason", json_string(s->reason));
+        bad |= set(o, "requested_by", json_string(s->requested_by));
+        bad |= set(o, "message", json_string(s->message));
+        bad |= set(o, "broker", count_to_json(s->broker));
+        bad |= set(o, "epoch", count_to_json(s->epoch));
+        bad |= set(o, "remaining", count_to_json(s->remaining));
+        bad |= set(o, "initial", count_to_json(s->initial));
+        bad |= set(o, "moved", json_integer(s->moved));
+        bad |= set(o, "leaders", count_to_json(s->leaders));
+        bad |= set(o, "rf1_led", json_integer(s->rf1_led));
+        bad |= set(o, "blocked_total", json_integer(s->blocked_total));
+        bad |= set(o, "controller", count_to_json(s->controller));
+        bad |= set(o, "failures", json_integer(s->failures));
         bad |= set(o, "state", json_string(drain_phase_name(s->state)));
         bad |= set(o, "verdict", verdict ? json_string(verdict) : json_null());
         bad |= set(o, "why", json_string(drain_why_name(s->why)));
@@ -167,9 +115,7 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "unprotected", unprotected ? json_string(unprotected) : json_null());
         bad |= set(o, "forced_moves", s->forced.reported ? json_integer(s->forced.count) : json_null());
         bad |= set(o, "records_at_risk",
-                   s->forced.reported && s->forced.records_at_risk != DRAIN_UNKNOWN
-                           ? json_integer(s->forced.records_at_risk)
-                           : json_null());
+                   s->forced.reported ? count_to_json(s->forced.records_at_risk) : json_null());
         bad |= set(o, "started_at", time_to_json(s->started_real_ms));
         bad |= set(o, "ended_at", time_to_json(s->ended_real_ms));
         return bad;
@@ -207,43 +153,53 @@ static int read_time(const json_t *o, const char *key, int64_t *ret)
         return json_is_null(v) ? 0 : -EBADMSG;
 }
 
-static int read_ints(const json_t *o, struct drain_status *s)
+/* Every member is required. A count may be null if it is @nullable. */
+static int32_t read_count(const json_t *o, const char *key, bool nullable, bool *bad)
 {
-        for (size_t i = 0; i < ARRAY_SIZE(int_members); i++) {
-                const json_t *v = json_object_get(o, int_members[i].key);
-                bool unknown = int_members[i].nullable && json_is_null(v);
+        const json_t *v = json_object_get(o, key);
+        json_int_t n = json_integer_value(v);
 
-                if ((!unknown && !json_is_integer(v)) ||
-                    store_int(s, &int_members[i], unknown ? DRAIN_UNKNOWN : json_integer_value(v)) < 0)
-                        return -EBADMSG;
-        }
-        return 0;
+        if (nullable && json_is_null(v))
+                return DRAIN_UNKNOWN;
+        *bad |= !json_is_integer(v) || n < INT32_MIN || n > INT32_MAX;
+        return (int32_t)n;
 }
 
-static int read_blocked(const json_t *o, struct drain_status *s)
+static const char *read_text(const json_t *o, const char *key, bool *bad)
 {
-        const json_t *list = json_object_get(o, "blocked"), *item;
-        size_t i;
+        *bad |= !json_is_string(json_object_get(o, key));
+        return json_get_text(o, key);
+}
 
-        if (!json_is_array(list))
-                return -EBADMSG;
-        json_array_foreach(list, i, item)
-        {
-                struct blocked_partition *b = &s->blocked[s->n_blocked];
-                const char *topic = json_string_value(json_object_get(item, "topic"));
-                const char *reason = json_string_value(json_object_get(item, "reason"));
-                const json_t *partition = json_object_get(item, "partition");
+static int read_members(const json_t *o, struct drain_status *s)
+{
+        const json_t *list = json_object_get(o, "blocked"), *epoch = json_object_get(o, "epoch");
+        bool bad = !json_is_array(list) || !(json_is_integer(epoch) || json_is_null(epoch));
 
-                if (s->n_blocked == BLOCKED_MAX)
-                        break;
-                if (!topic || !reason || !json_is_integer(partition))
-                        return -EBADMSG;
-                text_copy(b->topic, sizeof(b->topic), topic);
-                text_copy(b->reason, sizeof(b->reason), reason);
-                b->partition = (int32_t)json_integer_value(partition);
-                s->n_blocked++;
+        text_copy(s->drain_id, sizeof(s->drain_id), read_text(o, "drain_id", &bad));
+        text_copy(s->reason, sizeof(s->reason), read_text(o, "reason", &bad));
+        text_copy(s->requested_by, sizeof(s->requested_by), read_text(o, "requested_by", &bad));
+        text_copy(s->message, sizeof(s->message), read_text(o, "message", &bad));
+        s->epoch = json_get_int(o, "epoch", DRAIN_UNKNOWN);
+        s->broker = read_count(o, "broker", true, &bad);
+        s->remaining = read_count(o, "remaining", true, &bad);
+        s->initial = read_count(o, "initial", true, &bad);
+        s->moved = read_count(o, "moved", false, &bad);
+        s->leaders = read_count(o, "leaders", true, &bad);
+        s->rf1_led = read_count(o, "rf1_led", false, &bad);
+        s->blocked_total = read_count(o, "blocked_total", false, &bad);
+        s->controller = read_count(o, "controller", true, &bad);
+        s->failures = read_count(o, "failures", false, &bad);
+        s->n_blocked = MIN(json_array_size(list), (size_t)BLOCKED_MAX);
+        for (size_t i = 0; i < s->n_blocked; i++) {
+                const json_t *item = json_array_get(list, i);
+                struct blocked_partition *b = &s->blocked[i];
+
+                text_copy(b->topic, sizeof(b->topic), read_text(item, "topic", &bad));
+                text_copy(b->reason, sizeof(b->reason), read_text(item, "reason", &bad));
+                b->partition = read_count(item, "partition", false, &bad);
         }
-        return 0;
+        return bad ? -EBADMSG : 0;
 }
 
 int drain_status_from_json(const json_t *o, struct drain_status *ret)
@@ -257,13 +213,6 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         for (int w = 0; w < N_DRAIN_WHYS; w++)
                 if (strcmp(drain_why_name((enum drain_why)w), why) == 0)
                         ret->why = (enum drain_why)w;
-        for (size_t i = 0; i < ARRAY_SIZE(text_members); i++) {
-                const char *text = json_string_value(json_object_get(o, text_members[i].key));
-
-                if (!text)
-                        return -EBADMSG;
-                text_copy((char *)ret + text_members[i].offset, text_members[i].size, text);
-        }
         ret->intent = stop_intent_or_undecided(json_string_value(json_object_get(o, "intent")));
         affected_topics_from_json(o, &ret->affected);
         ret->stalled = json_is_true(json_object_get(o, "stalled"));
@@ -278,7 +227,7 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
                 ret->ruling.gap = GAP_UNSAFE;
         (void)read_ms(o, "blocked_seconds", &ret->blocked_ms);
         ret->may_extend = json_is_true(json_object_get(o, "may_extend"));
-        if (read_ints(o, ret) < 0 || slot_from_json(o, &ret->slot) < 0 || read_blocked(o, ret) < 0 ||
+        if (read_members(o, ret) < 0 || slot_from_json(o, &ret->slot) < 0 ||
             read_ms(o, "rate", &ret->rate_milli) < 0 || read_ms(o, "seconds", &ret->elapsed_ms) < 0 ||
             read_ms(o, "deadline_in_seconds", &ret->deadline_in_ms) < 0 ||
             read_time(o, "started_at", &ret->started_real_ms) < 0 ||

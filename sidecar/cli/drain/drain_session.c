@@ -460,6 +460,12 @@ static void session_done(struct session *s)
         closep(&s->pid_fd);
 }
 
+static void clear_status(struct drain_status *st, int32_t broker)
+{
+        *st = (struct drain_status){.broker = broker, .controller = -1, .epoch = DRAIN_UNKNOWN};
+        st->remaining = st->initial = st->leaders = DRAIN_UNKNOWN;
+}
+
 static void session_init(struct session *s, const struct drain_session_options *o,
                          const struct sidecar_config *config)
 {
@@ -468,14 +474,9 @@ static void session_init(struct session *s, const struct drain_session_options *
                 .config = config,
                 .pid_fd = -1,
                 .started_ms = clock_mono_ms(),
-                .last = {.intent = o->intent,
-                         .broker = o->broker >= 0 || o->named ? o->broker : config->broker_id,
-                         .controller = -1,
-                         .epoch = DRAIN_UNKNOWN,
-                         .remaining = DRAIN_UNKNOWN,
-                         .initial = DRAIN_UNKNOWN,
-                         .leaders = DRAIN_UNKNOWN},
         };
+        clear_status(&s->last, o->broker >= 0 || o->named ? o->broker : config->broker_id);
+        s->last.intent = o->intent;
         sidecar_config_params(config, o->deadline_ms, &s->params);
         s->params.terms = o->terms;
 }
@@ -564,18 +565,11 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
         s->error = a ? 0 : -EHOSTUNREACH;
         if (!a && drain_run_found_no_broker(s->run)) {
                 s->error = 0;
-                *st = (struct drain_status){.state = DRAIN_UNKNOWN_BROKER,
-                                            .broker = s->o->broker,
-                                            .controller = -1,
-                                            .epoch = DRAIN_UNKNOWN,
-                                            .remaining = DRAIN_UNKNOWN,
-                                            .initial = DRAIN_UNKNOWN,
-                                            .leaders = DRAIN_UNKNOWN};
+                clear_status(st, s->o->broker);
+                st->state = DRAIN_UNKNOWN_BROKER;
                 message = "";
         } else if (a) {
-                memset(st, 0, sizeof(*st)); /* whatever the sidecar said of an ended one */
-                st->initial = st->leaders = DRAIN_UNKNOWN;
-                st->broker = a->broker;
+                clear_status(st, a->broker); /* whatever the sidecar said of an ended one */
                 st->controller = a->controller;
                 st->epoch = a->epoch;
                 st->slot = a->slot;
