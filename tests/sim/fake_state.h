@@ -33,8 +33,10 @@ struct fake_state {
         bool zookeeper_down;
 };
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): the argument is the name of a new variable. */
 #define fake_for_each_partition(p, s)                                                                        \
         for (__auto_type p = &(s)->partitions[0]; (p) < (s)->partitions + (s)->n_partitions; (p)++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 static inline bool fake_hosts(const struct fake_partition *p, int32_t node)
 {
