@@ -49,6 +49,9 @@ struct queue_report queue_forecast(struct queue_facts f)
         /* The median, because one broker's long maintenance says nothing about the others. */
         qsort(f.turns_ms, (size_t)f.n_turns, sizeof(*f.turns_ms), compare_int64);
         r.turn_ms = f.turns_ms[f.n_turns / 2];
+        /* Stops that leave the slot free are waiting for something else, such as a broker that is down. */
+        if (!f.held && f.length > 0)
+                return r;
         /* A holder that is this late may have failed, and then the past predicts nothing. */
         if (f.held && f.held_ms > 2 * r.turn_ms + QUEUE_FIRST_MS)
                 return r;

@@ -89,10 +89,22 @@ static void the_forecast_uses_the_median_turn_and_is_unknown_behind_a_late_holde
         assert_int_equal(queue_forecast(f).wait_ms, QUEUE_UNKNOWN);
 }
 
+static void stops_that_wait_beside_a_free_slot_get_no_forecast(void **state)
+{
+        struct queue_facts f = {.length = 1, .position = 1};
+
+        (void)state;
+        queue_add_turn(&f, 1000, 27000);
+        assert_int_equal(queue_forecast(f).wait_ms, QUEUE_UNKNOWN);
+        assert_int_equal(queue_forecast(f).total_ms, QUEUE_UNKNOWN);
+        assert_int_equal(queue_forecast(f).turn_ms, 26000);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(each_policy_changes_only_its_own_cause),
+                cmocka_unit_test(stops_that_wait_beside_a_free_slot_get_no_forecast),
                 cmocka_unit_test(every_cause_and_gap_survives_json),
                 cmocka_unit_test(an_unknown_ruling_is_neither_a_permission_nor_protected),
                 cmocka_unit_test(the_forecast_uses_the_median_turn_and_is_unknown_behind_a_late_holder),
