@@ -275,7 +275,7 @@ static void add_holder(struct line *l, const struct slot_info *s)
         }
         format_time_utc(s->since_ms, since);
         format_time_utc(s->expires_ms, until);
-        add(l, "held by broker %" PRId32 " (%s since %.8s, at most until %.8sZ)", s->broker, s->state,
+        add(l, "held by broker %" PRId32 " (%s; taken at %.8s, at most until %.8sZ)", s->broker, s->state,
             since + 11, until + 11);
 }
 
@@ -395,7 +395,11 @@ static void add_verdict(struct line *l, const struct drain_status *s)
                 add(l, "Nothing to drain: the broker has restarted since");
                 break;
         case DRAIN_UNKNOWN_BROKER:
-                add(l, "Nothing to drain: no broker %" PRId32 " is registered", s->broker);
+                if (s->broker < 0)
+                        add(l, "Nothing to drain: this host's broker is not online; `stepdown cluster` shows "
+                               "who holds the drain slot");
+                else
+                        add(l, "Nothing to drain: no broker %" PRId32 " is registered", s->broker);
                 break;
         case DRAIN_BROKER_GONE:
                 add(l, "The broker ended before it was drained");

@@ -163,7 +163,9 @@ static void print_draining(const struct check_doc *c)
                        : c->common.holders.n > 1 ? "this broker waits for it"
                                                  : "brokers are drained one at a time");
         }
-        if (c->drain_state[0] && strcmp(c->drain_state, "none") != 0)
+        if (strcmp(c->drain_state, "cleared") == 0)
+                printf("it was cleared earlier; its stop is checked again when it begins\n");
+        else if (c->drain_state[0] && strcmp(c->drain_state, "none") != 0)
                 printf("its own drain is in progress: %s\n", c->drain_state);
 }
 

@@ -61,7 +61,7 @@ static void describe_replicas(const struct step *s, struct reason *ret)
 static void describe_quorum(const struct step *s, struct reason *ret)
 {
         const struct kafka_check *c = s->check;
-        struct reason fix = {"start the other controllers"};
+        struct reason fix = {"start the other controllers, or wait until their restarts have ended"};
 
         for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++)
                 if (n->caught_up && n->departing && n->id != s->broker && step_rank(s, n->id) == RANK_LEAVING)
