@@ -260,7 +260,8 @@ int roll_watch_look(struct roll_watch *w, const int32_t *closely, int32_t n, rol
         w->fn = fn;
         w->userdata = userdata;
         w->n_closely = MIN(n, ROLL_BROKERS_MAX);
-        memcpy(w->closely, closely, (size_t)w->n_closely * sizeof(closely[0]));
+        if (n > 0)
+                memcpy(w->closely, closely, (size_t)w->n_closely * sizeof(closely[0]));
         w->trouble[0] = '\0';
         if (query_walk(w->driver, &request, (struct query_policy){.accept = take_look}, on_cluster, w, NULL) <
             0)
