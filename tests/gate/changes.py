@@ -78,7 +78,7 @@ COVERAGE = {
     "sidecar/kube/*": unit("sidecar/* fuzz/admission_review fuzz/kube_object") + cluster("kubeconfig readiness"),
     "sidecar/cli/*": ["docs", *unit("cli/options cli/reference")],
     "sidecar/cli/common/* sidecar/cli/main.c sidecar/cli/verbs.c": unit("cli/* fuzz/cli_file") + cluster("check tools"),
-    "sidecar/cli/drain/*": unit("cli/drain cli/inspect") + cluster("check drain_output driver_contract"),
+    "sidecar/cli/drain/*": unit("cli/drain cli/inspect cli/target") + cluster("check drain_output driver_contract"),
     "sidecar/cli/protect/* sidecar/doctor/* sidecar/host/* sidecar/protection*":
         unit("cli/protect sidecar/doctor sidecar/host fuzz/protect") + cluster("doctor") + jobs("packages", "protect"),
     "sidecar/cli/dev/*": cluster("dev"),
