@@ -112,6 +112,8 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                              .replace = q->replace && (replace || slot_holder_of(next, q->broker_id)),
                              .cluster_stop = q->cluster_stop,
                              .forced = is_forced(c, q, &now),
+                             /* By default, `stepdown shutdown-broker` does not retry. */
+                             .skips_queue = q->ask == ASK_SHUTDOWN,
                              .beside = q->leaving || (b && slot_is_not_needed(c, b)),
                              .some_missing = some_missing(c, next)};
 

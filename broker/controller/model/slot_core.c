@@ -238,10 +238,12 @@ static bool must_yield(const struct znode_slot *s, const struct slot_ask *a, con
         int64_t left_ms = a->deadline_ms > 0 ? MAX(a->deadline_ms - now->wall_ms, INT64_C(1)) : 0;
         int32_t ahead = 0;
 
+        if (a->skips_queue || a->sharing.leaving)
+                return false;
         /* A script that has asked only once is not waiting for its turn. */
         for (size_t i = 0; i < s->n_waiting && s->waiting[i].broker != a->broker; i++)
                 ahead += s->waiting[i].last_ms > s->waiting[i].asked_ms;
-        return !a->sharing.leaving && queue_must_yield(ahead, now->mono_ms - s->last_held_ms, left_ms);
+        return queue_must_yield(ahead, now->mono_ms - s->last_held_ms, left_ms);
 }
 
 static enum stop_cause find_holders_cause(const struct znode_slot *s, const struct slot_holder *own,

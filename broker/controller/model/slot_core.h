@@ -62,6 +62,7 @@ struct slot_ask {
         bool cluster_stop; /* all of the cluster is being stopped */
         bool beside;       /* it stops in any case: beside whoever holds it, rather than not at all */
         bool forced;       /* it does not wait until its stop is safe */
+        bool skips_queue;  /* it may take a free slot ahead of the waiters */
         bool some_missing; /* a broker that hosts replicas is down and does not hold the slot */
         struct slot_sharing sharing;
         struct stop_facts facts; /* of its partitions */

@@ -71,6 +71,25 @@ static void one_holds_and_the_next_waits_in_the_order_of_asking(void **state)
         assert_null(slot_waiter_of(s, 2));
 }
 
+static void a_request_that_is_not_retried_takes_a_free_slot_ahead_of_the_waiters(void **state)
+{
+        (void)state;
+        assert_int_equal(take(1, "a"), SLOT_GRANTED);
+        assert_int_equal(take(2, "b"), SLOT_HELD);
+        pass(1000);
+        assert_int_equal(take(2, "b"), SLOT_HELD);
+        assert_int_equal(
+                take_as((struct slot_ask){.broker = 3, .skips_queue = true, .intent = STOP_INTENT_RESTART},
+                        "c"),
+                SLOT_HELD);
+        peers[0].epoch = 200;
+        assert_true(settle()); /* it has registered again */
+        assert_true(settle()); /* and it is in sync */
+        assert_int_equal(s->n_holders, 0);
+        assert_int_equal(take(3, "c"), SLOT_HELD);
+        assert_int_equal(take_as((struct slot_ask){.broker = 3, .skips_queue = true}, "c"), SLOT_GRANTED);
+}
+
 static void restart_first(struct return_policy policy)
 {
         now.back = policy;
@@ -447,6 +466,7 @@ int main(void)
                 TEST(a_relapse_or_silence_restarts_a_settling_time_that_outlasts_the_lease),
                 TEST(the_wait_for_leaders_ends_when_they_are_back_or_at_its_limit),
                 TEST(one_holds_and_the_next_waits_in_the_order_of_asking),
+                TEST(a_request_that_is_not_retried_takes_a_free_slot_ahead_of_the_waiters),
                 TEST(the_lease_begins_anew_when_the_broker_goes_down_and_when_it_is_back),
                 TEST(who_may_lose_interest_has_a_shorter_lease_until_the_broker_goes_down),
                 TEST(it_is_free_when_the_broker_is_in_every_isr_again),
