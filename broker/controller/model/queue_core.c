@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/compare.h"
+#include "base/json_get.h"
 #include "base/util.h"
 
 #define TIME_MAX_MS INT32_MAX /* 24 days; it keeps products of a time and a count from overflowing */
@@ -79,8 +80,7 @@ json_t *queue_to_json(const struct queue_report *r)
 
 static int32_t read_number(const json_t *o, const char *key)
 {
-        const json_t *v = json_object_get(o, key);
-        json_int_t n = json_is_integer(v) ? json_integer_value(v) : QUEUE_UNKNOWN;
+        int64_t n = json_get_int(o, key, QUEUE_UNKNOWN);
 
         return n >= 0 && n <= TIME_MAX_MS ? (int32_t)n : QUEUE_UNKNOWN;
 }
@@ -88,7 +88,7 @@ static int32_t read_number(const json_t *o, const char *key)
 struct queue_report queue_from_json(const json_t *o)
 {
         const struct queue_report r = {.known = true,
-                                       .all_stopping = json_is_true(json_object_get(o, "all_stopping")),
+                                       .all_stopping = json_get_flag(o, "all_stopping"),
                                        .length = read_number(o, "length"),
                                        .position = MAX(read_number(o, "position"), 0),
                                        .nodes = read_number(o, "nodes"),

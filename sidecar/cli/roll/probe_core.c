@@ -4,17 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/compare.h"
+
 #define WEIGHT_MAX  (PROBE_SAMPLES / 3) /* so that a single pause never becomes the baseline */
 #define OVERDUE_MS  1000
 #define LAG_MS      10000 /* twice the default of auto.commit.interval.ms */
 #define LAG_RECORDS 100
-
-static int compare_us(const void *a, const void *b)
-{
-        const int64_t *x = a, *y = b;
-
-        return (*x > *y) - (*x < *y);
-}
 
 void probe_window_add(struct probe_window *w, int64_t us, int64_t now_ms)
 {
@@ -38,7 +33,7 @@ int64_t probe_window_median(const struct probe_window *w, int64_t now_ms)
         if (w->count < PROBE_SAMPLES || w->last_ms - w->first_ms < PROBE_WINDOW_MS)
                 return PROBE_UNKNOWN;
         memcpy(sorted, w->us, sizeof(sorted));
-        qsort(sorted, n, sizeof(*sorted), compare_us);
+        qsort(sorted, n, sizeof(*sorted), compare_int64);
         /* Old samples say nothing about a broker that has stopped responding since. */
         return now_ms - w->last_ms > OVERDUE_MS + 2 * sorted[n / 2] / 1000 ? PROBE_UNKNOWN : sorted[n / 2];
 }
