@@ -4,6 +4,7 @@
 
 #include "base/json_get.h"
 #include "host/unit.h"
+#include "host/unit_core.h"
 
 int platform_check(const struct sidecar_config *c, char **ret_error)
 {
@@ -21,8 +22,7 @@ int platform_check(const struct sidecar_config *c, char **ret_error)
         limit_ms = json_get_int(unit, "TimeoutStopUSec", INT64_MAX) / 1000;
         sidecar_config_params(c, 0, &params); /* 0 stands for all that stop.timeout leaves */
         /* Where ExecStop= may speak to systemd it extends the limit itself (L6), up to stop.timeout. */
-        if (json_has_text(unit, "NotifyAccess", "exec") || json_has_text(unit, "NotifyAccess", "all") ||
-            params.deadline_ms <= limit_ms)
+        if (!unit_timeout_is_fixed(unit) || params.deadline_ms <= limit_ms)
                 return 0;
         return config_problem(
                 ret_error,

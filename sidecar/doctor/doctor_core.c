@@ -165,18 +165,12 @@ static bool drop_in_shortens_timeout(const json_t *unit)
         return unit_parse_span(text, &own_ms) < 0 || own_ms > stop_timeout_ms(unit);
 }
 
-static bool timeout_is_fixed(const json_t *unit)
-{
-        return unit && !json_has_text(unit, "NotifyAccess", "exec") &&
-               !json_has_text(unit, "NotifyAccess", "all");
-}
-
 static struct drain_terms hook_terms(const struct sidecar_config *c, const struct doctor_host *h)
 {
         return drain_terms_of(c, (struct drain_caller){.before_stop = true,
                                                        .is_exec_stop = h->platform == PLATFORM_SYSTEMD,
                                                        .has_hard_limit = h->platform == PLATFORM_POD ||
-                                                                         timeout_is_fixed(h->unit)});
+                                                                         unit_timeout_is_fixed(h->unit)});
 }
 
 static void judge_timeouts(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
@@ -187,12 +181,12 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
 
         sidecar_config_params(c, 0, &p);
         protect_fix(c, &fix);
-        if (timeout_is_fixed(h->unit) && p.deadline_ms > stop_timeout_ms(h->unit))
+        if (unit_timeout_is_fixed(h->unit) && p.deadline_ms > stop_timeout_ms(h->unit))
                 findings_add(f, "timeouts", FINDING_FAILED, fix.text,
                              "systemd ends the wait after %" PRId64
                              " s, because NotifyAccess=%s keeps the hook from extending it to %" PRId64 " s",
                              stop_timeout_ms(h->unit) / 1000, access, p.deadline_ms / 1000);
-        else if (timeout_is_fixed(h->unit) && p.policy == DRAIN_BLOCK)
+        else if (unit_timeout_is_fixed(h->unit) && p.policy == DRAIN_BLOCK)
                 findings_add(f, "timeouts", FINDING_FAILED, fix.text,
                              "deadline.policy is block, but NotifyAccess=%s keeps the hook from extending "
                              "the unit's timeout",

@@ -10,6 +10,12 @@
 
 #define BLANKS " \t"
 
+bool unit_timeout_is_fixed(const json_t *unit)
+{
+        return unit && !json_has_text(unit, "NotifyAccess", "exec") &&
+               !json_has_text(unit, "NotifyAccess", "all");
+}
+
 bool unit_is_active(const json_t *unit)
 {
         const char *state = json_get_text(unit, "ActiveState");

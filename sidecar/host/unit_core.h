@@ -8,6 +8,8 @@
 #define UNIT_DROP_IN "stepdown.conf" /* the name of Stepdown's drop-in */
 
 bool unit_is_active(const json_t *unit);
+/* Whether NotifyAccess= keeps the stop hook from extending TimeoutStopSec=. False if @unit is NULL. */
+bool unit_timeout_is_fixed(const json_t *unit);
 
 /* The values that @text assigns to @key in [Service], as written, are appended to the array @values. An empty
  * assignment clears it, as in systemd. -ENOMEM. */
