@@ -2,12 +2,13 @@
 
 #include <errno.h>
 #include <gnutls/gnutls.h>
+#include <netdb.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
-#include "client/resolve.h"
+#include "base/thread.h"
 #include "wire/api_versions.h"
 #include "wire/cursor.h"
 

@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 
 #include "base/text.h"
+#include "base/thread.h"
 #include "client/identity.h"
 #include "client/oauth_token.h"
-#include "client/resolve.h"
 #include "wire/api_versions.h"
 #include "wire/cursor.h"
 #include "wire/error.h"

@@ -79,18 +79,35 @@ int oauth_token_parse(const char *text, int64_t now_real_ms, struct oauth_token 
         return 0;
 }
 
+/* Another user may have chosen the command, so it must not control the terminal or forge log lines. The
+ * text may contain a secret, and is therefore no part of a reason. */
+static void relay_errors(struct buf *errors)
+{
+        if (errors->len == 0)
+                return;
+        for (uint8_t *c = errors->data; c < errors->data + errors->len; c++)
+                if (*c < ' ' || *c > '~')
+                        *c = *c < ' ' ? ' ' : '?';
+        (void)fprintf(stderr, "token command: %.*s\n", (int)errors->len, errors->data);
+}
+
 static int run_command(const char *command, struct buf *out, struct reason *why)
 {
+        cleanup_with(buf_donep) struct buf errors = {0};
         const struct process_command c = {.argv = (const char *[]){"/bin/sh", "-c", command, NULL},
                                           .timeout_ms = TIMEOUT_MS,
-                                          .output_max_bytes = TEXT_MAX_BYTES};
+                                          .output_max_bytes = TEXT_MAX_BYTES,
+                                          .errors = &errors};
         int r = process_run(&c, out);
 
+        relay_errors(&errors);
+        if (r == -EMSGSIZE)
+                return reason_set(why, "its output is too long");
+        if (r == -ETIMEDOUT)
+                return reason_set(why, "it did not finish within %d s", TIMEOUT_MS / 1000);
         if (r < 0)
                 return reason_set(why, "%s", strerror(-r));
-        if (r > 0)
-                return reason_set(why, "it exited with status %d", r);
-        return out->len < TEXT_MAX_BYTES ? 0 : reason_set(why, "its output is too long");
+        return r > 0 ? reason_set(why, "it exited with status %d", r) : 0;
 }
 
 static size_t on_body(char *data, size_t size, size_t n, void *userdata)

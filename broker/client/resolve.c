@@ -5,11 +5,12 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+
+#include "base/thread.h"
 
 struct resolve {
         _Atomic int refs; /* the thread's (which the posted task inherits) and the caller's */
@@ -84,26 +85,6 @@ static void *resolve_main(void *arg)
         if (posted)
                 (void)TAKE_PTR(x); /* the task's now */
         return NULL;
-}
-
-int thread_detached(void *(*fn)(void *), void *arg)
-{
-        sigset_t all, old;
-        pthread_attr_t attr;
-        pthread_t t;
-        int r;
-
-        r = pthread_attr_init(&attr);
-        if (r != 0)
-                return -r;
-        (void)pthread_attr_setdetachstate(&attr,
-                                          PTHREAD_CREATE_DETACHED); /* fails on a wrong constant only */
-        (void)sigfillset(&all);
-        (void)pthread_sigmask(SIG_BLOCK, &all, &old); /* signals belong to the program's own threads */
-        r = pthread_create(&t, &attr, fn, arg);
-        (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
-        (void)pthread_attr_destroy(&attr);
-        return -r;
 }
 
 int resolve_start(struct loop *l, const char *host, uint16_t port, resolve_fn fn, void *userdata,

@@ -17,6 +17,3 @@ int resolve_start(struct loop *l, const char *host, uint16_t port, resolve_fn fn
                   struct resolve **ret) must_check;
 /* @fn will not be called; the thread ends by itself and touches neither loop nor caller. NULL is fine. */
 struct resolve *resolve_cancel(struct resolve *x);
-
-/* Starts a thread that is never joined and receives no signals. -errno. */
-int thread_detached(void *(*fn)(void *), void *arg) must_check;

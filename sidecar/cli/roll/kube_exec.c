@@ -138,8 +138,8 @@ static int run_command(const json_t *exec, const json_t *env, bool interactive, 
         cleanup_with(freep) const char **argv =
                 to_vector(kubeconfig_text(exec, "command"), json_object_get(exec, "args"));
         cleanup_with(freep) const char **envp = to_vector(NULL, env);
-        const struct process_command c = {argv, envp, interactive,
-                                          interactive ? INTERACTIVE_MS : UNATTENDED_MS, OUTPUT_BYTES};
+        const struct process_command c = {
+                argv, envp, interactive, interactive ? INTERACTIVE_MS : UNATTENDED_MS, OUTPUT_BYTES, NULL};
         int r = argv && envp && env ? process_run(&c, output) : -ENOMEM;
 
         if (r == -ETIMEDOUT)
