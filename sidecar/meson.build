@@ -56,6 +56,7 @@ sidecar_lib = static_library('sidecar', files(
         'driver/worker.c',
         'host/kafka_process.c',
         'host/server_core.c',
+        'host/server_expand.c',
         'host/unit.c',
         'host/unit_core.c',
         'io/http_client.c',

@@ -110,3 +110,15 @@ int properties_bool(const char *value, bool *ret)
         *ret = strcasecmp(text, "true") == 0;
         return 0;
 }
+
+char *properties_from_latin1(const char *text)
+{
+        char *converted = calloc(strlen(text) + 1, 2), *to = converted;
+
+        for (const uint8_t *c = (const uint8_t *)text; to && *c; c++) {
+                if (*c >= 0x80)
+                        *to++ = (char)(0xc0 | *c >> 6);
+                *to++ = (char)(*c >= 0x80 ? 0x80 | (*c & 0x3f) : *c);
+        }
+        return converted;
+}

@@ -14,3 +14,7 @@ int properties_next(char **text, char **ret_key, char **ret_value) must_check;
 int properties_trim(const char *value, char *out, size_t size) must_check;
 int properties_int64(const char *value, int64_t min, int64_t max, int64_t *ret) must_check;
 int properties_bool(const char *value, bool *ret) must_check;
+
+/* The characters that Java reads from the bytes of @text, in UTF-8. The caller frees it. NULL: out of memory.
+ */
+char *properties_from_latin1(const char *text);

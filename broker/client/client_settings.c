@@ -155,6 +155,14 @@ static void assign_default_trust(struct reader *r, struct tls_settings *tls)
         assign_java_option(r, &tls->truststore_password, "javax.net.ssl.trustStorePassword");
 }
 
+/* https.ca.location has no setting for a password, but may name the brokers' trust store. */
+static void share_trust_password(const struct tls_settings *brokers, struct tls_settings *endpoint)
+{
+        if (!endpoint->truststore_password && is_set(endpoint->truststore_location) &&
+            strcmp(endpoint->truststore_location, brokers->truststore_location ?: "") == 0)
+                endpoint->truststore_password = brokers->truststore_password;
+}
+
 /* In a JAAS file, Java replaces ${NAME} with a system property. */
 static void assign_jaas_entry(struct reader *r, struct wire_str entry)
 {
@@ -199,7 +207,7 @@ static int read_jaas_file(struct reader *r, struct reason *why)
         char *text;
 
         path = without_file_scheme(path + (*path == '=')); /* Java allows -DNAME==URL */
-        if (r->file->read(path, r->file->arena, &text, why) < 0)
+        if (property_file_read(r->file, path, &text, why) < 0)
                 return -EINVAL;
         for (const char *rest = sections; found == 0 && list_next_item(&rest, ',', &section);)
                 found = jaas_find_entry(text, section, module, &entry);
@@ -249,6 +257,7 @@ int client_settings_read(struct property_file *f, const char *path, const char *
                         path);
         assign_default_trust(&r, &ret->security.tls);
         assign_default_trust(&r, &ret->oauth.trust);
+        share_trust_password(&ret->security.tls, &ret->oauth.trust);
         ret->oauth.jaas = ret->security.jaas;
         return r.out_of_memory ? reason_set(why, "out of memory") : 0;
 }

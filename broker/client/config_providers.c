@@ -1,33 +1,22 @@
 #include "client/config_providers.h"
 
-#include <jansson.h>
-
 #include "auth/security_settings.h"
 #include "base/fs.h"
 #include "base/properties.h"
 #include "base/text.h"
 
 #define FILE_MAX_BYTES ((size_t)1024 * 1024)
+#define REFERENCES_MAX 256 /* each may read a file */
 
 /* ${PROVIDER:KEY} or ${PROVIDER:PATH:KEY} */
 struct reference {
         const char *provider, *path, *key;
+        struct arena *scratch; /* holds the file that it names, until the value has been copied */
 };
-
-static int latin1_to_utf8(const char *text, struct buf *out)
-{
-        int r = 0;
-
-        for (const uint8_t *c = (const uint8_t *)text; r == 0 && *c; c++)
-                r = *c < 0x80 ? buf_append(out, c, 1)
-                              : buf_append(out, (uint8_t[]){0xc0 | *c >> 6, 0x80 | (*c & 0x3f)}, 2);
-        return r;
-}
 
 int property_read_text(const char *path, struct arena *arena, char **ret, struct reason *why)
 {
-        cleanup_with(buf_donep) struct buf content = {0}, converted = {0};
-        json_auto_t *utf8 = NULL;
+        cleanup_with(buf_donep) struct buf content = {0};
         int r = fs_read_file(path, FILE_MAX_BYTES, &content);
         const char *text = buf_cstr(&content);
 
@@ -36,17 +25,39 @@ int property_read_text(const char *path, struct arena *arena, char **ret, struct
         if (strlen(text) != content.len)
                 return reason_set(why, "%s is not a text file; save it as UTF-8", path);
         text += text_bom_length(text, content.len);
-        utf8 = json_string(text);
-        if (!utf8)
-                text = latin1_to_utf8(text, &converted) < 0 ? NULL : buf_cstr(&converted);
-        *ret = text ? arena_strndup(arena, text, strlen(text)) : NULL;
+        *ret = arena_strndup(arena, text, strlen(text));
         return *ret ? 0 : reason_set(why, "out of memory");
 }
 
-int property_file_load(struct property_file *f, const char *path, struct reason *why)
+static int read_decoded(struct property_file *f, const char *path, bool latin1_in_java, char **ret,
+                        struct reason *why)
+{
+        cleanup_with(freep) char *converted = NULL;
+        json_auto_t *utf8 = NULL;
+        char *text;
+
+        if (f->read(path, f->arena, &text, why) < 0)
+                return -EINVAL;
+        utf8 = json_string(text);
+        converted = properties_from_latin1(text);
+        if (!converted)
+                return reason_set(why, "out of memory");
+        f->ambiguous |= utf8 && latin1_in_java && strcmp(text, converted) != 0;
+        if (!utf8 || (latin1_in_java && f->as_java))
+                text = arena_strndup(f->arena, converted, strlen(converted));
+        *ret = text;
+        return text ? 0 : reason_set(why, "out of memory");
+}
+
+int property_file_read(struct property_file *f, const char *path, char **ret, struct reason *why)
+{
+        return read_decoded(f, path, false, ret, why);
+}
+
+static int load(struct property_file *f, const char *path, bool latin1_in_java, struct reason *why)
 {
         char *text, *key, *value;
-        int r = f->read(path, f->arena, &text, why);
+        int r = read_decoded(f, path, latin1_in_java, &text, why);
 
         if (r < 0)
                 return r;
@@ -61,6 +72,11 @@ int property_file_load(struct property_file *f, const char *path, struct reason 
         return r < 0 ? reason_set(why, "%s has a malformed \\u escape; write a backslash as \\\\", path) : 0;
 }
 
+int property_file_load(struct property_file *f, const char *path, struct reason *why)
+{
+        return load(f, path, true, why);
+}
+
 static const char *find_raw(const struct property_file *f, const char *key)
 {
         for (const struct property *p = f->last; p; p = p->earlier)
@@ -69,13 +85,25 @@ static const char *find_raw(const struct property_file *f, const char *key)
         return NULL;
 }
 
-static int from_file(const struct property_file *f, const struct reference *ref, const char **ret,
+/* @name: a file in the directory @path, or NULL. Returns NULL if memory runs out. */
+static const char *locate(const struct property_file *f, const char *path, const char *name, struct buf *out)
+{
+        if (path[0] != '/' && f->directory && buf_printf(out, "%s/", f->directory) < 0)
+                return NULL;
+        return buf_printf(out, "%s%s%s", path, name ? "/" : "", name ?: "") < 0 ? NULL : buf_cstr(out);
+}
+
+static int from_file(struct property_file *f, const struct reference *ref, const char **ret,
                      struct reason *why)
 {
-        struct property_file other = *f;
+        struct property_file other = {.arena = ref->scratch, .read = f->read, .as_java = f->as_java};
+        cleanup_with(buf_donep) struct buf path = {0};
 
-        if (property_file_load(&other, ref->path, why) < 0)
+        if (!locate(f, ref->path, NULL, &path))
+                return reason_set(why, "out of memory");
+        if (load(&other, buf_cstr(&path), strcmp(ref->provider, SERVER_PROPERTIES_PROVIDER) == 0, why) < 0)
                 return -EINVAL;
+        f->ambiguous |= other.ambiguous;
         *ret = find_raw(&other, ref->key);
         return *ret ? 0 : reason_set(why, "%s has no key %s", ref->path, ref->key);
 }
@@ -83,12 +111,13 @@ static int from_file(const struct property_file *f, const struct reference *ref,
 static int from_directory(const struct property_file *f, const struct reference *ref, const char **ret,
                           struct reason *why)
 {
+        struct property_file other = {.arena = ref->scratch, .read = f->read};
         cleanup_with(buf_donep) struct buf path = {0};
         char *text;
 
-        if (buf_printf(&path, "%s/%s", ref->path, ref->key) < 0 || !buf_cstr(&path))
+        if (!locate(f, ref->path, ref->key, &path))
                 return reason_set(why, "out of memory");
-        if (f->read(buf_cstr(&path), f->arena, &text, why) < 0)
+        if (property_file_read(&other, buf_cstr(&path), &text, why) < 0)
                 return -EINVAL;
         for (size_t n = strlen(text); n > 0 && strchr("\r\n", text[n - 1]); n--)
                 text[n - 1] = '\0';
@@ -97,8 +126,7 @@ static int from_directory(const struct property_file *f, const struct reference 
 }
 
 /* Sets *ret to NULL if the text is no reference: as in Kafka, it then stays as it is. */
-static int resolve(const struct property_file *f, const struct reference *ref, const char **ret,
-                   struct reason *why)
+static int resolve(struct property_file *f, const struct reference *ref, const char **ret, struct reason *why)
 {
         static const char *const usual_names[] = {"file", "env", "dir", "directory", NULL};
         const char *class, *simple;
@@ -117,7 +145,8 @@ static int resolve(const struct property_file *f, const struct reference *ref, c
                 return reason_set(why, "set %s", class_key);
         simple = strrchr(class, '.') ? strrchr(class, '.') + 1 : class;
         if (strcmp(simple, "EnvVarConfigProvider") == 0) {
-                *ret = getenv(ref->key);
+                *ret = f->environment ? json_string_value(json_object_get(f->environment, ref->key))
+                                      : getenv(ref->key);
                 return *ret ? 0 : reason_set(why, "the environment variable %s is not set", ref->key);
         }
         if (strcmp(simple, "FileConfigProvider") != 0 && strcmp(simple, "DirectoryConfigProvider") != 0)
@@ -131,25 +160,28 @@ static int resolve(const struct property_file *f, const struct reference *ref, c
 }
 
 /* @inner: the text between the braces. */
-static int resolve_text(const struct property_file *f, const char *inner, size_t len, const char **ret,
-                        struct reason *why)
+static int resolve_text(struct property_file *f, struct arena *scratch, const char *inner, size_t len,
+                        const char **ret, struct reason *why)
 {
         cleanup_with(freep) char *copy = strndup(inner, len);
         char *rest = copy;
-        struct reference ref = {.provider = strsep(&rest, ":")};
+        struct reference ref = {.provider = strsep(&rest, ":"), .scratch = scratch};
 
         *ret = NULL;
         if (!copy)
                 return reason_set(why, "out of memory");
         if (!rest)
                 return 0;
+        if (++f->n_references > REFERENCES_MAX)
+                return reason_set(why, "the settings have more than %d references to providers",
+                                  REFERENCES_MAX);
         if (strchr(rest, ':'))
                 ref.path = strsep(&rest, ":");
         ref.key = rest;
         return resolve(f, &ref, ret, why);
 }
 
-int property_file_get(const struct property_file *f, const char *key, char **ret, struct reason *why)
+int property_file_get(struct property_file *f, const char *key, char **ret, struct reason *why)
 {
         cleanup_with(buf_donep) struct buf out = {.ceiling = FILE_MAX_BYTES};
         const char *at = find_raw(f, key), *open, *close, *value;
@@ -160,7 +192,9 @@ int property_file_get(const struct property_file *f, const char *key, char **ret
         if (!at)
                 return 0;
         for (; r == 0 && (open = strstr(at, "${")) && (close = strchr(open, '}')); at = close + 1) {
-                if (resolve_text(f, open + 2, (size_t)(close - open - 2), &value, &cause) < 0)
+                cleanup_with(arena_donep) struct arena scratch = {0};
+
+                if (resolve_text(f, &scratch, open + 2, (size_t)(close - open - 2), &value, &cause) < 0)
                         return reason_set(why, "%.100s: %.600s", key, cause.text);
                 r = buf_printf(&out, "%.*s%s", (int)((value ? open : close + 1) - at), at, value ?: "");
         }

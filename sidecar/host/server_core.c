@@ -46,6 +46,10 @@ json_t *server_command_parse(const json_t *arguments, bool launcher)
                                                  json_string_nocheck(value + (value[0] == '=')));
                 else if (!entered && (value = after(word, "-Djava.security.krb5.conf=")))
                         r |= json_object_set_new(command, "krb5", json_string_nocheck(value));
+                else if (!entered && (value = after(word, "-Djavax.net.ssl.trustStore=")))
+                        r |= json_object_set_new(command, "truststore", json_string_nocheck(value));
+                else if (!entered && (value = after(word, "-Djavax.net.ssl.trustStorePassword=")))
+                        r |= json_object_set_new(command, "truststore_password", json_string_nocheck(value));
                 else if (!entered)
                         entered = is_entry_point(word, launcher);
                 else if (strcmp(previous, "--override") == 0)

@@ -16,9 +16,10 @@ struct server_node {
         char address[HOST_PORT_SIZE]; /* as it is advertised; empty for a controller */
 };
 
-/* From an array of arguments: {"properties": path, "overrides": settings, "jaas": path, "krb5": path}. The
- * last two may be missing. @launcher: the program may be a script such as kafka-server-start.sh, not only the
- * JVM. NULL if the command does not start a Kafka node. */
+/* From an array of arguments: {"properties": path, "overrides": settings, "jaas": path, "krb5": path,
+ * "truststore": path, "truststore_password": text}. The last four may be missing. @launcher: the program may
+ * be a script such as kafka-server-start.sh, not only the JVM. NULL if the command does not start a Kafka
+ * node. */
 json_t *server_command_parse(const json_t *arguments, bool launcher);
 /* The absolute form of @path, by the "cwd" of @command; to be freed. NULL: out of memory. */
 char *server_command_path(const json_t *command, const char *path);

@@ -7,8 +7,9 @@
 #include "base/config.h"
 #include "base/json_get.h"
 #include "base/properties.h"
+#include "client/config_providers.h"
 
-#define PROVIDER "broker"
+#define PROVIDER SERVER_PROPERTIES_PROVIDER
 #define KEY_SIZE 384
 
 static const char *const tls_keys[] = {"ssl.truststore.type",
@@ -27,6 +28,7 @@ static const char *const sasl_keys[] = {"sasl.jaas.config",
                                         "sasl.kerberos.service.name",
                                         "sasl.oauthbearer.token.endpoint.url",
                                         "sasl.oauthbearer.scope",
+                                        "sasl.oauthbearer.header.urlencode",
                                         "sasl.oauthbearer.client.credentials.client.id",
                                         "sasl.oauthbearer.client.credentials.client.secret",
                                         NULL};
@@ -86,35 +88,46 @@ static const char *find_setting(const struct writer *w, const char *key, char fo
         return server_setting(w->from->settings, found, NULL);
 }
 
-/* Whether "${NAME:VARIABLE}" at @at belongs to a provider of environment variables. */
-static bool names_variable(const struct writer *w, const char *at, char variable[KEY_SIZE])
+/* If a reference "${NAME:REST}" to a provider of @class begins at @at, returns REST; else NULL. */
+static const char *reference_to(const struct writer *w, const char *at, const char *class)
 {
-        int name_len = (int)strcspn(at + 2, ":}");
-        const char *rest = at + 2 + name_len;
         char key[KEY_SIZE];
+        int name_len;
 
+        if (strncmp(at, "${", 2) != 0)
+                return NULL;
+        name_len = (int)strcspn(at + 2, "$:}");
         (void)snprintf(key, sizeof(key), "config.providers.%.*s.class", name_len, at + 2);
-        if (*rest != ':' || !strchr(rest, '}') ||
-            !strstr(server_setting(w->from->settings, key, ""), "EnvVarConfigProvider"))
-                return false;
-        rest += 1 + (rest[1] == ':');
-        (void)snprintf(variable, KEY_SIZE, "%.*s", (int)strcspn(rest, "}"), rest);
-        return true;
+        if (at[2 + name_len] != ':' || !strstr(server_setting(w->from->settings, key, ""), class) ||
+            !strchr(at, '}'))
+                return NULL;
+        return at + 3 + name_len;
 }
 
-/* The sidecar does not have Kafka's environment, so these values are copied. */
+/* The sidecar has neither Kafka's environment nor its working directory, so the values of variables are
+ * copied, and the paths in references are made absolute. */
 static int expand_variables(const struct writer *w, const char *text, struct buf *out)
 {
         char variable[KEY_SIZE];
         int r = 0;
 
         for (const char *at = text; r == 0 && *at; at++) {
-                const char *value;
+                const char *path = reference_to(w, at, "FileConfigProvider")
+                                           ?: reference_to(w, at, "DirectoryConfigProvider");
+                const char *name = reference_to(w, at, "EnvVarConfigProvider"), *value;
 
-                if (strncmp(at, "${", 2) != 0 || !names_variable(w, at, variable)) {
+                if (path && path[0] != '/') {
+                        r = buf_printf(out, "%.*s%s/", (int)(path - at), at,
+                                       json_get_text(w->from->command, "cwd"));
+                        at = path - 1;
+                        continue;
+                }
+                if (!name) {
                         r = buf_append(out, at, 1);
                         continue;
                 }
+                name += name[0] == ':';
+                (void)snprintf(variable, sizeof(variable), "%.*s", (int)strcspn(name, "}"), name);
                 value = server_setting(w->from->environment, variable, NULL);
                 if (!value)
                         return reason_set(w->why,
@@ -186,6 +199,31 @@ static void copy_sasl(struct writer *w)
         put(w, "stepdown.jaas.section", text, false);
 }
 
+/* The JVM's trust store applies to the brokers and to the token endpoint, unless they have their own. */
+static void copy_default_trust(struct writer *w, bool has_tls)
+{
+        const char *store = json_get_text(w->from->command, "truststore");
+        const char *password = json_get_text(w->from->command, "truststore_password");
+        char found[KEY_SIZE];
+        const char *own = find_setting(w, "ssl.truststore.location", found)
+                                  ?: find_setting(w, "ssl.truststore.certificates", found);
+        const char *jaas = find_setting(w, "sasl.jaas.config", found) ?: "";
+        bool brokers_have_own = has_tls && is_set(own);
+        /* https.ca.location would override the options of an entry that is in another file. */
+        bool endpoint_uses_it = strstr(jaas, "OAuthBearerLoginModule") && !strstr(jaas, "ssl.truststore.");
+        /* It has a password only if it is also ssl.truststore.location. */
+        bool endpoint_can_open_it = !password[0] || !brokers_have_own || strcmp(own, store) == 0;
+
+        if (!store[0] || strcmp(store, "NONE") == 0)
+                return;
+        if (!brokers_have_own && (has_tls || endpoint_uses_it)) {
+                put_path(w, "ssl.truststore.location", store);
+                put(w, "ssl.truststore.password", password, true);
+        }
+        if (endpoint_uses_it && endpoint_can_open_it)
+                put_path(w, "https.ca.location", store);
+}
+
 /* Those of the broker, for the references that were copied, and one for server.properties. */
 static void declare_providers(struct writer *w)
 {
@@ -217,6 +255,7 @@ int client_derive(const struct client_source *from, struct buf *out, struct buf 
                 copy_setting(&w, *key);
         if (strstr(protocol, "SASL"))
                 copy_sasl(&w);
+        copy_default_trust(&w, strstr(protocol, "SSL"));
         declare_providers(&w);
         return w.error == 0 && (!buf_cstr(out) || !buf_cstr(shown)) ? -ENOMEM : w.error;
 }
