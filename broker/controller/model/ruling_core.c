@@ -21,13 +21,16 @@ static const enum stop_gap gaps[N_STOP_CAUSES] = {
         [CAUSE_BROKER_SILENT] = GAP_UNCHECKED,
         [CAUSE_REPLICAS] = GAP_UNSAFE,
         [CAUSE_CLUSTER_HEALTH] = GAP_UNSAFE,
+        [CAUSE_ZOOKEEPER_QUORUM] = GAP_UNSAFE,
         [CAUSE_SLOT_UNAVAILABLE] = GAP_NO_SLOT,
         [CAUSE_LEADERS_RETURNING] = GAP_NO_SLOT,
         [CAUSE_QUEUED] = GAP_NO_SLOT,
+        [CAUSE_HOST_UNKNOWN] = GAP_UNCHECKED,
         [CAUSE_QUORUM_UNKNOWN] = GAP_QUORUM_UNKNOWN,
         [CAUSE_TOO_FEW_REPLICAS] = GAP_TOO_FEW_REPLICAS,
         [CAUSE_SLOT_UNUSABLE] = GAP_NO_SLOT,
         [CAUSE_TOO_FEW_VOTERS] = GAP_TOO_FEW_VOTERS,
+        [CAUSE_TOO_FEW_ZOOKEEPERS] = GAP_TOO_FEW_VOTERS,
         [CAUSE_SINGLE_REPLICA] = GAP_SINGLE_REPLICA,
         [CAUSE_BUDGET] = GAP_NOT_DRAINED,
 };
@@ -63,7 +66,11 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         case CAUSE_TOO_FEW_REPLICAS:
                 return p.strict ? REJECTS_LAST : ACCEPTED;
         case CAUSE_TOO_FEW_VOTERS:
+        case CAUSE_TOO_FEW_ZOOKEEPERS:
                 return ACCEPTED;
+        /* A rejected reboot would continue without the slot, so all hosts could go down together. */
+        case CAUSE_HOST_UNKNOWN:
+                return f->cure[cause] == STOP_WAIT_NEVER ? ACCEPTED : DELAYS;
         /* Creating a topic with one replica accepts its outages, unless the operator says otherwise. */
         case CAUSE_SINGLE_REPLICA:
                 if (p.single == SINGLE_IGNORE)
@@ -191,6 +198,13 @@ bool ruling_may_join(const struct join_facts *f)
         /* It goes away in any case, and only with the slot do the others know of that. */
         if (f->leaving)
                 return true;
+        /* Two hosts that are half stopped would wait for each other. */
+        if (f->host_has_turn)
+                return true;
+        /* The holders have not counted what else stops with this host, and may have a ZooKeeper server too.
+         */
+        if (f->shares_host)
+                return false;
         /* A rack whose brokers keep joining each other would never free the slot. */
         if (f->overtakes)
                 return false;

@@ -23,13 +23,16 @@ enum stop_cause {
         CAUSE_BROKER_SILENT,
         CAUSE_REPLICAS,       /* partitions would go offline or below min.insync.replicas, unless it waits */
         CAUSE_CLUSTER_HEALTH, /* the cluster objects for a reason of its own */
+        CAUSE_ZOOKEEPER_QUORUM, /* the ensemble needs the server that stops with the broker's host */
         CAUSE_SLOT_UNAVAILABLE,
         CAUSE_LEADERS_RETURNING, /* the slot's holder lacks nothing but its leaders */
         CAUSE_QUEUED,            /* the slot is free, but it is an earlier waiter's turn */
+        CAUSE_HOST_UNKNOWN,      /* what else stops with the host, or whether ZooKeeper survives that */
         CAUSE_QUORUM_UNKNOWN,
         CAUSE_TOO_FEW_REPLICAS, /* replicated partitions that no stop of the broker leaves writable */
         CAUSE_SLOT_UNUSABLE,
         CAUSE_TOO_FEW_VOTERS,
+        CAUSE_TOO_FEW_ZOOKEEPERS,
         CAUSE_SINGLE_REPLICA,
         CAUSE_BUDGET, /* the drain would take longer than the caller allows */
         CAUSE_OUTAGE, /* partitions that are as badly off while the broker runs */
@@ -90,9 +93,11 @@ bool stop_waits_for_slot(const struct stop_facts *facts);
 /* --- stopping beside the holders of the slot --- */
 
 struct join_facts {
-        bool leaving;   /* the broker is about to go away, with or without the slot */
-        bool same_rack; /* as the holders */
-        bool overtakes; /* see queue_overtakes() */
+        bool leaving;       /* the broker is about to go away, with or without the slot */
+        bool same_rack;     /* as the holders */
+        bool overtakes;     /* see queue_overtakes() */
+        bool host_has_turn; /* one of the holders goes down with the broker's host */
+        bool shares_host;   /* see host_stop_is_shared() */
         int32_t holders, max_holders;
 };
 

@@ -274,6 +274,17 @@ static enum stop_intent intent_of(const struct options *o, struct systemd_jobs j
         return o->wait || o->cluster_shutdown ? STOP_INTENT_STOP : STOP_INTENT_UNDECIDED;
 }
 
+static enum host_scope host_scope_of(const struct options *o, const struct sidecar_config *config,
+                                     struct systemd_jobs jobs)
+{
+        bool is_local = o->broker < 0 || o->broker == config->broker_id;
+        bool may_precede_reboot = o->wait && o->restart && o->before_stop && !under_exec_stop();
+
+        if (jobs.host_goes_down)
+                return HOST_GOES_DOWN;
+        return is_local && may_precede_reboot ? HOST_MAY_GO_DOWN : HOST_STAYS;
+}
+
 static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
 {
         struct drain_session_options session;
@@ -287,6 +298,7 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
                 jobs = systemd_pending_jobs();
         }
         session.intent = intent_of(o, jobs);
+        session.host = host_scope_of(o, config, jobs);
         if (!o->undo)
                 session.terms = drain_terms_of(
                         config, (struct drain_caller){.has_deadline = o->deadline_ms > 0,

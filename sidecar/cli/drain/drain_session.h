@@ -14,6 +14,7 @@ struct drain_session_options {
         const char *socket; /* of the sidecar; "": do not ask it */
         const char *reason, *requested_by;
         enum stop_intent intent;
+        enum host_scope host;
         struct drain_terms terms;
         int64_t deadline_ms; /* 0: as configured */
         int64_t main_pid;    /* leave when this process ends; 0: none */
