@@ -90,7 +90,7 @@ static int sync_parent(const char *path)
 
 static int write_synced(const char *path, const void *data, size_t len)
 {
-        cleanup_with(closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+        cleanup_with(closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
         int r;
 
         if (fd < 0)

@@ -26,6 +26,23 @@ void text_copy(char *out, size_t size, const char *text)
                 out[i] = (char)(c < 0x20 || c == 0x7f ? ' ' : c >= 0x80 && !utf8 ? '?' : text[i]);
         }
         out[len] = '\0';
+        /* Terminals obey U+0080 to U+009F too. */
+        for (char *c = strchr(out, 0xc2); c; c = strchr(c + 1, 0xc2))
+                if ((unsigned char)c[1] >= 0x80 && (unsigned char)c[1] <= 0x9f)
+                        c[0] = c[1] = ' ';
+}
+
+void text_print_lines(FILE *to, const char *indent, const char *text)
+{
+        for (size_t len; *text; text += len + (text[len] == '\n')) {
+                cleanup_with(freep) char *line = NULL;
+
+                len = strcspn(text, "\n");
+                line = strndup(text, len);
+                if (line)
+                        text_copy(line, len + 1, line);
+                (void)fprintf(to, "%s%s\n", len > 0 ? indent : "", line ?: "out of memory");
+        }
 }
 
 size_t text_bom_length(const char *text, size_t len)

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/parse.h"
+#include "base/text.h"
 
 #define HELP_COLUMN 26
 
@@ -89,13 +90,14 @@ static int complain(const struct cli_verb *verb, const char *what, const char *a
 
 int cli_fail(int result, const char *verb, const char *sentence, ...)
 {
+        char text[16384];
         va_list args;
 
         (void)fprintf(stderr, "stepdown %s: ", verb);
         va_start(args, sentence);
-        (void)vfprintf(stderr, sentence, args);
+        (void)vsnprintf(text, sizeof(text), sentence, args);
         va_end(args);
-        (void)fputc('\n', stderr);
+        text_print_lines(stderr, "", text);
         return result;
 }
 
