@@ -1,3 +1,6 @@
+install_paths = ['-DSTEPDOWN_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
+    '-DSTEPDOWN_LIBEXECDIR="@0@"'.format(get_option('prefix') / get_option('libexecdir'))]
+
 sidecar_lib = static_library('sidecar', files(
         'control_server.c',
         'core/drain_core.c',
@@ -59,6 +62,7 @@ sidecar_lib = static_library('sidecar', files(
         'host/server_expand.c',
         'host/unit.c',
         'host/unit_core.c',
+        'host/unit_files.c',
         'io/http_client.c',
         'io/json_lines.c',
         'kube/admission_core.c',
@@ -82,12 +86,18 @@ sidecar_lib = static_library('sidecar', files(
         'protection.c',
         'shutdown_lock.c',
         'sidecar.c',
-    ), include_directories: inc, dependencies: [base_dep, client_dep, stop_check_dep, http_dep, json_dep, curl_dep, systemd_dep])
+    ), include_directories: inc, c_args: install_paths,
+    dependencies: [base_dep, client_dep, stop_check_dep, http_dep, json_dep, curl_dep, systemd_dep])
 sidecar_dep = declare_dependency(link_with: sidecar_lib, include_directories: inc,
     dependencies: [base_dep, client_dep, stop_check_dep, http_dep, json_dep, curl_dep, systemd_dep])
 
 sidecar_exe = executable('stepdown-sidecar', 'main.c', dependencies: [sidecar_dep], install: true,
     install_dir: get_option('prefix') / get_option('sbindir'))
+
+executable('generator', 'generator/generator.c', dependencies: [sidecar_dep], install: true,
+    install_dir: get_option('prefix') / get_option('libexecdir') / 'stepdown')
+install_symlink('stepdown-generator', install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system-generators',
+    pointing_to: '../../..' / get_option('libexecdir') / 'stepdown' / 'generator')
 
 # Static, so that it runs in another project's container image. Not every distribution has the static libraries.
 static_json = cc.find_library('jansson', static: true, required: false)

@@ -7,14 +7,13 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/clock.h"
-#include "base/fs.h"
 #include "base/json_get.h"
 #include "base/parse.h"
 #include "base/systemd_jobs.h"
+#include "host/unit_files.h"
 
-#define SYSTEMD         "org.freedesktop.systemd1"
-#define TIMEOUT_US      5000000
-#define UNIT_FILE_BYTES ((size_t)256 * 1024)
+#define SYSTEMD    "org.freedesktop.systemd1"
+#define TIMEOUT_US 5000000
 
 static json_t *read_strings(sd_bus_message *m)
 {
@@ -119,27 +118,14 @@ static int read_properties(const char *name, json_t *unit)
         return r;
 }
 
-static int add_file(json_t *files, const char *path)
-{
-        cleanup_with(buf_donep) struct buf text = {0};
-
-        if (fs_read_file(path, UNIT_FILE_BYTES, &text) < 0 || !buf_cstr(&text))
-                return 0;
-        /* A comment need not be UTF-8. */
-        return json_array_append_new(files, json_pack("{s:s, s:o}", "path", path, "text",
-                                                      json_string_nocheck(buf_cstr(&text)))) < 0
-                       ? -ENOMEM
-                       : 0;
-}
-
 static int read_files(json_t *unit)
 {
         const json_t *drop_ins = json_object_get(unit, "DropInPaths");
         json_auto_t *files = json_array();
-        int r = add_file(files, json_get_text(unit, "FragmentPath"));
+        int r = unit_files_add(files, json_get_text(unit, "FragmentPath"));
 
         for (size_t i = 0; r == 0 && i < json_array_size(drop_ins); i++)
-                r = add_file(files, json_string_value(json_array_get(drop_ins, i)));
+                r = unit_files_add(files, json_string_value(json_array_get(drop_ins, i)));
         return r < 0 || json_object_set(unit, "Files", files) < 0 ? -ENOMEM : 0;
 }
 
@@ -189,5 +175,24 @@ int unit_find_user(const json_t *unit, struct unit_user *ret)
                 id = entry.gr_gid;
         }
         *ret = (struct unit_user){passwd.pw_uid, (gid_t)id};
+        return 0;
+}
+
+int unit_find_account(const json_t *unit, struct account *ret)
+{
+        const json_t *more = json_object_get(unit, "SupplementaryGroups");
+        struct unit_user user;
+
+        if (unit_find_user(unit, &user) < 0)
+                return -ESRCH;
+        account_init(user.uid, user.gid, ret);
+        for (size_t i = 0; i < json_array_size(more) && ret->n_groups < ACCOUNT_GROUPS_MAX; i++) {
+                const char *name = json_string_value(json_array_get(more, i));
+                const struct group *g = getgrnam(name);
+                int64_t id = g ? g->gr_gid : 0;
+
+                if (g || parse_int64(name, 0, UINT32_MAX, &id) == 0)
+                        ret->groups[ret->n_groups++] = (gid_t)id;
+        }
         return 0;
 }

@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "base/privilege.h"
 #include "base/reason.h"
 
 /* Blocks for at most five seconds per request. The member "Files" lists the unit file and its drop-ins, in
@@ -21,3 +22,5 @@ struct unit_user {
 
 /* The user and group that the unit's commands run as. -ESRCH if either does not exist. */
 int unit_find_user(const json_t *unit, struct unit_user *ret) must_check;
+/* The same with their supplementary groups. Main thread. */
+int unit_find_account(const json_t *unit, struct account *ret) must_check;

@@ -23,6 +23,16 @@ bool unit_is_active(const json_t *unit)
         return strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0;
 }
 
+bool unit_lists(const json_t *unit, const char *property, const char *name)
+{
+        const json_t *list = json_object_get(unit, property);
+
+        for (size_t i = 0; i < json_array_size(list); i++)
+                if (strcmp(json_string_value(json_array_get(list, i)), name) == 0)
+                        return true;
+        return false;
+}
+
 /* --- unit files, as in systemd.syntax(7) --- */
 
 static bool continues(const char *line, size_t len)
@@ -123,7 +133,7 @@ const char *unit_overriding_drop_in(const json_t *unit)
                 json_auto_t *values = json_pack("[n]"); /* an empty assignment removes this marker */
 
                 if (strcmp(path, json_get_text(unit, "FragmentPath")) != 0 &&
-                    strcmp(file_name(path), UNIT_DROP_IN) > 0 &&
+                    strcmp(file_name(path), UNIT_CURRENT_DROP_IN) > 0 &&
                     unit_file_values(json_get_text(json_array_get(files, i), "text"), "ExecStop", values) ==
                             0 &&
                     !json_is_null(json_array_get(values, 0)))
@@ -143,6 +153,43 @@ const char *unit_drop_in_text(const json_t *unit)
 }
 
 /* --- the stop hook --- */
+
+int unit_write_stop_commands(const json_t *unit, const char *hook, struct buf *out)
+{
+        json_auto_t *own = unit_own_values(unit, "ExecStop");
+        int r = own ? buf_printf(out, "ExecStop=\nExecStop=%s\n", hook) : -ENOMEM;
+
+        for (size_t i = 0; r == 0 && i < json_array_size(own); i++) {
+                const char *command = json_string_value(json_array_get(own, i));
+                bool runs_hook = strstr(command, "stepdown/execstop") || strstr(command, "stepdown drain ");
+
+                /* A hook that was installed by hand is replaced, unless its line does more. */
+                if (!runs_hook || strpbrk(command, ";&|"))
+                        r = buf_printf(out, "ExecStop=%s\n", command);
+        }
+        return r;
+}
+
+int unit_write_current_drop_in(const json_t *unit, struct buf *out)
+{
+        json_auto_t *follows = json_array(), *installed = json_array(), *current = json_array();
+        const char *text = unit_drop_in_text(unit) ?: "";
+
+        if (unit_file_values(text, UNIT_FOLLOWS_EDITS, follows) < 0 ||
+            unit_file_values(text, "ExecStop", installed) < 0)
+                return -ENOMEM;
+        if (json_array_size(follows) == 0 || json_array_size(installed) == 0)
+                return 0;
+        if (buf_append_str(out,
+                           "# The unit's stop commands have changed since `stepdown protect`.\n[Service]\n") <
+                    0 ||
+            unit_write_stop_commands(unit, json_string_value(json_array_get(installed, 0)), out) < 0 ||
+            !buf_cstr(out) || unit_file_values(buf_cstr(out), "ExecStop", current) < 0)
+                return -ENOMEM;
+        if (json_equal(current, installed))
+                out->len = 0;
+        return 0;
+}
 
 static const char *argument(const json_t *command, size_t i)
 {

@@ -3,11 +3,20 @@
 
 #include <jansson.h>
 
-#include "base/util.h"
+#include "base/buf.h"
 
+#define UNIT_DIR     "/etc/systemd/system/"
 #define UNIT_DROP_IN "stepdown.conf" /* the name of Stepdown's drop-in */
+/* The generator writes this one, which systemd reads next, if UNIT_DROP_IN has the key UNIT_FOLLOWS_EDITS. */
+#define UNIT_CURRENT_DROP_IN "stepdown.current.conf"
+#define UNIT_FOLLOWS_EDITS   "X-StepdownFollowsEdits"
+/* In the generator's directory, if it could extend the timeouts at the last reload. */
+#define UNIT_RELOAD_PROOF      "stepdown-extends-timeouts"
+#define UNIT_RELOAD_PROOF_PATH "/run/systemd/generator/" UNIT_RELOAD_PROOF
 
 bool unit_is_active(const json_t *unit);
+/* Whether a list such as "After" has @name. */
+bool unit_lists(const json_t *unit, const char *property, const char *name);
 /* Whether NotifyAccess= keeps the stop hook from extending TimeoutStopSec=. False if @unit is NULL. */
 bool unit_timeout_is_fixed(const json_t *unit);
 
@@ -20,6 +29,10 @@ json_t *unit_own_values(const json_t *unit, const char *key);
 /* The text of the unit's UNIT_DROP_IN, or NULL. */
 const char *unit_drop_in_text(const json_t *unit);
 
+/* Appends the ExecStop= lines that run the command line @hook, and then the unit's own commands. -ENOMEM. */
+int unit_write_stop_commands(const json_t *unit, const char *hook, struct buf *out) must_check;
+/* Fills the empty @out with UNIT_CURRENT_DROP_IN, unless the unit needs none. -ENOMEM. */
+int unit_write_current_drop_in(const json_t *unit, struct buf *out) must_check;
 /* The index of the command in ExecStop= that waits for the drain, or -1. */
 int unit_find_hook(const json_t *unit);
 /* The value of the hook's --config, or NULL. */
