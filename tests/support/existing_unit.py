@@ -15,6 +15,7 @@ Type=simple
 User=kafka
 ExecStart={command}
 ExecStop=/bin/sh -c "kill -TERM $MAINPID"
+SuccessExitStatus=143
 StateDirectory=kafka
 """
 
