@@ -3,6 +3,7 @@ cli_lib = static_library('cli', files(
         'common/admin_ask.c',
         'common/json_out.c',
         'common/kafka_form_core.c',
+        'common/kafka_user.c',
         'common/options.c',
         'common/table.c',
         'common/target.c',
@@ -46,6 +47,7 @@ cli_lib = static_library('cli', files(
         'protect/install.c',
         'protect/kafka_host.c',
         'protect/plan.c',
+        'protect/unprivileged.c',
         'reassign/cmd_decommission.c',
         'reassign/cmd_reassign.c',
         'reassign/decommission_core.c',
@@ -102,8 +104,7 @@ cli_lib = static_library('cli', files(
         'topics/topics_list.c',
         'verbs.c',
     ), include_directories: inc,
-    c_args: ['-DSTEPDOWN_BINDIR="@0@"'.format(get_option('prefix') / get_option('bindir')),
-        '-DSTEPDOWN_LIBEXECDIR="@0@"'.format(get_option('prefix') / get_option('libexecdir'))],
+    c_args: install_paths,
     dependencies: [sidecar_dep, client_dep, log_dep, security_dep, zk_dep, wire_dep, base_dep, json_dep, curl_dep, yaml_dep, gnutls_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: inc,
     dependencies: [sidecar_dep, zk_dep, wire_dep, base_dep, json_dep])

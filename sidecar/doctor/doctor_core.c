@@ -7,6 +7,7 @@
 #include "base/json_get.h"
 #include "drain/terms_core.h"
 #include "driver/check_facts_core.h"
+#include "host/model_core.h"
 #include "host/unit_core.h"
 
 #define PLAUSIBLE_TURN_MS 60000 /* few brokers stop, start and catch up faster */
@@ -108,10 +109,17 @@ static void judge_unit_hook(const struct sidecar_config *c, const struct doctor_
                              "%s runs as %s, but the sidecar accepts only root and its own user", name,
                              json_get_text(h->unit, "User"));
         else if (!stop_reaches_kafka(h))
-                findings_add(f, "hook", FINDING_FAILED, fix.text,
+                findings_add(f, "hook", FINDING_FAILED,
+                             "set KillMode=control-group in the unit, or start Kafka with exec",
                              "with KillMode=%s, SIGTERM does not reach Kafka's process, so it has no "
                              "controlled shutdown",
                              json_get_text(h->unit, "KillMode"));
+        else if (host_stop_hits_others(h->processes, h->unit))
+                findings_add(
+                        f, "hook", FINDING_FAILED,
+                        "delete that ExecStop= line, so that systemd sends SIGTERM to this unit only",
+                        "%s runs kafka-server-stop.sh, which stops the other nodes on this host unchecked",
+                        name);
         else if (json_get_int(h->unit, "KillSignal", 0) == SIGKILL)
                 findings_add(f, "hook", FINDING_FAILED, "remove KillSignal= from the unit",
                              "%s stops the broker with SIGKILL, so it has no controlled shutdown", name);
@@ -198,6 +206,13 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
                              "the drop-in lowers the unit's TimeoutStopSec= to %" PRId64
                              " s, after which systemd kills the broker",
                              stop_timeout_ms(h->unit) / 1000);
+        else if (h->reload_ends_wait && !unit_timeout_is_fixed(h->unit) &&
+                 stop_timeout_ms(h->unit) != INT64_MAX)
+                findings_add(f, "timeouts", FINDING_FAILED,
+                             "check that stepdown-generator is in /usr/lib/systemd/system-generators, and "
+                             "run: systemctl daemon-reload; or set TimeoutStopSec=infinity",
+                             "Stepdown's generator has not run or may not notify systemd, so a daemon-reload "
+                             "would end a wait");
         else if (p.unsafe == DRAIN_UNSAFE_FORCE)
                 findings_add(f, "timeouts", FINDING_FAILED, "set unsafe.policy to wait",
                              "unsafe.policy is force, so an unsafe stop does not wait");
@@ -215,6 +230,86 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
                              "a stop waits up to %" PRId64 " s until it is safe%s", p.deadline_ms / 1000,
                              drain_terms_are_open(hook_terms(c, h)) ? ", and longer while the queue moves"
                                                                     : "");
+}
+
+/* --- the host's processes --- */
+
+bool doctor_judge_manager(const json_t *processes, const json_t *unit, struct findings *f)
+{
+        struct reason why, fix;
+
+        if (host_check_manager(processes, unit, &why, &fix) == 0)
+                return true;
+        findings_add(f, "manager", FINDING_FAILED, fix.text, "%s", why.text);
+        return false;
+}
+
+static void judge_presence(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
+{
+        int64_t pid;
+
+        /* The hook lets such a unit stop immediately. */
+        if (c->broker_kind == BROKER_KAFKA && json_has_text(h->unit, "ActiveState", "active") &&
+            host_liveness(h->processes, json_get_text(h->unit, "Id"), &pid) == LIVENESS_DEAD)
+                findings_add(f, "manager", FINDING_FAILED, "restart the unit",
+                             "%s is active, but Kafka's process has exited", c->broker_unit);
+        for (size_t i = 0; !unit_is_active(h->unit) && i < json_array_size(h->processes); i++) {
+                const json_t *p = json_array_get(h->processes, i);
+
+                /* systemd runs no stop command of an inactive unit. */
+                if (c->broker_id >= 0 && json_get_int(p, "node_id", -1) == c->broker_id)
+                        findings_add(f, "manager", FINDING_FAILED,
+                                     "stop that process when `stepdown check` allows it, and start the unit",
+                                     "node %" PRId32 " runs as process %" PRId64 ", but %s is inactive",
+                                     c->broker_id, json_get_int(p, "pid", 0), c->broker_unit);
+        }
+}
+
+/* Without the order, a reboot stops @process while the hook still needs it and counts on its vote. */
+static void judge_order(const struct sidecar_config *c, const struct doctor_host *h, const json_t *process,
+                        const char *what, struct findings *f)
+{
+        const char *other = json_get_text(process, "unit");
+        struct reason fix;
+
+        if (unit_lists(h->unit, "After", other))
+                return;
+        if (!other[0] && json_get_flag(process, "contained") &&
+            unit_lists(h->unit, "After", "docker.service"))
+                return;
+        if (!other[0])
+                reason_format(&fix, "run it in a system service, and add After= with that service to %s",
+                              c->broker_unit);
+        else if (unit_lists(h->unit, "Before", other))
+                reason_format(&fix, "order %s after %s instead of before it", c->broker_unit, other);
+        else if (c->broker_kind == BROKER_KAFKA)
+                protect_fix(c, &fix);
+        else
+                reason_format(&fix, "add After=%s to %s", other, c->broker_unit);
+        findings_add(f, "reboot", FINDING_FAILED, fix.text,
+                     "a reboot stops this host's %s (process %" PRId64 ") without waiting for %s", what,
+                     json_get_int(process, "pid", 0), c->broker_unit);
+}
+
+static void judge_reboot(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
+{
+        const json_t *own = host_kafka_of(h->processes, h->unit), *p;
+        bool uses_zookeeper = c->broker_kind != BROKER_REDPANDA && !json_get_flag(own, "is_kraft");
+        size_t at = 0;
+
+        while (uses_zookeeper && (p = host_next_zookeeper(h->processes, h->unit, &at)))
+                judge_order(c, h, p, "ZooKeeper server", f);
+        for (size_t i = 0; json_get_flag(own, "is_broker") && (p = json_array_get(h->processes, i)); i++)
+                if (json_is_false(json_object_get(p, "is_broker")))
+                        judge_order(c, h, p, "controller", f);
+        if ((own || c->broker_kind == BROKER_KAFKA) && host_kafka_escapes(h->processes, h->unit))
+                findings_add(f, "reboot", FINDING_FAILED,
+                             own ? "start Kafka with User=, setpriv or start-stop-daemon instead of su or "
+                                   "sudo, and restart the unit"
+                                 : "run the container in the unit's control group, or add After= with its "
+                                   "engine's service",
+                             "Kafka runs outside %s, so `systemctl stop` waits, but a reboot does not",
+                             c->broker_unit);
 }
 
 void doctor_judge_host(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
@@ -235,14 +330,17 @@ void doctor_judge_host(const struct sidecar_config *c, const struct doctor_host 
         else
                 judge_unit_hook(c, h, f);
         judge_timeouts(c, h, f);
-        /* At shutdown systemd stops a login session concurrently with the unit whose hook is waiting. */
-        if (h->kafka_has_left_unit)
-                findings_add(
-                        f, "reboot", FINDING_FAILED,
-                        "start Kafka with User=, setpriv or start-stop-daemon instead of su or sudo, and "
-                        "restart the unit",
-                        "Kafka runs outside %s, so `systemctl stop` waits, but a reboot does not",
-                        c->broker_unit);
+        if (h->unit && doctor_judge_manager(h->processes, h->unit, f)) {
+                judge_presence(c, h, f);
+                judge_reboot(c, h, f);
+        }
+        /* A reboot stops the sidecar, so its open connections and earlier logins are of no use then. */
+        if (h->login_failure.text[0])
+                findings_add(f, "credentials", FINDING_FAILED,
+                             "if a secret has changed, restart the brokers and run `stepdown protect`; "
+                             "otherwise check client.properties and the brokers",
+                             "a new process, such as the hook in a reboot, cannot log in: %s",
+                             h->login_failure.text);
         if (!h->unprotected_unit[0])
                 return;
         reason_format(&fix, "run: stepdown protect %s", h->unprotected_unit);

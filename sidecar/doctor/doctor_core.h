@@ -21,15 +21,20 @@ struct doctor_host {
         bool hook_may_connect;      /* the unit runs as root or as this process's user */
         bool hook_seen;             /* in a pod: the postStart hook has reached the sidecar */
         int64_t kafka_pid;          /* of the unit's Apache Kafka; 0: none was found */
-        bool kafka_has_left_unit;   /* that process runs outside the unit's control group */
+        bool reload_ends_wait;      /* the generator did not work at the last reload */
         int32_t node_id;            /* by that process's server.properties; -1: unknown */
         char unprotected_unit[256]; /* another unit that runs Kafka without the hook, or empty */
+        json_t *processes; /* from host_processes(), with "node_id", "is_broker" and "is_kraft" where they are
+                              known */
+        struct reason login_failure; /* of a new process, or empty */
 };
 
-/* Adds "hook" and "timeouts", "reboot" if Kafka has left its unit, and "other_units" if there is one without
- * the hook. */
+/* Adds "hook" and "timeouts", and any of "manager", "reboot", "credentials" and "other_units" that is not in
+ * order. */
 void doctor_judge_host(const struct sidecar_config *config, const struct doctor_host *host,
                        struct findings *f);
+/* False, after adding the failed check "manager", if a hook in @unit would not see every stop. */
+bool doctor_judge_manager(const json_t *processes, const json_t *unit, struct findings *f);
 /* Adds the failed check "hook" of a @unit without one. @fix applies unless another drop-in has removed it. */
 void doctor_judge_missing_hook(const json_t *unit, const char *name, const char *fix, struct findings *f);
 /* Adds "identity", and sets f->broker to the node that a stop would judge. @local: the response of the broker

@@ -4,11 +4,15 @@
 #include <sys/stat.h>
 
 #include "base/json_get.h"
+#include "base/process.h"
 #include "base/text.h"
-#include "host/kafka_process.h"
+#include "host/model.h"
 #include "host/server_core.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
+
+#define LOGIN_MS     60000
+#define OUTPUT_BYTES 4096
 
 static bool hook_reads(const json_t *unit, const char *path)
 {
@@ -45,24 +49,71 @@ static void note_other_unit(const char *name, struct doctor_host *host)
                 text_copy(host->unprotected_unit, sizeof(host->unprotected_unit), name);
 }
 
+/* Another user's process could name a file that only this user may read, or one that blocks. */
+static void describe_node(json_t *process)
+{
+        json_auto_t *settings = NULL;
+        struct reason why;
+        const char *roles;
+
+        if (json_get_int(process, "uid", -1) != geteuid() ||
+            kafka_process_settings(process, &settings, &why) < 0)
+                return;
+        roles = server_setting(settings, "process.roles", "");
+        (void)json_object_update_new(
+                process, json_pack("{s:i, s:b, s:b}", "node_id", server_node_id(settings), "is_kraft",
+                                   roles[0] != '\0', "is_broker", !roles[0] || strstr(roles, "broker")));
+}
+
+/* Logs in from a new process, which has no connection, token, ticket or previous settings to fall back on. */
+static void try_login(const char *config_path, struct reason *ret_failure)
+{
+        cleanup_with(sidecar_config_donep) struct sidecar_config c = {0};
+        cleanup_with(buf_donep) struct buf output = {0};
+        json_auto_t *error = NULL;
+        int r;
+
+        if (sidecar_config_load(config_path, NULL, &c, NULL) < 0 || c.broker_kind != BROKER_KAFKA ||
+            !c.client_properties[0])
+                return;
+        r = process_run(
+                &(struct process_command){
+                        .argv = (const char *const[]){(STEPDOWN_BINDIR "/stepdown"), "topics", "list",
+                                                      "--json", "--bootstrap-server", c.bootstrap_servers,
+                                                      "--command-config", c.client_properties, NULL},
+                        .timeout_ms = LOGIN_MS,
+                        .output_max_bytes = OUTPUT_BYTES},
+                &output);
+        if (r == 0)
+                return;
+        error = json_loadb((const char *)output.data, output.len, 0, NULL);
+        reason_format(ret_failure, "%s",
+                      json_string_value(json_object_get(error, "message"))
+                              ?: strerrordesc_np(r < 0 ? -r : EIO));
+}
+
 void host_facts_collect(const char *unit, const char *config_path, struct doctor_host *host)
 {
-        json_auto_t *processes = NULL, *settings = NULL;
         const json_t *own;
-        struct reason why;
 
         if (unit_load(unit, &host->unit, &host->unit_why) < 0)
                 return;
         host->hook_reads_config = hook_reads(host->unit, config_path);
         host->hook_is_executable = hook_is_executable(host->unit);
         host->hook_may_connect = hook_may_connect(host->unit);
-        processes = kafka_processes();
-        own = kafka_process_of(processes, host->unit);
+        host->reload_ends_wait = access(UNIT_RELOAD_PROOF_PATH, F_OK) < 0;
+        (void)json_object_set_new(host->unit, "Processes", host_processes()); /* released with it */
+        host->processes = json_object_get(host->unit, "Processes");
+        for (size_t i = 0; i < json_array_size(host->processes); i++) {
+                json_t *process = json_array_get(host->processes, i);
+
+                if (!host_is_kafka(process))
+                        continue;
+                describe_node(process);
+                note_other_unit(json_get_text(process, "unit"), host);
+        }
+        own = host_kafka_of(host->processes, host->unit);
         host->kafka_pid = json_get_int(own, "pid", 0);
-        host->kafka_has_left_unit =
-                own && strcmp(json_get_text(own, "unit"), json_get_text(host->unit, "Id")) != 0;
-        if (own && kafka_process_settings(own, &settings, &why) == 0)
-                host->node_id = server_node_id(settings);
-        for (size_t i = 0; i < json_array_size(processes); i++)
-                note_other_unit(json_get_text(json_array_get(processes, i), "unit"), host);
+        host->node_id = (int32_t)json_get_int(own, "node_id", -1);
+        try_login(config_path, &host->login_failure);
 }

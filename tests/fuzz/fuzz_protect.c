@@ -6,6 +6,7 @@
 #include "cli/protect/config_block_core.h"
 #include "doctor/findings.h"
 #include "fuzz.h"
+#include "host/model_core.h"
 #include "host/unit_core.h"
 
 static void derive_client(char *text)
@@ -56,6 +57,7 @@ static void read_commands(const char *text)
                 (void)json_array_append_new(words, json_stringn_nocheck(text, len));
         }
         json_decref(server_command_parse(words, true));
+        json_decref(host_process_parse(words));
         FUZZ_CHECK(!unit_hook_config(unit) || unit_find_hook(unit) == 0);
 }
 

@@ -2,22 +2,22 @@
  *
  * It takes the path of the stop hook: it becomes the unit's user, reads the configuration and connects to the
  * sidecar. The sidecar then examines the rest, with its own credentials and inside its own sandbox. */
-#include <grp.h>
-#include <pwd.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/clock.h"
 #include "base/json_get.h"
 #include "cli/common/json_out.h"
+#include "cli/common/kafka_user.h"
 #include "cli/common/table.h"
 #include "cli/common/target.h"
 #include "cli/common/verbs.h"
 #include "cli/protect/drop_in_core.h"
 #include "cli/protect/findings_print.h"
+#include "cli/protect/install.h"
 #include "doctor/doctor.h"
 #include "doctor/doctor_core.h"
-#include "host/kafka_process.h"
+#include "host/model.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
 #include "io/json_lines.h"
@@ -70,7 +70,10 @@ static bool follow_hook(struct session *s, const char *name)
                 return false;
         }
         if (unit_find_hook(s->unit) < 0) {
-                doctor_judge_missing_hook(s->unit, name, fix.text, &s->findings);
+                json_auto_t *processes = host_processes();
+
+                if (doctor_judge_manager(processes, s->unit, &s->findings))
+                        doctor_judge_missing_hook(s->unit, name, fix.text, &s->findings);
                 return false;
         }
         s->path = s->path ? s->path : unit_hook_config(s->unit);
@@ -80,8 +83,12 @@ static bool follow_hook(struct session *s, const char *name)
 static bool find_configuration(struct session *s, const char *unit)
 {
         bool has_default = access(SIDECAR_CONFIG_DEFAULT, F_OK) == 0 || errno != ENOENT;
-        json_auto_t *processes = unit || s->path || has_default ? NULL : kafka_processes();
-        const char *running = json_get_text(json_array_get(processes, 0), "unit");
+        json_auto_t *processes = unit || s->path || has_default ? NULL : host_processes();
+        const char *running = "";
+
+        for (size_t i = 0; !running[0] && i < json_array_size(processes); i++)
+                if (host_is_kafka(json_array_get(processes, i)))
+                        running = json_get_text(json_array_get(processes, i), "unit");
 
         if ((unit || running[0]) && !follow_hook(s, unit ? unit : running))
                 return false;
@@ -104,29 +111,53 @@ static bool load_configuration(struct session *s)
         return false;
 }
 
-static int become_units_user(const json_t *unit)
+static int become_hooks_user(const struct session *s)
 {
-        const json_t *more = json_object_get(unit, "SupplementaryGroups");
-        const struct passwd *entry;
-        struct unit_user user;
-        gid_t groups[1024];
-        int n = ARRAY_SIZE(groups) / 2;
+        struct account user;
+        struct reason ignored;
 
-        if (!unit || unit_find_user(unit, &user) < 0 || user.uid == geteuid())
-                return 0;
+        if (!s->unit || unit_find_account(s->unit, &user) < 0)
+                user.uid = geteuid();
         /* What another user may not read says nothing about the hook. */
-        if (geteuid() != 0)
-                return -EPERM;
-        entry = getpwuid(user.uid);
-        if (!entry || getgrouplist(entry->pw_name, user.gid, groups, &n) < 0)
-                return -ESRCH;
-        for (size_t i = 0; i < json_array_size(more) && (size_t)n < ARRAY_SIZE(groups); i++) {
-                const struct group *g = getgrnam(json_string_value(json_array_get(more, i)));
+        if (user.uid != geteuid() && geteuid() != 0)
+                return privilege_state() == PRIVILEGE_UNCHANGED ? -EPERM : 0;
+        if (user.uid != geteuid())
+                return privilege_drop(&user, false);
+        return kafka_user_enter_for_login(s->config.client_properties, &ignored) < 0 ? -EPERM : 0;
+}
 
-                if (g)
-                        groups[n++] = g->gr_gid;
+/* The other checks test the present, so a difference is a warning: it takes effect with Kafka's next start.
+ */
+static void compare_with_new_plan(struct session *s)
+{
+        cleanup_with(kafka_host_done) struct kafka_host host = {0};
+        cleanup_with(plan_done) struct plan plan = {0};
+        const char *name = json_get_text(s->unit, "Id");
+        json_auto_t *given = json_object();
+        struct install_steps steps;
+        struct reason why, fix;
+
+        reason_format(&fix, "run: stepdown protect %s", name);
+        if (drop_in_origin(s->unit) == DROP_IN_CHANGES_UNIT) {
+                findings_add(&s->findings, "installation", FINDING_WARNING, fix.text,
+                             "the drop-in is that of Stepdown 0.2, which overrides the unit's KillMode= and "
+                             "weakens Restart=on-failure");
+                return;
         }
-        return setgroups((size_t)n, groups) < 0 || setgid(user.gid) < 0 || setuid(user.uid) < 0 ? -errno : 0;
+        if (kafka_host_find(name, NULL, &host, &why) < 0 || plan_begin(name, &plan, &why) < 0 ||
+            plan_protect(&plan, &host, given, &why) < 0) {
+                findings_add(&s->findings, "installation", FINDING_UNKNOWN, "",
+                             "cannot make a new plan to compare with: %s", why.text);
+                return;
+        }
+        install_compare(&plan, &host, &steps);
+        findings_add(&s->findings, "installation", FINDING_OK, "",
+                     "the installed files match the unit and Kafka's settings");
+        for (int i = 0; i < N_PLAN_FILES; i++)
+                if (steps.files[i] != ACTION_NONE)
+                        findings_add(&s->findings, "installation", FINDING_WARNING, fix.text,
+                                     "%s differs from what `stepdown protect` would install now",
+                                     plan.files[i].path);
 }
 
 /* Two units that share a configuration would both stop as one node. */
@@ -223,14 +254,20 @@ static int examine(struct session *s, const char *unit)
         struct reason ignored;
         int r;
 
-        if (!find_configuration(s, unit) || !load_configuration(s))
+        if (!find_configuration(s, unit))
+                return 0;
+        if (kafka_user_enter(s->path, &ignored) < 0)
+                return -EPERM;
+        if (!load_configuration(s))
                 return 0;
         if (s->unit)
                 check_unit_is_configured(s);
         else if (s->config.broker_unit[0])
                 (void)!unit_load(s->config.broker_unit, &s->unit,
                                  &ignored); /* the check of the hook reports it */
-        r = become_units_user(s->unit);
+        if (drop_in_origin(s->unit) != DROP_IN_MANUAL)
+                compare_with_new_plan(s);
+        r = become_hooks_user(s);
         if (r < 0 || !load_configuration(s))
                 return r;
         /* A running sidecar may still have the previous credentials, but would not survive a restart. */

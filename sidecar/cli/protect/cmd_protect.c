@@ -4,6 +4,7 @@
 
 #include "base/json_get.h"
 #include "base/process.h"
+#include "base/text.h"
 #include "cli/common/json_out.h"
 #include "cli/common/verbs.h"
 #include "cli/protect/findings_print.h"
@@ -49,7 +50,10 @@ static const char *const action_names[] = {"keep", "create", "update", "delete"}
 
 static int fail(int status, const struct reason *why)
 {
-        return cli_fail(status, "protect", "%s", why->text);
+        char line[sizeof(why->text)];
+
+        text_copy(line, sizeof(line), why->text);
+        return cli_fail(status, "protect", "%s", line);
 }
 
 /* --- output --- */
@@ -71,12 +75,7 @@ static void print_steps(const struct plan *p, const struct install_steps *s)
                 if (s->files[i] == ACTION_NONE)
                         continue;
                 printf("%s %s\n", action_names[s->files[i]], p->files[i].path);
-                for (const char *line = json_string_value(text); line && *line; line += *line == '\n') {
-                        int len = (int)strcspn(line, "\n");
-
-                        printf("%s%.*s\n", len > 0 ? "    " : "", len, line);
-                        line += len;
-                }
+                text_print_lines(stdout, "    ", json_string_value(text) ?: "");
         }
         if (s->make_record_dir)
                 printf("create %s/\n", p->names.record_dir);
@@ -168,6 +167,15 @@ static bool is_stopping(const json_t *unit, struct reason *why)
         return json_has_text(unit, "ActiveState", "deactivating");
 }
 
+/* The stop may be waiting for just that. */
+static bool only_renews_login(const struct plan *p, const struct kafka_host *host)
+{
+        struct install_steps steps;
+
+        install_compare(p, host, &steps);
+        return steps.files[FILE_CLIENT] == ACTION_UPDATE && !steps.files[FILE_CONFIG] && !steps.reload;
+}
+
 static int run_remove(const struct options *o)
 {
         cleanup_with(plan_done) struct plan plan = {0};
@@ -190,6 +198,7 @@ static int run_protect(const struct options *o, json_t *given)
 {
         cleanup_with(kafka_host_done) struct kafka_host host = {0};
         cleanup_with(plan_done) struct plan plan = {0};
+        char path[PATH_MAX];
         struct reason why;
         int status;
 
@@ -197,13 +206,13 @@ static int run_protect(const struct options *o, json_t *given)
             plan_begin(json_get_text(host.unit, "Id"), &plan, &why) < 0 ||
             plan_protect(&plan, &host, given, &why) < 0)
                 return fail(CLI_FAILED, &why);
-        if (is_stopping(host.unit, &why))
+        if (is_stopping(host.unit, &why) && !only_renews_login(&plan, &host))
                 return fail(CLI_INCOMPLETE, &why);
+        text_copy(path, sizeof(path), json_get_text(host.own.command, "properties"));
         printf("%s runs a Kafka %s with %s\n", plan.names.unit,
-               host.own.node.is_broker ? "broker" : "controller",
-               json_get_text(host.own.command, "properties"));
+               host.own.node->is_broker ? "broker" : "controller", path);
         (void)fflush(stdout);
-        status = o->no_verify ? CLI_OK : plan_try(&plan);
+        status = o->no_verify ? CLI_OK : plan_try(&plan, &host.own.user);
         if (status != CLI_OK)
                 return fail(
                         status,

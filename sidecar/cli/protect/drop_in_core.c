@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/json_get.h"
+#include "host/model_core.h"
 #include "host/unit_core.h"
 
 #define SUFFIX     ".service"
-#define UNIT_DIR   "/etc/systemd/system/"
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.@-"
 #define HEADER     "# Written by `stepdown protect`; `stepdown protect --remove` deletes it.\n"
 #define STEM_MAX   64 /* keeps the socket's path within sun_path */
@@ -38,10 +38,11 @@ int protect_names_init(const char *unit, bool instance, struct protect_names *re
         FORMAT(sidecar, "stepdown-sidecar%s%s" SUFFIX, instance ? "@" : "", instance ? stem : "");
         FORMAT(ret->sidecar, "%s", sidecar);
         FORMAT(ret->sidecar_drop_in, UNIT_DIR "%s.d/user.conf", sidecar);
+        FORMAT(ret->generator, "/etc/systemd/system-generators/stepdown-%s", stem);
         FORMAT(ret->config, "/etc/stepdown/sidecar%s%s.yaml", instance ? "-" : "", instance ? stem : "");
         FORMAT(ret->client, "/etc/stepdown/%s.client.properties", stem);
-        FORMAT(ret->record_dir, "/var/lib/stepdown/%s", stem);
-        FORMAT(ret->record, "/var/lib/stepdown/%s/last-stop.json", stem);
+        FORMAT(ret->record_dir, PROTECT_RECORDS "/%s", stem);
+        FORMAT(ret->record, PROTECT_RECORDS "/%s/last-stop.json", stem);
         FORMAT(ret->socket, "/run/stepdown-sidecar-%s/ctl.sock", stem);
         FORMAT(ret->state_dir, "/var/lib/stepdown-sidecar-%s", stem);
         return 0;
@@ -63,32 +64,45 @@ bool protect_owns_default(const json_t *settings, const char *unit)
         return kind[0] ? strcmp(kind, "kafka") == 0 : !json_object_get(settings, "admin.endpoints");
 }
 
-/* kafka-server-stop.sh signals every Kafka node on the host, and fails if there is none. systemd's own
- * SIGTERM replaces it wherever that reaches Kafka. */
-static bool keeps_stop_command(const struct drop_in_source *from, const char *command)
+/* systemd stops units in the reverse of this order, so @name outlives the hook in a reboot. */
+static int write_after(const struct drop_in_source *from, const char *name, struct buf *out)
 {
-        if (strstr(command, "stepdown/execstop") || strstr(command, "stepdown drain "))
-                return false;
-        return from->outside_cgroup || !strstr(command, "kafka-server-stop");
+        bool is_valid = name[0] && !name[strspn(name, NAME_CHARS)];
+        /* systemd would break a cycle by dropping a job. The doctor reports the wrong order instead. */
+        bool makes_cycle = unit_lists(from->unit, "Before", name) || strcmp(name, from->names->unit) == 0;
+
+        return is_valid && !makes_cycle ? buf_printf(out, "After=%s\n", name) : 0;
+}
+
+/* There is no order against the sidecar: it would deadlock a stop during which the sidecar crashes. */
+static int write_order(const struct drop_in_source *from, struct buf *out)
+{
+        const json_t *server;
+        size_t at = 0;
+        int r = buf_printf(out,
+                           "Wants=network-online.target %s\nAfter=network-online.target nss-lookup.target "
+                           "dbus.service\n",
+                           from->names->sidecar);
+
+        r |= write_after(from, from->controller, out);
+        while ((server = host_next_zookeeper(from->processes, from->unit, &at)))
+                r |= write_after(from, json_get_text(server, "unit"), out);
+        return r;
 }
 
 static int write_stop_commands(const struct drop_in_source *from, const char *arguments, struct buf *out)
 {
-        json_auto_t *own = unit_own_values(from->unit, "ExecStop");
-        int r = own ? 0 : -ENOMEM;
+        json_auto_t *loaded = unit_own_values(from->unit, "ExecStop"),
+                    *found = unit_own_values(from->on_disk, "ExecStop");
+        char hook[4 * PROTECT_PATH_SIZE];
+        int r = buf_append_str(out, "# The hook runs first, then the unit's own stop commands.\n");
 
-        /* A hook that fails skips the commands after it. Then systemd's SIGTERM must be able to stop Kafka.
-         */
-        r |= buf_printf(out,
-                        "# The hook runs first, then the unit's own stop "
-                        "commands.\nExecStop=\nExecStop=%s%s/stepdown/execstop%s\n",
-                        from->outside_cgroup ? "-" : "", from->libexecdir, arguments);
-        for (size_t i = 0; i < json_array_size(own); i++) {
-                const char *command = json_string_value(json_array_get(own, i));
-
-                if (keeps_stop_command(from, command))
-                        r |= buf_printf(out, "ExecStop=%s\n", command);
-        }
+        /* Without the dash, a failed hook would skip those commands and change the unit's result. */
+        FORMAT(hook, "-%s/stepdown/execstop%s", from->libexecdir, arguments);
+        r |= unit_write_stop_commands(from->unit, hook, out);
+        /* The generator may replace this copy only if it finds the commands that systemd has found. */
+        if (from->on_disk && json_equal(loaded, found))
+                r |= buf_append_str(out, UNIT_FOLLOWS_EDITS "=yes\n");
         return r;
 }
 
@@ -101,12 +115,9 @@ int drop_in_for_unit(const struct drop_in_source *from, struct buf *out)
         FORMAT(config, "%s%s", n->instance ? " --config " : "", n->instance ? n->config : "");
         /* On the command line, so that a stop is recorded even if the configuration is unreadable. */
         FORMAT(with_record, "%s --result-file %s", config, n->record);
-        /* No ordering against the sidecar: it would deadlock a stop during which the sidecar crashes. A
-         * broker stops before its host's controller, because its controlled shutdown needs the quorum. */
-        r = buf_printf(out,
-                       HEADER "[Unit]\nWants=network-online.target %s\nAfter=network-online.target "
-                              "nss-lookup.target dbus.service%s%s\n\n[Service]\n",
-                       n->sidecar, from->controller[0] ? " " : "", from->controller);
+        r = buf_append_str(out, HEADER "[Unit]\n");
+        r |= write_order(from, out);
+        r |= buf_append_str(out, "\n[Service]\n");
         r |= write_stop_commands(from, with_record, out);
         r |= buf_printf(
                 out,
@@ -115,7 +126,6 @@ int drop_in_for_unit(const struct drop_in_source *from, struct buf *out)
         /* TimeoutStopSec= stays the operator's: the hook extends it while it waits. */
         if (strcmp(json_get_text(from->unit, "NotifyAccess"), "all") != 0)
                 r |= buf_append_str(out, "NotifyAccess=exec\n");
-        r |= buf_append_str(out, "KillMode=control-group\nSuccessExitStatus=143\n");
         if (json_has_text(from->unit, "ProtectSystem", "strict"))
                 r |= buf_printf(out, "ReadWritePaths=-%s\n", n->record_dir);
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
@@ -128,8 +138,28 @@ int drop_in_for_sidecar(const char *user, const char *group, const json_t *unit,
         const json_t *groups = json_object_get(unit, "SupplementaryGroups");
         int r = buf_printf(out, HEADER "[Service]\nUser=%s\nGroup=%s\nProtectHome=read-only\n", user, group);
 
+        r |= buf_append_str(out, "# A token command may run Java.\nMemoryDenyWriteExecute=no\n");
+        /* Kafka as root reads the files of any owner. */
+        if (strcmp(user, "root") == 0)
+                r |= buf_append_str(out, "CapabilityBoundingSet=CAP_DAC_READ_SEARCH\n");
+
         for (size_t i = 0; i < json_array_size(groups); i++)
                 r |= buf_printf(out, "SupplementaryGroups=%s\n",
                                 json_string_value(json_array_get(groups, i)));
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
+}
+
+int drop_in_generator(const char *libexecdir, struct buf *out)
+{
+        return buf_printf(out, "#!/bin/sh\n" HEADER "exec '%s/stepdown/generator' \"$@\"\n", libexecdir);
+}
+
+enum drop_in_origin drop_in_origin(const json_t *unit)
+{
+        const char *text = unit_drop_in_text(unit);
+
+        if (!text || strncmp(text, HEADER, strlen(HEADER)) != 0)
+                return DROP_IN_MANUAL;
+        return strstr(text, "\nKillMode=control-group\nSuccessExitStatus=143\n") ? DROP_IN_CHANGES_UNIT
+                                                                                 : DROP_IN_PROTECT;
 }

@@ -1,10 +1,11 @@
-/* Where `stepdown protect` puts its files, and the text of its two drop-ins. Pure. */
+/* Where `stepdown protect` puts its files, and the text of those for systemd. Pure. */
 #pragma once
 
 #include <jansson.h>
 
 #include "base/buf.h"
 
+#define PROTECT_RECORDS   "/var/lib/stepdown"
 #define PROTECT_NAME_SIZE 128
 #define PROTECT_PATH_SIZE 256
 
@@ -13,7 +14,8 @@ struct protect_names {
         char sidecar[PROTECT_NAME_SIZE + 32]; /* its sidecar's unit */
         bool instance;                        /* another unit has the host's default sidecar */
         char config[PROTECT_PATH_SIZE], client[PROTECT_PATH_SIZE];
-        char unit_drop_in[PROTECT_PATH_SIZE], sidecar_drop_in[PROTECT_PATH_SIZE];
+        char unit_drop_in[PROTECT_PATH_SIZE], sidecar_drop_in[PROTECT_PATH_SIZE],
+                generator[PROTECT_PATH_SIZE];
         char record_dir[PROTECT_PATH_SIZE], record[PROTECT_PATH_SIZE];
         char socket[PROTECT_PATH_SIZE], state_dir[PROTECT_PATH_SIZE]; /* of an instance */
 };
@@ -27,12 +29,23 @@ bool protect_owns_default(const json_t *settings, const char *unit);
 
 struct drop_in_source {
         const struct protect_names *names;
-        const json_t *unit;     /* from unit_load() */
-        bool outside_cgroup;    /* Kafka's process has left the unit, so only the unit's ExecStop= stops it */
-        const char *controller; /* the unit of a controller on this host, or empty */
+        const json_t *unit;      /* from unit_load() */
+        const json_t *on_disk;   /* from unit_files_find(), as the generator sees the unit */
+        const json_t *processes; /* from host_processes() */
+        const char *controller;  /* the unit of a controller on this host, or empty */
         const char *bindir, *libexecdir;
 };
 
 /* -ENOMEM. */
 int drop_in_for_unit(const struct drop_in_source *from, struct buf *out) must_check;
 int drop_in_for_sidecar(const char *user, const char *group, const json_t *unit, struct buf *out) must_check;
+/* A script that runs the generator of an installation whose own link systemd does not find. */
+int drop_in_generator(const char *libexecdir, struct buf *out) must_check;
+
+enum drop_in_origin {
+        DROP_IN_MANUAL,       /* or there is none */
+        DROP_IN_CHANGES_UNIT, /* from version 0.2, which set the kill mode and the exit statuses */
+        DROP_IN_PROTECT,
+};
+
+enum drop_in_origin drop_in_origin(const json_t *unit);

@@ -23,12 +23,13 @@ static enum file_action compare_file(const struct plan_file *f)
                 return f->text.len > 0 ? ACTION_CREATE : ACTION_NONE;
         if (f->text.len == 0)
                 return ACTION_DELETE;
-        if (fs_read_file(f->path, f->text.len + 1, &present) < 0 || present.len != f->text.len ||
-            memcmp(present.data, f->text.data, present.len) != 0)
+        if (!S_ISREG(st.st_mode) || fs_read_file(f->path, f->text.len + 1, &present) < 0 ||
+            present.len != f->text.len || memcmp(present.data, f->text.data, present.len) != 0)
                 return ACTION_UPDATE;
         /* Kafka's user must be able to read it, and other users must not read the client's file. */
-        return (f->gid != 0 && st.st_gid != f->gid) || (st.st_mode & 0777) != f->mode ? ACTION_UPDATE
-                                                                                      : ACTION_NONE;
+        if (st.st_uid != f->uid || (f->gid != 0 && st.st_gid != f->gid))
+                return ACTION_UPDATE;
+        return (st.st_mode & 0777) != f->mode ? ACTION_UPDATE : ACTION_NONE;
 }
 
 /* This also finds an edit by the operator, and a run that was interrupted before the restart. */
@@ -36,7 +37,7 @@ static bool started_before_its_files(const struct plan *p, const json_t *sidecar
 {
         struct stat st;
 
-        for (int i = 0; i < FILE_UNIT_DROP_IN; i++)
+        for (int i = 0; i <= FILE_SIDECAR_DROP_IN; i++)
                 if (stat(p->files[i].path, &st) == 0 &&
                     st.st_mtim.tv_sec * 1000000 + st.st_mtim.tv_nsec / 1000 >
                             json_get_int(sidecar, "ExecMainStartTimestamp", 0))
@@ -54,7 +55,8 @@ void install_compare(const struct plan *p, const struct kafka_host *host, struct
         *ret = (struct install_steps){0};
         for (int i = 0; i < N_PLAN_FILES; i++)
                 ret->files[i] = compare_file(&p->files[i]);
-        ret->reload = ret->files[FILE_SIDECAR_DROP_IN] || ret->files[FILE_UNIT_DROP_IN];
+        ret->reload = ret->files[FILE_SIDECAR_DROP_IN] || ret->files[FILE_GENERATOR] ||
+                      ret->files[FILE_UNIT_DROP_IN];
         if (!host) {
                 /* A sidecar without these files is not this command's to stop. */
                 ret->stop_sidecar = runs && (ret->reload || ret->files[FILE_CONFIG]);
@@ -62,9 +64,13 @@ void install_compare(const struct plan *p, const struct kafka_host *host, struct
         }
         ret->reload |= json_get_int(host->unit, "NeedDaemonReload", 0) ||
                        json_get_int(sidecar, "NeedDaemonReload", 0);
+        ret->reload |= access(UNIT_RELOAD_PROOF_PATH, F_OK) < 0;
         ret->start_sidecar = !runs || ret->files[FILE_CLIENT] || ret->files[FILE_CONFIG] ||
                              ret->files[FILE_SIDECAR_DROP_IN] || started_before_its_files(p, sidecar);
-        ret->make_record_dir = stat(p->names.record_dir, &st) < 0 || st.st_uid != host->hook.uid;
+        ret->make_record_dir = lstat(p->names.record_dir, &st) < 0 || st.st_uid != host->own.user.uid;
+        /* A sidecar exits only when its drain has ended, but reads new client settings while it runs. */
+        if (runs && json_has_text(host->unit, "ActiveState", "deactivating"))
+                ret->start_sidecar = false;
 }
 
 bool install_changes(const struct install_steps *s)
@@ -105,7 +111,7 @@ static int write_file(const struct plan_file *f, const char *directory)
         if (fd < 0)
                 return -errno;
         r = fs_write_full(fd, f->text.data, f->text.len);
-        if (r == 0 && (fchown(fd, 0, f->gid) < 0 || fchmod(fd, f->mode) < 0 || fsync(fd) < 0 ||
+        if (r == 0 && (fchown(fd, f->uid, f->gid) < 0 || fchmod(fd, f->mode) < 0 || fsync(fd) < 0 ||
                        rename(temporary, f->path) < 0))
                 r = -errno;
         if (r < 0)
@@ -130,11 +136,11 @@ static int change_file(const struct plan_file *f, enum file_action action, struc
         return r < 0 ? reason_set(why, "cannot change %s: %s", f->path, strerrordesc_np(-r)) : 0;
 }
 
-static int make_record_dir(const char *path, struct unit_user owner, struct reason *why)
+static int make_record_dir(const char *path, const struct account *owner, struct reason *why)
 {
         int r = fs_mkdir_p(path, 0755);
 
-        if (r == 0 && lchown(path, owner.uid, owner.gid) < 0)
+        if (r == 0 && lchown(path, owner->uid, owner->gid) < 0)
                 r = -errno;
         return r < 0 ? reason_set(why, "cannot create %s: %s", path, strerrordesc_np(-r)) : 0;
 }
@@ -144,7 +150,7 @@ static int make_record_dir(const char *path, struct unit_user owner, struct reas
 static int add(const struct plan *p, const struct kafka_host *host, const struct install_steps *s,
                struct reason *why)
 {
-        int r = s->make_record_dir ? make_record_dir(p->names.record_dir, host->hook, why) : 0;
+        int r = s->make_record_dir ? make_record_dir(p->names.record_dir, &host->own.user, why) : 0;
 
         for (int i = 0; r == 0 && i < N_PLAN_FILES; i++)
                 r = change_file(&p->files[i], s->files[i], why);

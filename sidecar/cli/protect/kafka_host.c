@@ -4,7 +4,12 @@
 #include <string.h>
 
 #include "base/json_get.h"
-#include "host/kafka_process.h"
+#include "cli/common/kafka_user.h"
+#include "cli/protect/client_core.h"
+#include "cli/protect/unprivileged.h"
+#include "host/model.h"
+
+/* --- as the node's user --- */
 
 /* As Java's getCanonicalHostName(). */
 static void canonical_hostname(char out[256])
@@ -21,21 +26,96 @@ static void canonical_hostname(char out[256])
         freeaddrinfo(found);
 }
 
-static int load_instance(json_t *command, struct kafka_instance *ret, struct reason *why)
+static void report_client(const struct client_source *source, struct kafka_report *ret)
 {
-        json_auto_t *settings = NULL;
-        struct reason cause;
-        char hostname[256];
-        int r = kafka_process_settings(command, &settings, why);
+        cleanup_with(buf_donep) struct buf text = {0}, shown = {0};
+        struct reason cause = {"out of memory"};
 
-        if (r < 0)
-                return r;
+        if (!source->path || client_derive(source, &text, &shown, &cause) < 0) {
+                ret->no_client = cause;
+        } else if (MAX(text.len, shown.len) >= CLIENT_TEXT_SIZE) {
+                reason_format(&ret->no_client, "they exceed 256 KiB; use --command-config");
+        } else if (text.len > 0) {
+                memcpy(ret->client, text.data, text.len);
+                memcpy(ret->shown, shown.data, shown.len);
+        }
+}
+
+static void report_node(void *result, const void *userdata)
+{
+        const json_t *command = userdata, *environment = json_object_get(command, "environment");
+        cleanup_with(freep) char *path = server_command_path(command, json_get_text(command, "properties"));
+        struct reason cause = {"out of memory"};
+        json_auto_t *settings = NULL;
+        struct kafka_report *ret = result;
+        struct server_node node;
+        char hostname[256];
+
+        if (kafka_process_settings(command, &settings, &ret->failure) < 0)
+                return;
         canonical_hostname(hostname);
-        if (server_node_derive(settings, hostname, &ret->node, &cause) < 0)
-                return reason_set(why, "cannot use %s: %.400s", json_get_text(command, "properties"),
-                                  cause.text);
-        ret->command = json_incref(command);
-        ret->settings = TAKE_PTR(settings);
+        if (server_node_derive(settings, hostname, &node, &cause) < 0) {
+                reason_format(&ret->failure, "cannot use %s: %.400s", json_get_text(command, "properties"),
+                              cause.text);
+                return;
+        }
+        ret->id = node.id;
+        ret->is_broker = node.is_broker;
+        memcpy(ret->address, node.address, sizeof(ret->address));
+        report_client(&(struct client_source){&node, settings, command, environment, path}, ret);
+}
+
+/* --- as root --- */
+
+bool is_address_list(const char *text)
+{
+        return !text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:%[],")];
+}
+
+/* Fills @i, whose user is set. */
+static int load_instance(json_t *command, struct kafka_instance *i, struct reason *why)
+{
+        cleanup_with(freep) struct kafka_report *node = calloc(1, sizeof(*node));
+        json_auto_t *source = json_copy(command);
+
+        if (!node || !source)
+                return reason_set(why, "out of memory");
+        /* Its own user cannot read the environment of a process that has capabilities. */
+        if (json_get_int(command, "uid", -1) == i->user.uid)
+                (void)json_object_set_new(source, "environment", kafka_process_environment(command));
+        if (unprivileged_call(&i->user, report_node, source, node, sizeof(*node), why) < 0)
+                return -EINVAL;
+        TERMINATE(node->failure.text);
+        TERMINATE(node->address);
+        TERMINATE(node->client);
+        TERMINATE(node->shown);
+        TERMINATE(node->no_client.text);
+        if (node->failure.text[0])
+                return reason_set(why, "%s", node->failure.text);
+        if (!is_address_list(node->address))
+                return reason_set(why, "%s advertises '%s', which is not a host and port",
+                                  json_get_text(command, "properties"), node->address);
+        i->command = json_incref(command);
+        i->node = TAKE_PTR(node);
+        return 0;
+}
+
+/* @command: a process, or the result of command_of_unit(). */
+static int find_user(const json_t *unit, const json_t *command, struct account *ret)
+{
+        int64_t uid = json_get_int(command, "uid", -1);
+        struct account owner;
+
+        if (json_get_int(unit, "DynamicUser", 0) || unit_find_account(unit, ret) < 0)
+                return -ESRCH;
+        /* Root has written User=, so no process can contradict it. */
+        if (ret->uid != 0)
+                return 0;
+        /* A script that runs as root may start Kafka as another user. Before it has, the file shows which. */
+        if (uid > 0)
+                account_init((uid_t)uid, (gid_t)json_get_int(command, "gid", 0), ret);
+        else if (uid < 0 && kafka_user_controls(json_get_text(command, "properties"), &owner))
+                *ret = owner;
         return 0;
 }
 
@@ -46,6 +126,8 @@ static int find_only_unit(const json_t *processes, const char **ret, struct reas
         for (size_t i = 0; i < json_array_size(processes); i++) {
                 const char *next = json_get_text(json_array_get(processes, i), "unit");
 
+                if (!host_is_kafka(json_array_get(processes, i)))
+                        continue;
                 if (next[0] && name && strcmp(name, next) != 0)
                         return reason_set(
                                 why, "both %s and %s run Kafka; protect each by name: stepdown protect UNIT",
@@ -59,81 +141,102 @@ static int find_only_unit(const json_t *processes, const char **ret, struct reas
         return 0;
 }
 
-/* For a unit that does not run. NULL if ExecStart= does not show the file. */
+/* For a unit that does not run. It has no "properties" if ExecStart= does not show the file. */
 static json_t *command_of_unit(const json_t *unit)
 {
         const char *directory = json_get_text(unit, "WorkingDirectory");
         json_t *command = server_command_parse(json_array_get(json_object_get(unit, "ExecStart"), 0), true);
 
-        command = command ? command : json_object();
+        command = command ? command : json_pack("{s:{}}", "overrides");
         (void)json_object_set_new(command, "cwd", json_string(directory + strspn(directory, "!-")));
         return command;
 }
 
-static int find_own(const json_t *processes, const char *properties, struct kafka_host *h, struct reason *why)
+static int find_own(const char *properties, struct kafka_host *h, struct reason *why)
 {
-        json_t *process = kafka_process_of(processes, h->unit);
+        json_t *process = host_kafka_of(h->processes, h->unit);
         json_auto_t *command = process ? json_copy(process) : command_of_unit(h->unit);
         const char *name = json_get_text(h->unit, "Id"), *own = json_get_text(command, "properties");
+        cleanup_with(freep) char *cwd = getcwd(NULL, 0);
+        json_auto_t *here = json_pack("{s:s*}", "cwd", cwd);
+        /* Not realpath(): root follows no link of Kafka's user. */
         cleanup_with(freep) char *path =
-                properties ? realpath(properties, NULL) : server_command_path(command, own);
+                properties ? server_command_path(here, properties) : server_command_path(command, own);
+        struct reason cause, fix;
 
+        if (host_check_manager(h->processes, h->unit, &cause, &fix) < 0)
+                return reason_set(why, "cannot protect this node: %.300s; %.300s", cause.text, fix.text);
         if (!properties && !own[0])
                 return reason_set(why,
                                   "%s does not run Apache Kafka now, and its ExecStart= names no "
                                   "configuration; start it, or use --properties FILE",
                                   name);
         if (!path || json_object_set_new(command, "properties", json_string_nocheck(path)) < 0)
-                return reason_set(why, "cannot read %s: %s",
-                                  properties ? properties : "Kafka's configuration", strerror(errno));
-        if (json_get_int(h->unit, "DynamicUser", 0) || unit_find_user(h->unit, &h->hook) < 0)
+                return reason_set(why, "out of memory");
+        if (find_user(h->unit, command, &h->own.user) < 0)
                 return reason_set(why,
                                   "%s has no permanent user, which the sidecar must share; set User= to an "
                                   "existing one",
                                   name);
-        h->kafka = process ? (struct unit_user){(uid_t)json_get_int(process, "uid", 0),
-                                                (gid_t)json_get_int(process, "gid", 0)}
-                           : h->hook;
-        h->outside_cgroup = process && strcmp(json_get_text(process, "unit"), name) != 0;
         return load_instance(command, &h->own, why);
 }
 
 static void instance_done(struct kafka_instance *i)
 {
         json_decref(TAKE_PTR(i->command));
-        json_decref(TAKE_PTR(i->settings));
+        free(TAKE_PTR(i->node));
 }
 
-static void find_other(const json_t *processes, struct kafka_host *h)
+/* Any user can start a process that looks like Kafka, but only root can give it a service. */
+static bool accept_other(const struct kafka_host *h, const json_t *process, struct account *ret)
+{
+        json_auto_t *unit = NULL;
+        struct reason why, fix;
+
+        if (json_get_int(process, "uid", -1) == h->own.user.uid) {
+                *ret = h->own.user;
+                return true;
+        }
+        if (!json_get_text(process, "unit")[0] || unit_load(json_get_text(process, "unit"), &unit, &why) < 0)
+                return false;
+        return host_check_manager(h->processes, unit, &why, &fix) == 0 && find_user(unit, process, ret) == 0;
+}
+
+static void find_other(struct kafka_host *h)
 {
         struct reason ignored;
 
-        for (size_t i = 0; !h->other.settings && i < json_array_size(processes); i++) {
-                json_t *process = json_array_get(processes, i);
+        for (size_t i = 0; !h->other.node && i < json_array_size(h->processes); i++) {
+                json_t *process = json_array_get(h->processes, i);
+                bool is_own = json_get_int(process, "pid", 0) == json_get_int(h->own.command, "pid", -1);
 
+                if (is_own || !host_is_kafka(process) || !accept_other(h, process, &h->other.user))
+                        continue;
                 if (load_instance(process, &h->other, &ignored) == 0 &&
-                    h->other.node.is_broker == h->own.node.is_broker)
+                    h->other.node->is_broker == h->own.node->is_broker)
                         instance_done(&h->other);
         }
 }
 
 int kafka_host_find(const char *unit, const char *properties, struct kafka_host *ret, struct reason *why)
 {
-        json_auto_t *processes = kafka_processes();
-        int r = unit ? 0 : find_only_unit(processes, &unit, why);
+        int r;
 
+        ret->processes = host_processes();
+        r = unit ? 0 : find_only_unit(ret->processes, &unit, why);
         if (r == 0)
                 r = unit_load(unit, &ret->unit, why);
         if (r == 0)
-                r = find_own(processes, properties, ret, why);
+                r = find_own(properties, ret, why);
         if (r == 0)
-                find_other(processes, ret);
+                find_other(ret);
         return r;
 }
 
 void kafka_host_done(struct kafka_host *h)
 {
         json_decref(TAKE_PTR(h->unit));
+        json_decref(TAKE_PTR(h->processes));
         instance_done(&h->own);
         instance_done(&h->other);
 }

@@ -8,14 +8,18 @@
 
 #include "base/fs.h"
 #include "base/json_get.h"
+#include "base/text.h"
 #include "cli/common/admin_ask.h"
+#include "cli/common/kafka_user.h"
 #include "cli/protect/client_core.h"
-#include "host/kafka_process.h"
+#include "cli/protect/unprivileged.h"
+#include "host/unit_files.h"
 
 #define CONFIG_BYTES     ((size_t)1 << 20)
 #define MEMORY_PATH_SIZE 32
 #define TRY_TIMEOUT_MS   15000
 #define BOOTSTRAP        "bootstrap.servers"
+#define GENERATOR        "systemd/system-generators/stepdown-generator"
 #define POLICY           "deadline.policy"
 #define CLIENT           "client.properties"
 
@@ -62,11 +66,25 @@ static int read_settings(const struct buf *text, const char *name, json_t **ret,
         return 0;
 }
 
+/* Otherwise that user could redirect what root reads or writes there. */
+static int check_is_roots(const char *path, struct reason *why)
+{
+        struct account user;
+
+        if (!kafka_user_controls(path, &user))
+                return 0;
+        return reason_set(why, "user %u can change %s or a directory above it; let only root write to them",
+                          (unsigned)user.uid, path);
+}
+
 /* A missing file is empty. */
 static int read_config(const char *path, struct buf *out, struct reason *why)
 {
-        int r = fs_read_file(path, CONFIG_BYTES, out);
+        int r = check_is_roots(path, why);
 
+        if (r < 0)
+                return r;
+        r = fs_read_file(path, CONFIG_BYTES, out);
         if (r < 0 && r != -ENOENT)
                 return reason_set(why, "cannot read %s: %s", path, strerrordesc_np(-r));
         if (!buf_cstr(out) || strlen(buf_cstr(out)) != out->len)
@@ -140,7 +158,10 @@ int plan_begin(const char *unit, struct plan *ret, struct reason *why)
         ret->files[FILE_CLIENT] = (struct plan_file){.path = n->client, .mode = 0640};
         ret->files[FILE_CONFIG] = (struct plan_file){.path = n->config, .mode = 0644};
         ret->files[FILE_SIDECAR_DROP_IN] = (struct plan_file){.path = n->sidecar_drop_in, .mode = 0644};
+        ret->files[FILE_GENERATOR] = (struct plan_file){.path = n->generator, .mode = 0755};
         ret->files[FILE_UNIT_DROP_IN] = (struct plan_file){.path = n->unit_drop_in, .mode = 0644};
+        if (check_is_roots(PROTECT_RECORDS, why) < 0)
+                return -EINVAL;
         if (buf_append(&ret->files[FILE_CONFIG].text, outside->data, outside->len) < 0)
                 return reason_set(why, "out of memory");
         return read_settings(outside, n->config, &ret->operators, why);
@@ -188,37 +209,52 @@ static int take_given(struct plan *p, json_t *given, struct reason *why)
         return json_object_update(p->block.given, given) < 0 ? reason_set(why, "out of memory") : 0;
 }
 
-static int plan_client(struct plan *p, const struct kafka_instance *from, gid_t gid, struct reason *why)
+static int plan_client(struct plan *p, const struct kafka_instance *from, const struct account *reader,
+                       struct reason *why)
 {
-        cleanup_with(freep) char *path =
-                server_command_path(from->command, json_get_text(from->command, "properties"));
-        json_auto_t *environment = kafka_process_environment(from->command);
-        const struct client_source source = {&from->node, from->settings, from->command, environment, path};
+        const char *source = json_get_text(from->command, "properties");
+        const struct kafka_report *report = from->node;
         struct plan_file *f = &p->files[FILE_CLIENT];
-        struct reason cause = {"out of memory"};
+        struct server_node node = {0};
 
-        if (is_chosen(p, CLIENT) || !client_fits_servers(&from->node, chosen(p, BOOTSTRAP)))
+        memcpy(node.address, report->address, sizeof(node.address));
+        if (is_chosen(p, CLIENT) || !client_fits_servers(&node, chosen(p, BOOTSTRAP)))
                 return 0;
-        f->gid = gid;
-        if (!path || client_derive(&source, &f->text, &f->shown, &cause) < 0)
-                return reason_set(why, "cannot derive client settings from %s: %.400s",
-                                  json_get_text(from->command, "properties"), cause.text);
+        if (report->no_client.text[0])
+                return reason_set(why, "cannot derive client settings from %s: %.400s", source,
+                                  report->no_client.text);
+        if (!report->client[0])
+                return 0;
+        /* One user would learn the other's secrets, and read the files that the other names. */
+        if (from->user.uid != reader->uid)
+                return reason_set(why,
+                                  "the broker with %s runs as another user, so %s cannot share its login; "
+                                  "add --command-config FILE",
+                                  source, p->names.unit);
+        f->gid = reader->gid;
+        /* Other services may share Kafka's group, and must not read a secret that had to be copied. */
+        if (strcmp(report->client, report->shown) != 0) {
+                f->uid = reader->uid;
+                f->mode = 0400;
+        }
+        if (buf_append_str(&f->text, report->client) < 0 || buf_append_str(&f->shown, report->shown) < 0)
+                return reason_set(why, "out of memory");
         return 0;
 }
 
-static int write_config(struct plan *p, const char *previous, const json_t *cluster)
+static int write_config(struct plan *p, const char *previous)
 {
         cleanup_with(buf_donep) struct buf list = {0};
         struct buf *text = &p->files[FILE_CONFIG].text;
 
-        if (p->first[0] && (config_block_bootstrap(p->first, previous, cluster, &list) < 0 ||
+        if (p->first[0] && (config_block_bootstrap(p->first, previous, NULL, &list) < 0 ||
                             derive(p, BOOTSTRAP, buf_cstr(&list)) < 0))
                 return -ENOMEM;
         text->len = 0;
         return config_block_join(&p->block, p->operators, text);
 }
 
-static int plan_config(struct plan *p, const struct server_node *node)
+static int plan_config(struct plan *p, const struct kafka_report *node)
 {
         json_auto_t *earlier = p->block.derived;
         char id[16];
@@ -240,11 +276,11 @@ static int plan_config(struct plan *p, const struct server_node *node)
         if (p->names.instance)
                 r |= derive(p, "control.socket", p->names.socket) |
                      derive(p, "state.dir", p->names.state_dir);
-        return r < 0 ? -ENOMEM : write_config(p, json_get_text(earlier, BOOTSTRAP), NULL);
+        return r < 0 ? -ENOMEM : write_config(p, json_get_text(earlier, BOOTSTRAP));
 }
 
 /* A hook whose configuration is invalid lets every stop through. */
-static int check_config(const struct plan *p, const struct server_node *node, struct reason *why)
+static int check_config(const struct plan *p, const struct kafka_report *node, struct reason *why)
 {
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
         cleanup_with(freep) char *error = NULL;
@@ -261,22 +297,33 @@ static int check_config(const struct plan *p, const struct server_node *node, st
         return 0;
 }
 
+/* systemd does not search other prefixes. */
+static bool systemd_finds_generator(void)
+{
+        return access("/usr/lib/" GENERATOR, X_OK) == 0 || access("/usr/local/lib/" GENERATOR, X_OK) == 0;
+}
+
 static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reason *why)
 {
+        json_auto_t *on_disk = unit_files_find(p->names.unit);
         const struct drop_in_source source = {
                 .names = &p->names,
                 .unit = h->unit,
-                .outside_cgroup = h->outside_cgroup,
-                .controller = h->own.node.is_broker ? json_get_text(h->other.command, "unit") : "",
+                .on_disk = on_disk,
+                .processes = h->processes,
+                .controller = h->own.node->is_broker ? json_get_text(h->other.command, "unit") : "",
                 .bindir = STEPDOWN_BINDIR,
                 .libexecdir = STEPDOWN_LIBEXECDIR,
         };
-        const struct passwd *user = getpwuid(h->kafka.uid);
-        const struct group *group = getgrgid(h->kafka.gid);
+        const struct passwd *user = getpwuid(h->own.user.uid);
+        const struct group *group = getgrgid(h->own.user.gid);
 
         if (!user || !group)
                 return reason_set(why, "Kafka's user %u or group %u has no name; add it to the user database",
-                                  (unsigned)h->kafka.uid, (unsigned)h->kafka.gid);
+                                  (unsigned)h->own.user.uid, (unsigned)h->own.user.gid);
+        if (!systemd_finds_generator() &&
+            drop_in_generator(STEPDOWN_LIBEXECDIR, &p->files[FILE_GENERATOR].text) < 0)
+                return reason_set(why, "out of memory");
         if (drop_in_for_unit(&source, &p->files[FILE_UNIT_DROP_IN].text) < 0 ||
             drop_in_for_sidecar(user->pw_name, group->gr_name, h->unit,
                                 &p->files[FILE_SIDECAR_DROP_IN].text) < 0)
@@ -287,26 +334,32 @@ static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reas
 int plan_protect(struct plan *p, const struct kafka_host *h, json_t *given, struct reason *why)
 {
         /* A controller serves no clients, so its sidecar connects as the broker on its host does. */
-        const struct kafka_instance *client =
-                !h->own.node.is_broker && h->other.settings ? &h->other : &h->own;
+        const struct kafka_instance *client = !h->own.node->is_broker && h->other.node ? &h->other : &h->own;
 
         if (take_given(p, given, why) < 0)
                 return -EINVAL;
-        if (!is_chosen(p, BOOTSTRAP) && !client->node.is_broker)
+        if (!is_chosen(p, BOOTSTRAP) && !client->node->is_broker)
                 return reason_set(why,
                                   "%s runs only a controller, whose configuration names no broker; add "
                                   "--bootstrap-server HOST:PORT,…",
                                   p->names.unit);
         if (!is_chosen(p, BOOTSTRAP))
-                memcpy(p->first, client->node.address, sizeof(p->first));
-        if (plan_client(p, client, h->kafka.gid, why) < 0)
+                memcpy(p->first, client->node->address, sizeof(p->first));
+        if (plan_client(p, client, &h->own.user, why) < 0)
                 return -EINVAL;
-        if (plan_config(p, &h->own.node) < 0)
+        if (plan_config(p, h->own.node) < 0)
                 return reason_set(why, "out of memory");
-        return check_config(p, &h->own.node, why) < 0 ? -EINVAL : plan_drop_ins(p, h, why);
+        return check_config(p, h->own.node, why) < 0 ? -EINVAL : plan_drop_ins(p, h, why);
 }
 
-int plan_try(struct plan *p)
+/* --- the trial --- */
+
+struct trial {
+        int status;
+        char servers[8 * HOST_PORT_SIZE], errors[4096];
+};
+
+static int connect_as_planned(const struct plan *p, struct buf *servers)
 {
         char config[MEMORY_PATH_SIZE], client[MEMORY_PATH_SIZE];
         cleanup_with(closep) int config_fd = memory_file(&p->files[FILE_CONFIG].text, config);
@@ -321,7 +374,37 @@ int plan_try(struct plan *p)
                                                   (struct driver_request){.op = DRIVER_CLUSTER, .broker = -1},
                                                   &cluster);
 
-        if (status == CLI_OK && write_config(p, json_get_text(p->block.derived, BOOTSTRAP), cluster.json) < 0)
+        if (status == CLI_OK && p->first[0] &&
+            config_block_bootstrap(p->first, json_get_text(p->block.derived, BOOTSTRAP), cluster.json,
+                                   servers) < 0)
                 return CLI_FAILED;
         return status;
+}
+
+static void run_trial(void *result, const void *userdata)
+{
+        cleanup_with(buf_donep) struct buf servers = {0};
+        struct trial *t = result;
+
+        stderr = fmemopen(t->errors, sizeof(t->errors), "w") ?: stderr;
+        t->status = connect_as_planned(userdata, &servers);
+        (void)snprintf(t->servers, sizeof(t->servers), "%s", buf_cstr(&servers) ?: "");
+        (void)fflush(stderr);
+}
+
+int plan_try(struct plan *p, const struct account *user)
+{
+        struct trial t = {0};
+        struct reason why;
+
+        if (unprivileged_call(user, run_trial, p, &t, sizeof(t), &why) < 0)
+                return cli_fail(CLI_FAILED, "protect", "%s", why.text);
+        TERMINATE(t.servers);
+        TERMINATE(t.errors);
+        text_print_lines(stderr, "", t.errors);
+        if (t.status != CLI_OK)
+                return cli_exit_find(t.status) ? t.status : CLI_FAILED;
+        if (!is_address_list(t.servers))
+                return cli_fail(CLI_FAILED, "protect", "a broker advertises an invalid address");
+        return write_config(p, t.servers) < 0 ? CLI_FAILED : CLI_OK;
 }

@@ -212,47 +212,56 @@ static void another_brokers_configuration_is_left_alone(void **state)
         }
 }
 
-static const char *drop_in(bool outside_cgroup, const char *changes_literal)
+static const char *drop_in(const char *changes_literal)
 {
         json_auto_t *unit = json_of(
                 "{'FragmentPath': '/k', 'Files': [{'path': '/k', 'text': '[Service]\\nTimeoutStopSec=30min\\n"
                 "ExecStop=/usr/bin/stepdown drain --wait\\nExecStop=-/deregister "
                 "%H\\nExecStop=/kafka-server-stop.sh'}]}");
         json_auto_t *changes = json_of(changes_literal);
+        json_auto_t *processes = json_of("[{'kind': 'zookeeper', 'unit': 'z.service'}, {'kind': 'zookeeper', "
+                                         "'unit': '%n x.service'}]");
         struct protect_names n;
 
         buf_done(&out);
         assert_int_equal(protect_names_init("k", false, &n) | json_object_update(unit, changes), 0);
-        assert_int_equal(
-                drop_in_for_unit(&(struct drop_in_source){&n, unit, outside_cgroup, "", "/bin", "/lib"},
-                                 &out),
-                0);
+        assert_int_equal(drop_in_for_unit(&(struct drop_in_source){&n, unit, NULL, processes, "c.service",
+                                                                   "/bin", "/lib"},
+                                          &out),
+                         0);
         return buf_cstr(&out);
 }
 
 static void the_hook_runs_before_the_units_own_stop_commands(void **state)
 {
         (void)state;
-        assert_contains(drop_in(false, "{}"), "\nExecStop=\nExecStop=/lib/stepdown/execstop" RECORD
-                                              "\nExecStop=-/deregister %H\nExecStartPost=");
-        assert_contains(drop_in(true, "{}"),
-                        "\nExecStop=-/lib/stepdown/execstop" RECORD "\nExecStop=-/deregister "
+        assert_contains(drop_in("{}"),
+                        "\nExecStop=\nExecStop=-/lib/stepdown/execstop" RECORD "\nExecStop=-/deregister "
                         "%H\nExecStop=/kafka-server-stop.sh\n");
 }
 
 static void the_drop_in_takes_nothing_from_the_unit(void **state)
 {
         (void)state;
-        assert_null(strstr(drop_in(false, "{}"), "Timeout"));
-        assert_contains(drop_in(false, "{'NotifyAccess': 'main'}"), "NotifyAccess=exec\n");
-        assert_null(strstr(drop_in(false, "{'NotifyAccess': 'all'}"), "NotifyAccess"));
-        assert_contains(drop_in(false, "{'ProtectSystem': 'strict'}"),
-                        "ReadWritePaths=-/var/lib/stepdown/k\n");
+        assert_null(strstr(drop_in("{}"), "Timeout"));
+        assert_null(strstr(drop_in("{}"), "Kill"));
+        assert_null(strstr(drop_in("{}"), "ExitStatus"));
+        assert_contains(drop_in("{'NotifyAccess': 'main'}"), "NotifyAccess=exec\n");
+        assert_null(strstr(drop_in("{'NotifyAccess': 'all'}"), "NotifyAccess"));
+        assert_contains(drop_in("{'ProtectSystem': 'strict'}"), "ReadWritePaths=-/var/lib/stepdown/k\n");
+}
+
+static void a_reboot_stops_the_broker_before_the_quorum(void **state)
+{
+        (void)state;
+        assert_contains(drop_in("{}"), "\nAfter=c.service\nAfter=z.service\n\n");
+        assert_null(strstr(drop_in("{'Before': ['z.service']}"), "z.service"));
 }
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_teardown(a_reboot_stops_the_broker_before_the_quorum, tear_down),
                 cmocka_unit_test_teardown(a_plaintext_listener_needs_no_file, tear_down),
                 cmocka_unit_test_teardown(the_listeners_settings_win_and_secrets_are_not_copied, tear_down),
                 cmocka_unit_test_teardown(a_secret_that_must_be_copied_is_escaped_and_never_shown, tear_down),

@@ -35,7 +35,8 @@ static void given(const char *unit_changes, const char *setting)
                                     .kafka_pid = 7,
                                     .node_id = 1};
         host.unit =
-                json_of("{'ExecStop': [" HOOK "], 'NotifyAccess': 'exec', 'KillMode': 'control-group', "
+                json_of("{'Id': 'k.service', 'ExecStop': [" HOOK
+                        "], 'NotifyAccess': 'exec', 'KillMode': 'control-group', "
                         "'KillSignal': 15, 'ActiveState': 'active',"
                         "'TimeoutStopUSec': 300000000, 'FragmentPath': '/k.service', 'InvocationID': 'aa'}");
         assert_int_equal(json_object_update(host.unit, changes), 0);
@@ -125,12 +126,55 @@ static void the_drop_in_that_removes_the_hook_is_named(void **state)
         assert_contains(found.items[0].message, "/d/z.conf resets");
 }
 
-static void a_process_outside_its_unit_is_not_protected_in_a_reboot(void **state)
+#define OWN        "{'kind': 'kafka', 'unit': 'k.service', 'is_broker': true}"
+#define ZOOKEEPER  "{'kind': 'zookeeper', 'unit': 'z.service'}"
+#define CONTROLLER "{'kind': 'kafka', 'unit': 'c.service', 'is_broker': false}"
+#define CONTAINER  "{'kind': 'kafka', 'contained': true}"
+
+static void the_hosts_processes_can_undo_the_protection(void **state)
+{
+        static const char *const cases[][3] = {
+                {"[" OWN "]", "{}", ""},
+                {"[{'kind': 'kafka'}]", "{}", "reboot:failed "},
+                {"[" CONTAINER "]", "{}", "reboot:failed "},
+                {"[" CONTAINER "]", "{'After': ['docker.service']}", ""},
+                {"[" OWN "," ZOOKEEPER "]", "{}", "reboot:failed "},
+                {"[" OWN "," ZOOKEEPER "]", "{'After': ['z.service']}", ""},
+                {"[{'kind': 'kafka', 'unit': 'k.service', 'is_kraft': true}," ZOOKEEPER "]", "{}", ""},
+                {"[" OWN "," CONTROLLER "]", "{}", "reboot:failed "},
+                {"[" OWN "," CONTROLLER "]", "{'After': ['c.service']}", ""},
+                {"[" OWN "]", "{'ExecStop': [" HOOK ", ['/kafka-server-stop.sh']]}", ""},
+                {"[" OWN ", {'kind': 'kafka'}]", "{'ExecStop': [" HOOK ", ['/kafka-server-stop.sh']]}",
+                 "hook:failed "},
+                {"[" OWN ", {'kind': 'kafka'}]",
+                 "{'ExecStop': [" HOOK ", ['/kafka-server-stop.sh', '--node-id=1']]}", ""},
+                {"[{'pid': 1}]", "{}", "manager:failed "},
+                {"[{'kind': 'kafka', 'node_id': 1}]", "{'ActiveState': 'inactive'}", "manager:failed "},
+                {"[" OWN ", {'pid': 5, 'name': 'monit'}]", "{'MainPID': 5}", "manager:failed "},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *processes = json_of(cases[i][0]);
+
+                given(cases[i][1], NULL);
+                host.processes = processes;
+                assert_string_equal(judge(NULL), cases[i][2]);
+                host.processes = NULL;
+        }
+}
+
+static void a_failed_test_of_the_reload_or_the_login_fails(void **state)
 {
         (void)state;
         given("{}", NULL);
-        host.kafka_has_left_unit = true;
-        assert_string_equal(judge(NULL), "reboot:failed ");
+        host.reload_ends_wait = true;
+        assert_string_equal(judge(NULL), "timeouts:failed ");
+        given("{'TimeoutStopUSec': 9223372036854775807}", NULL);
+        host.reload_ends_wait = true;
+        assert_string_equal(judge(NULL), "");
+        host.login_failure = (struct reason){"wrong password"};
+        assert_string_equal(judge(NULL), "credentials:failed ");
 }
 
 static void the_units_own_file_decides_which_node_it_is(void **state)
@@ -250,10 +294,11 @@ static void too_few_replicas_fail_and_a_single_one_warns(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_teardown(a_failed_test_of_the_reload_or_the_login_fails, tear_down),
                 cmocka_unit_test(each_defect_of_a_unit_is_found),
                 cmocka_unit_test(a_hook_that_cannot_do_its_work_fails),
                 cmocka_unit_test(the_drop_in_that_removes_the_hook_is_named),
-                cmocka_unit_test(a_process_outside_its_unit_is_not_protected_in_a_reboot),
+                cmocka_unit_test(the_hosts_processes_can_undo_the_protection),
                 cmocka_unit_test(the_units_own_file_decides_which_node_it_is),
                 cmocka_unit_test(an_unknown_id_fails_and_an_unconfirmed_one_warns),
                 cmocka_unit_test(a_stepdown_broker_must_run_in_the_unit),

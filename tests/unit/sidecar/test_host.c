@@ -1,4 +1,4 @@
-#include "host/kafka_process.h"
+#include "host/model_core.h"
 #include "base/json_get.h"
 #include "host/unit_core.h"
 #include "host_fixture.h"
@@ -129,24 +129,112 @@ static void settings_that_describe_no_node_are_rejected_with_the_cause(void **st
 
 static void a_process_outside_every_service_belongs_only_to_an_active_unit_without_one(void **state)
 {
-        json_auto_t *one = json_of("[{'pid': 5, 'unit': 'a.service'}, {'pid': 6, 'unit': ''}]");
-        json_auto_t *two = json_of("[{'pid': 6, 'unit': ''}, {'pid': 7, 'unit': ''}]");
+        json_auto_t *one = json_of("[{'kind': 'kafka', 'pid': 5, 'unit': 'a.service'}, {'kind': 'kafka', "
+                                   "'pid': 6, 'unit': ''}]");
+        json_auto_t *two =
+                json_of("[{'kind': 'kafka', 'pid': 6, 'unit': ''}, {'kind': 'kafka', 'pid': 7, 'unit': ''}]");
         json_auto_t *a = json_of("{'Id': 'a.service', 'ActiveState': 'active'}");
         json_auto_t *script = json_of("{'Id': 'b.service', 'ActiveState': 'active'}");
         json_auto_t *stopped = json_of("{'Id': 'b.service', 'ActiveState': 'inactive'}");
         json_auto_t *other = json_of("{'Id': 'b.service', 'ActiveState': 'active', 'MainPID': 99}");
 
         (void)state;
-        assert_int_equal(json_get_int(kafka_process_of(one, a), "pid", 0), 5);
-        assert_int_equal(json_get_int(kafka_process_of(one, script), "pid", 0), 6);
-        assert_null(kafka_process_of(two, script));
-        assert_null(kafka_process_of(one, stopped));
-        assert_null(kafka_process_of(one, other));
+        assert_int_equal(json_get_int(host_kafka_of(one, a), "pid", 0), 5);
+        assert_int_equal(json_get_int(host_kafka_of(one, script), "pid", 0), 6);
+        assert_null(host_kafka_of(two, script));
+        assert_null(host_kafka_of(one, stopped));
+        assert_null(host_kafka_of(one, other));
+}
+
+#define INIT          "{'pid': 1, 'name': 'systemd'}"
+#define NODE(members) "{'kind': 'kafka', 'name': 'java', 'pid': 9, " members "}"
+#define LEADER(name)  "{'pid': 5, 'parent': 1, 'unit': 'a.service', 'name': '" name "'}"
+#define CHILD         NODE("'parent': 5, 'unit': 'a.service'")
+#define ORPHAN        NODE("'parent': 1, 'unit': 'a.service'")
+
+static void a_command_line_gives_the_name_and_the_kind(void **state)
+{
+        static const char *const cases[][3] = {
+                {"['/jdk/java', 'kafka.Kafka', 's']", "java", "kafka"},
+                {"['java', 'org.apache.zookeeper.server.quorum.QuorumPeerMain', 'z']", "java", "zookeeper"},
+                {"['java', '@arguments']", "java", "jvm"},
+                {"['su', 'java', 'kafka.Kafka', 's']", "su", ""},
+                {"['/usr/bin/python3', '-s', '/usr/bin/supervisord']", "supervisord", ""},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *arguments = json_of(cases[i][0]), *process = host_process_parse(arguments);
+
+                assert_string_equal(json_get_text(process, "name"), cases[i][1]);
+                assert_string_equal(json_get_text(process, "kind"), cases[i][2]);
+        }
+}
+
+static void a_node_is_dead_only_if_no_process_can_be_it(void **state)
+{
+        static const struct {
+                const char *processes;
+                enum liveness expected;
+        } cases[] = {
+                {"[" INIT "]", LIVENESS_DEAD},
+                {"[]", LIVENESS_UNKNOWN},
+                {"[" ORPHAN "]", LIVENESS_ALIVE},
+                {"[" INIT "," LEADER("launcher") "]", LIVENESS_UNKNOWN},
+                {"[" INIT "," NODE("'unit': ''") "]", LIVENESS_UNKNOWN},
+                {"[" INIT "," NODE("'unit': 'engine.service'") "]", LIVENESS_UNKNOWN},
+                {"[" INIT "," NODE("'unit': 'b.service', 'hooked': true") "]", LIVENESS_DEAD},
+                {"[" INIT ", {'kind': 'jvm', 'contained': true, 'unit': 'e.service'}]", LIVENESS_UNKNOWN},
+                {"[" INIT ", {'kind': 'jvm', 'unit': 'connect.service'}, {'kind': 'zookeeper'}]",
+                 LIVENESS_DEAD},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *processes = json_of(cases[i].processes);
+                int64_t pid = 0;
+
+                assert_int_equal(host_liveness(processes, "a.service", &pid), cases[i].expected);
+                assert_int_equal(pid, cases[i].expected == LIVENESS_ALIVE ? 9 : 0);
+        }
+}
+
+static void another_manager_is_refused_with_its_name(void **state)
+{
+        static const char *const cases[][3] = {
+                {"[" ORPHAN "]", "{'MainPID': 9}", NULL},
+                {"[" ORPHAN "]", "{'MainPID': 0}", NULL},
+                {"[" LEADER("bash") "," CHILD "]", "{}", NULL},
+                {"[" LEADER("wrapper") "," CHILD "]", "{'ExecStart': [['/opt/kafka/wrapper']]}", NULL},
+                {"[" LEADER("agent") "," CHILD "]", "{}", "agent manages"},
+                {"[" LEADER("supervisord") "," CHILD "]", "{'ExecStart': [['s', 'kafka.conf']]}",
+                 "supervisord"},
+                {"[" LEADER("runsv") "," CHILD "]", "{'MainPID': 0}", "runsv"},
+                {"[" LEADER("cron") "," ORPHAN "]", "{}", "cron"},
+                {"[" LEADER("sh") "," ORPHAN "]", "{}", "sh manages"},
+                {"[]", "{'Id': 'user@999.service'}", "systemctl --user"},
+                {"[" ORPHAN "," ORPHAN "]", "{'MainPID': 0}", "several"},
+        };
+        struct reason why, fix;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++) {
+                json_auto_t *processes = json_of(cases[i][0]),
+                            *unit = json_of("{'Id': 'a.service', 'MainPID': 5}");
+
+                assert_int_equal(json_object_update_new(unit, json_of(cases[i][1])), 0);
+                assert_int_equal(host_check_manager(processes, unit, &why, &fix), cases[i][2] ? -EINVAL : 0);
+                if (cases[i][2])
+                        assert_contains(why.text, cases[i][2]);
+        }
 }
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_command_line_gives_the_name_and_the_kind),
+                cmocka_unit_test(a_node_is_dead_only_if_no_process_can_be_it),
+                cmocka_unit_test(another_manager_is_refused_with_its_name),
                 cmocka_unit_test(unit_files_are_read_as_systemd_reads_them),
                 cmocka_unit_test(own_values_leave_out_stepdowns_drop_in_and_later_ones),
                 cmocka_unit_test(the_hook_and_its_configuration_are_found),

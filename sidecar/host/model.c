@@ -1,9 +1,10 @@
-#include "host/kafka_process.h"
+#include "host/model.h"
 
 #include <dirent.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <systemd/sd-login.h>
 
 #include "base/fs.h"
@@ -33,12 +34,16 @@ static json_t *read_words(int64_t pid, const char *name)
         return words;
 }
 
-static json_t *service_of(int64_t pid)
+static void add_unit(int64_t pid, json_t *process)
 {
         cleanup_with(freep) char *unit = NULL;
         const char *suffix = sd_pid_get_unit((pid_t)pid, &unit) < 0 ? NULL : strrchr(unit, '.');
+        bool is_service = suffix && strcmp(suffix, ".service") == 0;
+        char drop_in[PATH_MAX];
 
-        return json_string(suffix && strcmp(suffix, ".service") == 0 ? unit : "");
+        (void)snprintf(drop_in, sizeof(drop_in), UNIT_DIR "%s.d/" UNIT_DROP_IN, unit ?: "");
+        (void)json_object_update_new(process, json_pack("{s:s, s:b}", "unit", is_service ? unit : "",
+                                                        "hooked", is_service && access(drop_in, F_OK) == 0));
 }
 
 static json_t *cwd_of(int64_t pid)
@@ -62,33 +67,42 @@ static int64_t status_field(const char *status, const char *label, bool *ret_mor
         return value;
 }
 
+/* Any user can start such a program under the name of a JVM, and it then shows another user's ID. */
+static bool is_set_id(int64_t pid)
+{
+        char path[64];
+        struct stat st;
+
+        (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/exe", pid);
+        if (stat(path, &st) < 0)
+                return errno == ENOENT; /* it has exited, and may have been one */
+        return st.st_mode & (S_ISUID | S_ISGID);
+}
+
 static json_t *read_process(int64_t pid)
 {
         cleanup_with(buf_donep) struct buf content = {0};
         json_auto_t *arguments = read_words(pid, "cmdline");
-        const char *program = json_string_value(json_array_get(arguments, 0)), *status;
-        json_auto_t *process = NULL;
-        int64_t uid, gid;
-        bool more;
+        json_auto_t *process = host_process_parse(arguments);
+        const char *status = process ? read_proc(pid, "status", &content) : NULL;
+        bool more, contained;
+        json_int_t uid = status_field(status, "\nUid:", &more), gid = status_field(status, "\nGid:", &more),
+                   parent = status_field(status, "\nPPid:", &more);
 
-        /* su, sudo and shell wrappers repeat the JVM's arguments, and may run as another user. */
-        if (!program || strcmp(basename(program), "java") != 0)
+        (void)status_field(status, "\nNSpid:", &contained);
+        if (uid < 0 || gid < 0)
                 return NULL;
-        process = server_command_parse(arguments, false);
-        status = process ? read_proc(pid, "status", &content) : NULL;
-        uid = status_field(status, "\nUid:", &more);
-        gid = status_field(status, "\nGid:", &more);
-        (void)status_field(status, "\nNSpid:", &more);
-        if (uid < 0 || gid < 0 || more)
+        if (json_object_get(process, "kind") && is_set_id(pid))
+                (void)json_object_del(process, "kind");
+        if (json_object_update_new(process, json_pack("{s:I, s:I, s:I, s:I, s:o, s:b}", "pid",
+                                                      (json_int_t)pid, "parent", parent, "uid", uid, "gid",
+                                                      gid, "cwd", cwd_of(pid), "contained", contained)) < 0)
                 return NULL;
-        if (json_object_update_new(process, json_pack("{s:I, s:I, s:I, s:o, s:o}", "pid", (json_int_t)pid,
-                                                      "uid", (json_int_t)uid, "gid", (json_int_t)gid, "cwd",
-                                                      cwd_of(pid), "unit", service_of(pid))) < 0)
-                return NULL;
+        add_unit(pid, process);
         return TAKE_PTR(process);
 }
 
-json_t *kafka_processes(void)
+json_t *host_processes(void)
 {
         json_t *list = json_array();
         DIR *proc = opendir("/proc");
@@ -96,31 +110,11 @@ json_t *kafka_processes(void)
         int64_t pid;
 
         while (proc && (entry = readdir(proc)))
-                if (parse_int64(entry->d_name, 1, INT32_MAX, &pid) == 0)
+                if (parse_int64(entry->d_name, 1, INT32_MAX, &pid) == 0 && pid != getpid())
                         (void)json_array_append_new(list, read_process(pid)); /* rejects NULL */
         if (proc)
                 (void)closedir(proc);
         return list;
-}
-
-json_t *kafka_process_of(const json_t *processes, const json_t *unit)
-{
-        json_t *process, *stray = NULL;
-        size_t i, n_strays = 0;
-
-        json_array_foreach(processes, i, process)
-        {
-                if (strcmp(json_get_text(process, "unit"), json_get_text(unit, "Id")) == 0 ||
-                    json_get_int(process, "pid", 0) == json_get_int(unit, "MainPID", 0))
-                        return process;
-                if (!json_get_text(process, "unit")[0]) {
-                        stray = process;
-                        n_strays++;
-                }
-        }
-        /* `su -` in an init script moves Kafka to a login session. Such a unit is active without a process.
-         */
-        return n_strays == 1 && unit_is_active(unit) && json_get_int(unit, "MainPID", 0) == 0 ? stray : NULL;
 }
 
 json_t *kafka_process_environment(const json_t *process)
