@@ -7,6 +7,7 @@
 
 #include "base/json_get.h"
 #include "cli/common/cli.h"
+#include "cli/common/kafka_user.h"
 #include "client/command_config.h"
 #include "io/json_lines.h"
 
@@ -23,6 +24,26 @@ static const char *variable(const char *name)
 static int report(const char *verb, const char *error, int r)
 {
         return cli_fail(r, verb, "%s", error ?: strerrordesc_np(-r));
+}
+
+int target_log_in(const char *verb, const char *path)
+{
+        struct reason why = {"out of memory"};
+
+        if (kafka_user_enter_for_login(path, &why) == 0 &&
+            command_config_load(path && path[0] ? path : NULL, &why) == 0)
+                return 0;
+        if (privilege_state() == PRIVILEGE_UNCHANGED)
+                return report(verb, why.text, -EINVAL);
+        return cli_fail(-EINVAL, verb, "%s (as Kafka's user, ID %u)", why.text, (unsigned)geteuid());
+}
+
+/* A configuration names a token's file and an address to send it to. */
+static int enter_for_file(const char *verb, const struct admin_target *flags, enum target_use use)
+{
+        struct reason why;
+
+        return kafka_user_enter(target_file(flags, use), &why) < 0 ? report(verb, why.text, -EINVAL) : 0;
 }
 
 /* --- comparing clusters --- */
@@ -210,12 +231,14 @@ static int check_flags(const char *verb, const struct admin_target *flags, const
 int target_load(const char *verb, const struct admin_target *flags, enum target_use use, struct target *ret)
 {
         cleanup_with(sidecar_config_donep) struct sidecar_config file = {0};
-        cleanup_with(freep) char *error = NULL;
         const char *path = target_file(flags, use), *address;
-        int file_error = sidecar_config_load(path, NULL, &file, NULL);
-        bool anonymous = use == TARGET_QUERY && !flags->config && file.broker_kind != BROKER_REDPANDA;
-        bool has_host_settings;
+        bool anonymous, has_host_settings;
+        int file_error;
 
+        if (enter_for_file(verb, flags, use) < 0)
+                return -EINVAL;
+        file_error = sidecar_config_load(path, NULL, &file, NULL);
+        anonymous = use == TARGET_QUERY && !flags->config && file.broker_kind != BROKER_REDPANDA;
         choose_address(flags, use, &file, ret);
         address = ret->endpoints ?: ret->bootstrap;
         ret->guessed = !address && !path;
@@ -226,8 +249,8 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
         if (check_flags(verb, flags, &file, ret) < 0 ||
             load(verb, path, kind_of(ret, &file), flags, anonymous, ret) < 0)
                 return -EINVAL;
-        if (sidecar_config_log_in(&ret->config, &error) < 0)
-                return report(verb, error, -EINVAL);
+        if (ret->config.broker_kind == BROKER_KAFKA && target_log_in(verb, ret->config.client_properties) < 0)
+                return -EINVAL;
         ret->first_is_broker = address && ret->config.broker_id < 0;
         ret->needs_broker = ret->first_is_broker && strpbrk(address, ", ");
         has_host_settings = !flags->config && file.filled && (path || ret->config.broker_id >= 0);
@@ -252,6 +275,18 @@ void target_done(struct target *t)
 {
         sidecar_config_done(&t->config);
         t->config = (struct sidecar_config){0};
+}
+
+int target_check_operator(const char *verb, bool needs_root_throughout)
+{
+        enum privilege_state state = privilege_state();
+
+        if (state == PRIVILEGE_UNCHANGED || (state == PRIVILEGE_KEPT && !needs_root_throughout))
+                return 0;
+        return report(verb,
+                      "this command needs root's rights, but Kafka's user can influence its client settings "
+                      "or their krb5.conf; use --command-config with files that only root can change",
+                      -EPERM);
 }
 
 /* --- Kafka listeners --- */
@@ -288,7 +323,6 @@ int target_load_brokers(const char *verb, const struct admin_target *flags, stru
         cleanup_with(target_done) struct target t = {0};
         const char *bootstrap = flags->bootstrap ?: variable("STEPDOWN_BOOTSTRAP");
         const char *login = flags->command_config ?: variable("STEPDOWN_COMMAND_CONFIG");
-        struct reason why = {"out of memory"};
         int r = 0;
 
         if (bootstrap) {
@@ -296,6 +330,8 @@ int target_load_brokers(const char *verb, const struct admin_target *flags, stru
         } else if (variable("STEPDOWN_ENDPOINTS")) {
                 r = target_load(verb, &(struct admin_target){0}, TARGET_QUERY, &t)
                             ?: target_brokers(verb, &t.config, ret);
+        } else if (enter_for_file(verb, flags, TARGET_QUERY) < 0) {
+                return -EINVAL;
         } else if (sidecar_config_load(target_file(flags, TARGET_QUERY), NULL, &t.config, NULL) == 0 &&
                    t.config.broker_kind == BROKER_KAFKA) {
                 r = target_brokers(verb, &t.config, ret);
@@ -303,5 +339,5 @@ int target_load_brokers(const char *verb, const struct admin_target *flags, stru
                 if (!login && access(t.config.client_properties, R_OK) == 0)
                         login = t.config.client_properties;
         }
-        return r == 0 && command_config_load(login, &why) < 0 ? report(verb, why.text, -EINVAL) : r;
+        return r ?: target_log_in(verb, login);
 }

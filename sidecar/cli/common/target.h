@@ -3,7 +3,8 @@
  * and the local broker's default port.
  *
  * The host's broker ID and its sidecar apply to a cluster that the user names only if that is provably the
- * host's own. The functions block, and report errors on stderr. Main thread. */
+ * host's own. Root becomes Kafka's user where cli/common/kafka_user.h requires it. The functions block, and
+ * report errors on stderr. Main thread. */
 #pragma once
 
 #include "base/buf.h"
@@ -63,6 +64,11 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
 int target_open(const char *verb, const struct admin_target *flags, enum target_use use, struct target *ret)
         must_check;
 void target_done(struct target *t);
+/* Applies the client.properties @path to the process. NULL or empty: $STEPDOWN_COMMAND_CONFIG. -EINVAL. */
+int target_log_in(const char *verb, const char *path) must_check;
+/* For a subcommand that has called privilege_keep() and logged in: -EPERM if it cannot do root's work.
+ * @needs_root_throughout: even outside AS_OPERATOR. */
+int target_check_operator(const char *verb, bool needs_root_throughout) must_check;
 /* The configuration file, or NULL if there is none. */
 const char *target_file(const struct admin_target *flags, enum target_use use);
 

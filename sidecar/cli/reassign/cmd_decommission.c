@@ -5,6 +5,7 @@
 #include <sys/wait.h>
 
 #include "base/parse.h"
+#include "base/privilege.h"
 #include "cli/kafka/hidden_topics.h"
 #include "cli/reassign/decommission_run.h"
 #include "cli/common/json_out.h"
@@ -127,10 +128,11 @@ static int show_plan(struct decommission *d, const struct options *o)
 /* The command's output goes to stderr, so that stdout stays one JSON document. */
 static int stop_brokers(const char *command)
 {
+        AS_OPERATOR;
         const char *argv[] = {"sh", "-c", "eval \"$1\" >&2", "sh", command, NULL};
         int status = 0;
         pid_t pid;
-        int error = posix_spawn(&pid, "/bin/sh", NULL, NULL, (char **)argv, environ);
+        int error = posix_spawn(&pid, "/bin/sh", NULL, NULL, (char **)argv, privilege_operator_environment());
 
         if (error == 0 && waitpid(pid, &status, 0) == pid && status == 0)
                 return CLI_OK;
@@ -194,7 +196,11 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return cli_usage(self, "--throttle '%s' is not a positive number of bytes per second",
                                  o.throttle);
         d.in.leaving = leaving;
+        if (o.stop_command)
+                privilege_keep();
         status = cluster_open(&c, self->name, &o.where);
+        if (status == CLI_OK && o.stop_command && target_check_operator(self->name, false) < 0)
+                return CLI_USAGE;
         if (status == CLI_OK)
                 status = show_plan(&d, &o);
         return status != CLI_OK || o.dry_run ? status : execute(&d, &o);

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/privilege.h"
 #include "base/slog.h"
 #include "cli/common/admin_ask.h"
 #include "cli/protect/drop_in_core.h"
@@ -309,7 +310,9 @@ static int run_record(const struct roll_options *given, const char *path, struct
 
         if (!show)
                 return CLI_FAILED;
-        if (target_open("roll", &o->target, TARGET_CHANGE, &t) < 0)
+        privilege_keep(); /* for the record and the commands on the hosts */
+        if (target_open("roll", &o->target, TARGET_CHANGE, &t) < 0 ||
+            target_check_operator("roll", o->statefulset) < 0)
                 return CLI_USAGE;
         if (!driver_has(t.config.broker_kind, DRIVER_COUNTS_RESTARTS))
                 return cli_fail(CLI_FAILED, "roll",

@@ -5,7 +5,6 @@
 #include "base/json_get.h"
 #include "cli/kafka/kafka_admin.h"
 #include "cli/roll/probe_traffic.h"
-#include "client/command_config.h"
 #include "wire/create_topics.h"
 #include "wire/delete_topics.h"
 #include "wire/error.h"
@@ -100,12 +99,11 @@ static int ensure_topic(const char *name, struct roll_record *record)
 /* A Stepdown cluster's admin API needs no client settings, so none may have been loaded yet. */
 static int log_in(const struct roll_options *o, const struct sidecar_config *config)
 {
-        struct reason why;
-
-        if (config->broker_kind == BROKER_KAFKA || o->target.bootstrap ||
-            command_config_load(NULL, &why) == 0)
+        if (config->broker_kind == BROKER_KAFKA || o->target.bootstrap)
                 return CLI_OK;
-        return cli_fail(CLI_USAGE, "roll", "%s", why.text);
+        return target_log_in("roll", NULL) < 0 || target_check_operator("roll", o->statefulset) < 0
+                       ? CLI_USAGE
+                       : CLI_OK;
 }
 
 int probe_topic_prepare(const struct roll_options *o, const struct sidecar_config *config,

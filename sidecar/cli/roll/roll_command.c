@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 
 #include "base/buf.h"
+#include "base/privilege.h"
 #include "base/process.h"
 #include "base/text.h"
 #include "drain/main_process.h"
@@ -150,6 +151,7 @@ struct command {
 
 int command_process_open(const struct command_process *p)
 {
+        AS_OPERATOR;
         int fd;
 
         if (p->pid <= 0)
@@ -195,6 +197,7 @@ static int on_exit_seen(struct loop *l, int fd, uint32_t events, void *userdata)
 /* Its whole group: what runs on the other host ends with the connection, or not; the next look tells. */
 static int on_limit(struct loop *l, void *userdata)
 {
+        AS_OPERATOR;
         struct command *c = userdata;
 
         (void)l;
@@ -220,7 +223,7 @@ static _Noreturn void child(int gate, int output, char *const *words)
         if (null < 0 || dup2(null, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
             dup2(output, STDERR_FILENO) < 0 || read(gate, &go, 1) != 1)
                 _exit(126);
-        execvp(words[0], words);
+        execvpe(words[0], words, privilege_operator_environment());
         (void)!write(STDERR_FILENO, "cannot be run: ", 15);
         (void)!write(STDERR_FILENO, words[0], strlen(words[0]));
         _exit(127);
@@ -228,6 +231,7 @@ static _Noreturn void child(int gate, int output, char *const *words)
 
 static int fork_child(struct command *c, const struct command_words *words)
 {
+        AS_OPERATOR;
         int gate[2] = {-1, -1};
         int r = 0;
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/privilege.h"
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -107,6 +108,7 @@ static int add(struct planning *p, const char *id_text, const char *host, const 
 /* A line a broker: "ID HOST"; # begins a comment. */
 static int read_hosts(struct planning *p)
 {
+        AS_OPERATOR;
         cleanup_with(buf_donep) struct buf b = {0};
         char *text, *save = NULL, where[400];
         int r, number = 0;

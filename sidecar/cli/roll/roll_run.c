@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/file.h>
 
+#include "base/privilege.h"
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -87,6 +88,7 @@ int roll_lock(const char *state_file)
 
 static int save(struct run *run)
 {
+        AS_OPERATOR;
         char *text = roll_record_format(run->record);
         int r = text ? 0 : -ENOMEM;
 

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "base/fs.h"
+#include "base/privilege.h"
 #include "base/text.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
@@ -85,6 +86,7 @@ static int alter(struct cluster *c, const struct alter_user_scram_credentials_re
 
 static const char *read_password(struct cluster *c, const char *path, struct buf *content)
 {
+        AS_OPERATOR;
         char *text = NULL;
         int r = 0;
 
@@ -189,6 +191,8 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         mechanism = find_name(sasl_mechanism_names, wire_str(o.mechanism));
         if (o.mechanism && mechanism != SASL_SCRAM_SHA_256 && mechanism != SASL_SCRAM_SHA_512)
                 return cli_usage(verb, "--mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
+        if (strcmp(argv[1], "set") == 0)
+                privilege_keep(); /* for the password's file */
         r = cluster_open(&c, verb->name, &o.where);
         if (r != CLI_OK)
                 return r;
