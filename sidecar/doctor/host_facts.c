@@ -8,11 +8,12 @@
 #include "base/text.h"
 #include "host/model.h"
 #include "host/server_core.h"
+#include "host/server_expand.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
 
+#define ERROR_PREFIX "stepdown topics: "
 #define LOGIN_MS     60000
-#define OUTPUT_BYTES 4096
 
 static bool hook_reads(const json_t *unit, const char *path)
 {
@@ -52,12 +53,15 @@ static void note_other_unit(const char *name, struct doctor_host *host)
 /* Another user's process could name a file that only this user may read, or one that blocks. */
 static void describe_node(json_t *process)
 {
-        json_auto_t *settings = NULL;
+        json_auto_t *written = NULL, *environment = NULL, *settings = NULL;
         struct reason why;
         const char *roles;
 
         if (json_get_int(process, "uid", -1) != geteuid() ||
-            kafka_process_settings(process, &settings, &why) < 0)
+            kafka_process_settings(process, &written, &why) < 0)
+                return;
+        environment = kafka_process_environment(process);
+        if (server_settings_expand(written, environment, process, &settings, &why) < 0)
                 return;
         roles = server_setting(settings, "process.roles", "");
         (void)json_object_update_new(
@@ -69,8 +73,8 @@ static void describe_node(json_t *process)
 static void try_login(const char *config_path, struct reason *ret_failure)
 {
         cleanup_with(sidecar_config_donep) struct sidecar_config c = {0};
-        cleanup_with(buf_donep) struct buf output = {0};
-        json_auto_t *error = NULL;
+        cleanup_with(buf_donep) struct buf output = {0}, errors = {0};
+        const char *message;
         int r;
 
         if (sidecar_config_load(config_path, NULL, &c, NULL) < 0 || c.broker_kind != BROKER_KAFKA ||
@@ -79,17 +83,16 @@ static void try_login(const char *config_path, struct reason *ret_failure)
         r = process_run(
                 &(struct process_command){
                         .argv = (const char *const[]){(STEPDOWN_BINDIR "/stepdown"), "topics", "list",
-                                                      "--json", "--bootstrap-server", c.bootstrap_servers,
+                                                      "--bootstrap-server", c.bootstrap_servers,
                                                       "--command-config", c.client_properties, NULL},
                         .timeout_ms = LOGIN_MS,
-                        .output_max_bytes = OUTPUT_BYTES},
+                        .errors = &errors},
                 &output);
         if (r == 0)
                 return;
-        error = json_loadb((const char *)output.data, output.len, 0, NULL);
-        reason_format(ret_failure, "%s",
-                      json_string_value(json_object_get(error, "message"))
-                              ?: strerrordesc_np(r < 0 ? -r : EIO));
+        message = strstr(buf_cstr(&errors) ?: "", ERROR_PREFIX);
+        message = message ? message + strlen(ERROR_PREFIX) : strerrordesc_np(r < 0 ? -r : EIO);
+        reason_format(ret_failure, "%.*s", (int)strcspn(message, "\n"), message);
 }
 
 void host_facts_collect(const char *unit, const char *config_path, struct doctor_host *host)

@@ -8,6 +8,7 @@
 #include "cli/protect/client_core.h"
 #include "cli/protect/unprivileged.h"
 #include "host/model.h"
+#include "host/server_expand.h"
 
 /* --- as the node's user --- */
 
@@ -46,15 +47,16 @@ static void report_node(void *result, const void *userdata)
         const json_t *command = userdata, *environment = json_object_get(command, "environment");
         cleanup_with(freep) char *path = server_command_path(command, json_get_text(command, "properties"));
         struct reason cause = {"out of memory"};
-        json_auto_t *settings = NULL;
+        json_auto_t *written = NULL, *settings = NULL;
         struct kafka_report *ret = result;
         struct server_node node;
         char hostname[256];
 
-        if (kafka_process_settings(command, &settings, &ret->failure) < 0)
+        if (kafka_process_settings(command, &written, &ret->failure) < 0)
                 return;
         canonical_hostname(hostname);
-        if (server_node_derive(settings, hostname, &node, &cause) < 0) {
+        if (server_settings_expand(written, environment, command, &settings, &cause) < 0 ||
+            server_node_derive(settings, hostname, &node, &cause) < 0) {
                 reason_format(&ret->failure, "cannot use %s: %.400s", json_get_text(command, "properties"),
                               cause.text);
                 return;
