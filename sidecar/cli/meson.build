@@ -23,6 +23,7 @@ cli_lib = static_library('cli', files(
         'drain/document_print.c', 'drain/forecast_print.c',
         'drain/drain_session.c',
         'drain/restart_report.c',
+        'drain/stop_subject.c',
         'groups/cmd_groups.c',
         'groups/group_client.c',
         'groups/group_reset.c',

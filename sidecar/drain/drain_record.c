@@ -2,6 +2,7 @@
 #include "drain/drain_record.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -148,13 +149,11 @@ int drain_record_write(const char *path, const struct drain_status *s)
 
 static json_t *read_object(const char *path)
 {
-        cleanup_with(buf_donep) struct buf b = {0};
-        json_t *o;
+        cleanup_with(closep) int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+        cleanup_with(freep) char *text = fd < 0 ? NULL : malloc(RECORD_BYTES);
+        ssize_t len = text ? read(fd, text, RECORD_BYTES) : -1;
+        json_t *o = len > 0 ? json_loadb(text, (size_t)len, 0, NULL) : NULL;
 
-        buf_init(&b, RECORD_BYTES);
-        if (fs_read_file(path, RECORD_BYTES, &b) < 0)
-                return NULL;
-        o = json_loadb((const char *)b.data, b.len, 0, NULL);
         if (!json_is_object(o)) {
                 json_decref(o);
                 return NULL;

@@ -10,11 +10,13 @@
 #include "base/slog.h"
 #include "base/systemd_jobs.h"
 #include "cli/common/admin_ask.h"
+#include "cli/common/kafka_user.h"
 #include "cli/drain/drain_session.h"
 #include "cli/drain/restart_report.h"
 #include "cli/common/json_out.h"
 #include "cli/common/terminal.h"
 #include "cli/common/verbs.h"
+#include "cli/drain/stop_subject.h"
 #include "drain/drain_record.h"
 #include "drain/notify.h"
 #include "drain/sidecar_config.h"
@@ -31,6 +33,7 @@ struct options {
         struct admin_target target;
         const char *hint;  /* follows "no response" */
         bool needs_broker; /* unless the sidecar knows it */
+        struct stop_subject subject;
 };
 
 #define AT(member) offsetof(struct options, member)
@@ -150,9 +153,29 @@ static void print_details(const struct drain_status *st, const struct sidecar_co
                 print_not_started(st, by_sidecar);
 }
 
+static bool writes_record(const struct options *o)
+{
+        return o->result_file || o->record_exit || under_exec_stop();
+}
+
+/* Root must not read or write the record in a directory where Kafka's user can leave a link. */
+static void enter_for_record(const char *path)
+{
+        struct account user;
+        struct reason why;
+
+        if ((geteuid() != 0 && privilege_state() != PRIVILEGE_KEPT) || !kafka_user_controls(path, &user))
+                return;
+        privilege_renounce();
+        /* The stop must still wait, and the record's own functions follow no link. */
+        if (kafka_user_enter(path, &why) < 0)
+                (void)cli_fail(0, "drain", "%s", why.text);
+}
+
 static void write_result(const struct options *o, const struct sidecar_config *config, bool by_systemd,
                          const struct drain_status *st)
 {
+        AS_OPERATOR;
         const char *path = o->result_file ? o->result_file : config->result_file;
         int r;
 
@@ -166,19 +189,12 @@ static void write_result(const struct options *o, const struct sidecar_config *c
 
 static void record_none(const char *path, const char *why)
 {
+        AS_OPERATOR;
         int r = drain_record_none(path, why);
 
         if (r < 0)
                 slog_warning("result-not-written", "cannot write the stop record", SL_STR("path", path),
                              SL_ERR(r));
-}
-
-static int64_t main_pid(void)
-{
-        const char *text = getenv("MAINPID");
-        int64_t pid = 0;
-
-        return text && parse_int64(text, 1, INT32_MAX, &pid) == 0 ? pid : 0;
 }
 
 static void fill_session(const struct options *o, const struct sidecar_config *config,
@@ -195,7 +211,7 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                                        : "",
                 .requested_by = by_systemd ? "systemd" : "stepdown drain",
                 .deadline_ms = o->deadline_ms,
-                .main_pid = by_systemd ? main_pid() : 0,
+                .main_pid = o->subject.pid,
                 .undo = o->undo,
                 .force = o->force,
                 .cluster_stop = o->cluster_shutdown,
@@ -382,6 +398,7 @@ static int check_usage(const struct options *o, int n_args)
 
 static int do_record_exit(const struct options *o, const struct sidecar_config *config)
 {
+        AS_OPERATOR;
         const char *path = o->result_file ? o->result_file : config->result_file;
         int r = drain_record_exit(path);
 
@@ -413,8 +430,11 @@ static void record_no_config(const struct options *o)
 
         if (!under_exec_stop() || o->status || o->undo)
                 return;
+        enter_for_record(path);
         record_none(path, "configuration");
         if (o->record_exit) {
+                AS_OPERATOR;
+
                 (void)!drain_record_exit(path); /* a failure was told of just now */
                 return;
         }
@@ -437,26 +457,6 @@ static bool sidecar_can_stand_in(const struct options *o, struct sidecar_config 
                 return false;
         fd = json_connect(o->socket ? o->socket : config->control_socket);
         return fd >= 0;
-}
-
-enum main_exit { MAIN_NOT_EXITED, MAIN_SUCCEEDED, MAIN_FAILED };
-
-/* A missing MAINPID proves nothing: the unit of an init script never has a main process. */
-static enum main_exit main_exit(const struct options *o)
-{
-        const char *code = getenv("EXIT_CODE"), *status = getenv("EXIT_STATUS");
-
-        if (o->record_exit || o->status || o->undo || !under_exec_stop() || main_pid() > 0 || !code)
-                return MAIN_NOT_EXITED;
-        return strcmp(code, "exited") == 0 && status && strcmp(status, "0") == 0 ? MAIN_SUCCEEDED
-                                                                                 : MAIN_FAILED;
-}
-
-/* In another project's unit, as with Type=oneshot, the main process may only have launched the broker. */
-static bool main_process_is_the_broker(const struct sidecar_config *config)
-{
-        return config->broker_kind == BROKER_STEPDOWN &&
-               (!config->broker_unit[0] || strcmp(config->broker_unit, SIDECAR_BROKER_UNIT) == 0);
 }
 
 /* Waiting would only delay the restart. */
@@ -505,14 +505,22 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return r;
         if (check_usage(&o, n_args) < 0)
                 return CLI_USAGE;
-        if (main_exit(&o) == MAIN_FAILED)
+        if (under_exec_stop() && !o.record_exit && !o.status && !o.undo)
+                o.subject = stop_subject_find();
+        if (stop_subject_is_gone(&o.subject, NULL))
                 return nothing_to_drain();
+        if (writes_record(&o))
+                privilege_keep(); /* the record's directory may be root's */
+        if (under_exec_stop())
+                enter_for_record(o.result_file);
         if (target_open(self->name, &o.target, is_hook(&o) ? TARGET_HOOK : TARGET_CHANGE, &t) < 0 &&
             !sidecar_can_stand_in(&o, &t.config)) {
                 record_no_config(&o);
                 return CLI_USAGE;
         }
-        if (main_exit(&o) == MAIN_SUCCEEDED && main_process_is_the_broker(&t.config))
+        if (writes_record(&o))
+                enter_for_record(o.result_file ?: t.config.result_file);
+        if (stop_subject_is_gone(&o.subject, &t.config))
                 return nothing_to_drain();
         if (t.named)
                 bypass_foreign_sidecar(&o, &t);
