@@ -26,6 +26,8 @@ class Host:
 
 
 class KafkaHosts(HostsCluster):
+    spare_hosts = 0  # they boot, but get no node
+
     def __init__(self, directory, build):
         super().__init__(directory, build, 3)
         self.nodes = [Host(i, self.address(i)) for i in self.ids]
@@ -33,14 +35,20 @@ class KafkaHosts(HostsCluster):
     def up(self):
         image = self.dir / "image"
         self.add_programs(image)
-        shutil.copytree(jars("4.4"), image / "opt/kafka")
-        self.hosts("up", "--count", len(self.ids), "--layer", image)
+        self.add_kafka(image)
+        self.hosts("up", "--count", len(self.ids) + self.spare_hosts, "--layer", image)
         self._enter_switch()
+        self.start_nodes()
+
+    def start_nodes(self):
         in_parallel(self.install_kafka, self.ids)
         self.wait_in_sync()
 
     def add_programs(self, image):
         run("meson", "install", "-C", self.build, "--no-rebuild", "--quiet", env={**os.environ, "DESTDIR": str(image)})
+
+    def add_kafka(self, image):
+        shutil.copytree(jars("4.4"), image / "opt/kafka")
 
     def settings(self, i):
         own = self.address(i)
@@ -53,14 +61,23 @@ class KafkaHosts(HostsCluster):
     def write_unit(self, i):
         (self.root(i) / "etc/systemd/system/kafka.service").write_text(UNIT)
 
-    def install_kafka(self, i):
+    def configure(self, i):
         (self.root(i) / "etc/kafka").mkdir()
         write_properties(self.root(i) / "etc/kafka/server.properties", self.settings(i))
-        self.write_unit(i)
         self.exec(i, "sh", "-ec", "id kafka || useradd --system kafka; install -d -o kafka /var/lib/kafka")
-        self.exec(i, "setpriv", "--reuid=kafka", "--regid=kafka", "--clear-groups", *JAVA, "kafka.tools.StorageTool",
-                  "format", "-t", CLUSTER_ID, "-c", "/etc/kafka/server.properties")
+
+    def install_kafka(self, i):
+        self.configure(i)
+        self.write_unit(i)
+        self.format(i)
         self.exec(i, "sh", "-ec", "systemctl daemon-reload; systemctl start kafka")
+
+    def java(self, i, *args):
+        return self.exec(i, "setpriv", "--reuid=kafka", "--regid=kafka", "--clear-groups", *JAVA, *args).stdout
+
+    def format(self, i, *options):
+        self.java(i, "kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", "/etc/kafka/server.properties",
+                  *options)
 
     def add_sidecar(self, i):
         return self.exec(i, "stepdown", "protect").stdout

@@ -14,12 +14,20 @@ from stock_kafka import jars
 NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q", "float64": ">d", "uuid": "16s"}
 
 
+def expand(field, common):
+    """Gives the fields whose type is one of the @common structs that struct's fields."""
+    field = common.get(field["type"].removeprefix("[]"), {}) | field
+    return field | {"fields": [expand(f, common) for f in field["fields"]]} if "fields" in field else field
+
+
 @functools.cache
 def schema(name, release):
     with zipfile.ZipFile(next(Path(jars(release)).glob("kafka-clients-*.jar"))) as jar:
-        return json.loads(re.sub(r"(?m)^\s*//.*", "", jar.read(f"common/message/{name}.json").decode()))
+        message = json.loads(re.sub(r"(?m)^\s*//.*", "", jar.read(f"common/message/{name}.json").decode()))
+    return expand(message, {s["name"]: s for s in message.get("commonStructs", [])})
 
 
+@functools.cache
 def includes(versions, version):
     first, last = re.fullmatch(r"(\d+|none)(?:\+|-(\d+))?", versions).groups()
     return first != "none" and int(first) <= version <= (version if "+" in versions else int(last or first))
