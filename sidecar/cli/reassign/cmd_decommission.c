@@ -167,7 +167,7 @@ static int execute(struct decommission *d, const struct options *o)
         for (int32_t i = 0; i < d->in.n_leaving; i++)
                 if (cluster_is_live(d->in.metadata, d->in.leaving[i]))
                         printf("Broker %d has no replicas. Stop it now, before a new topic uses it: run "
-                               "'systemctl disable --now stepdown-broker' on its host, or scale down the "
+                               "'systemctl disable --now' for its unit, or scale down the "
                                "StatefulSet.\n",
                                d->in.leaving[i]);
                 else
