@@ -159,18 +159,12 @@ static int64_t stop_timeout_ms(const json_t *unit)
 /* Earlier releases of the drop-in set TimeoutStopSec=5min. */
 static bool drop_in_shortens_timeout(const json_t *unit)
 {
-        json_auto_t *own = unit_own_values(unit, "TimeoutStopSec"),
-                    *both = unit_own_values(unit, "TimeoutSec"), *set = json_array();
-        const json_t *values = json_array_size(own) > 0 ? own : both;
-        const char *text = json_string_value(json_array_get(values, json_array_size(values) - 1));
+        json_auto_t *set = json_array();
         const char *drop_in = unit_drop_in_text(unit);
-        int64_t own_ms;
 
-        if (!text || !drop_in || unit_file_values(drop_in, "TimeoutStopSec", set) < 0 ||
-            json_array_size(set) == 0)
+        if (!drop_in || unit_file_values(drop_in, "TimeoutStopSec", set) < 0 || json_array_size(set) == 0)
                 return false;
-        /* 0 means no limit. A spelling that is not understood may be longer too. */
-        return unit_parse_span(text, &own_ms) < 0 || own_ms > stop_timeout_ms(unit);
+        return unit_own_stop_timeout_ms(unit, 0) > stop_timeout_ms(unit);
 }
 
 static struct drain_terms hook_terms(const struct sidecar_config *c, const struct doctor_host *h)

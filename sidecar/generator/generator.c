@@ -2,31 +2,39 @@
  *
  * A reload forgets EXTEND_TIMEOUT_USEC=, so a stop that has waited for longer than TimeoutStopSec= would time
  * out. But systemd reads its queued notifications before its timers, so the generator queues an extension for
- * each of Stepdown's processes. It also keeps the stop commands behind the hook current. */
+ * each of Stepdown's processes, and for a stop command that follows the hook. It also keeps the stop commands
+ * behind the hook current. */
 #include <glob.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sysexits.h>
+#include <systemd/sd-login.h>
 
+#include "base/clock.h"
 #include "base/fs.h"
+#include "drain/main_process.h"
 #include "drain/notify.h"
 #include "host/unit_core.h"
 #include "host/unit_files.h"
 
-#define STAT_BYTES 2048
+#define STAT_BYTES             2048
+#define ENVIRONMENT_BYTES      ((size_t)1 << 20)
+#define DEFAULT_TIMEOUT_MS     90000  /* systemd's */
+#define INIT_SCRIPT_TIMEOUT_MS 300000 /* of the unit that systemd generates for one */
 
 /* --- timeouts --- */
 
 /* Not sd_pid_notify(): it blocks on a full queue, which systemd cannot empty before this program exits. */
-static int extend_for(int fd, pid_t pid)
+static int extend_for(int fd, pid_t pid, int64_t ms)
 {
         const struct ucred sender = {.pid = pid};
         _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(sender))] = {0};
         char text[64];
-        struct iovec data = {text, (size_t)snprintf(text, sizeof(text), "EXTEND_TIMEOUT_USEC=%d",
-                                                    NOTIFY_EXTEND_MS * 1000)};
+        struct iovec data = {text,
+                             (size_t)snprintf(text, sizeof(text), "EXTEND_TIMEOUT_USEC=%" PRId64, ms * 1000)};
         struct msghdr message = {
                 .msg_iov = &data, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof(control)};
         struct cmsghdr *header = CMSG_FIRSTHDR(&message);
@@ -44,24 +52,47 @@ static bool may_send_for_others(void)
 
         if (socketpair(AF_UNIX, SOCK_DGRAM, 0, pair) < 0)
                 return false;
-        r = extend_for(pair[0], 1);
+        r = extend_for(pair[0], 1, 0);
         closep(&pair[0]);
         closep(&pair[1]);
         return r == 0;
 }
 
-/* The ID of a child of systemd whose name begins with "stepdown", or 0. An impostor gains only a message that
- * it could have sent itself. Unlike the command line, this file never waits for a hung process. */
-static pid_t own_process(const char *stat_path)
+/* After a reload, systemd counts such a command's timeout from the start of the hook. 0: @pid is none. */
+static int64_t stop_command_left_ms(pid_t pid)
+{
+        static const char marker[] = "\0SERVICE_RESULT=";
+        cleanup_with(buf_donep) struct buf variables = {0};
+        cleanup_with(freep) char *name = NULL;
+        json_auto_t *unit = NULL;
+        char path[PATH_MAX];
+        int64_t limit_ms, age_ms;
+
+        if (sd_pid_get_unit(pid, &name) < 0 || !unit_files_have_hook(name))
+                return 0;
+        (void)snprintf(path, sizeof(path), "/proc/%d/environ", (int)pid);
+        if (fs_read_file(path, ENVIRONMENT_BYTES, &variables) < 0 || variables.len == 0 ||
+            !memmem(variables.data, variables.len, marker, sizeof(marker) - 1))
+                return 0;
+        unit = unit_files_find(name);
+        limit_ms = unit ? unit_own_stop_timeout_ms(unit, DEFAULT_TIMEOUT_MS) : INIT_SCRIPT_TIMEOUT_MS;
+        age_ms = clock_boot_ms() - process_start_ticks(pid) * 1000 / sysconf(_SC_CLK_TCK);
+        return limit_ms > INT32_MAX ? DEFAULT_TIMEOUT_MS : limit_ms - age_ms;
+}
+
+/* How much longer the process may take; not positive if it needs no extension. An impostor gains only a
+ * message that it could have sent itself. */
+static int64_t extension_ms(const char *stat_path, pid_t pid)
 {
         cleanup_with(buf_donep) struct buf content = {0};
         const char *text = fs_read_file(stat_path, STAT_BYTES, &content) < 0 ? NULL : buf_cstr(&content);
         const char *name_end = text ? strrchr(text, ')') : NULL;
+        bool is_child_of_systemd = name_end && strlen(name_end) > 3 && strncmp(name_end + 3, " 1 ", 3) == 0;
 
-        if (!name_end || !strstr(text, " (stepdown") || strlen(name_end) < 4 ||
-            strncmp(name_end + 3, " 1 ", 3) != 0)
+        /* Reading the memory of a JVM on a hung disk could block, and the reload with it. */
+        if (!is_child_of_systemd || strstr(text, " (java) "))
                 return 0;
-        return (pid_t)strtol(text, NULL, 10);
+        return strstr(text, " (stepdown") ? NOTIFY_EXTEND_MS : stop_command_left_ms(pid);
 }
 
 /* False if a waiting stop would not survive a reload. */
@@ -79,8 +110,9 @@ static bool extend_timeouts(void)
         if (glob("/proc/[0-9]*/stat", GLOB_NOSORT, NULL, &found) != 0)
                 return false;
         for (size_t i = 0; i < found.gl_pathc; i++) {
-                pid_t pid = own_process(found.gl_pathv[i]);
-                int r = pid > 0 ? extend_for(fd, pid) : 0;
+                pid_t pid = (pid_t)strtol(found.gl_pathv[i] + strlen("/proc/"), NULL, 10);
+                int64_t ms = extension_ms(found.gl_pathv[i], pid);
+                int r = ms > 0 ? extend_for(fd, pid, ms) : 0;
 
                 if (r < 0 && r != -ESRCH)
                         return false;

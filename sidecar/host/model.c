@@ -10,7 +10,7 @@
 #include "base/fs.h"
 #include "base/json_get.h"
 #include "host/server_core.h"
-#include "host/unit_core.h"
+#include "host/unit_files.h"
 
 #define FILE_BYTES ((size_t)4 << 20) /* Kafka's class path names every jar */
 
@@ -39,11 +39,9 @@ static void add_unit(int64_t pid, json_t *process)
         cleanup_with(freep) char *unit = NULL;
         const char *suffix = sd_pid_get_unit((pid_t)pid, &unit) < 0 ? NULL : strrchr(unit, '.');
         bool is_service = suffix && strcmp(suffix, ".service") == 0;
-        char drop_in[PATH_MAX];
 
-        (void)snprintf(drop_in, sizeof(drop_in), UNIT_DIR "%s.d/" UNIT_DROP_IN, unit ?: "");
         (void)json_object_update_new(process, json_pack("{s:s, s:b}", "unit", is_service ? unit : "",
-                                                        "hooked", is_service && access(drop_in, F_OK) == 0));
+                                                        "hooked", is_service && unit_files_have_hook(unit)));
 }
 
 static json_t *cwd_of(int64_t pid)

@@ -124,6 +124,19 @@ json_t *unit_own_values(const json_t *unit, const char *key)
         return TAKE_PTR(values);
 }
 
+int64_t unit_own_stop_timeout_ms(const json_t *unit, int64_t unset_ms)
+{
+        json_auto_t *own = unit_own_values(unit, "TimeoutStopSec"),
+                    *both = unit_own_values(unit, "TimeoutSec");
+        const json_t *values = json_array_size(own) > 0 ? own : both;
+        const char *text = json_string_value(json_array_get(values, json_array_size(values) - 1));
+        int64_t ms;
+
+        if (!text)
+                return unset_ms;
+        return unit_parse_span(text, &ms) < 0 ? INT64_MAX : ms;
+}
+
 const char *unit_overriding_drop_in(const json_t *unit)
 {
         const json_t *files = json_object_get(unit, "Files");

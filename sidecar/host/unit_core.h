@@ -26,6 +26,9 @@ int unit_file_values(const char *text, const char *key, json_t *values) must_che
 /* The same for all files that systemd reads before UNIT_DROP_IN: the unit as it is without Stepdown. The
  * caller releases the array. NULL: out of memory. */
 json_t *unit_own_values(const json_t *unit, const char *key);
+/* Its TimeoutStopSec= by those files; @unset_ms if they have none. INT64_MAX: no limit, or an unknown
+ * spelling. */
+int64_t unit_own_stop_timeout_ms(const json_t *unit, int64_t unset_ms);
 /* The text of the unit's UNIT_DROP_IN, or NULL. */
 const char *unit_drop_in_text(const json_t *unit);
 

@@ -6,6 +6,7 @@
 
 #include "base/fs.h"
 #include "base/json_get.h"
+#include "host/unit_core.h"
 
 #define UNIT_FILE_BYTES ((size_t)256 * 1024)
 
@@ -95,4 +96,12 @@ json_t *unit_files_find(const char *name)
                 return NULL;
         return json_pack("{s:s, s:O}", "FragmentPath", json_get_text(json_array_get(files, 0), "path"),
                          "Files", files);
+}
+
+bool unit_files_have_hook(const char *name)
+{
+        char path[PATH_MAX];
+
+        (void)snprintf(path, sizeof(path), UNIT_DIR "%s.d/" UNIT_DROP_IN, name);
+        return access(path, F_OK) == 0;
 }

@@ -10,3 +10,5 @@ int unit_files_add(json_t *files, const char *path) must_check;
 /* The members "FragmentPath" and "Files" of unit_load(), by the search rules of systemd.unit(5), but without
  * aliases and the output of generators. NULL if there is no unit file. */
 json_t *unit_files_find(const char *name);
+/* Whether the service has Stepdown's drop-in. */
+bool unit_files_have_hook(const char *name);
