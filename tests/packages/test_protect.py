@@ -192,11 +192,19 @@ class ThreeKindsOfUnit(ProtectCase):
             totals = load.finish()
         self.assertEqual((totals["lost"], totals["failed"], watch.smallest), (0, 0, 2), totals)
         self.assertEqual([(cl.result(i)["verdict"], cl.result(i)["service_result"]) for i in cl.ids],
-                         [("cleared", "success")] * 3)
+                         [("cleared", "exit-code"), ("cleared", "exit-code"), ("cleared", "success")])
         self.assertFalse(set(before) & set(self.processes()))
         self.assertTrue((cl.root(2) / "var/lib/kafka/kafka-was-stopped").exists(), "its own ExecStop= did not run")
         for i in cl.ids:
             print(self.sh(i, "stepdown doctor"))
+
+    def test_a_roll_logs_in_as_kafkas_user_and_runs_its_commands_as_root(self):
+        self.stepdown(1, "protect")
+        self.sh(1, """cd /root; umask 077; echo 1 here >hosts
+            MARK=kept stepdown roll --brokers 1 --hosts hosts --state state --host-command 'sh -c' \\
+                --between 'echo $(id -un) $MARK $(ps -o user= -C stepdown) >seen'""")
+        self.assertEqual(self.sh(1, "cat /root/seen"), "root kept kafka")
+        self.cluster.wait_in_sync()
 
     def test_removing_the_package_leaves_a_unit_that_stops_as_before(self):
         self.stepdown(2, "protect", "--set", "drain.deadline=20min")
@@ -250,8 +258,8 @@ class ThreeKindsOfUnit(ProtectCase):
 
     def test_settings_that_cannot_connect_change_nothing(self):
         untouched = self.files(1)
-        self.sh(1, "echo security.protocol=SSL >/root/bare.properties")
-        error = self.stepdown(1, "protect", "--command-config", "/root/bare.properties", status=69)
+        self.sh(1, "echo security.protocol=SSL >/etc/bare.properties")
+        error = self.stepdown(1, "protect", "--command-config", "/etc/bare.properties", status=69)
         self.assertIn("certificate", error["message"])
         self.assertEqual(self.files(1), untouched)
 
@@ -287,6 +295,8 @@ class BrokerAndController(ProtectCase):
         self.assertEqual(self.failures(1, "kafka"), {"reboot"})
         self.assertIn("other_units", [f["name"] for f in first["doctor"]["findings"]])
         self.assertEqual(self.failures(1, "kraft"), {"hook"})
+        self.assertIn("kafka-server-stop.sh", str(self.stepdown(1, "protect", "kraft", status=80)["doctor"]))
+        self.sh(1, "sed -i /^ExecStop=/d /etc/systemd/system/kraft.service")
         second = self.stepdown(1, "protect", "kraft")
         self.assertEqual([(r["sidecar"], r["doctor"]["broker"]) for r in (first, second)],
                          [("stepdown-sidecar.service", 1), ("stepdown-sidecar@kraft.service", 9)])

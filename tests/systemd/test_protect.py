@@ -1,0 +1,289 @@
+"""What `stepdown protect` installs, and with whose rights, on one host with real systemd.
+
+A shell named `java` stands in for Kafka's process. No cluster responds, so every stop of a live node waits.
+"""
+
+import json
+import os
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+
+import cluster as c
+from host_cluster import HostsCluster, run
+
+PROPERTIES = "/etc/kafka/server.properties"
+JVM = f"/opt/jdk/java /opt/jdk/idle kafka.Kafka {PROPERTIES}"
+AS_BROKER = "setpriv --reuid=broker --regid=platform --clear-groups"
+PLAIN = f"Type=exec\nUser=broker\nExecStart={JVM}\n"
+DETACHED = f"Type=oneshot\nRemainAfterExit=yes\nExecStart=setsid -f {AS_BROKER} {JVM}\n"
+DROP_INS = "/etc/systemd/system/kafka.service.d"
+CLIENT = "/etc/stepdown/kafka.client.properties"
+RECORD = "/var/lib/stepdown/kafka/last-stop.json"
+PROVIDER = "org.apache.kafka.common.config.provider."
+NODE = "node.id=1\nprocess.roles=broker\ninter.broker.listener.name=IN\nlisteners=IN://127.0.0.1:9\n"
+PLAINTEXT = NODE + "listener.security.protocol.map=IN:PLAINTEXT\n"
+TOKEN = ("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n"
+         "stepdown.oauthbearer.token.command=(grep Uid: /proc/self/status; env) >/etc/kafka/seen; echo abc\n")
+FAKE_LISTENER = """# Accepts a SaslHandshake, so that the client fetches its token, and then hangs up.
+import socket
+with socket.socket(fileno=0) as client:
+    client.recv(4096)
+    client.sendall((10).to_bytes(4, "big") + bytes(10))
+    client.recv(4096)
+"""
+QUERIES = ("check 1", "cluster", "drains", "topics list", "groups list", "drain --status", "doctor",
+           "roll --dry-run --host-command 'sh -c'")
+
+
+def with_password(password):
+    return NODE + f"""listener.security.protocol.map=IN:SASL_PLAINTEXT
+sasl.mechanism.inter.broker.protocol=PLAIN
+listener.name.in.plain.sasl.jaas.config=PlainLoginModule required username="b" password="{password}";
+config.providers=file,env
+config.providers.file.class={PROVIDER}FileConfigProvider
+config.providers.env.class={PROVIDER}EnvVarConfigProvider
+"""
+
+
+class OneHost(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        directory = Path(tempfile.mkdtemp(prefix="stepdown-protect-"))
+        cls.hosts = HostsCluster(directory, c.find_build(), 1)
+        if (probe := cls.hosts.hosts("check", check=False)).returncode:
+            raise unittest.SkipTest(probe.stdout)
+        cls.addClassCleanup(shutil.rmtree, directory, ignore_errors=True)
+        cls.addClassCleanup(cls.hosts.hosts, "down", check=False)
+        run("meson", "install", "-C", cls.hosts.build, "--no-rebuild", "--quiet",
+            env={**os.environ, "DESTDIR": str(directory / "image")})
+        cls.hosts.hosts("up", "--count", 1, "--layer", directory / "image")
+        cls.hosts.exec(1, "sh", "-ec", """groupadd platform; useradd -r -g platform broker; useradd -r -g platform other
+            install -d -o broker /etc/kafka; install -D /bin/dash /opt/jdk/java; install /bin/dash /opt/jdk/supervisord
+            mkfifo -m 666 /opt/jdk/never; echo 'read x </opt/jdk/never' >/opt/jdk/idle
+            umask 077; echo word=only-for-root >/etc/root-only""")
+
+    def sh(self, script, status=0):
+        r = self.hosts.exec(1, "env", "-i", "PATH=/usr/sbin:/usr/bin", "HOME=/root", "sh", "-c", script, check=False)
+        if status is not None:
+            self.assertEqual(r.returncode, status, r.stdout + r.stderr)
+        return (r.stdout + r.stderr).strip()
+
+    def write(self, path, text):
+        (self.hosts.root(1) / path[1:]).write_text(text)
+
+    def show(self, name):
+        return self.sh(f"systemctl show -P {name} kafka")
+
+    def start(self, unit=PLAIN, settings=PLAINTEXT):
+        self.sh(f"""systemctl kill -s KILL kafka stepdown-sidecar; rm -rf {DROP_INS}; systemctl daemon-reload
+            rm -rf /etc/stepdown /var/lib/stepdown* /etc/kafka/* /etc/systemd/system/stepdown-sidecar.service.d
+            systemctl kill -s KILL kafka stepdown-sidecar; systemctl stop kafka stepdown-sidecar""", None)
+        self.write(PROPERTIES, settings)
+        self.write("/etc/systemd/system/kafka.service", "[Unit]\nStartLimitIntervalSec=0\n[Service]\n" + unit)
+        self.sh(f"chown broker {PROPERTIES}; chmod 600 {PROPERTIES}; systemctl daemon-reload; systemctl start kafka")
+        c.wait_for("the JVM runs", self.jvm)
+
+    def jvm(self):
+        return self.sh("pgrep -f '^/opt/jdk/java'", None)
+
+    def protect(self, options=""):
+        return self.sh(f"stepdown protect --no-verify --set no.controller.budget=20min {options}")
+
+    def finding(self, name):
+        report = json.loads(self.sh("stepdown doctor --json 2>/dev/null", 80))
+        return next(f for f in report["findings"] if f["name"] == name)
+
+    def begin_stop(self):
+        self.sh("systemctl stop --no-block kafka")
+        c.wait_for("the hook waits", lambda: self.show("StatusText"))
+
+    def end_wait(self, signal="TERM"):
+        self.sh(f"systemctl kill --kill-who=control -s {signal} kafka; systemctl stop kafka")
+
+
+class Privileges(OneHost):
+    def test_no_command_reads_a_file_of_roots_for_kafkas_user(self):
+        self.start(settings=with_password("${file:/etc/root-only:word}"))
+        self.assertIn("Permission denied", self.sh("stepdown protect --dry-run", 64))
+        self.start(settings=with_password("first"))
+        self.protect()
+        self.sh(f"{AS_BROKER} ln -sf /etc/root-only {PROPERTIES}")
+        for command in (*QUERIES, "protect --dry-run", f"topics list --bootstrap 127.0.0.1:9 --command-config {CLIENT}"):
+            with self.subTest(command):
+                self.assertIn("Permission denied", self.sh(f"! stepdown {command}"))
+
+    def test_a_configuration_of_kafkas_user_is_read_as_that_user(self):
+        self.start()
+        self.write("/etc/kafka/sidecar.yaml", "admin.token.file: /etc/root-only\n")
+        self.assertIn("Permission denied", self.sh("stepdown drain --config /etc/kafka/sidecar.yaml", 64))
+        self.sh("install -d -o broker /etc/stepdown")
+        self.assertIn("let only root write", self.sh("stepdown protect --no-verify", 1))
+
+    def test_a_token_command_has_neither_roots_user_nor_its_environment(self):
+        self.start()
+        self.write("/etc/kafka/client.properties", TOKEN)
+        self.write("/opt/listener.py", FAKE_LISTENER)
+        self.sh("systemd-run systemd-socket-activate --inetd -a -l 127.0.0.1:10 /usr/bin/python3 /opt/listener.py")
+        c.wait_for("the fake listens", lambda: self.sh("ss -Hlt sport 10"))
+        uid = self.sh("ln -sf kafka/client.properties /etc/linked.properties; id -u broker")
+        for command in ("check 1", "topics list", "roll --dry-run --host-command 'sh -c'"):
+            with self.subTest(command):
+                self.sh(f"rm -f /etc/kafka/seen; ROOTS_SECRET=1 stepdown {command} --bootstrap-server 127.0.0.1:10 "
+                        "--command-config /etc/linked.properties", None)
+                seen = self.sh("cat /etc/kafka/seen")
+                self.assertEqual(seen.split()[1:5], [uid] * 4)
+                self.assertNotIn("ROOTS_SECRET", seen)
+
+    def test_a_roll_does_not_stay_root_with_a_krb5_conf_of_kafkas_user(self):
+        self.start()
+        self.write("/etc/kafka/krb5.conf", "")
+        self.write("/etc/kafka/client.properties", TOKEN + "stepdown.krb5.conf=/etc/kafka/krb5.conf\n")
+        self.protect("--command-config /etc/kafka/client.properties")
+        self.assertIn("needs root's rights", self.sh("stepdown roll --dry-run --host-command 'sh -c'", 64))
+
+    def test_a_copied_secret_is_readable_by_kafkas_user_only(self):
+        self.start(PLAIN + "EnvironmentFile=/etc/root-only\n", with_password("${env:word}"))
+        self.assertNotIn("only-for-root", self.protect())
+        self.assertIn("only-for-root", self.sh(f"{AS_BROKER} cat {CLIENT}"))
+        self.sh(f"{AS_BROKER.replace('broker', 'other')} cat {CLIENT}", 1)
+
+    def test_a_hook_that_systemd_starts_as_root_waits_as_kafkas_user(self):
+        for unit in PLAIN + "PermissionsStartOnly=true\n", DETACHED:
+            with self.subTest(unit):
+                self.start(unit)
+                self.protect()
+                self.sh(f"{AS_BROKER} ln -s /etc/root-only {RECORD}.tmp; {AS_BROKER} ln -s /etc/root-only {RECORD}")
+                self.begin_stop()
+                self.assertEqual(self.sh(f"ps -o ruser=,euser=,suser= {self.show('ControlPID')}").split(), ["broker"] * 3)
+                self.end_wait()
+                self.assertEqual(self.sh("cat /etc/root-only"), "word=only-for-root")
+                self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "skipped")
+
+    def test_a_record_is_still_written_to_a_directory_of_roots(self):
+        self.start(DETACHED, with_password("first"))
+        self.protect()
+        self.sh("chown root: /var/lib/stepdown/kafka")
+        self.begin_stop()
+        self.end_wait()
+        self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "skipped")
+
+    def test_settings_reach_the_terminal_as_text(self):
+        for key in "sasl.kerberos.service.name", "process.roles", "advertised.listeners":
+            self.start(settings=with_password("x") + key + r"=IN://marked\u001b[2K\u009b2K:1")
+            output = self.sh("stepdown protect --dry-run --no-verify", None)
+            self.assertIn("marked", output)
+            self.assertNotRegex(output, "[\x1b\x9b]")
+
+    def test_the_sidecar_of_a_root_unit_reads_what_kafka_reads(self):
+        self.start(PLAIN.replace("User=broker\n", ""), with_password("first"))
+        self.protect()
+        self.assertEqual(self.sh("systemctl show -P User -P SubState stepdown-sidecar").split(), ["root", "running"])
+
+
+class DropIn(OneHost):
+    def wait_beyond(self, timeout_s):
+        self.begin_stop()
+        hook = self.show("ControlPID")
+        c.wait_for("the timeout has passed", lambda: int(self.sh(f"ps -o etimes= {hook}")) > timeout_s, interval=0.5)
+        return hook
+
+    def test_a_wait_survives_reloads_and_a_hung_kafka_is_still_killed(self):
+        self.start(PLAIN.replace(JVM, f"env --ignore-signal=TERM {JVM}") + "TimeoutStopSec=6\n")
+        self.protect()
+        hook = self.wait_beyond(6)
+        for verb in "daemon-reload", "daemon-reexec":
+            # A paused hook sends no extension of its own that might arrive in time.
+            self.sh(f"kill -STOP {hook}; systemctl {verb}")
+            self.assertEqual(c.wait_for("systemd responds", lambda: self.sh(
+                "systemctl show -P SubState kafka 2>/dev/null", None)), "stop")
+            self.sh(f"kill -CONT {hook}")
+        self.end_wait()
+        self.assertEqual((self.show("Result"), self.show("ExecMainStatus")), ("timeout", "9"))
+
+    def test_a_stop_command_keeps_its_own_timeout_through_a_reload_after_a_long_wait(self):
+        self.start(PLAIN + "TimeoutStopSec=20\nExecStop=sleep 1000\n")
+        self.protect()
+        self.wait_beyond(20)
+        self.sh("systemctl kill --kill-who=control kafka")
+        c.wait_for("the stop command runs", lambda: self.sh("pgrep -x sleep", None))
+        self.sh("systemctl daemon-reload")
+        self.assertEqual(self.show("SubState"), "stop")
+        self.sh("systemctl stop kafka")
+        self.assertEqual(self.show("Result"), "timeout")
+
+    def test_the_doctor_notices_that_the_generator_does_not_run(self):
+        self.start()
+        self.protect()
+        self.assertEqual(self.finding("timeouts")["result"], "ok")
+        self.addCleanup(self.sh, "rm -r /run/systemd/system-generators")
+        self.sh("mkdir /run/systemd/system-generators; cd /run/systemd/system-generators;"
+                "ln -s /dev/null stepdown-generator; systemctl daemon-reload")
+        self.assertEqual(self.finding("timeouts")["result"], "failed")
+
+    def test_edited_stop_commands_run_even_after_a_failed_hook(self):
+        self.start(PLAIN + "ExecStop=touch /etc/kafka/old\n")
+        self.protect()
+        self.assertEqual(self.finding("installation")["result"], "ok")
+        self.write(f"{DROP_INS}/override.conf", "[Service]\nExecStop=touch /etc/kafka/%N\n")
+        self.sh("sed -i s/old/new/ /etc/systemd/system/kafka.service; systemctl daemon-reload")
+        self.assertEqual(self.finding("installation")["result"], "warning")
+        self.begin_stop()
+        self.assertEqual(self.sh("ls /etc/kafka"), "server.properties")
+        self.end_wait("KILL")
+        self.assertEqual(self.sh("ls /etc/kafka").split(), ["kafka", "new", "server.properties"])
+        self.assertEqual(self.show("Result"), "success")
+
+    def test_a_drop_in_of_the_last_release_is_recognized_and_upgraded(self):
+        self.start(PLAIN + "KillMode=mixed\n")
+        self.protect()
+        self.sh(f"sed -i -e s/^ExecStop=-/ExecStop=/ -e /^X-/d -e '$a KillMode=control-group' "
+                f"-e '$a SuccessExitStatus=143' {DROP_INS}/stepdown.conf; systemctl daemon-reload")
+        self.assertIn("Stepdown 0.2", self.finding("installation")["message"])
+        self.protect()
+        self.assertEqual((self.show("KillMode"), self.finding("installation")["result"]), ("mixed", "ok"))
+
+    def test_a_copied_secret_can_be_renewed_while_a_stop_waits(self):
+        self.start(PLAIN + "Environment=A=first B=second\n", with_password("${env:A}"))
+        self.protect()
+        self.begin_stop()
+        self.sh("stepdown protect --no-verify --set drain.deadline=5min", 75)
+        self.write(PROPERTIES, with_password("${env:B}"))
+        self.protect()
+        self.assertIn("second", self.sh(f"cat {CLIENT}"))
+        self.assertEqual(self.show("SubState"), "stop")
+
+
+class Model(OneHost):
+    def test_a_dead_jvm_does_not_wait(self):
+        self.start(DETACHED)
+        self.protect()
+        self.sh(f"kill -KILL {self.jvm()}")
+        c.wait_for("the JVM has exited", lambda: not self.jvm())
+        self.assertIn("has exited", self.finding("manager")["message"])
+        self.sh("systemctl stop kafka")
+        self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["why"], "no_drain")
+
+    def test_a_jvm_that_outlives_its_wrapper_waits_until_it_exits(self):
+        self.start(PLAIN.replace(JVM, f"/bin/sh -c '{JVM}; :'"))
+        self.protect()
+        self.sh("systemctl kill --kill-who=main kafka")
+        c.wait_for("the hook waits", lambda: self.show("StatusText"))
+        self.sh(f"kill -KILL {self.jvm()}; systemctl stop kafka")
+        self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "broker-gone")
+
+    def test_another_manager_is_refused(self):
+        self.start(PLAIN.replace(JVM, f"/opt/jdk/supervisord -c '{JVM}; :'"))
+        self.assertRegex(self.sh("stepdown protect --no-verify", 1), "supervisord manages Kafka.*system service")
+        self.sh(f"test ! -e {DROP_INS}")
+        self.assertEqual(self.finding("manager")["result"], "failed")
+
+    def test_a_stopped_unit_needs_only_the_name_of_its_file(self):
+        self.start(PLAIN.replace(JVM, f"/bin/sh -c 'exec {JVM}'"))
+        self.sh("systemctl stop kafka")
+        self.assertIn("broker.id: 1", self.sh("cd /etc; stepdown protect kafka --no-verify --properties kafka/server.properties"))
+
+
+if __name__ == "__main__":
+    unittest.main()
