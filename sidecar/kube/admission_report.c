@@ -65,15 +65,14 @@ static bool is_news(struct admission_report *r, const struct admission *a)
         return true;
 }
 
-static void on_posted(const struct http_reply *reply, void *userdata)
+static void on_posted(const struct api_reply *reply, void *userdata)
 {
         struct admission_report *r = userdata;
-        struct reason why;
-        json_auto_t *created = api_server_result(reply, &why);
 
-        if (!created && !r->failing)
-                slog_warning("gate-event-failed", "cannot create a pod's Event", SL_STR("why", why.text));
-        r->failing = !created;
+        if (!reply->object && !r->failing)
+                slog_warning("gate-event-failed", "cannot create a pod's Event",
+                             SL_STR("why", reply->why.text));
+        r->failing = !reply->object;
 }
 
 static void post_event(struct admission_report *r, const struct admission *a)

@@ -32,7 +32,7 @@ struct request {
         struct admission core;
         enum admission_action action;
         struct loop_timer *deadline;
-        struct http_call *api_call;
+        struct api_call *api_call;
         struct query *query;
 };
 
@@ -59,7 +59,7 @@ static void respond(struct request *q)
                                   forecaster_ask(q->set->forecaster, FORECAST_FOR_STOP, q->core.node));
         admission_report(q->set->report, &q->core);
         http_reply_json(q->http, MHD_HTTP_OK, gate_answer(&q->core.review, &verdict));
-        (void)http_call_cancel(q->api_call);
+        (void)api_call_cancel(q->api_call);
         (void)query_cancel(q->query);
         (void)loop_timer_remove(q->deadline);
         admission_done(&q->core);
@@ -76,14 +76,12 @@ static bool note(struct admissions *s, struct gate_silence *silence, bool respon
 
 /* --- Kubernetes --- */
 
-static void on_object(const struct http_reply *reply, void *userdata)
+static void on_object(const struct api_reply *reply, void *userdata)
 {
         struct request *q = userdata;
-        struct reason why;
-        json_auto_t *o = api_server_result(reply, &why);
+        const json_t *o = reply->object;
         struct admission *a = core_of(q);
 
-        q->api_call = NULL;
         if (q->action == ADMISSION_READ_OWNER) {
                 proceed(q, admission_on_owner(a, o, reply->status == MHD_HTTP_NOT_FOUND));
         } else if (q->action == ADMISSION_READ_BUDGETS) {
@@ -92,7 +90,7 @@ static void on_object(const struct http_reply *reply, void *userdata)
                 bool give_up = note(q->set, &q->set->api_silence, o);
 
                 if (!o)
-                        proceed(q, admission_on_failure(a, why.text, give_up));
+                        proceed(q, admission_on_failure(a, reply->why.text, give_up));
                 else
                         proceed(q, q->action == ADMISSION_READ_POD ? admission_on_pods(a, o)
                                                                    : admission_on_peers(a, o));
@@ -116,7 +114,7 @@ static int read_object(struct request *q)
         else
                 (void)snprintf(path, sizeof(path), "/apis/policy/v1/namespaces/%s/poddisruptionbudgets",
                                namespace);
-        return api_server_call(q->set->api, path, NULL, on_object, q, &q->api_call);
+        return api_server_call(q->set->api, "GET", path, NULL, on_object, q, &q->api_call);
 }
 
 /* --- Kafka --- */

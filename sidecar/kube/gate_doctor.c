@@ -55,28 +55,24 @@ static void examine_kafka(struct gate_doctor *d)
                 on_examined(&(struct controller_result){.message = "out of memory"}, d);
 }
 
-static void on_probed(const struct http_reply *reply, void *userdata)
+static void on_probed(const struct api_reply *reply, void *userdata)
 {
         struct gate_doctor *d = userdata;
-        struct reason why = {""};
 
-        json_decref(api_server_result(reply, &why));
-        gate_doctor_judge_probe(reply->status, why.text, &d->findings);
+        gate_doctor_judge_probe(reply->status, reply->why.text, &d->findings);
         examine_kafka(d);
 }
 
 static void probe_webhook(struct gate_doctor *d)
 {
         const char *pod = d->config->gate_probe_pod;
-        char path[640], body[512];
-        struct http_call *call;
+        json_auto_t *body = json_pack("{s:s, s:s, s:{s:s}}", "apiVersion", "policy/v1", "kind", "Eviction",
+                                      "metadata", "name", pod);
+        char path[640];
 
         (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s/eviction?dryRun=All",
                        d->config->gate_namespace, pod);
-        (void)snprintf(body, sizeof(body),
-                       "{\"apiVersion\":\"policy/v1\",\"kind\":\"Eviction\",\"metadata\":{\"name\":\"%s\"}}",
-                       pod);
-        if (pod[0] && api_server_call(d->api, path, body, on_probed, d, &call) == 0)
+        if (pod[0] && api_server_call(d->api, "POST", path, body, on_probed, d, NULL) == 0)
                 return;
         findings_add(&d->findings, "webhook", FINDING_UNKNOWN, "", "not tested: %s",
                      pod[0] ? "cannot send a request" : "gate.probe.pod is not set");
@@ -85,17 +81,16 @@ static void probe_webhook(struct gate_doctor *d)
 
 static void list_pods(struct gate_doctor *d, const char *next);
 
-static void on_pods(const struct http_reply *reply, void *userdata)
+static void on_pods(const struct api_reply *reply, void *userdata)
 {
         struct gate_doctor *d = userdata;
         const struct id_rules rules = {d->config->gate_id_label, d->config->gate_id_names};
-        struct reason why = {"the API server returned an invalid list"};
-        json_auto_t *list = api_server_result(reply, &why);
+        const json_t *list = reply->object;
         const char *next = json_string_value(json_object_get(json_object_get(list, "metadata"), "continue"));
 
         if (gate_doctor_add_pods(d->pods, list, &rules, cluster_of(d)) < 0) {
                 findings_add(&d->findings, "pods", FINDING_FAILED, API_FIX, "cannot list the pods: %s",
-                             why.text);
+                             list ? "the API server returned an invalid list" : reply->why.text);
         } else if (next && next[0] && json_array_size(d->pods) < PODS_MAX) {
                 list_pods(d, next);
                 return;
@@ -107,8 +102,7 @@ static void on_pods(const struct http_reply *reply, void *userdata)
 
 static void list_pods(struct gate_doctor *d, const char *next)
 {
-        struct http_call *call; /* freeing the client cancels it */
-        int r = api_server_list_pods(d->api, NULL, next, on_pods, d, &call);
+        int r = api_server_list_pods(d->api, NULL, next, on_pods, d, NULL);
 
         if (r == 0)
                 return;

@@ -51,13 +51,13 @@ static void note_failure(struct k8s_events *e, const char *why, int status)
         e->failed = true;
 }
 
-static void on_reply(const struct http_reply *r, void *userdata)
+static void on_reply(const struct api_reply *r, void *userdata)
 {
         struct k8s_events *e = userdata;
 
         e->pending--;
-        if (r->error < 0 || r->status >= 300)
-                note_failure(e, r->error < 0 ? r->detail : "rejected: check the service account's Role",
+        if (r->status == 0 || r->status >= 300)
+                note_failure(e, r->status == 0 ? r->why.text : "rejected: check the service account's Role",
                              r->status);
         else
                 e->failed = false;

@@ -39,12 +39,45 @@ static bool is_running(const json_t *status)
         return false;
 }
 
+static const char *owner_of(const json_t *meta)
+{
+        const json_t *owners = json_object_get(meta, "ownerReferences");
+
+        for (size_t i = 0; i < json_array_size(owners); i++)
+                if (json_get_flag(json_array_get(owners, i), "controller"))
+                        return json_get_text(json_array_get(owners, i), "uid");
+        return "";
+}
+
+/* Kubernetes keeps retrying after these, although they rarely pass without a change. */
+static void note_stuck(const json_t *state, struct pod *p)
+{
+        static const char *const reasons[] = {"CrashLoopBackOff",     "ImagePullBackOff",
+                                              "InvalidImageName",     "CreateContainerConfigError",
+                                              "CreateContainerError", "RunContainerError",
+                                              "ErrImageNeverPull",    "Unschedulable"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(reasons); i++)
+                if (json_has_text(state, "reason", reasons[i]))
+                        (void)snprintf(p->stuck, sizeof(p->stuck), "%.40s: %.140s", reasons[i],
+                                       json_get_text(state, "message"));
+}
+
+static void note_stuck_containers(const json_t *statuses, struct pod *p)
+{
+        for (size_t i = 0; i < json_array_size(statuses); i++)
+                note_stuck(json_object_get(json_object_get(json_array_get(statuses, i), "state"), "waiting"),
+                           p);
+}
+
 int pod_parse(const json_t *o, struct pod *ret)
 {
         const json_t *meta = json_object_get(o, "metadata"), *spec = json_object_get(o, "spec");
         const json_t *status = json_object_get(o, "status");
         const json_t *owner = find_item(json_object_get(meta, "ownerReferences"), "kind", "StatefulSet");
         const json_t *ready = find_item(json_object_get(status, "conditions"), "type", "Ready");
+        const json_t *unschedulable =
+                find_item(json_object_get(status, "conditions"), "reason", "Unschedulable");
         json_int_t grace_s = MAX(json_get_int(spec, "terminationGracePeriodSeconds", 0), (json_int_t)0);
         /* Other controllers, such as OpenKruise, have StatefulSets of their own. */
         bool built_in =
@@ -61,6 +94,10 @@ int pod_parse(const json_t *o, struct pod *ret)
                 .address = json_get_text(status, "podIP"),
                 .node = kube_is_name(json_get_text(spec, "nodeName")) ? json_get_text(spec, "nodeName") : "",
                 .statefulset = built_in ? json_get_text(owner, "name") : "",
+                .owner = owner_of(meta),
+                .revision = json_get_text(json_object_get(meta, "labels"), "controller-revision-hash"),
+                .started = json_has_text(status, "phase", "Running"),
+                .unschedulable = unschedulable != NULL,
                 .labels = json_object_get(meta, "labels"),
                 .grace_ms = MIN(grace_s, (json_int_t)GRACE_MAX_S) * 1000,
                 .terminating = json_get_text(meta, "deletionTimestamp")[0],
@@ -69,6 +106,10 @@ int pod_parse(const json_t *o, struct pod *ret)
                 .overridden = strcmp(json_get_text(json_object_get(meta, "annotations"), POD_OVERRIDE),
                                      "true") == 0,
         };
+        /* A native sidecar is an init container, and the broker waits behind it. */
+        note_stuck_containers(json_object_get(status, "initContainerStatuses"), ret);
+        note_stuck_containers(json_object_get(status, "containerStatuses"), ret);
+        note_stuck(unschedulable, ret);
         return 0;
 }
 
@@ -200,20 +241,30 @@ static bool starts_with_label(const char *host, const char *label)
         return len > 0 && strncmp(host, label, len) == 0 && (host[len] == '\0' || host[len] == '.');
 }
 
-/* Cluster DNS names are POD.SERVICE.NAMESPACE, optionally followed by .svc and the cluster's domain. */
-bool host_is_in_other_namespace(const char *host, const char *subdomain, const char *namespace)
+/* A pod's DNS name is POD.SERVICE.NAMESPACE, optionally followed by .svc and the cluster's domain. */
+static bool is_pod_host(const struct pod *p, const char *host, char namespace[64])
 {
-        char service[64], space[64], zone[64];
-        int n = sscanf(host, "%*[^.].%63[^.].%63[^.].%63[^.]", service, space, zone);
-        bool in_cluster = (n == 3 && strcmp(zone, "svc") == 0) ||
-                          (n == 2 && strcmp(service, subdomain) == 0 && strcmp(space, "svc") != 0);
+        char service[64], zone[64];
+        int n = sscanf(host, "%*[^.].%63[^.].%63[^.].%63[^.]", service, namespace, zone);
 
-        return in_cluster && namespace[0] && strcmp(space, namespace) != 0;
+        if (n == 3)
+                return strcmp(zone, "svc") == 0;
+        return n == 2 && strcmp(service, p->subdomain) == 0 && strcmp(namespace, "svc") != 0;
 }
 
-static bool has_name_of(const struct pod *p, const char *host)
+bool pod_is_foreign_host(const struct pod *p, const char *host)
 {
-        return starts_with_label(host, p->name) || starts_with_label(host, p->hostname);
+        char namespace[64];
+
+        return is_pod_host(p, host, namespace) && p->namespace[0] && strcmp(namespace, p->namespace) != 0;
+}
+
+bool pod_is_at(const struct pod *p, const char *host)
+{
+        bool has_name = starts_with_label(host, p->name) || starts_with_label(host, p->hostname);
+
+        return (has_name && !pod_is_foreign_host(p, host)) ||
+               (p->address[0] && strcmp(p->address, host) == 0);
 }
 
 /* Pods on the host's network can share an address. If one of their nodes is @expected, the methods agree. */
@@ -224,10 +275,7 @@ static int32_t id_by_host(const struct pod *p, const struct cluster_doc *c, int3
 
         *ret_matches = 0;
         for (const struct doc_member *m = c->brokers.items; m < c->brokers.items + c->brokers.n; m++) {
-                bool named = has_name_of(p, m->host) &&
-                             !host_is_in_other_namespace(m->host, p->subdomain, p->namespace);
-
-                if (!named && (!p->address[0] || strcmp(p->address, m->host) != 0))
+                if (!pod_is_at(p, m->host))
                         continue;
                 ++*ret_matches;
                 if (id < 0 || m->id == expected)
@@ -255,7 +303,7 @@ static void locate(const struct pod *p, const struct cluster_doc *c, struct mapp
                 if (c->brokers.items[i].id == m->node)
                         found = &c->brokers.items[i];
         /* A bootstrap address of another namespace's cluster would let the gate judge the wrong brokers. */
-        if (found && host_is_in_other_namespace(found->host, p->subdomain, p->namespace)) {
+        if (found && pod_is_foreign_host(p, found->host)) {
                 reason_format(&m->why, "node %" PRId32 " runs in another namespace, at %s", m->node,
                               found->host);
                 m->result = MAPPING_CONFLICT;

@@ -1,4 +1,4 @@
-/* What the stand-alone gate reads from Kubernetes objects, and which Kafka node a pod runs. Pure. */
+/* What the gates and a roll read from Kubernetes objects, and which Kafka node a pod runs. Pure. */
 #pragma once
 
 #include <jansson.h>
@@ -12,19 +12,25 @@
 struct pod {
         const char *name, *namespace, *uid, *hostname, *subdomain, *address;
         const char *statefulset; /* that controls it */
+        const char *owner;       /* the UID of its controller */
+        const char *revision;    /* of its StatefulSet */
         const char *node;        /* the Kubernetes node; "" until it is scheduled */
         const json_t *labels;
         int64_t grace_ms;
         bool terminating, running /* any of its containers */, ready, overridden;
+        bool started; /* its phase is Running */
+        bool unschedulable;
+        char stuck[200]; /* why it will not start without help, or empty */
 };
 
 /* -EBADMSG if it has no valid name or UID. */
 int pod_parse(const json_t *o, struct pod *ret) must_check;
 /* Whether @text can be part of an API path. */
 bool kube_is_name(const char *text);
-/* Whether @host is the cluster DNS name of a pod outside @namespace. @subdomain is the local pods' Service.
- */
-bool host_is_in_other_namespace(const char *host, const char *subdomain, const char *namespace);
+/* Whether a node that advertises @host runs in @p: it is the pod's address, or starts with its name. */
+bool pod_is_at(const struct pod *p, const char *host);
+/* Whether @host is the cluster DNS name of a pod in another namespace than @p. */
+bool pod_is_foreign_host(const struct pod *p, const char *host);
 /* Whether a StatefulSet is being deleted or has been scaled to zero. */
 bool statefulset_is_removed(const json_t *o);
 /* The name of a disruption budget in @list that would reject the pod's eviction now, or NULL. */

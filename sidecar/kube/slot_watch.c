@@ -17,7 +17,7 @@ struct slot_watch {
         void *userdata;
         struct loop_timer *timer;
         struct query *call;
-        struct http_call *api_call;
+        struct api_call *api_call;
         struct slot_info holder;
         struct pod_ref pod; /* of the holder */
         bool busy;          /* the next poll follows after HELD_MS */
@@ -37,7 +37,6 @@ int slot_report_exit(struct querier *d, int32_t node, const char *drain_id, quer
 
 static void rest(struct slot_watch *w)
 {
-        w->api_call = NULL;
         loop_timer_arm(w->timer, w->busy ? HELD_MS : IDLE_MS, 0);
 }
 
@@ -47,15 +46,12 @@ static void on_reported(const struct controller_result *reply, void *userdata)
         rest(userdata);
 }
 
-static void on_pod(const struct http_reply *reply, void *userdata)
+static void on_pod(const struct api_reply *reply, void *userdata)
 {
         struct slot_watch *w = userdata;
-        struct reason ignored;
-        json_auto_t *list = api_server_result(reply, &ignored);
         struct pod pod;
 
-        w->api_call = NULL;
-        if (pod_parse(json_array_get(json_object_get(list, "items"), 0), &pod) < 0 ||
+        if (pod_parse(json_array_get(json_object_get(reply->object, "items"), 0), &pod) < 0 ||
             !pod_replaces(&pod, &w->pod) ||
             slot_report_exit(w->driver, w->holder.broker, w->holder.drain_id, on_reported, w, &w->call) < 0)
                 rest(w);
@@ -122,7 +118,7 @@ struct slot_watch *slot_watch_free(struct slot_watch *w)
         if (!w)
                 return NULL;
         (void)query_cancel(w->call);
-        (void)http_call_cancel(w->api_call);
+        (void)api_call_cancel(w->api_call);
         (void)loop_timer_remove(w->timer);
         free(w);
         return NULL;

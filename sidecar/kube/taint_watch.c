@@ -141,10 +141,17 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
 
 /* --- Kubernetes --- */
 
-static void on_node(const struct http_reply *reply, void *userdata)
+static json_t *object_of(struct taint_watch *w, const struct api_reply *reply)
+{
+        if (!reply->object)
+                w->trouble = reply->why;
+        return reply->object;
+}
+
+static void on_node(const struct api_reply *reply, void *userdata)
 {
         struct taint_watch *w = userdata;
-        json_auto_t *node = api_server_result(reply, &w->trouble);
+        const json_t *node = object_of(w, reply);
         const char *taint = taint_find(node, w->config->gate_leaving_taints);
 
         w->reason[0] = '\0';
@@ -162,20 +169,19 @@ static void on_node(const struct http_reply *reply, void *userdata)
 static void read_node(struct taint_watch *w, const json_t *pod)
 {
         char path[PATH_SIZE];
-        struct http_call *call;
 
         if (pod_parse(pod, &w->pod) < 0 || !w->pod.node[0]) {
                 next_pod(w);
                 return;
         }
         (void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", w->pod.node);
-        check_sent(w, api_server_call(w->api, path, NULL, on_node, w, &call));
+        check_sent(w, api_server_call(w->api, "GET", path, NULL, on_node, w, NULL));
 }
 
-static void on_pods(const struct http_reply *reply, void *userdata)
+static void on_pods(const struct api_reply *reply, void *userdata)
 {
         struct taint_watch *w = userdata;
-        json_t *o = api_server_result(reply, &w->trouble);
+        json_t *o = json_incref(object_of(w, reply));
 
         json_decref(w->page);
         w->page = !o || sidecar_is_gate(w->config) ? o : json_pack("{s:[o]}", "items", o);
@@ -189,14 +195,13 @@ static void on_pods(const struct http_reply *reply, void *userdata)
 static int read_pods(struct taint_watch *w, const char *next_page)
 {
         char namespace[256], name[256], path[PATH_SIZE];
-        struct http_call *call;
 
         if (sidecar_is_gate(w->config))
-                return api_server_list_pods(w->api, NULL, next_page, on_pods, w, &call);
+                return api_server_list_pods(w->api, NULL, next_page, on_pods, w, NULL);
         if (sscanf(w->config->kubernetes_pod, "%253[a-z0-9-]/%253[a-z0-9.-]", namespace, name) != 2)
                 return -EINVAL;
         (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s", namespace, name);
-        return api_server_call(w->api, path, NULL, on_pods, w, &call);
+        return api_server_call(w->api, "GET", path, NULL, on_pods, w, NULL);
 }
 
 static int on_timer(struct loop *l, void *userdata)

@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         struct roll_forecast forecast;
         struct document d;
         struct kube_set set;
-        struct kube_pod pod;
+        struct pod pod;
         int64_t life;
         char *text;
 
@@ -47,9 +47,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
                 (void)!roll_parse_life(o, 1, &life);
                 (void)!roll_forecast_parse(o, SINGLE_REFUSE, &forecast);
                 (void)!kube_parse_set(o, &set);
-                if (kube_parse_pod(o, &pod) == 0)
-                        (void)(kube_pod_is_at(&pod, "broker-1.x") ||
-                               kube_pod_is_foreign_host(&pod, pod.revision));
+                if (pod_parse(o, &pod) == 0)
+                        (void)(pod_is_at(&pod, "broker-1.x") || pod_is_foreign_host(&pod, pod.revision));
         }
         json_decref(o);
         if (roll_record_parse((const char *)data, len, &record) == 0) {

@@ -6,55 +6,22 @@
 
 #include "base/json_get.h"
 #include "base/text.h"
-#include "base/fs.h"
 #include "io/http_client.h"
 #include "kube/pod_core.h"
 
 #define STALE_POLLS   120
 #define STALE_POLL_US 250000
 #define IN_POD        "/var/run/secrets/kubernetes.io/serviceaccount/"
-#define BODY_BYTES    ((size_t)16 << 20)
-#define TOKEN_MAX     16384
+#define CALL_MS       30000
 
 /* --- where --- */
 
-static bool is_name(const char *s, size_t max)
-{
-        return s[0] && strlen(s) <= max && strspn(s, "abcdefghijklmnopqrstuvwxyz0123456789-.") == strlen(s);
-}
-
-/* The file's first line; -ENOENT, -EINVAL (none, or more than one). */
-static int read_line(const char *path, char *out, size_t size)
-{
-        cleanup_with(buf_donep) struct buf b = {0};
-        const char *text;
-        size_t len;
-        int r;
-
-        buf_init(&b, size + 8);
-        r = fs_read_file(path, size, &b);
-        if (r < 0)
-                return r;
-        text = buf_cstr(&b);
-        if (!text)
-                return -ENOMEM;
-        len = strcspn(text, "\r\n");
-        if (len == 0 || len >= size || text[len + strspn(text + len, "\r\n")] != '\0')
-                return -EINVAL;
-        memcpy(out, text, len);
-        out[len] = '\0';
-        return 0;
-}
-
 static int find_server(struct kube_target *t, const char *server, char error[400])
 {
-        const char *host = getenv("KUBERNETES_SERVICE_HOST"), *port = getenv("KUBERNETES_SERVICE_PORT");
-
         if (server)
                 (void)snprintf(t->server, sizeof(t->server), "%s", server);
-        else if (host && port)
-                (void)snprintf(t->server, sizeof(t->server),
-                               strchr(host, ':') ? "https://[%s]:%s" : "https://%s:%s", host, port);
+        else
+                (void)api_server_in_pod(t->server);
         while (t->server[0] && t->server[strlen(t->server) - 1] == '/')
                 t->server[strlen(t->server) - 1] = '\0';
         if (strncmp(t->server, "https://", 8) == 0 || strncmp(t->server, "http://", 7) == 0)
@@ -77,12 +44,12 @@ static int init_names(struct kube_target *t, const char *server, const char *nam
 
         if (r < 0)
                 return r;
-        if (!namespace && read_line(IN_POD "namespace", t->namespace, sizeof(t->namespace)) < 0)
+        if (!namespace && api_read_line(IN_POD "namespace", t->namespace, sizeof(t->namespace)) < 0)
         namespace = "default";
         if (namespace)
                 (void)snprintf(t->namespace, sizeof(t->namespace), "%s", namespace);
         (void)snprintf(t->set, sizeof(t->set), "%s", set);
-        if (!is_name(t->namespace, 63) || !is_name(t->set, 253)) {
+        if (!kube_is_name(t->namespace) || !kube_is_name(t->set)) {
                 (void)snprintf(error, 400, "'%.63s/%.253s' is not a valid namespace and StatefulSet name",
                                t->namespace, t->set);
                 return -EINVAL;
@@ -165,230 +132,72 @@ int kube_parse_set(const json_t *o, struct kube_set *ret)
         return 0;
 }
 
-/* What Kubernetes goes on trying, and nobody expects to succeed. */
-static void find_stuck_container(const json_t *statuses, struct kube_pod *p)
-{
-        static const char *const reasons[] = {
-                "CrashLoopBackOff",     "ImagePullBackOff",  "InvalidImageName", "CreateContainerConfigError",
-                "CreateContainerError", "RunContainerError", "ErrImageNeverPull"};
-        const json_t *item;
-        size_t i;
-
-        json_array_foreach(statuses, i, item)
-        {
-                const json_t *waiting = json_object_get(json_object_get(item, "state"), "waiting");
-                const char *reason = json_get_text(waiting, "reason");
-                const char *message = json_get_text(waiting, "message");
-
-                for (size_t k = 0; k < ARRAY_SIZE(reasons); k++)
-                        if (strcmp(reason, reasons[k]) == 0)
-                                (void)snprintf(p->stuck, sizeof(p->stuck), "%.40s: %.140s", reason, message);
-        }
-}
-
-/* A native sidecar is an init container: the broker's own waits behind it, and says nothing but that. */
-static void find_stuck(const json_t *status, struct kube_pod *p)
-{
-        const json_t *item;
-        size_t i;
-
-        find_stuck_container(json_object_get(status, "initContainerStatuses"), p);
-        find_stuck_container(json_object_get(status, "containerStatuses"), p);
-        json_array_foreach(json_object_get(status, "conditions"), i, item)
-        {
-                const char *reason = json_get_text(item, "reason");
-                const char *message = json_get_text(item, "message");
-
-                if (strcmp(reason, "Unschedulable") == 0)
-                        (void)snprintf(p->stuck, sizeof(p->stuck), "Unschedulable: %.140s", message);
-        }
-}
-
-int kube_parse_pod(const json_t *o, struct kube_pod *ret)
-{
-        const json_t *metadata = json_object_get(o, "metadata"), *owner;
-        struct kube_pod p = {0};
-        size_t i;
-
-        text_copy(p.name, sizeof(p.name), text_at(o, "metadata", "name"));
-        text_copy(p.namespace, sizeof(p.namespace), text_at(o, "metadata", "namespace"));
-        text_copy(p.subdomain, sizeof(p.subdomain), text_at(o, "spec", "subdomain"));
-        text_copy(p.uid, sizeof(p.uid), text_at(o, "metadata", "uid"));
-        text_copy(p.revision, sizeof(p.revision), text_at(metadata, "labels", "controller-revision-hash"));
-        text_copy(p.address, sizeof(p.address), text_at(o, "status", "podIP"));
-        json_array_foreach(json_object_get(metadata, "ownerReferences"), i, owner)
-        {
-                const char *uid = json_string_value(json_object_get(owner, "uid"));
-
-                if (uid && json_is_true(json_object_get(owner, "controller")))
-                        text_copy(p.owner, sizeof(p.owner), uid);
-        }
-        p.leaving = json_is_string(json_object_get(metadata, "deletionTimestamp"));
-        p.running = strcmp(text_at(o, "status", "phase"), "Running") == 0;
-        find_stuck(json_object_get(o, "status"), &p);
-        if (!is_name(p.name, 253) || !p.uid[0])
-                return -EBADMSG;
-        *ret = p;
-        return 0;
-}
-
-bool kube_pod_is_foreign_host(const struct kube_pod *p, const char *host)
-{
-        return host_is_in_other_namespace(host, p->subdomain, p->namespace);
-}
-
-bool kube_pod_is_at(const struct kube_pod *p, const char *host)
-{
-        size_t len = strlen(p->name);
-
-        if (p->address[0] && strcmp(p->address, host) == 0)
-                return true;
-        return strncmp(host, p->name, len) == 0 && (host[len] == '\0' || host[len] == '.') &&
-               !kube_pod_is_foreign_host(p, host);
-}
-
 /* --- requests --- */
 
-struct kube_call {
-        struct http_client *client;
-        struct http_call *call;
-        struct kube_login *login;
-        kube_reply_fn fn;
-        void *userdata;
-};
-
-static void on_reply(const struct http_reply *r, void *userdata)
+static int identify(void *login, struct http_identity *ret, struct reason *why)
 {
-        struct kube_call *c = userdata;
-        cleanup_with(json_decrefp) json_t *body =
-                r->error < 0 ? NULL : json_loadb(r->body, r->body_len, 0, NULL);
-        struct kube_reply reply = {
-                .error = r->error, .status = r->status, .body = json_is_object(body) ? body : NULL};
-        const char *message = json_get_text(reply.body, "message");
-
-        c->call = NULL;
-        reply.retry = c->login && kube_login_on_status(c->login, r->status);
-        if (r->error < 0)
-                (void)snprintf(reply.message, sizeof(reply.message),
-                               "the API server is not responding: %.200s", r->detail);
-        else
-                text_copy(reply.message, sizeof(reply.message), message);
-        if (r->status >= 400 && !reply.message[0])
-                (void)snprintf(reply.message, sizeof(reply.message), "HTTP %d", r->status);
-        c->fn(&reply, c->userdata);
+        return kube_login_identify(login, ret, why);
 }
 
-static int begin_call(struct kube_call *c, struct loop *loop, const struct kube_target *t, const char *method,
-                      const char *path, const json_t *body, struct reason *why)
+int kube_target_open(const struct kube_target *t, struct loop *loop, struct api_server **ret)
 {
-        static const struct http_limits limits = {
-                .connect_ms = 5000, .total_ms = 30000, .body_bytes = BODY_BYTES, .redirects = 3};
-        cleanup_with(freep) char *text = body ? json_dumps(body, JSON_COMPACT) : NULL, *url = NULL;
-        char token[TOKEN_MAX] = "";
-        struct http_identity who = {.token = token, .ca = t->ca_file};
-        int r = 0;
+        const struct api_access access = {.url = t->server,
+                                          .timeout_ms = CALL_MS,
+                                          .token_file = t->token_file ?: "",
+                                          .ca_file = t->ca_file ?: "",
+                                          .identify = t->login ? identify : NULL,
+                                          .userdata = t->login};
 
-        if (t->login)
-                r = kube_login_identify(t->login, &who, why);
-        else if (t->token_file[0])
-                r = read_line(t->token_file, token, sizeof(token));
-        if (r == 0)
-                r = http_client_new(loop, &limits, &who, &c->client);
-        explicit_bzero(token, sizeof(token));
-        if (r < 0)
-                return r;
-        if ((body && !text) || asprintf(&url, "%s%s", t->server, path) < 0) {
-                url = NULL;
-                return -ENOMEM;
-        }
-        return http_client_call(c->client, method, url, text, on_reply, c, &c->call);
-}
-
-int kube_call_new(struct loop *loop, const struct kube_target *t, const char *method, const char *path,
-                  json_t *body, kube_reply_fn fn, void *userdata, struct kube_call **ret, struct reason *why)
-{
-        struct kube_call *c = calloc(1, sizeof(*c));
-        int r = -ENOMEM;
-
-        why->text[0] = '\0';
-        if (c) {
-                *c = (struct kube_call){.login = t->login, .fn = fn, .userdata = userdata};
-                r = begin_call(c, loop, t, method, path, body, why);
-        }
-        if (r < 0 && !why->text[0])
-                reason_format(why, "%s", strerrordesc_np(-r));
-        json_decref(body);
-        if (r == 0)
-                *ret = c;
-        else
-                (void)kube_call_free(c);
-        return r;
-}
-
-struct kube_call *kube_call_free(struct kube_call *c)
-{
-        if (!c)
-                return NULL;
-        (void)http_client_free(c->client);
-        free(c);
-        return NULL;
+        return api_server_open(loop, &access, ret);
 }
 
 /* --- blocking --- */
 
 struct waiting {
         struct loop *loop;
-        struct kube_reply reply;
-        json_t *body;
+        json_t *object;
+        struct reason why;
 };
 
-static void on_waited(const struct kube_reply *r, void *userdata)
+static void on_waited(const struct api_reply *r, void *userdata)
 {
         struct waiting *w = userdata;
 
-        w->reply = *r;
-        w->body = r->body ? json_incref((json_t *)r->body) : NULL;
+        w->object = json_incref(r->object);
+        w->why = r->why;
         loop_stop(w->loop);
 }
 
 /* The body of a 200, or NULL and why not. */
 static json_t *get(const struct kube_target *t, const char *path, char error[400])
 {
-        struct kube_call *call = NULL;
-        struct waiting w = {0};
-        struct reason why = {0};
-        int r;
+        struct waiting w = {.why = {"out of memory"}};
+        struct api_server *api = NULL;
 
-        r = loop_new("kube", &w.loop);
-        if (r == 0)
-                r = kube_call_new(w.loop, t, "GET", path, NULL, on_waited, &w, &call, &why);
-        if (r == 0)
-                r = loop_run(w.loop);
-        (void)kube_call_free(call);
+        if (loop_new("kube", &w.loop) == 0 && kube_target_open(t, w.loop, &api) == 0) {
+                if (api_server_call(api, "GET", path, NULL, on_waited, &w, NULL) == 0)
+                        (void)!loop_run(w.loop); /* a failure leaves no object */
+                else
+                        reason_format(&w.why, "%s", api_server_error(api));
+        }
+        (void)api_server_free(api);
         (void)loop_free(w.loop);
-        if (r == 0 && w.reply.error == 0 && w.reply.status == 200 && w.body)
-                return w.body;
-        json_decref(w.body);
-        (void)snprintf(error, 400, "%.100s: %.280s", t->server,
-                       why.text[0] ? why.text
-                       : r < 0     ? strerrordesc_np(-r)
-                                   : w.reply.message);
-        return NULL;
+        if (!w.object)
+                (void)snprintf(error, 400, "%.100s: %.280s", t->server, w.why.text);
+        return w.object;
 }
 
-static int take_pods(const json_t *body, const struct kube_set *set, struct kube_pod *ret, int32_t *ret_n)
+static int take_pods(const struct kube_set *set, struct kube_pods *ret)
 {
-        const json_t *items = json_object_get(body, "items"), *item;
-        int32_t n = 0;
+        const json_t *items = json_object_get(ret->json, "items"), *item;
         size_t i;
 
         json_array_foreach(items, i, item)
         {
-                if (n == KUBE_PODS_MAX || kube_parse_pod(item, &ret[n]) < 0)
+                if (ret->n == KUBE_PODS_MAX || pod_parse(item, &ret->items[ret->n]) < 0)
                         return -EBADMSG;
-                n += strcmp(ret[n].owner, set->uid) == 0;
+                ret->n += strcmp(ret->items[ret->n].owner, set->uid) == 0;
         }
-        *ret_n = n;
         return json_is_array(items) ? 0 : -EBADMSG;
 }
 
@@ -414,11 +223,10 @@ static int get_current_set(const struct kube_target *t, struct kube_set *ret, ch
         return -EIO;
 }
 
-int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct kube_pod *ret_pods,
-                   int32_t *ret_n, char error[400])
+int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct kube_pods *ret_pods,
+                   char error[400])
 {
         char path[1600];
-        json_t *body;
         int r;
 
         r = get_current_set(t, ret_set, error);
@@ -427,11 +235,10 @@ int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct
         if (r == 0) {
                 (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods?labelSelector=%s",
                                t->namespace, ret_set->selector);
-                body = get(t, path, error);
-                if (!body)
+                ret_pods->json = get(t, path, error);
+                if (!ret_pods->json)
                         return -EIO;
-                r = take_pods(body, ret_set, ret_pods, ret_n);
-                json_decref(body);
+                r = take_pods(ret_set, ret_pods);
         }
         if (r < 0)
                 (void)snprintf(error, 400, "%.100s: the response is not a valid StatefulSet or pod list",

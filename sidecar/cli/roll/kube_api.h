@@ -10,6 +10,8 @@
 #include "base/loop.h"
 #include "cli/roll/kube_login.h"
 #include "cli/roll/roll_options.h"
+#include "kube/api_server.h"
+#include "kube/pod_core.h"
 
 #define KUBE_PODS_MAX 256
 
@@ -26,12 +28,16 @@ struct kube_set {                    /* a StatefulSet */
         bool stale; /* its controller has not seen the latest spec, so the revision may be an old one */
 };
 
-struct kube_pod {
-        char name[254], uid[64], owner[64], revision[254], address[64];
-        char namespace[64], subdomain[64];
-        bool leaving, running;
-        char stuck[200]; /* why it will not run by itself, e.g. "ImagePullBackOff: …"; "" */
+struct kube_pods {
+        json_t *json; /* owns their texts */
+        struct pod items[KUBE_PODS_MAX];
+        int32_t n;
 };
+
+static inline void kube_pods_done(struct kube_pods *pods)
+{
+        json_decref(TAKE_PTR(pods->json));
+}
 
 /* Do the server and the credentials come from a kubeconfig? */
 bool kube_uses_kubeconfig(const struct roll_options *o);
@@ -41,30 +47,11 @@ void kube_target_done(struct kube_target *t);
 
 /* Members that are missing make it -EBADMSG. */
 int kube_parse_set(const json_t *o, struct kube_set *ret) must_check;
-int kube_parse_pod(const json_t *o, struct kube_pod *ret) must_check;
-/* Is @host, by which a broker is registered, this pod: its address, or its name in a headless service? */
-bool kube_pod_is_at(const struct kube_pod *p, const char *host);
-/* Whether @host is a cluster DNS name in a namespace other than this pod's. */
-bool kube_pod_is_foreign_host(const struct kube_pod *p, const char *host);
 
-struct kube_reply {
-        int error;          /* no reply: -errno */
-        int status;         /* of HTTP */
-        const json_t *body; /* NULL: it is no JSON object */
-        char message[300];  /* what the server says, or why it does not */
-        bool retry;         /* a 401 that a new credential may resolve */
-};
-struct kube_call;
-typedef void (*kube_reply_fn)(const struct kube_reply *r, void *userdata);
-
-/* One request; @body is released. @fn is called once, later, unless the call is freed. May block on a
- * credential plugin. -errno and @why. */
-int kube_call_new(struct loop *loop, const struct kube_target *t, const char *method, const char *path,
-                  json_t *body, kube_reply_fn fn, void *userdata, struct kube_call **ret, struct reason *why)
-        must_check;
-struct kube_call *kube_call_free(struct kube_call *c); /* not inside its @fn */
+/* A client that @t must outlive. Its calls may block on a credential plugin. -ENOMEM. */
+int kube_target_open(const struct kube_target *t, struct loop *loop, struct api_server **ret) must_check;
 
 /* Blocks: the set, once its status is current, and its pods. CLI use before there is a loop. -errno and a
  * sentence in @error. */
-int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct kube_pod *ret_pods,
-                   int32_t *ret_n, char error[400]) must_check;
+int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct kube_pods *ret_pods,
+                   char error[400]) must_check;

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/list.h"
+#include "base/text.h"
 #include "cli/roll/kube_api.h"
 #include "cli/roll/roll_backend.h"
 
@@ -25,13 +26,14 @@ struct pods {
         const struct roll_options *options;
         struct roll_record *record;
         struct kube_target target;
+        struct api_server *api;
         struct list jobs;
 };
 
 struct pod_job {
         struct list node;
         struct pods *pods;
-        struct kube_call *call;
+        struct api_call *call;
         struct loop_timer *timer;
         int32_t id;
         enum roll_job job;
@@ -50,7 +52,7 @@ static struct pod_job *job_free(struct pod_job *j)
         if (!j)
                 return NULL;
         list_remove(&j->node);
-        (void)kube_call_free(j->call);
+        (void)api_call_cancel(j->call);
         (void)loop_timer_remove(j->timer);
         free(j);
         return NULL;
@@ -89,12 +91,12 @@ static void say(const struct pod_job *j, const char *text)
 
 /* --- what comes back --- */
 
-static void on_set(struct pod_job *j, const struct kube_reply *r)
+static void on_set(struct pod_job *j, const struct api_reply *r)
 {
         struct kube_set set;
 
         if (r->status != 200 || !r->body || kube_parse_set(r->body, &set) < 0) {
-                say(j, r->message[0] ? r->message : "the API server's response is not a StatefulSet");
+                say(j, r->why.text[0] ? r->why.text : "the API server's response is not a StatefulSet");
                 again(j, ASK_SET, POLL_MS);
                 return;
         }
@@ -107,7 +109,7 @@ static void on_set(struct pod_job *j, const struct kube_reply *r)
         again(j, ASK_POD, 0);
 }
 
-static void judge_new(struct pod_job *j, const struct kube_pod *pod)
+static void judge_new(struct pod_job *j, const struct pod *pod)
 {
         if (strcmp(pod->revision, j->revision) != 0) {
                 end(j, ROLL_HARM, "the new pod has revision %.60s, not %.60s", pod->revision, j->revision);
@@ -118,36 +120,36 @@ static void judge_new(struct pod_job *j, const struct kube_pod *pod)
                         end(j, ROLL_HARM, "the new pod fails to start: %s", pod->stuck);
                 else
                         again(j, ASK_POD, POLL_MS);
-        } else if (pod->running) {
+        } else if (pod->started) {
                 end(j, ROLL_OK, "%s", "");
         } else {
                 again(j, ASK_POD, POLL_MS);
         }
 }
 
-static void on_pod(struct pod_job *j, const struct kube_reply *r)
+static void on_pod(struct pod_job *j, const struct api_reply *r)
 {
-        struct kube_pod pod;
+        struct pod pod;
 
         if (r->status == 404) { /* between two lives */
                 again(j, ASK_POD, POLL_MS);
-        } else if (r->status != 200 || !r->body || kube_parse_pod(r->body, &pod) < 0) {
-                say(j, r->message[0] ? r->message : "the API server's response is not a pod");
+        } else if (r->status != 200 || !r->body || pod_parse(r->body, &pod) < 0) {
+                say(j, r->why.text[0] ? r->why.text : "the API server's response is not a pod");
                 again(j, ASK_POD, POLL_MS);
-        } else if (pod.leaving) {
-                memcpy(j->victim, pod.uid, sizeof(j->victim)); /* by us before, or by somebody else */
+        } else if (pod.terminating) {
+                text_copy(j->victim, sizeof(j->victim), pod.uid); /* by us before, or by somebody else */
                 again(j, ASK_POD, POLL_MS);
         } else if (strcmp(pod.uid, j->victim) == 0) {
                 again(j, EVICT, 0);
         } else if (!j->victim[0] && (j->job == ROLL_JOB_RESTART || strcmp(pod.revision, j->revision) != 0)) {
-                memcpy(j->victim, pod.uid, sizeof(j->victim));
+                text_copy(j->victim, sizeof(j->victim), pod.uid);
                 again(j, EVICT, 0);
         } else {
                 judge_new(j, &pod);
         }
 }
 
-static int64_t retry_after_ms(const struct kube_reply *r)
+static int64_t retry_after_ms(const struct api_reply *r)
 {
         const json_t *s = json_object_get(json_object_get(r->body, "details"), "retryAfterSeconds");
         json_int_t seconds = json_integer_value(s);
@@ -155,7 +157,7 @@ static int64_t retry_after_ms(const struct kube_reply *r)
         return seconds > 0 && seconds <= 60 ? (int64_t)seconds * 1000 : AGAIN_MS;
 }
 
-static void on_evicted(struct pod_job *j, const struct kube_reply *r)
+static void on_evicted(struct pod_job *j, const struct api_reply *r)
 {
         if (r->status == 200 || r->status == 201 || r->status == 202 || r->status == 404 ||
             r->status == 409) {
@@ -164,21 +166,21 @@ static void on_evicted(struct pod_job *j, const struct kube_reply *r)
                 j->old_api = true;
                 again(j, EVICT, 0);
         } else if (r->status == 401 || r->status == 403 || r->status == 400) {
-                end(j, ROLL_HARM, "the API server rejected the request: %s", r->message);
+                end(j, ROLL_HARM, "the request was rejected: %s", r->why.text);
         } else {
-                say(j,
-                    r->message); /* 429: the disruption budget, or an eviction gate, says how long it takes */
+                say(j, r->why.text); /* 429: the disruption budget, or an eviction gate, says how long it
+                                        takes */
                 again(j, ASK_POD, r->status == 429 ? retry_after_ms(r) : POLL_MS);
         }
 }
 
-static void on_reply(const struct kube_reply *r, void *userdata)
+static void on_reply(const struct api_reply *r, void *userdata)
 {
-        static void (*const by_step[])(struct pod_job *, const struct kube_reply *) = {
+        static void (*const by_step[])(struct pod_job *, const struct api_reply *) = {
                 [ASK_SET] = on_set, [ASK_POD] = on_pod, [EVICT] = on_evicted};
         struct pod_job *j = userdata;
 
-        if (r->retry)
+        if (j->pods->target.login && kube_login_on_status(j->pods->target.login, r->status))
                 again(j, j->step, 0);
         else
                 by_step[j->step](j, r);
@@ -201,7 +203,7 @@ static int request(struct pod_job *j, struct reason *why)
 {
         const struct kube_target *t = &j->pods->target;
         const char *method = "GET";
-        json_t *body = NULL;
+        json_auto_t *body = NULL;
         char path[700];
 
         if (j->step == ASK_SET)
@@ -216,7 +218,9 @@ static int request(struct pod_job *j, struct reason *why)
                 if (!body)
                         return reason_set(why, "out of memory");
         }
-        return kube_call_new(j->pods->loop, t, method, path, body, on_reply, j, &j->call, why);
+        if (api_server_call(j->pods->api, method, path, body, on_reply, j, &j->call) < 0)
+                return reason_set(why, "%s", api_server_error(j->pods->api));
+        return 0;
 }
 
 static int on_timer(struct loop *l, void *userdata)
@@ -227,7 +231,6 @@ static int on_timer(struct loop *l, void *userdata)
         int r;
 
         (void)l;
-        j->call = kube_call_free(j->call);
         if (!j->over && clock_mono_ms() >= j->deadline_ms)
                 end(j, ROLL_FAILED, "%s", "timed out");
         if (j->over) {
@@ -269,6 +272,7 @@ static struct roll_backend *pods_free(struct roll_backend *backend)
 
         list_for_each_safe (it, tmp, &p->jobs)
                 (void)job_free(list_entry(it, struct pod_job, node));
+        (void)api_server_free(p->api);
         kube_target_done(&p->target);
         free(p);
         return NULL;
@@ -291,6 +295,10 @@ int roll_pods_new(struct loop *loop, const struct roll_options *options, struct 
                 events->say(ROLL_UNKNOWN, error, events->userdata);
                 free(p);
                 return -EINVAL;
+        }
+        if (kube_target_open(&p->target, loop, &p->api) < 0) {
+                (void)pods_free(&p->base);
+                return -ENOMEM;
         }
         *ret = &p->base;
         return 0;

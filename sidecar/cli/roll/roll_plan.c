@@ -167,8 +167,8 @@ static int read_brokers(struct planning *p)
 }
 
 /* A pod that needs a restart but is not part of the roll; NULL: none. */
-static const struct kube_pod *find_skipped_pod(const struct planning *p, const struct kube_set *set,
-                                               const struct kube_pod *pods, int32_t n_pods)
+static const struct pod *find_skipped_pod(const struct planning *p, const struct kube_set *set,
+                                          const struct pod *pods, int32_t n_pods)
 {
         for (int32_t k = 0; k < n_pods; k++) {
                 bool skipped = p->o->all_pods || strcmp(pods[k].revision, set->revision) != 0;
@@ -181,10 +181,10 @@ static const struct kube_pod *find_skipped_pod(const struct planning *p, const s
         return NULL;
 }
 
-static int check_coverage(const struct planning *p, const struct kube_set *set, const struct kube_pod *pods,
+static int check_coverage(const struct planning *p, const struct kube_set *set, const struct pod *pods,
                           int32_t n_pods)
 {
-        const struct kube_pod *skipped = find_skipped_pod(p, set, pods, n_pods);
+        const struct pod *skipped = find_skipped_pod(p, set, pods, n_pods);
 
         if (skipped && !p->o->brokers && !p->o->hosts)
                 return refuse(CLI_FAILED,
@@ -204,8 +204,7 @@ static int check_coverage(const struct planning *p, const struct kube_set *set, 
 }
 
 /* Keep of those chosen the ones whose pod is to be replaced, and name it. */
-static int match_pods(struct planning *p, const struct kube_set *set, const struct kube_pod *pods,
-                      int32_t n_pods)
+static int match_pods(struct planning *p, const struct kube_set *set, const struct pod *pods, int32_t n_pods)
 {
         int32_t n = 0;
 
@@ -213,7 +212,7 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                 const char *host = p->hosts[i][0] ? p->hosts[i] : roll_watch_host(p->watch, p->ids[i]);
                 int32_t k = 0;
 
-                while (k < n_pods && !kube_pod_is_at(&pods[k], host))
+                while (k < n_pods && !pod_is_at(&pods[k], host))
                         k++;
                 if (k == n_pods && !p->o->brokers && !p->o->hosts)
                         continue; /* a broker outside this StatefulSet */
@@ -223,7 +222,7 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                                       "POD\" lines in a --hosts file",
                                       p->ids[i], host, p->o->statefulset);
                 host = roll_watch_host(p->watch, p->ids[i]);
-                if (kube_pod_is_foreign_host(&pods[k], host))
+                if (pod_is_foreign_host(&pods[k], host))
                         return refuse(CLI_FAILED,
                                       "broker %" PRId32
                                       " is at '%s', outside namespace %s: check --endpoints and --namespace",
@@ -231,40 +230,29 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                 if (!p->o->all_pods && strcmp(pods[k].revision, set->revision) == 0)
                         continue;
                 p->ids[n] = p->ids[i];
-                memcpy(p->pods[n], pods[k].uid, sizeof(p->pods[0]));
+                text_copy(p->pods[n], sizeof(p->pods[0]), pods[k].uid);
                 text_copy(p->hosts[n++], sizeof(p->hosts[0]), pods[k].name);
         }
         p->n = n;
         return check_coverage(p, set, pods, n_pods);
 }
 
-/* CLI_OK, and *ret_pods to free(). */
-static int find_pods(const struct roll_options *o, struct kube_set *ret_set, struct kube_pod **ret_pods,
-                     int32_t *ret_n)
+static int find_pods(const struct roll_options *o, struct kube_set *ret_set, struct kube_pods *ret_pods)
 {
-        struct kube_pod *pods = calloc(KUBE_PODS_MAX, sizeof(*pods));
         char error[400] = "out of memory";
         cleanup_with(kube_target_done) struct kube_target target = {0};
-        int r = pods ? 0 : -ENOMEM;
+        int r = kube_target_init(&target, o, error);
 
         if (r == 0)
-                r = kube_target_init(&target, o, error);
-        if (r == 0)
-                r = kube_find_pods(&target, ret_set, pods, ret_n, error);
-        if (r < 0) {
-                free(pods);
-                return refuse(r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE, "%s", error);
-        }
-        *ret_pods = pods;
-        return CLI_OK;
+                r = kube_find_pods(&target, ret_set, ret_pods, error);
+        return r < 0 ? refuse(r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE, "%s", error) : CLI_OK;
 }
 
 static int choose_pods(struct planning *p)
 {
-        cleanup_with(freep) struct kube_pod *pods = NULL;
+        cleanup_with(kube_pods_done) struct kube_pods pods = {0};
         struct kube_set set;
-        int32_t n = 0;
-        int r = find_pods(p->o, &set, &pods, &n);
+        int r = find_pods(p->o, &set, &pods);
 
         if (r != CLI_OK)
                 return r;
@@ -273,7 +261,7 @@ static int choose_pods(struct planning *p)
                               "the update strategy of %s is not OnDelete: Kubernetes replaces its pods "
                               "automatically. Change spec.updateStrategy.type first, then the template",
                               p->o->statefulset);
-        return match_pods(p, &set, pods, n);
+        return match_pods(p, &set, pods.items, pods.n);
 }
 
 /* That a host could not be reached may be why the roll ended, and the file may say another one now. */
@@ -302,23 +290,22 @@ static int move_hosts(const struct roll_options *o, struct roll_record *record)
 /* A new process in an old pod is no new pod: what the cluster's look cannot tell, the pods do. */
 static int match_phases(const struct roll_options *o, struct roll_record *record)
 {
-        cleanup_with(freep) struct kube_pod *pods = NULL;
+        cleanup_with(kube_pods_done) struct kube_pods pods = {0};
         struct kube_set set;
-        int32_t n = 0;
-        int r = find_pods(o, &set, &pods, &n);
+        int r = find_pods(o, &set, &pods);
 
-        for (int32_t i = 0; pods && i < record->roll.n; i++) {
+        for (int32_t i = 0; r == CLI_OK && i < record->roll.n; i++) {
                 struct roll_broker *b = &record->roll.brokers[i];
-                const struct kube_pod *pod = NULL;
+                const struct pod *pod = NULL;
                 bool replaced;
 
-                for (int32_t k = 0; k < n; k++)
-                        if (strcmp(pods[k].name, record->notes[i].host) == 0)
-                                pod = &pods[k];
-                replaced = !pod || pod->leaving || strcmp(pod->uid, record->notes[i].pod) != 0;
+                for (int32_t k = 0; k < pods.n; k++)
+                        if (strcmp(pods.items[k].name, record->notes[i].host) == 0)
+                                pod = &pods.items[k];
+                replaced = !pod || pod->terminating || strcmp(pod->uid, record->notes[i].pod) != 0;
                 if (b->phase == ROLL_RESTARTING) {
                         b->phase = replaced ? ROLL_STARTING : ROLL_DRAINING;
-                } else if (b->ours && b->phase == ROLL_WAITING && replaced && pod && !pod->leaving) {
+                } else if (b->ours && b->phase == ROLL_WAITING && replaced && pod && !pod->terminating) {
                         b->phase = ROLL_DONE;
                         b->elsewhere = true;
                 }

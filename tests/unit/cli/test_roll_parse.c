@@ -178,17 +178,16 @@ static void a_pod_says_who_owns_it_and_why_it_does_not_start(void **state)
                 "\"ownerReferences\":[{\"uid\":\"x\"},{\"uid\":\"s1\",\"controller\":true}]},"
                 "\"status\":{\"phase\":\"Pending\",\"podIP\":\"10.0.0.5\",\"containerStatuses\":[{\"state\":{"
                 "\"waiting\":{\"reason\":\"ImagePullBackOff\",\"message\":\"no such image\"}}}]}}");
-        struct kube_pod p;
+        struct pod p;
 
         (void)state;
-        assert_int_equal(kube_parse_pod(o, &p), 0);
+        assert_int_equal(pod_parse(o, &p), 0);
         assert_string_equal(p.owner, "s1");
         assert_string_equal(p.revision, "r2");
         assert_string_equal(p.stuck, "ImagePullBackOff: no such image");
-        assert_false(p.running || p.leaving);
-        assert_true(kube_pod_is_at(&p, "broker-0.brokers.ns.svc.cluster.local") &&
-                    kube_pod_is_at(&p, "10.0.0.5"));
-        assert_false(kube_pod_is_at(&p, "broker-01.brokers") || kube_pod_is_at(&p, "10.0.0.51"));
+        assert_false(p.started || p.terminating);
+        assert_true(pod_is_at(&p, "broker-0.brokers.ns.svc.cluster.local") && pod_is_at(&p, "10.0.0.5"));
+        assert_false(pod_is_at(&p, "broker-01.brokers") || pod_is_at(&p, "10.0.0.51"));
         json_decref(o);
 }
 
@@ -196,16 +195,16 @@ static void a_host_in_another_namespace_does_not_match(void **state)
 {
         json_t *o = parse("{\"metadata\":{\"name\":\"b-0\",\"uid\":\"u\",\"namespace\":\"prod\"},"
                           "\"spec\":{\"subdomain\":\"brokers\"}}");
-        struct kube_pod p;
+        struct pod p;
 
         (void)state;
-        assert_int_equal(kube_parse_pod(o, &p), 0);
-        assert_true(kube_pod_is_at(&p, "b-0.brokers.prod.svc"));
-        assert_true(kube_pod_is_at(&p, "b-0.brokers"));
-        assert_true(kube_pod_is_at(&p, "b-0.example.com"));
-        assert_false(kube_pod_is_at(&p, "b-0.brokers.test"));
-        assert_false(kube_pod_is_at(&p, "b-0.brokers.prod2.svc"));
-        assert_false(kube_pod_is_at(&p, "b-0.other.test.svc.cluster.local"));
+        assert_int_equal(pod_parse(o, &p), 0);
+        assert_true(pod_is_at(&p, "b-0.brokers.prod.svc"));
+        assert_true(pod_is_at(&p, "b-0.brokers"));
+        assert_true(pod_is_at(&p, "b-0.example.com"));
+        assert_false(pod_is_at(&p, "b-0.brokers.test"));
+        assert_false(pod_is_at(&p, "b-0.brokers.prod2.svc"));
+        assert_false(pod_is_at(&p, "b-0.other.test.svc.cluster.local"));
         json_decref(o);
 }
 
@@ -217,10 +216,10 @@ static void a_pod_whose_sidecar_cannot_start_is_stuck(void **state)
                 "\"initContainerStatuses\":[{\"state\":{\"waiting\":{\"reason\":\"ImagePullBackOff\","
                 "\"message\":\"no such image\"}}}],"
                 "\"containerStatuses\":[{\"state\":{\"waiting\":{\"reason\":\"PodInitializing\"}}}]}}");
-        struct kube_pod p;
+        struct pod p;
 
         (void)state;
-        assert_int_equal(kube_parse_pod(o, &p), 0);
+        assert_int_equal(pod_parse(o, &p), 0);
         assert_string_equal(p.stuck, "ImagePullBackOff: no such image");
         json_decref(o);
 }
