@@ -42,11 +42,23 @@ static bool cleans_up(const char *user)
         return false;
 }
 
+static enum admission_action begin_by_ordinal(struct admission *a)
+{
+        int32_t ordinal = gate_broker(&a->review, a->policy.statefulset);
+
+        a->verdict.allow = ordinal < 0 || __builtin_add_overflow(ordinal, a->policy.id_offset, &a->node);
+        if (a->verdict.allow)
+                return answer(a, ADMISSION_FOREIGN);
+        return a->review.dry_run || a->policy.single != SINGLE_IGNORE ? ADMISSION_CHECK : ADMISSION_LOOK;
+}
+
 enum admission_action admission_begin(struct admission *a)
 {
         const struct gate_review *r = &a->review;
 
         a->node = -1;
+        if (a->policy.statefulset)
+                return begin_by_ordinal(a);
         if ((!r->eviction && !r->deletion) || strcmp(r->namespace, a->policy.namespace) != 0 ||
             !kube_is_name(r->pod) || is_probe(a))
                 return answer(a, ADMISSION_FOREIGN);
@@ -140,13 +152,15 @@ enum admission_action admission_on_failure(struct admission *a, const char *why,
         return reject_if_ready(a, "the stop cannot be checked", why);
 }
 
-enum admission_action admission_on_offline(struct admission *a)
+static enum admission_action exempt_offline(struct admission *a)
 {
         return conclude(a, ADMISSION_EXEMPT, "node %" PRId32 " is offline already", a->node);
 }
 
 enum admission_action admission_defer(struct admission *a, const char *why)
 {
+        a->verdict = (struct gate_verdict){.allow = only_observes(a), .code = DRIVER_WAIT};
+        text_copy(a->verdict.message, sizeof(a->verdict.message), why);
         return conclude(a, ADMISSION_WAITS, "%s", why);
 }
 
@@ -210,6 +224,8 @@ static bool might_join(const struct admission *a, const struct cluster_doc *c, c
 
 static enum admission_action take_slot(const struct admission *a)
 {
+        if (a->policy.statefulset)
+                return ADMISSION_LOOK;
         return a->previous[0] ? ADMISSION_END_PREVIOUS : ADMISSION_DRAIN;
 }
 
@@ -314,7 +330,7 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
 
         assert(!only_observes(a) && r->error == 0);
         if (r->http_status == DRIVER_UNKNOWN_BROKER)
-                return admission_on_offline(a);
+                return exempt_offline(a);
         if (r->http_status == DRIVER_DENIED)
                 return admission_on_failure(a, r->message, false);
         if (r->unsafe && r->n_blocked > 0)
@@ -328,10 +344,69 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
                        : admission_defer(a, v.message);
 }
 
+bool admission_is_silence(const struct admission *a, const struct controller_result *r)
+{
+        /* Behind a sidecar's gate, the preStop hook waits for a controller once more. */
+        if (a->policy.statefulset)
+                return r->error < 0 || r->http_status >= 500 || r->zookeeper_down;
+        return !r->raw || r->raw->error < 0;
+}
+
+static enum admission_action conclude_by_ordinal(struct admission *a, const struct controller_result *r,
+                                                 bool give_up)
+{
+        const struct gate_heard heard = {.broker = a->node,
+                                         .result = admission_is_silence(a, r) ? NULL : r,
+                                         .patience_over = give_up,
+                                         .single = a->policy.single};
+
+        if (a->review.dry_run)
+                gate_decide_dry(&heard, &a->verdict);
+        else
+                gate_decide(&heard, &a->verdict);
+        return conclude(a, a->verdict.allow ? ADMISSION_CLEARED : ADMISSION_WAITS, "%s", a->verdict.message);
+}
+
+static enum admission_action reply_by_ordinal(struct admission *a, enum admission_action action,
+                                              const struct controller_result *r, bool give_up)
+{
+        if (admission_is_silence(a, r) || !r->doc || a->review.dry_run)
+                return conclude_by_ordinal(a, r, give_up);
+        if (action == ADMISSION_CHECK)
+                return admission_on_check(a, &r->doc->check);
+        if (action != ADMISSION_LOOK || gate_next(r) == GATE_ANSWER)
+                return conclude_by_ordinal(a, r, give_up);
+        text_copy(a->previous, sizeof(a->previous), r->drain->drain_id);
+        return gate_next(r) == GATE_RENEW ? ADMISSION_RENEW : ADMISSION_DRAIN;
+}
+
+enum admission_action admission_on_reply(struct admission *a, enum admission_action action,
+                                         const struct controller_result *r, bool give_up)
+{
+        assert(action >= ADMISSION_READ_CLUSTER);
+        if (a->policy.statefulset)
+                return reply_by_ordinal(a, action, r, give_up);
+        if (action == ADMISSION_END_PREVIOUS)
+                return r->doc ? ADMISSION_DRAIN
+                              : admission_defer(a, "the node's previous stop still holds the drain slot");
+        if (action == ADMISSION_DRAIN && r->error == 0)
+                return admission_on_drain(a, r);
+        if (action == ADMISSION_CHECK && r->unknown_broker)
+                return exempt_offline(a);
+        if (!r->doc)
+                return admission_on_failure(a, r->message, give_up);
+        return action == ADMISSION_CHECK ? admission_on_check(a, &r->doc->check)
+                                         : admission_on_cluster(a, &r->doc->cluster);
+}
+
 void admission_verdict(const struct admission *a, struct gate_verdict *ret)
 {
         struct reason text = {""};
 
+        if (a->policy.statefulset) {
+                *ret = a->verdict;
+                return;
+        }
         *ret = (struct gate_verdict){.allow = a->outcome != ADMISSION_WAITS && !is_probe(a),
                                      .code = DRIVER_WAIT};
         if (is_probe(a))

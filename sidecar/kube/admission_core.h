@@ -1,12 +1,16 @@
-/* Every decision of the stand-alone gate about one eviction or deletion. Pure.
+/* Every decision of a gate about one eviction or deletion. Pure.
  *
  * Each function takes the result of one action and returns the next action, until ADMISSION_ANSWER:
  *
  *   begin -> READ_POD -> READ_PEERS... -> [READ_OWNER | READ_BUDGETS]
  *         -> READ_CLUSTER -> [CHECK] -> [END_PREVIOUS] -> DRAIN     (a dry run or a warning ends with CHECK)
  *
- * Nothing is kept between admissions, because the drain slot is in Kafka. A rejection always has code 429:
- * any other ends `kubectl drain`. */
+ * A sidecar's gate has a preStop hook behind it, and reads nothing from Kubernetes:
+ *
+ *   begin -> [CHECK] -> LOOK -> [RENEW | DRAIN]
+ *
+ * Nothing is kept between admissions, because the drain slot is in Kafka. The stand-alone gate rejects only
+ * with code 429: any other ends `kubectl drain`. */
 #pragma once
 
 #include "kube/gate_core.h"
@@ -20,6 +24,8 @@ enum admission_action {
         ADMISSION_READ_BUDGETS,
         ADMISSION_READ_CLUSTER,
         ADMISSION_END_PREVIOUS, /* report that the process of drain `previous` has exited */
+        ADMISSION_LOOK,         /* poll the broker's drain, whoever began it */
+        ADMISSION_RENEW,        /* the drain `previous` */
         ADMISSION_DRAIN,        /* take the slot, or renew it */
         ADMISSION_CHECK,        /* judge the stop without the slot */
 };
@@ -35,6 +41,8 @@ enum admission_outcome {
 };
 
 struct admission_policy {
+        const char *statefulset; /* "namespace/name" for a sidecar's gate; NULL for the stand-alone gate */
+        int32_t id_offset;       /* with `statefulset` */
         const char *namespace, *probe_pod;
         struct id_rules rules;
         bool warn_only;
@@ -56,8 +64,9 @@ struct admission {
         int32_t node;        /* -1: unknown */
         char previous[DRAIN_TEXT_MAX];
         enum admission_outcome outcome;
-        enum stop_gap gap; /* of ADMISSION_CLEARED */
-        struct reason why; /* with every outcome but ADMISSION_FOREIGN */
+        enum stop_gap gap;           /* of ADMISSION_CLEARED */
+        struct reason why;           /* with every outcome but ADMISSION_FOREIGN */
+        struct gate_verdict verdict; /* of a sidecar's gate, whose codes and warnings are released */
 };
 
 void admission_done(struct admission *a);
@@ -73,9 +82,13 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
 enum admission_action admission_on_check(struct admission *a, const struct check_doc *c);
 /* @r is a response of the cluster, not the lack of one. */
 enum admission_action admission_on_drain(struct admission *a, const struct controller_result *r);
+/* Whether @r counts toward the time after which the failure policy applies. */
+bool admission_is_silence(const struct admission *a, const struct controller_result *r);
+/* The result of any @action from ADMISSION_READ_CLUSTER on. It calls the functions above and below. */
+enum admission_action admission_on_reply(struct admission *a, enum admission_action action,
+                                         const struct controller_result *r, bool give_up);
 /* The gate cannot judge the stop. @give_up: the failure policy now allows it. */
 enum admission_action admission_on_failure(struct admission *a, const char *why, bool give_up);
-enum admission_action admission_on_offline(struct admission *a);
 /* Rejects it for a passing reason that says nothing about the cluster. */
 enum admission_action admission_defer(struct admission *a, const char *why);
 

@@ -93,7 +93,12 @@ static void post_event(struct admission_report *r, const struct admission *a)
 
 void admission_report(struct admission_report *r, const struct admission *a)
 {
-        if (a->review.dry_run)
+        if (a->policy.statefulset && a->outcome != ADMISSION_FOREIGN)
+                slog_info("eviction-asked", a->verdict.allow ? "eviction allowed" : "eviction deferred",
+                          SL_STR("pod", a->review.pod), SL_INT("broker", a->node),
+                          SL_STR("user", a->review.user), SL_STR("why", a->verdict.message),
+                          SL_STR("dry_run", a->review.dry_run ? "yes" : "no"));
+        if (a->policy.statefulset || a->review.dry_run)
                 return;
         metric_add(&decisions[a->outcome], 1);
         if (a->outcome == ADMISSION_FOREIGN || !is_news(r, a))

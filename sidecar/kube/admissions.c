@@ -9,7 +9,10 @@
 #include "kube/slot_watch.h"
 
 #define ANSWER_MS 10000 /* the chart gives the webhook 15 s; a late response would count as a failure */
-#define STOPPING  "this replica of the gate is stopping"
+/* The webhook of a sidecar's gate has ten seconds. Its last call may begin when WALK_MS are over. */
+#define CALL_MS  2000
+#define WALK_MS  4500
+#define STOPPING "this replica of the gate is stopping"
 
 struct admissions {
         struct loop *loop;
@@ -34,6 +37,8 @@ struct request {
         struct loop_timer *deadline;
         struct api_call *api_call;
         struct query *query;
+        int64_t began_ms;
+        bool has_forecast; /* the wait may be for a broker that is catching up */
 };
 
 static void proceed(struct request *q, enum admission_action action);
@@ -43,6 +48,8 @@ static struct admission *core_of(struct request *q)
 {
         const struct sidecar_config *c = q->set->config;
 
+        q->core.policy.statefulset = sidecar_is_gate(c) ? NULL : c->gate_statefulset;
+        q->core.policy.id_offset = c->broker_id_offset;
         q->core.policy.namespace = c->gate_namespace;
         q->core.policy.probe_pod = c->gate_probe_pod;
         q->core.policy.rules = (struct id_rules){c->gate_id_label, c->gate_id_names};
@@ -54,7 +61,7 @@ static void respond(struct request *q)
         struct gate_verdict verdict;
 
         admission_verdict(core_of(q), &verdict);
-        if (q->core.outcome == ADMISSION_WAITS)
+        if (q->core.outcome == ADMISSION_WAITS && (q->has_forecast || !q->core.policy.statefulset))
                 gate_add_forecast(&verdict,
                                   forecaster_ask(q->set->forecaster, FORECAST_FOR_STOP, q->core.node));
         admission_report(q->set->report, &q->core);
@@ -71,7 +78,7 @@ static void respond(struct request *q)
 static bool note(struct admissions *s, struct gate_silence *silence, bool responded)
 {
         return gate_silence_note(silence, responded, s->config->no_controller_ms, clock_mono_ms()) &&
-               s->config->gate_failure_policy == GATE_FAILURE_IGNORE;
+               (s->config->gate_failure_policy == GATE_FAILURE_IGNORE || !sidecar_is_gate(s->config));
 }
 
 /* --- Kubernetes --- */
@@ -119,19 +126,15 @@ static int read_object(struct request *q)
 
 /* --- Kafka --- */
 
-/* The next action after the response to a query. */
-static enum admission_action take_document(struct request *q, enum driver_op op,
-                                           const struct controller_result *reply)
+static void on_reply(const struct controller_result *r, void *userdata)
 {
-        bool give_up = note(q->set, &q->set->kafka_silence, reply->raw->error == 0);
+        struct request *q = userdata;
+        bool give_up = note(q->set, &q->set->kafka_silence, !admission_is_silence(core_of(q), r));
 
-        if (op == DRIVER_CHECK && reply->unknown_broker)
-                return admission_on_offline(core_of(q));
-        if (!reply->doc)
-                return admission_on_failure(core_of(q), reply->message, give_up);
-        if (op == DRIVER_CHECK)
-                return admission_on_check(core_of(q), &reply->doc->check);
-        return admission_on_cluster(core_of(q), &reply->doc->cluster);
+        if (q->action == ADMISSION_DRAIN && q->set->watch)
+                slot_watch_wake(q->set->watch);
+        q->has_forecast = r->slot_held || r->unsafe;
+        proceed(q, admission_on_reply(core_of(q), q->action, r, give_up));
 }
 
 static void on_cluster(const struct controller_result *reply, void *userdata)
@@ -142,59 +145,38 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
                 struct request *q = list_entry(it, struct request, node);
 
                 if (q->action == ADMISSION_READ_CLUSTER)
-                        proceed(q, take_document(q, DRIVER_CLUSTER, reply));
+                        on_reply(reply, q);
         }
 }
 
-static void on_check(const struct controller_result *reply, void *userdata)
-{
-        struct request *q = userdata;
-
-        proceed(q, take_document(q, DRIVER_CHECK, reply));
-}
-
-static void on_previous_ended(const struct controller_result *reply, void *userdata)
-{
-        struct request *q = userdata;
-
-        proceed(q, reply->doc ? ADMISSION_DRAIN
-                              : admission_defer(core_of(q),
-                                                "the node's previous stop still holds the drain slot"));
-}
-
-static void on_drain(const struct controller_result *r, void *userdata)
-{
-        struct request *q = userdata;
-        bool give_up = note(q->set, &q->set->kafka_silence, r->error == 0);
-
-        slot_watch_wake(q->set->watch);
-        proceed(q, r->error < 0 ? admission_on_failure(core_of(q), r->message, give_up)
-                                : admission_on_drain(core_of(q), r));
-}
-
-static int drain(struct request *q)
+static int ask_cluster(struct request *q, enum driver_op op)
 {
         const struct sidecar_config *c = q->set->config;
         const struct admission *a = &q->core;
-        char id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX];
+        bool has_deadline = a->policy.statefulset && c->drain_deadline_ms > 0;
+        char id[DRAIN_TEXT_MAX] = "", reason[DRAIN_TEXT_MAX];
         const struct drain_ask ask = {
-                .drain_id = id,
+                .drain_id = q->action == ADMISSION_RENEW ? a->previous : id,
                 .reason = reason,
-                .requested_by = a->review.user,
+                .requested_by = a->review.user[0] ? a->review.user : "eviction gate",
                 .epoch = DRAIN_UNKNOWN,
-                .deadline_ms = c->stop_timeout_ms,
+                .deadline_ms = has_deadline ? c->drain_deadline_ms : c->stop_timeout_ms,
                 /* No client renews the slot while the pod terminates. */
                 .lease_ms = c->gate_lease_ms + a->pod.grace_ms,
                 .intent = STOP_INTENT_RESTART,
                 .before_stop = true,
         };
+        const struct driver_request request = {
+                .op = op, .broker = a->node, .ask = op == DRIVER_CHECK ? NULL : &ask};
+        const struct query_policy policy = {.rejection_is_final = true,
+                                            .last_start_ms =
+                                                    a->policy.statefulset ? q->began_ms + WALK_MS : 0};
 
-        pod_drain_id(&a->pod, a->review.uid, id);
+        if (a->pod_json)
+                pod_drain_id(&a->pod, a->review.uid, id);
         (void)snprintf(reason, sizeof(reason), "%s of pod %.200s", gate_review_operation(&a->review),
-                       a->pod.name);
-        return query_send(q->set->client,
-                          &(struct driver_request){.op = DRIVER_DRAIN_START, .broker = a->node, .ask = &ask},
-                          on_drain, q, &q->query);
+                       a->review.pod);
+        return query_walk(q->set->client, &request, policy, on_reply, q, &q->query);
 }
 
 /* --- requests --- */
@@ -204,17 +186,19 @@ static int start_action(struct request *q)
         struct admissions *s = q->set;
         struct querier *d = s->client;
         const struct driver_request cluster = {.op = DRIVER_CLUSTER, .broker = -1};
-        const struct driver_request check = {.op = DRIVER_CHECK, .broker = q->core.node};
 
         switch (q->action) {
         case ADMISSION_READ_CLUSTER:
                 return s->cluster_call ? 0 : query_send(d, &cluster, on_cluster, s, &s->cluster_call);
         case ADMISSION_CHECK:
-                return query_send(d, &check, on_check, q, &q->query);
+                return ask_cluster(q, DRIVER_CHECK);
+        case ADMISSION_LOOK:
+        case ADMISSION_RENEW:
+                return ask_cluster(q, DRIVER_DRAIN_POLL);
         case ADMISSION_END_PREVIOUS:
-                return slot_report_exit(d, q->core.node, q->core.previous, on_previous_ended, q, &q->query);
+                return slot_report_exit(d, q->core.node, q->core.previous, on_reply, q, &q->query);
         case ADMISSION_DRAIN:
-                return drain(q);
+                return ask_cluster(q, DRIVER_DRAIN_START);
         default:
                 return read_object(q);
         }
@@ -222,19 +206,17 @@ static int start_action(struct request *q)
 
 static void proceed(struct request *q, enum admission_action action)
 {
-        struct reason why;
         int r;
 
         if (q->set->stopping && action >= ADMISSION_READ_CLUSTER)
                 action = admission_defer(core_of(q), STOPPING);
         q->action = action;
         r = action == ADMISSION_ANSWER ? 0 : start_action(q);
-        if (r < 0) {
-                reason_format(&why, "cannot send a request (%s); check kubernetes.credentials",
-                              strerrordesc_np(-r));
-                q->action =
-                        admission_on_failure(core_of(q), why.text, note(q->set, &q->set->api_silence, false));
-        }
+        if (r < 0 && action >= ADMISSION_READ_CLUSTER)
+                q->action = admission_defer(core_of(q), "cannot send a request to the cluster");
+        else if (r < 0)
+                q->action = admission_on_failure(core_of(q), api_server_error(q->set->api),
+                                                 note(q->set, &q->set->api_silence, false));
         if (q->action == ADMISSION_ANSWER)
                 respond(q);
 }
@@ -264,12 +246,14 @@ void admissions_serve(struct admissions *s, struct http_request *r, const struct
         }
         q->set = s;
         q->http = r;
+        q->began_ms = clock_mono_ms();
         q->core.review = *review;
         q->core.policy.warn_only = s->config->gate_mode == GATE_MODE_WARN;
         q->core.policy.max_holders = s->config->slot_max_unavailable;
         q->core.policy.single = (enum single_replica_policy)s->config->single_policy;
         list_push_back(&s->requests, &q->node);
-        loop_timer_arm(q->deadline, ANSWER_MS, 0);
+        if (sidecar_is_gate(s->config))
+                loop_timer_arm(q->deadline, ANSWER_MS, 0);
         http_wait_begin(r);
         proceed(q, admission_begin(core_of(q)));
 }
@@ -297,6 +281,30 @@ static void on_contact(bool responded, void *userdata)
         (void)note(s, &s->kafka_silence, responded);
 }
 
+int admissions_identify(struct admissions *s, const struct http_identity *who)
+{
+        return querier_identify(s->client, who);
+}
+
+static void shorten_calls(struct driver_config *driver)
+{
+        bool several = driver->kind != BROKER_KAFKA && strpbrk(driver->endpoints, ", ");
+
+        driver->limits.total_ms = MIN(driver->limits.total_ms, (int64_t)CALL_MS);
+        driver->limits.connect_ms = MIN(driver->limits.connect_ms, (int64_t)CALL_MS / 2);
+        /* With one endpoint there is no retry to leave time for. */
+        driver->call_timeout_ms = several ? CALL_MS : 2 * CALL_MS;
+}
+
+static int open_stand_alone(struct admissions *s, char **ret_error)
+{
+        int r = api_server_new(s->loop, s->config, &s->api, ret_error);
+
+        if (r == 0)
+                r = admission_report_new(s->api, &s->report);
+        return r ?: slot_watch_new(s->loop, s->config, s->client, s->api, on_contact, s, &s->watch);
+}
+
 int admissions_new(struct loop *loop, const struct sidecar_config *config, struct admissions **ret,
                    char **ret_error)
 {
@@ -309,15 +317,13 @@ int admissions_new(struct loop *loop, const struct sidecar_config *config, struc
         s->loop = loop;
         s->config = config;
         list_init(&s->requests);
-        r = api_server_new(loop, config, &s->api, ret_error);
-        if (r == 0)
-                r = admission_report_new(s->api, &s->report);
-        if (r == 0)
-                r = querier_new(loop, &driver, &s->client);
+        if (!sidecar_is_gate(config))
+                shorten_calls(&driver);
+        r = querier_new(loop, &driver, &s->client);
         if (r == 0)
                 r = forecaster_new(loop, config, NULL, NULL, &s->forecaster);
-        if (r == 0)
-                r = slot_watch_new(loop, config, s->client, s->api, on_contact, s, &s->watch);
+        if (r == 0 && sidecar_is_gate(config))
+                r = open_stand_alone(s, ret_error);
         if (r == 0)
                 *ret = TAKE_PTR(s);
         return r;

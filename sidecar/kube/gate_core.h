@@ -48,7 +48,7 @@ struct gate_verdict {
         char message[512]; /* why not, or a warning */
 };
 
-enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START, GATE_CHECK };
+enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START };
 
 /* What to do about what the controller said of a drain that nobody has been asked for: it goes on as long as
  * somebody renews it. */
