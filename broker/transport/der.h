@@ -6,7 +6,7 @@
 
 #include "base/util.h"
 
-enum { DER_INTEGER = 0x02, DER_OCTETS = 0x04, DER_OID = 0x06, DER_SEQUENCE = 0x30 };
+enum { DER_INTEGER = 0x02, DER_OCTETS = 0x04, DER_OID = 0x06, DER_SEQUENCE = 0x30, DER_SET = 0x31 };
 enum { DER_IMPLICIT_0 = 0x80, DER_EXPLICIT_0 = 0xa0 };
 
 /* Unread input. The functions below return false if it is too short or has another form. */

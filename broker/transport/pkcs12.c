@@ -13,6 +13,8 @@
 #define OID_PKCS        "\x2a\x86\x48\x86\xf7\x0d\x01"
 #define OID_KEY_BAG     OID_PKCS "\x0c\x0a\x01\x02"
 #define OID_CERT_BAG    OID_PKCS "\x0c\x0a\x01\x03"
+#define OID_KEY_ID      OID_PKCS "\x09\x15"
+#define OID_TRUSTED     "\x60\x86\x48\x01\x86\xf9\x66\xad\xca\x7b\x01\x01"
 #define OID_PBES2       OID_PKCS "\x05\x0d"
 #define OID_SHA1_3DES   OID_PKCS "\x0c\x01\x03"
 #define OID_SHA1_RC2_40 OID_PKCS "\x0c\x01\x06"
@@ -148,26 +150,49 @@ static bool decrypt(struct bytes in, uint8_t tag, const char *password, struct b
         return ok;
 }
 
-static int read_bag(struct bytes type, struct bytes bag, const char *password, pkcs12_fn fn, void *userdata)
+static enum pkcs12_kind kind_of_certificate(struct bytes attributes)
+{
+        enum pkcs12_kind kind = PKCS12_OTHER_CERTIFICATE;
+        struct bytes oid, values;
+
+        if (!der_take(&attributes, DER_SET, &attributes))
+                return kind;
+        while (take_typed(&attributes, DER_SET, &oid, &values)) {
+                if (DER_OID_IS(oid, OID_TRUSTED))
+                        return PKCS12_TRUSTED_CERTIFICATE;
+                if (DER_OID_IS(oid, OID_KEY_ID))
+                        kind = PKCS12_KEY_CERTIFICATE;
+        }
+        return kind;
+}
+
+/* @in: the bag's type, its value and its attributes. */
+static int read_bag(struct bytes in, const char *password, pkcs12_fn fn, void *userdata)
 {
         cleanup_with(buf_donep) struct buf key = {0};
+        struct bytes type, bag, padding;
 
+        if (!der_take(&in, DER_OID, &type) || !der_take(&in, DER_EXPLICIT_0, &bag))
+                return -EBADMSG;
         if (DER_OID_IS(type, OID_CERT_BAG))
                 return take_typed(&bag, DER_EXPLICIT_0, &type, &bag) && der_take(&bag, DER_OCTETS, &bag)
-                               ? fn(false, bag, userdata)
+                               ? fn(kind_of_certificate(in), bag, userdata)
                                : -EBADMSG;
         /* A key may have another password, which does not matter in a trust store. */
-        if (DER_OID_IS(type, OID_KEY_BAG) && der_take(&bag, DER_SEQUENCE, &bag) &&
-            decrypt(bag, DER_OCTETS, password, &key))
-                return fn(true, (struct bytes){key.data, key.len}, userdata);
-        return 0;
+        if (!DER_OID_IS(type, OID_KEY_BAG) || !der_take(&bag, DER_SEQUENCE, &bag) ||
+            !decrypt(bag, DER_OCTETS, password, &key))
+                return 0;
+        padding = (struct bytes){key.data, key.len};
+        if (!der_take(&padding, DER_SEQUENCE, &bag))
+                return 0;
+        return fn(PKCS12_KEY, (struct bytes){key.data, key.len - padding.len}, userdata);
 }
 
 /* @in: the content of a ContentInfo, which is either data or an EncryptedData. */
 static int read_content(struct bytes in, const char *password, pkcs12_fn fn, void *userdata)
 {
         cleanup_with(buf_donep) struct buf plain = {0};
-        struct bytes skipped, type, bag;
+        struct bytes skipped, bag;
         int r = 0;
 
         if (!der_take(&in, DER_OCTETS, &in)) {
@@ -180,8 +205,7 @@ static int read_content(struct bytes in, const char *password, pkcs12_fn fn, voi
         if (!der_take(&in, DER_SEQUENCE, &in))
                 return -EBADMSG;
         while (r >= 0 && in.len > 0)
-                r = take_typed(&in, DER_EXPLICIT_0, &type, &bag) ? read_bag(type, bag, password, fn, userdata)
-                                                                 : -EBADMSG;
+                r = der_take(&in, DER_SEQUENCE, &bag) ? read_bag(bag, password, fn, userdata) : -EBADMSG;
         return MIN(r, 0);
 }
 

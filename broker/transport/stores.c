@@ -123,11 +123,11 @@ static int key_chain_install(struct key_chain *k, gnutls_certificate_credentials
 }
 
 /* Java writes the first key's chain before any other certificate. */
-static int collect_identity(bool is_key, struct bytes der, void *userdata)
+static int collect_identity(enum pkcs12_kind kind, struct bytes der, void *userdata)
 {
         struct key_chain *k = userdata;
 
-        if (!is_key)
+        if (kind != PKCS12_KEY)
                 return key_chain_extend(k, der);
         return k->key.len > 0 ? 0 : buf_append(&k->key, der.data, der.len);
 }
@@ -213,14 +213,26 @@ struct trust {
         int n;
 };
 
-static int collect_trust(bool is_key, struct bytes der, void *userdata)
+static int collect_trust(enum pkcs12_kind kind, struct bytes der, void *userdata)
 {
         struct trust *t = userdata;
 
-        if (!is_key && der.len > 0)
+        if (kind != PKCS12_KEY && der.len > 0)
                 t->n += gnutls_certificate_set_x509_trust_mem(t->to, BYTES_DATUM(der), GNUTLS_X509_FMT_DER) >
                         0;
         return 0;
+}
+
+static int find_key_entry(enum pkcs12_kind kind, struct bytes der, void *found)
+{
+        (void)der;
+        *(bool *)found |= kind == PKCS12_KEY || kind == PKCS12_KEY_CERTIFICATE;
+        return 0;
+}
+
+static int collect_entries(enum pkcs12_kind kind, struct bytes der, void *userdata)
+{
+        return kind == PKCS12_OTHER_CERTIFICATE ? 0 : collect_trust(kind, der, userdata);
 }
 
 static int trust_bag(gnutls_pkcs12_bag_t bag, const char *password, struct trust *t)
@@ -236,7 +248,7 @@ static int trust_bag(gnutls_pkcs12_bag_t bag, const char *password, struct trust
         for (int i = 0; r == 0 && i < gnutls_pkcs12_bag_get_count(bag); i++)
                 if (gnutls_pkcs12_bag_get_type(bag, i) == GNUTLS_BAG_CERTIFICATE &&
                     gnutls_pkcs12_bag_get_data(bag, i, &der) == 0)
-                        r = collect_trust(false, (struct bytes){der.data, der.size}, t);
+                        r = collect_trust(PKCS12_TRUSTED_CERTIFICATE, (struct bytes){der.data, der.size}, t);
         return r;
 }
 
@@ -245,8 +257,14 @@ static int trust_pkcs12(const struct buf *data, const char *password, gnutls_cer
         struct trust t = {to, 0};
         gnutls_pkcs12_t store = NULL;
         gnutls_pkcs12_bag_t bag;
-        int r = gnutls_pkcs12_init(&store);
+        bool has_key = false;
+        int r;
 
+        /* Like Java, it does not trust the CAs behind a key. Without a key, as `openssl pkcs12 -nokeys`
+         * writes a store, the certificates can have no other use than to be trusted. */
+        if (pkcs12_read(bytes_of(data), password, find_key_entry, &has_key) == 0 && has_key)
+                return pkcs12_read(bytes_of(data), password, collect_entries, &t) ?: t.n;
+        r = gnutls_pkcs12_init(&store);
         if (r == 0)
                 r = gnutls_pkcs12_import(store, DATUM(data), GNUTLS_X509_FMT_DER, 0);
         for (int i = 0; r >= 0 && (r = gnutls_pkcs12_bag_init(&bag)) == 0; i++) {
@@ -270,7 +288,7 @@ static int trust_jks(const struct buf *store, const char *password, gnutls_certi
         int r = jks_open(bytes_of(store), is_set(password) ? password : NULL, &reader);
 
         while (r >= 0 && (r = jks_next(&reader, &e)) > 0)
-                r = collect_trust(false, e.chain[0], &t);
+                r = collect_trust(PKCS12_TRUSTED_CERTIFICATE, e.chain[0], &t);
         return r < 0 ? r : t.n;
 }
 

@@ -13,11 +13,12 @@
 #define RECORD_BYTES ((size_t)16384)
 #define WRITE_BYTES  (7 * RECORD_BYTES) /* encrypted for one send() */
 
+#define CIPHER_POLICY " (unlike Java, Stepdown has no cipher suite with RSA key exchange or SHA-1)"
+
 struct tls_stream {
         gnutls_session_t session;
         bool server;
         int error; /* of GnuTLS; sticky */
-        unsigned client_status;
         struct tls_subject subject;
         struct buf out; /* ciphertext */
         size_t out_sent, out_plain_bytes;
@@ -26,15 +27,12 @@ struct tls_stream {
 /* GnuTLS itself rejects a missing certificate where one is required. */
 static int verify_client(struct tls_stream *t)
 {
-        gnutls_typed_vdata_st purpose = {GNUTLS_DT_KEY_PURPOSE_OID, (unsigned char *)GNUTLS_KP_TLS_WWW_CLIENT,
-                                         0};
         unsigned n = 0;
         const gnutls_datum_t *chain = gnutls_certificate_get_peers(t->session, &n);
 
         if (!chain || n == 0)
                 return 0;
-        if (gnutls_certificate_verify_peers(t->session, &purpose, 1, &t->client_status) < 0 ||
-            t->client_status != 0)
+        if (tls_session_verify(t->session) < 0)
                 return GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR;
         return subject_read(chain, &t->subject) < 0 ? GNUTLS_E_CERTIFICATE_ERROR : 0;
 }
@@ -62,22 +60,6 @@ struct tls_stream *tls_stream_free(struct tls_stream *t)
         return NULL;
 }
 
-static const char *certificate_problem(unsigned status)
-{
-        if (status & GNUTLS_CERT_SIGNER_NOT_FOUND)
-                return "is not signed by a trusted CA; check ssl.truststore.location";
-        if (status & GNUTLS_CERT_EXPIRED)
-                return "has expired; renew it";
-        if (status & GNUTLS_CERT_NOT_ACTIVATED)
-                return "is not valid yet; check the clocks";
-        if (status & GNUTLS_CERT_UNEXPECTED_OWNER)
-                return "does not match the host name; add the advertised host to its subject alternative "
-                       "names";
-        if (status & GNUTLS_CERT_PURPOSE_MISMATCH)
-                return "lacks the extended key usage clientAuth";
-        return "has an invalid or insecure signature";
-}
-
 static bool is_disconnect(int error)
 {
         return error == GNUTLS_E_PREMATURE_TERMINATION || error == GNUTLS_E_PULL_ERROR ||
@@ -88,16 +70,17 @@ void tls_stream_explain(const struct tls_stream *t, struct reason *why)
 {
         const char *alert = gnutls_alert_get_name(gnutls_alert_get(t->session));
 
-        if (t->error == GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR)
-                (void)reason_set(
-                        why, "the %s's certificate %s", t->server ? "client" : "broker",
-                        certificate_problem(t->server ? t->client_status
-                                                      : gnutls_session_get_verify_cert_status(t->session)));
+        if (tls_session_problem(t->session))
+                (void)reason_set(why, "the %s's certificate %s", t->server ? "client" : "broker",
+                                 tls_session_problem(t->session));
+        else if (t->error == GNUTLS_E_NO_CIPHER_SUITES)
+                (void)reason_set(why, "TLS failed: there is no common cipher suite" CIPHER_POLICY);
         else if (t->error == GNUTLS_E_CERTIFICATE_REQUIRED || t->error == GNUTLS_E_NO_CERTIFICATE_FOUND)
                 (void)reason_set(why, "the peer sent no certificate; it needs one that a trusted CA signed");
         else if (t->error == GNUTLS_E_FATAL_ALERT_RECEIVED)
-                (void)reason_set(why, "the peer rejected the TLS handshake: %s",
-                                 alert ? alert : "unknown alert");
+                (void)reason_set(
+                        why, "the peer rejected the TLS handshake: %s%s", alert ? alert : "unknown alert",
+                        gnutls_alert_get(t->session) == GNUTLS_A_HANDSHAKE_FAILURE ? CIPHER_POLICY : "");
         else if (t->error == GNUTLS_E_UNEXPECTED_PACKET || t->error == GNUTLS_E_UNEXPECTED_PACKET_LENGTH)
                 (void)reason_set(why,
                                  "received plaintext on a TLS port; check the client's security.protocol");

@@ -8,7 +8,7 @@
 #define ARC_MAX_DIGITS 64 /* the longest arcs in use are UUIDs, with 39 */
 
 enum { DER_UTF8 = 0x0c, DER_PRINTABLE = 0x13, DER_T61 = 0x14, DER_IA5 = 0x16, DER_GENERAL = 0x1b };
-enum { DER_BMP = 0x1e, DER_SET = 0x31 };
+enum { DER_BMP = 0x1e };
 
 /* Java has names for the attributes of RFC 2253 only. */
 static const char *keyword_of(struct bytes oid)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "transport/peer.h"
 #include "transport/stores.h"
 
 /* Appended to the system's policy. It only removes, so that it cannot enable what the policy forbids. */
@@ -15,6 +16,13 @@
 struct credentials {
         _Atomic int refs;
         gnutls_certificate_credentials_t x509;
+};
+
+struct session {
+        struct credentials *credentials;
+        bool server;
+        const char *host; /* NULL: it is not verified */
+        const char *problem;
 };
 
 struct tls_context {
@@ -52,6 +60,9 @@ static int load(const struct tls_context *c, gnutls_certificate_credentials_t x5
                         "TLS needs ssl.keystore.location, or ssl.certificate.location and ssl.key.location");
         if (r >= 0)
                 r = stores_load_trust(&c->settings, x509, why);
+        /* As in Java, a CA is trusted for as long as it is in the trust store. */
+        if (r > 0)
+                gnutls_certificate_set_verify_flags(x509, GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS);
         /* With the system's CAs, the holder of any public certificate could log in. */
         if (r == 0 && c->client_auth != GNUTLS_CERT_IGNORE)
                 return reason_set(why, "ssl.client.auth needs ssl.truststore.location");
@@ -160,16 +171,39 @@ struct tls_context *tls_context_free(struct tls_context *c)
         return NULL;
 }
 
+int tls_context_renew(struct tls_context *c, struct tls_context **ret, struct reason *why)
+{
+        uint64_t stamp = stamp_files(&c->settings);
+
+        if (stamp == c->files_stamp)
+                return 0;
+        c->files_stamp = stamp;
+        return tls_context_new(&c->settings, c->server, ret, why) ?: 1;
+}
+
 int64_t tls_context_expiry_s(struct tls_context *c)
 {
         return c->expiry_s;
 }
 
-static int verify_server(gnutls_session_t s, bool skips_host, const char *host)
+int tls_session_verify(gnutls_session_t s)
+{
+        struct session *own = gnutls_session_get_ptr(s);
+
+        own->problem = peer_certificate_problem(s, own->credentials->x509, own->server, own->host);
+        return own->problem ? GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR : 0;
+}
+
+const char *tls_session_problem(gnutls_session_t s)
+{
+        return ((const struct session *)gnutls_session_get_ptr(s))->problem;
+}
+
+static int verify_server(gnutls_session_t s, const char *host)
 {
         struct in6_addr address;
 
-        gnutls_session_set_verify_cert(s, skips_host ? NULL : host, 0);
+        gnutls_session_set_verify_function(s, tls_session_verify);
         if (inet_pton(AF_INET, host, &address) > 0 || inet_pton(AF_INET6, host, &address) > 0)
                 return 0;
         return gnutls_server_name_set(s, GNUTLS_NAME_DNS, host, strlen(host));
@@ -177,22 +211,24 @@ static int verify_server(gnutls_session_t s, bool skips_host, const char *host)
 
 int tls_session_new(struct tls_context *c, const char *host, gnutls_session_t *ret)
 {
+        cleanup_with(freep) struct session *own = malloc(sizeof(*own));
         struct credentials *k;
         gnutls_session_t s;
 
-        if (gnutls_init(&s, (host ? GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT : GNUTLS_SERVER) |
-                                    GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS) < 0)
+        if (!own || gnutls_init(&s, (host ? GNUTLS_CLIENT | GNUTLS_FORCE_CLIENT_CERT : GNUTLS_SERVER) |
+                                            GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS) < 0)
                 return -ENOMEM;
         pthread_mutex_lock(&c->lock);
         k = c->current;
         k->refs++;
         pthread_mutex_unlock(&c->lock);
-        gnutls_session_set_ptr(s, k);
+        *own = (struct session){.credentials = k, .server = !host, .host = c->skips_host ? NULL : host};
+        gnutls_session_set_ptr(s, TAKE_PTR(own));
         gnutls_handshake_set_timeout(s, 0); /* the caller keeps the time */
         gnutls_certificate_server_set_request(s, c->client_auth);
         if (gnutls_priority_set(s, c->priority) < 0 ||
             gnutls_credentials_set(s, GNUTLS_CRD_CERTIFICATE, k->x509) < 0 ||
-            (host && verify_server(s, c->skips_host, host) < 0)) {
+            (host && verify_server(s, host) < 0)) {
                 tls_session_free(s);
                 return -ENOMEM;
         }
@@ -202,8 +238,8 @@ int tls_session_new(struct tls_context *c, const char *host, gnutls_session_t *r
 
 void tls_session_free(gnutls_session_t s)
 {
-        struct credentials *k = gnutls_session_get_ptr(s);
+        cleanup_with(freep) struct session *own = gnutls_session_get_ptr(s);
 
         gnutls_deinit(s);
-        credentials_unref(k);
+        credentials_unref(own->credentials);
 }

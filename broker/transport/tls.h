@@ -29,9 +29,16 @@ struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may
 /* Loads the files again for future connections, unless !@force and they are unchanged. 1: reloaded. After an
  * error the previous certificates stay in use. */
 int tls_context_reload(struct tls_context *c, bool force, struct reason *why) must_check;
+/* Like a reload, but @c keeps its certificates. 1: the files have changed, and *ret has the new ones. */
+int tls_context_renew(struct tls_context *c, struct tls_context **ret, struct reason *why) must_check;
 int64_t tls_context_expiry_s(struct tls_context *c); /* the earliest of its own chain, since 1970 */
 
 /* A session with a reference to the current certificates. @host, which must outlive the handshake, is NULL
  * for a server. */
 int tls_session_new(struct tls_context *c, const char *host, gnutls_session_t *ret) must_check;
 void tls_session_free(gnutls_session_t s);
+/* Checks the peer's certificate, which a client's handshake does automatically. Returns a GnuTLS error code.
+ */
+int tls_session_verify(gnutls_session_t s) must_check;
+/* Why that failed, as in peer_certificate_problem(); NULL if it did not. */
+const char *tls_session_problem(gnutls_session_t s);

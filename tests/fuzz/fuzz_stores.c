@@ -6,11 +6,11 @@
 #include "transport/jks.h"
 #include "transport/pkcs12.h"
 
-static int on_element(bool is_key, struct bytes der, void *userdata)
+static int on_element(enum pkcs12_kind kind, struct bytes der, void *userdata)
 {
         const struct bytes *store = userdata;
 
-        FUZZ_CHECK(der.len < store->len && (!is_key || der.len > 0));
+        FUZZ_CHECK(der.len < store->len && (kind != PKCS12_KEY || der.len > 0));
         return der.len > 0 ? der.data[der.len - 1] : 0;
 }
 

@@ -1,0 +1,98 @@
+#include "transport/peer.h"
+
+#include <gnutls/x509.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/util.h"
+
+static void certificate_freep(gnutls_x509_crt_t *c)
+{
+        gnutls_x509_crt_deinit(*c);
+}
+
+/* A certificate without the extension has every purpose. */
+static bool has_purpose(gnutls_x509_crt_t c, const char *purpose)
+{
+        for (unsigned i = 0;; i++) {
+                char oid[256];
+                int r = gnutls_x509_crt_get_key_purpose_oid(c, i, oid, &(size_t){sizeof(oid)}, NULL);
+
+                if (r < 0)
+                        return i == 0 && r == GNUTLS_E_REQUESTED_DATA_NOT_AVAILABLE;
+                if (strcmp(oid, purpose) == 0 || strcmp(oid, GNUTLS_KP_ANY) == 0)
+                        return true;
+        }
+}
+
+static bool is_pinned(gnutls_x509_crt_t c, gnutls_certificate_credentials_t trust)
+{
+        gnutls_x509_trust_list_iter_t iterator = NULL;
+        gnutls_x509_trust_list_t list;
+        gnutls_x509_crt_t trusted;
+        bool found = false;
+
+        gnutls_certificate_get_trust_list(trust, &list);
+        while (!found && gnutls_x509_trust_list_iter_get_ca(list, &iterator, &trusted) == 0) {
+                found = gnutls_x509_crt_equals(c, trusted);
+                gnutls_x509_crt_deinit(trusted);
+        }
+        gnutls_x509_trust_list_iter_deinit(iterator);
+        return found;
+}
+
+static const char *chain_problem(gnutls_session_t s, gnutls_x509_crt_t leaf, bool is_client)
+{
+        gnutls_typed_vdata_st purpose = {GNUTLS_DT_KEY_PURPOSE_OID, (unsigned char *)GNUTLS_KP_TLS_WWW_CLIENT,
+                                         0};
+        unsigned status;
+
+        /* Given a purpose, GnuTLS requires it of the intermediate CAs too. */
+        if (gnutls_certificate_verify_peers(s, &purpose, is_client ? 1 : 0, &status) < 0)
+                return "has a chain that cannot be read";
+        if (status & GNUTLS_CERT_SIGNER_NOT_FOUND)
+                return "is not signed by a trusted CA; check ssl.truststore.location, where a private key's "
+                       "chain does not count";
+        if (!has_purpose(leaf, is_client ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER))
+                return is_client ? "lacks the extended key usage clientAuth"
+                                 : "lacks the extended key usage serverAuth";
+        if (status & GNUTLS_CERT_INSECURE_ALGORITHM)
+                return "or its chain has an insecure signature or key, such as SHA-1, which Stepdown rejects "
+                       "even where Java does not; reissue it with SHA-256";
+        if (status & (GNUTLS_CERT_EXPIRED | GNUTLS_CERT_NOT_ACTIVATED))
+                return "depends on a CA certificate that has expired or is not valid yet; renew that one";
+        if (status & GNUTLS_CERT_PURPOSE_MISMATCH)
+                return "is from a CA that lacks the extended key usage clientAuth, which Stepdown requires "
+                       "although Java does not";
+        if (status & (GNUTLS_CERT_SIGNER_NOT_CA | GNUTLS_CERT_SIGNER_CONSTRAINTS_FAILURE))
+                return "is from an issuer whose constraints forbid it; unlike Java, Stepdown applies those "
+                       "of a trusted root too";
+        return status != 0 ? "has an invalid or insecure signature" : NULL;
+}
+
+const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_credentials_t trust,
+                                     bool is_client, const char *host)
+{
+        cleanup_with(certificate_freep) gnutls_x509_crt_t leaf = NULL;
+        unsigned n = 0;
+        const gnutls_datum_t *chain = gnutls_certificate_get_peers(s, &n);
+        const char *problem;
+
+        if (!chain || n == 0 || gnutls_x509_crt_init(&leaf) < 0 ||
+            gnutls_x509_crt_import(leaf, chain, GNUTLS_X509_FMT_DER) < 0)
+                return "cannot be read";
+        if (gnutls_x509_crt_get_expiration_time(leaf) < time(NULL))
+                return is_pinned(leaf, trust) ? "has expired; renew it (unlike Java, Stepdown checks this "
+                                                "even if it is in the trust store)"
+                                              : "has expired; renew it";
+        if (gnutls_x509_crt_get_activation_time(leaf) > time(NULL))
+                return "is not valid yet; check the clocks";
+        /* The operator trusts this very certificate, so its issuers and its purpose do not matter. */
+        problem = chain_problem(s, leaf, is_client);
+        if (problem && !is_pinned(leaf, trust))
+                return problem;
+        if (host && !gnutls_x509_crt_check_hostname(leaf, host))
+                return "does not match the host name; add the advertised host to its subject alternative "
+                       "names";
+        return NULL;
+}
