@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unicase.h>
 
+#include "principal/java_regex.h"
+
 #define KEY            "ssl.principal.mapping.rules"
 #define BLANKS         " \t\r\n"
 #define NAME_MAX_BYTES 65536
@@ -16,6 +18,7 @@ struct rule {
         pcre2_code *pattern; /* NULL for DEFAULT */
         char *replacement;
         uint32_t n_groups;
+        uint64_t unreliable_groups;
         char letter_case; /* 'L', 'U' or 0 */
 };
 
@@ -58,6 +61,8 @@ static int expand(const struct rule *rule, const char *subject, const size_t *of
                         r = buf_append(out, *c == '\\' ? at++ : c, 1);
                 else if (group < 0)
                         r = -EINVAL;
+                else if (rule->unreliable_groups & JAVA_REGEX_GROUP(group))
+                        r = -ENOTSUP;
                 else if (offsets && offsets[2 * group] < offsets[2 * group + 1])
                         r = buf_append(out, subject + offsets[2 * group],
                                        offsets[2 * group + 1] - offsets[2 * group]);
@@ -78,24 +83,26 @@ static int compile(struct rule *rule, const char *pattern, int len, struct reaso
         cleanup_with(buf_donep) struct buf scratch = {0};
         PCRE2_UCHAR message[128];
         size_t offset;
+        struct reason cause;
         int error;
 
-        /* PCRE2 would accept Java's intersection of classes, but match other characters. */
-        if (memmem(pattern, (size_t)len, "&&[", 3))
-                return reason_set(why,
-                                  KEY ": '%.*s' intersects character classes; list the characters instead",
-                                  len, pattern);
-        /* In Java, a dot matches no kind of line break. */
-        if (buf_printf(&scratch, "(*ANY)%.*s", len, pattern) < 0)
-                return reason_set(why, "out of memory");
-        rule->pattern = pcre2_compile(scratch.data, scratch.len, PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C, &error,
-                                      &offset, NULL);
+        if (java_regex_translate(pattern, (size_t)len, &scratch, &rule->unreliable_groups, &cause) < 0)
+                return reason_set(why, KEY ": '%.*s' %.300s", MIN(len, 400), pattern, cause.text);
+        rule->pattern = pcre2_compile(scratch.data, scratch.len, PCRE2_UTF, &error, &offset, NULL);
         if (!rule->pattern) {
                 (void)pcre2_get_error_message(error, message, sizeof(message)); /* at worst truncated */
-                return reason_set(why, KEY ": '%.*s' is not a regular expression: %s", len, pattern, message);
+                return reason_set(
+                        why, KEY ": '%.*s' is not a regular expression, or one that only Java supports: %s",
+                        len, pattern, message);
         }
-        if (pcre2_pattern_info(rule->pattern, PCRE2_INFO_CAPTURECOUNT, &rule->n_groups) < 0 ||
-            expand(rule, NULL, NULL, &scratch) < 0)
+        error = pcre2_pattern_info(rule->pattern, PCRE2_INFO_CAPTURECOUNT, &rule->n_groups)
+                        ?: expand(rule, NULL, NULL, &scratch);
+        if (error == -ENOTSUP)
+                return reason_set(why,
+                                  KEY ": '%s' refers to a group that Stepdown cannot capture as Java does; "
+                                      "move it out of its loop or lookaround",
+                                  rule->replacement);
+        if (error < 0)
                 return reason_set(
                         why,
                         KEY ": '%s' refers to a group that its pattern lacks; write \\$ for a dollar sign",
@@ -129,6 +136,14 @@ static int parse_rule(const char **text, struct rule *rule, struct reason *why)
                                  : reason_set(why, "out of memory");
 }
 
+static int on_callout(pcre2_callout_block *b, void *userdata)
+{
+        (void)userdata;
+        return java_regex_can_evaluate(b->callout_number, (const char *)b->subject, b->current_position)
+                       ? 0
+                       : PCRE2_ERROR_CALLOUT;
+}
+
 /* 1: found; 0: no match. */
 static int match(const struct principal_mapping *m, const struct rule *rule, const char *subject, size_t from,
                  uint32_t options, pcre2_match_data *found)
@@ -149,6 +164,9 @@ static int replace_all(const struct principal_mapping *m, const struct rule *rul
         int r = 0;
 
         while (r == 0 && from <= len && (r = match(m, rule, subject, from, 0, found)) > 0) {
+                /* Java would continue between the two UTF-16 units of the next character. */
+                if (offsets[0] == offsets[1] && (uint8_t)subject[offsets[1]] >= 0xf0)
+                        return -EINVAL;
                 r = buf_append(out, subject + copied, offsets[0] - copied);
                 if (r == 0)
                         r = expand(rule, subject, offsets, out);
@@ -208,7 +226,8 @@ int principal_mapping_new(const char *rules, struct principal_mapping **ret, str
 
         if (m)
                 m->limits = pcre2_match_context_create(NULL);
-        if (!m || !m->limits || pcre2_set_match_limit(m->limits, MATCH_LIMIT) < 0)
+        if (!m || !m->limits || pcre2_set_match_limit(m->limits, MATCH_LIMIT) < 0 ||
+            pcre2_set_callout(m->limits, on_callout, NULL) < 0)
                 return reason_set(why, "out of memory");
         for (struct rule **last = &m->rules; *(rules += strspn(rules, BLANKS ",")); last = &(*last)->next) {
                 *last = calloc(1, sizeof(**last));

@@ -14,6 +14,7 @@ struct principal_mapping *principal_mapping_free(struct principal_mapping *m);
 DEFINE_FREEP(struct principal_mapping, principal_mapping_free)
 
 /* The caller frees *ret_user. -ENOENT: no rule matches. -EINVAL: a pattern cannot be evaluated, because the
- * subject is not UTF-8 or needs too much backtracking. -EMSGSIZE: the name exceeds 64 KiB. -ENOMEM. */
+ * subject is not UTF-8, needs too much backtracking, or could get another result in Java. -EMSGSIZE: the name
+ * exceeds 64 KiB. -ENOMEM. */
 int principal_mapping_apply(const struct principal_mapping *m, const char *subject, char **ret_user)
         must_check;

@@ -8,13 +8,28 @@
 
 #define RSA_MIN_BITS 2048 /* RFC 7518, section 3.3 */
 
+#define COORDINATE_MAX_BYTES 66
+
+static const struct curve {
+        const char *name, *algorithm;
+        cjose_jwk_ec_curve id;
+        size_t coordinate_bytes;
+} curves[] = {
+        {"P-256", "ES256", CJOSE_JWK_EC_P_256, 32},
+        {"P-384", "ES384", CJOSE_JWK_EC_P_384, 48},
+        {"P-521", "ES512", CJOSE_JWK_EC_P_521, COORDINATE_MAX_BYTES},
+};
+
+/* How well a key fits a token's header. A higher bit outweighs the lower ones. */
+enum { FITS_TYPE = 1, FITS_ALGORITHM = 2, FITS_THUMBPRINT = 4 };
+
 struct key {
         cjose_jwk_t *jwk;
-        const char *id, *algorithm; /* NULL if the set does not state it */
+        const json_t *entry;
 };
 
 struct key_set {
-        json_t *document; /* owns the keys' strings */
+        json_t *document; /* owns the keys' entries */
         size_t n;
         struct key keys[KEY_SET_MAX_KEYS];
 };
@@ -36,25 +51,85 @@ static bool is_base64(struct wire_str s)
         return s.len > 0 && s.len % 4 != 1;
 }
 
-/* A published symmetric key would let every reader sign tokens, so only public parameters are imported. */
-static cjose_jwk_t *import_key(const json_t *entry)
+static const struct curve *find_curve(const json_t *entry)
 {
-        const char *type = text_of(entry, "kty") ?: "";
-        bool rsa = strcmp(type, "RSA") == 0;
-        const char *first = rsa ? "n" : "x", *second = rsa ? "e" : "y";
+        for (size_t i = 0; i < ARRAY_SIZE(curves); i++)
+                if (strcmp(text_of(entry, "crv") ?: "", curves[i].name) == 0)
+                        return &curves[i];
+        return NULL;
+}
+
+/* RFC 7518 fixes the width, but providers drop leading zeros or add a sign byte, and Kafka reads a number. */
+static bool read_coordinate(const char *text, size_t width, uint8_t *out)
+{
+        cleanup_with(freep) uint8_t *bytes = NULL;
+        size_t len, zeros = 0;
+        cjose_err error;
+
+        if (!is_base64(wire_str(text)) ||
+            !cjose_base64url_decode(text, strcspn(text, "="), &bytes, &len, &error))
+                return false;
+        while (zeros < len && bytes[zeros] == 0)
+                zeros++;
+        len -= zeros;
+        if (len > width)
+                return false;
+        memset(out, 0, width - len);
+        memcpy(out + width - len, bytes + zeros, len);
+        return true;
+}
+
+static cjose_jwk_t *import_ec_key(const json_t *entry)
+{
+        const struct curve *curve = find_curve(entry);
+        const size_t width = curve ? curve->coordinate_bytes : 0;
+        uint8_t x[COORDINATE_MAX_BYTES], y[COORDINATE_MAX_BYTES];
+        cjose_err error;
+
+        if (!curve || !read_coordinate(text_of(entry, "x"), width, x) ||
+            !read_coordinate(text_of(entry, "y"), width, y))
+                return NULL;
+        return cjose_jwk_create_EC_spec(
+                &(cjose_jwk_ec_keyspec){.crv = curve->id, .x = x, .xlen = width, .y = y, .ylen = width},
+                &error);
+}
+
+static cjose_jwk_t *import_rsa_key(const json_t *entry)
+{
+        const char *n = text_of(entry, "n"), *e = text_of(entry, "e");
         json_auto_t *parameters = NULL;
         cjose_jwk_t *jwk;
         cjose_err error;
 
-        if ((!rsa && strcmp(type, "EC") != 0) || strcmp(text_of(entry, "use") ?: "sig", "sig") != 0 ||
-            !is_base64(wire_str(text_of(entry, first))) || !is_base64(wire_str(text_of(entry, second))))
+        if (!is_base64(wire_str(n)) || !is_base64(wire_str(e)))
                 return NULL;
-        parameters = json_pack("{s:s, s:s, s:s, s:s*}", "kty", type, first, text_of(entry, first), second,
-                               text_of(entry, second), "crv", text_of(entry, "crv"));
+        parameters = json_pack("{s:s, s:s, s:s}", "kty", "RSA", "n", n, "e", e);
         jwk = parameters ? cjose_jwk_import_json(parameters, &error) : NULL;
-        if (jwk && rsa && cjose_jwk_get_keysize(jwk, &error) < RSA_MIN_BITS)
+        if (jwk && cjose_jwk_get_keysize(jwk, &error) < RSA_MIN_BITS)
                 cjose_jwk_release(TAKE_PTR(jwk));
         return jwk;
+}
+
+static bool is_for_verifying(const json_t *entry)
+{
+        const json_t *operations = json_object_get(entry, "key_ops");
+        bool listed = !json_is_array(operations);
+
+        for (size_t i = 0; i < json_array_size(operations); i++)
+                listed |= strcmp(json_string_value(json_array_get(operations, i)) ?: "", "verify") == 0;
+        return listed && strcmp(text_of(entry, "use") ?: "sig", "sig") == 0;
+}
+
+/* A published symmetric key would let every reader sign tokens, so only public parameters are imported. */
+static cjose_jwk_t *import_key(const json_t *entry)
+{
+        const char *type = text_of(entry, "kty") ?: "";
+
+        if (!is_for_verifying(entry))
+                return NULL;
+        if (strcmp(type, "RSA") == 0)
+                return import_rsa_key(entry);
+        return strcmp(type, "EC") == 0 ? import_ec_key(entry) : NULL;
 }
 
 int key_set_parse(const char *json, size_t len, struct key_set **ret, struct reason *why)
@@ -72,7 +147,7 @@ int key_set_parse(const char *json, size_t len, struct key_set **ret, struct rea
                 return reason_set(why, "it has more than %d keys", KEY_SET_MAX_KEYS);
         for (size_t i = 0; i < json_array_size(entries); i++) {
                 const json_t *entry = json_array_get(entries, i);
-                struct key key = {import_key(entry), text_of(entry, "kid"), text_of(entry, "alg")};
+                struct key key = {import_key(entry), entry};
 
                 if (key.jwk)
                         s->keys[s->n++] = key;
@@ -103,13 +178,26 @@ static int reject(struct token_verdict *v, const char *problem)
         return -EACCES;
 }
 
-static bool key_suits(const struct key *key, const char *algorithm)
+static bool agree(const json_t *header, const json_t *entry, const char *name)
 {
-        cjose_err error;
+        return text_of(header, name) && strcmp(text_of(header, name), text_of(entry, name) ?: "") == 0;
+}
 
-        return cjose_jwk_get_kty(key->jwk, &error) ==
-                       (algorithm[0] == 'E' ? CJOSE_JWK_KTY_EC : CJOSE_JWK_KTY_RSA) &&
-               (!key->algorithm || strcmp(key->algorithm, algorithm) == 0);
+/* 0 if the key is no candidate. As in Kafka, a key's own alg only chooses between several candidates. */
+static int key_fit(const json_t *entry, const json_t *header, const char *algorithm)
+{
+        const struct curve *curve = strcmp(text_of(entry, "kty"), "EC") == 0 ? find_curve(entry) : NULL;
+        int fit = FITS_TYPE;
+
+        if ((algorithm[0] == 'E') != (curve != NULL) ||
+            (text_of(header, "kid") && !agree(header, entry, "kid")))
+                return 0;
+        if (curve ? strcmp(curve->algorithm, algorithm) == 0
+                  : !text_of(entry, "alg") || agree(header, entry, "alg"))
+                fit |= FITS_ALGORITHM;
+        if (agree(header, entry, "x5t") || agree(header, entry, "x5t#S256"))
+                fit |= FITS_THUMBPRINT;
+        return fit;
 }
 
 static int check_signature(const struct key_set *s, cjose_jws_t *jws, struct token_verdict *v)
@@ -117,6 +205,8 @@ static int check_signature(const struct key_set *s, cjose_jws_t *jws, struct tok
         const json_t *header = cjose_jws_get_protected(jws);
         const char *algorithm = text_of(header, "alg") ?: "", *id = text_of(header, "kid");
         const struct key *key = NULL;
+        const char *thumbprint = text_of(header, "x5t") ?: text_of(header, "x5t#S256");
+        int best = 0, n_best = 0;
         cjose_err error;
 
         /* The sender chooses the algorithm. With "none" or an HMAC, it could sign without the private key. */
@@ -126,21 +216,26 @@ static int check_signature(const struct key_set *s, cjose_jws_t *jws, struct tok
         /* Such a parameter changes the token's meaning in a way that is unknown here (RFC 7515, 4.1.11). */
         if (json_object_get(header, "crit"))
                 return reject(v, "the token has critical header parameters, which are not supported");
-        (void)snprintf(v->key_id, sizeof(v->key_id), "%s", id ?: "");
+        (void)snprintf(v->key_id, sizeof(v->key_id), "%s", id ?: thumbprint ?: "");
         for (const struct key *k = s->keys; k < s->keys + s->n; k++) {
-                if (!key_suits(k, algorithm) || (id && strcmp(id, k->id ?: "") != 0))
-                        continue;
-                /* Trying each key would let one unauthenticated request cost many verifications. */
-                if (key && !id)
-                        return reject(v, "the token needs a kid, because the provider has several keys");
-                key = key ?: k;
+                int fit = key_fit(k->entry, header, algorithm);
+
+                n_best = fit > best ? 1 : n_best + (fit == best);
+                key = fit > best ? k : key;
+                best = MAX(best, fit);
         }
-        if (!key) {
+        /* Trying each key would let one unauthenticated request cost many verifications. */
+        if (key && cjose_jws_verify(jws, key->jwk, &error))
+                return 0;
+        /* The header describes a key that the provider may have added since the last reload. */
+        if (best <= FITS_TYPE || (!id && thumbprint && best < FITS_THUMBPRINT)) {
                 v->problem =
                         "the token's key is not in the key set; check sasl.oauthbearer.jwks.endpoint.url";
                 return -ENOKEY;
         }
-        return cjose_jws_verify(jws, key->jwk, &error) ? 0 : reject(v, "the token's signature is invalid");
+        if (!id && n_best > 1)
+                return reject(v, "the token needs a kid, because the provider has several keys");
+        return reject(v, "the token's signature is invalid");
 }
 
 /* Kafka trims the name. */

@@ -1,5 +1,7 @@
 """A cluster whose brokers and clients log in with OAUTHBEARER, and tokens with the verdicts that they must get."""
 
+import base64
+import copy
 import hmac
 import time
 
@@ -12,10 +14,24 @@ OAUTH = "org.apache.kafka.common.security.oauthbearer"
 RULES = {"sasl.oauthbearer.expected.issuer": "test", "sasl.oauthbearer.expected.audience": "queue, kafka"}
 
 
+def unusual_keys(folder):
+    def x_of(key):
+        return base64.urlsafe_b64decode(key.public["x"] + "=")
+
+    short = SigningKey(folder, "short", "ES256", scalar=379)  # the smallest whose x begins with a zero byte
+    padded, encrypting = (SigningKey(folder, name, "ES256") for name in ("padded", "encrypting"))
+    assert x_of(short)[0] == 0
+    short.public |= {"x": encode(x_of(short)[1:]), "x5t": "b3RoZXI"}
+    padded.public |= {"x": encode(b"\0" + x_of(padded)), "x5t": "cHJpbnQ", "key_ops": ["verify"]}
+    encrypting.public |= {"key_ops": ["encrypt"]}
+    return short, padded, encrypting
+
+
 def start_provider(ca):
     tokens = TokenServer(ca.folder, ca.issue("provider"))
     tokens.keys += [SigningKey(ca.folder, "ec", "ES256"), SigningKey(ca.folder, "pss", "PS256"),
-                    SigningKey(ca.folder, "weak", bits=1024)]
+                    SigningKey(ca.folder, "weak", bits=1024), *unusual_keys(ca.folder)]
+    tokens.keys[1].public["x5t"] = "Zmlyc3Q"
     return tokens
 
 
@@ -25,10 +41,18 @@ def sample_tokens(tokens):
         return sign(header=header).rpartition(".")[0]
 
     sign, now, (rsa, ec, pss, weak) = tokens.sign, int(time.time()), tokens.keys[:4]
+    short, padded, encrypting = tokens.keys[4:7]
+    rsa_as_pss = copy.copy(rsa)
+    rsa_as_pss.header = rsa.header | {"alg": "PS256"}
     text = signed_text(alg="HS256")
     return {
         "RSA": (sign(), None), "ECDSA": (sign(ec), None), "PSS": (sign(pss), None),
         "no kid": (sign(ec, {"kid": None}), None),
+        "no kid, and not the first key": (sign(padded, {"kid": None}), "needs a kid"),
+        "only a thumbprint": (sign(padded, {"kid": None, "x5t": "cHJpbnQ"}), None),
+        "short coordinate": (sign(short), None), "padded coordinate": (sign(padded), None),
+        "another alg than the key's": (sign(rsa_as_pss), None),
+        "key for encryption": (sign(encrypting), "not in the key set"),
         "several audiences": (sign(aud=["web", "queue"]), None),
         "within the skew": (sign(nbf=now + 20), None),
         "expired": (sign(iat=now - 100, exp=now - 40), "has expired"),

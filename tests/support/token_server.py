@@ -21,10 +21,14 @@ def openssl(*args, data=b""):
 class SigningKey:
     """For RS256, PS256 or ES256."""
 
-    def __init__(self, directory, name, algorithm="RS256", bits=2048):
+    def __init__(self, directory, name, algorithm="RS256", bits=2048, scalar=None):
         self.path, self.header = directory / f"jwt-{name}.key", {"alg": algorithm, "kid": name}
         if algorithm == "ES256":
-            openssl("ecparam", "-genkey", "-name", "prime256v1", "-out", self.path)
+            if scalar:
+                der = bytes.fromhex(f"30310201010420{scalar:064x}a00a06082a8648ce3d030107")
+                openssl("ec", "-inform", "DER", "-out", self.path, data=der)
+            else:
+                openssl("ecparam", "-genkey", "-name", "prime256v1", "-out", self.path)
             point = openssl("pkey", "-in", self.path, "-pubout", "-outform", "DER")[-64:]
             self.public = self.header | {"kty": "EC", "crv": "P-256", "x": encode(point[:32]), "y": encode(point[32:])}
         else:
@@ -56,6 +60,8 @@ class Handler(BaseHTTPRequestHandler):
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
+        if status == 429:
+            self.send_header("Retry-After", "60")
         self.end_headers()
         self.wfile.write(body)
 
@@ -74,6 +80,7 @@ class TokenServer(ThreadingHTTPServer):
         context.load_cert_chain(*certificate)
         self.socket = context.wrap_socket(self.socket, server_side=True)
         self.url, self.keys = f"https://127.0.0.1:{self.server_port}/token", [SigningKey(directory, "1")]
+        self.failures = {}  # by scope, the statuses of its next requests
         self.responsive = threading.Event()
         self.responsive.set()
         (directory / "jwks.json").write_text(json.dumps({"keys": [self.keys[0].public]}))
@@ -99,6 +106,8 @@ class TokenServer(ThreadingHTTPServer):
             return 401, {"error": "invalid_client"}
         if form.get("grant_type") != ["client_credentials"]:
             return 400, {"error": "unsupported_grant_type"}
+        if statuses := self.failures.get(form.get("scope", [None])[0]):
+            return statuses.pop(0), {"error": "temporarily_unavailable"}
         self.issued += 1
         self.last_scope = form.get("scope", [None])[0]
         return 200, {"access_token": self.sign(), "token_type": "Bearer", "expires_in": self.lifetime_s}
