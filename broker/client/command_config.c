@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
+#include "base/privilege.h"
 #include "base/slog.h"
 #include "client/client_settings.h"
 #include "client/identity.h"
@@ -29,35 +30,86 @@ static int make_sasl(const struct client_settings *s, struct sasl_login **ret, s
         return sasl_password_new(&s->security, ret, why);
 }
 
+/* A pipe cannot be read twice. */
+static bool is_regular(const char *path)
+{
+        struct stat st;
+
+        return stat(path, &st) == 0 && S_ISREG(st.st_mode);
+}
+
 static void refresh(void);
 
-/* With @previous, an unchanged file installs nothing. */
-static int load(const char *path, const struct identity *previous, struct reason *why)
+/* One way to decode the files. */
+struct reading {
+        struct arena strings;
+        struct client_settings settings;
+        bool valid, ambiguous;
+        struct reason why;
+};
+
+static void reading_done(struct reading *r)
+{
+        arena_done(&r->strings);
+}
+
+static void read_files(const char *path, bool as_java, struct reading *r)
+{
+        struct property_file file = {.arena = &r->strings, .read = property_read_text, .as_java = as_java};
+
+        r->valid = client_settings_read(&file, path, getenv("KAFKA_OPTS"), &r->settings, &r->why) == 0;
+        r->ambiguous = file.ambiguous;
+}
+
+static int add_identity(struct reading *r, const char *path, const struct identity *previous,
+                        struct identities *list)
 {
         cleanup_with(identity_unrefp) struct identity *id = NULL;
-        cleanup_with(arena_donep) struct arena strings = {0};
-        struct property_file file = {.arena = &strings, .read = property_read_text};
-        struct client_settings s;
+        const struct client_settings *s = &r->settings;
 
-        if (client_settings_read(&file, path, getenv("KAFKA_OPTS"), &s, why) < 0)
-                return -EINVAL;
-        if (previous && memcmp(s.digest, loaded.digest, sizeof(s.digest)) == 0)
-                return 0;
-        if (identity_new(&s.security, &id, why) < 0)
+        if (!r->valid || identity_new(&s->security, &id, &r->why) < 0)
                 return -EINVAL;
         /* A file that is being rewritten is empty for a moment, and must not switch TLS or SASL off. */
         if (previous && id->protocol != previous->protocol)
-                return reason_set(why, "security.protocol in %s changed, which needs a restart", path);
+                return reason_set(&r->why, "security.protocol in %s changed, which needs a restart", path);
         /* The Kerberos library takes another configuration file only from the environment. */
-        if (!previous && is_set(s.krb5_conf) && setenv("KRB5_CONFIG", s.krb5_conf, 1) < 0)
-                return reason_set(why, "out of memory");
-        if (PROTOCOL_HAS_SASL(id->protocol) && make_sasl(&s, &id->sasl, why) < 0)
+        if (!previous && list->n == 0 && is_set(s->krb5_conf)) {
+                privilege_before_loading_code(s->krb5_conf);
+                if (setenv("KRB5_CONFIG", s->krb5_conf, 1) < 0)
+                        return reason_set(&r->why, "out of memory");
+        }
+        if (PROTOCOL_HAS_SASL(id->protocol) && make_sasl(s, &id->sasl, &r->why) < 0)
                 return -EINVAL;
         id->refresh = refresh;
-        id->strings = strings;
-        strings = (struct arena){0};
-        memcpy(loaded.digest, s.digest, sizeof(s.digest));
-        identity_install(TAKE_PTR(id));
+        id->strings = r->strings;
+        r->strings = (struct arena){0};
+        list->items[list->n++] = TAKE_PTR(id);
+        return 0;
+}
+
+/* With @previous, an unchanged file installs nothing. A password with an accent means one thing to librdkafka
+ * and another to Java, and only the store or the broker knows which is right, so both are installed. */
+static int load(const char *path, const struct identity *previous, struct reason *why)
+{
+        cleanup_with(reading_done) struct reading utf8 = {.why = {"out of memory"}}, java = {0};
+        struct identities readings = {0};
+
+        read_files(path, false, &utf8);
+        if (utf8.valid && previous && memcmp(utf8.settings.digest, loaded.digest, sizeof(loaded.digest)) == 0)
+                return 0;
+        if (utf8.valid && utf8.ambiguous && is_regular(path))
+                read_files(path, true, &java);
+        (void)add_identity(&utf8, path, previous, &readings); /* either reading suffices */
+        /* The protocols differ only if the file was being rewritten. */
+        if (memcmp(utf8.settings.digest, java.settings.digest, sizeof(loaded.digest)) != 0 &&
+            strcmp(utf8.settings.security.protocol ?: "", java.settings.security.protocol ?: "") == 0)
+                (void)add_identity(&java, path, previous, &readings);
+        if (readings.n == 0) {
+                *why = utf8.why;
+                return -EINVAL;
+        }
+        memcpy(loaded.digest, utf8.settings.digest, sizeof(loaded.digest));
+        identities_install(&readings, previous != NULL);
         return 1;
 }
 
@@ -77,7 +129,7 @@ static void refresh(void)
         else if (r < 0 && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
                 slog_error("client-settings-reload-failed", "keeping the previous client settings",
                            SL_STR("why", why.text));
-        if (r <= 0 && id->tls && tls_context_reload(id->tls, false, &why) < 0)
+        if (r <= 0 && identities_renew_stores(&why) < 0)
                 slog_error("tls-reload-failed", "keeping the previous certificates",
                            SL_STR("listener", "outgoing"), SL_STR("why", why.text));
         pthread_mutex_unlock(&lock);
@@ -85,7 +137,6 @@ static void refresh(void)
 
 int command_config_load(const char *path, struct reason *why)
 {
-        struct stat st;
         int r;
 
         path = path ? path : getenv("STEPDOWN_COMMAND_CONFIG");
@@ -95,7 +146,7 @@ int command_config_load(const char *path, struct reason *why)
         r = load(path, NULL, why);
         if (r >= 0) {
                 free(loaded.path);
-                loaded.path = stat(path, &st) == 0 && S_ISREG(st.st_mode) ? strdup(path) : NULL;
+                loaded.path = is_regular(path) ? strdup(path) : NULL;
         }
         pthread_mutex_unlock(&lock);
         return MIN(r, 0);

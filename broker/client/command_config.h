@@ -6,6 +6,7 @@
 #include "base/util.h"
 
 /* Applies to all later connections. Before each of them, the file and what it names are read again; if that
- * fails, the previous settings stay in use. @path NULL: $STEPDOWN_COMMAND_CONFIG, else plaintext. Call it on
- * the main thread, before any connection exists: it may set $KRB5_CONFIG. */
+ * fails, or a broker rejects the result, the previous settings stay in use. @path NULL:
+ * $STEPDOWN_COMMAND_CONFIG, else plaintext. Call it on the main thread, before any connection exists: it may
+ * set $KRB5_CONFIG. */
 int command_config_load(const char *path, struct reason *why) must_check;

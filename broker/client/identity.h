@@ -1,9 +1,15 @@
 /* Who this process is to the brokers. It talks to one listener under one identity, so the settings are
- * process-wide. A login keeps the identity that it started with. Any thread. */
+ * process-wide. Any thread.
+ *
+ * The settings on disk need not be those that a broker accepts: Kafka uses a new password or store only after
+ * its restart, which may be waiting for this process. So earlier identities that worked are kept, and a login
+ * that fails continues with the next candidate. */
 #pragma once
 
 #include "base/arena.h"
 #include "client/sasl_login.h"
+
+#define IDENTITIES_MAX 6
 
 struct identity {
         _Atomic int refs;
@@ -11,9 +17,24 @@ struct identity {
         struct tls_context *tls; /* NULL without TLS */
         struct sasl_login *sasl; /* NULL without SASL */
         struct arena strings;    /* what `tls` and `sasl` borrow */
+        struct identity *origin; /* if set, it owns `sasl` and the strings */
         /* If set, a login thread calls it first. It may block, and may install a newer identity. */
         void (*refresh)(void);
+
+        /* Private to identity.c, under its lock. Times are 0 if they do not apply. */
+        bool current;        /* it is a reading of the latest valid files */
+        bool worked;         /* a broker accepted it, or the process started with it */
+        int64_t deferred_ms; /* it failed, and is tried last until then */
+        int64_t forget_ms;
 };
+
+/* Each item is a reference. */
+struct identities {
+        struct identity *items[IDENTITIES_MAX];
+        size_t n;
+};
+
+void identities_done(struct identities *list);
 
 /* Sets up everything but `sasl`. The strings of @s must stay valid while `tls` is reloaded. -EINVAL. */
 int identity_new(const struct security_settings *s, struct identity **ret, struct reason *why) must_check;
@@ -22,4 +43,13 @@ DEFINE_FREEP(struct identity, identity_unref)
 
 /* Takes over the caller's reference. Connections that are already open stay as they are. */
 void identity_install(struct identity *id);
-struct identity *identity_get(void); /* a new reference; NULL if none is installed */
+/* The same for several readings of the same files, the preferred one first. Empties @readings. With
+ * @keep_previous, the earlier identities that worked remain as fallbacks. */
+void identities_install(struct identities *readings, bool keep_previous);
+/* If the stores of the current identities have changed, installs successors with the new content. One thread
+ * at a time. -EINVAL, once per change. */
+int identities_renew_stores(struct reason *why) must_check;
+/* The identities to try, in order. The caller records each result. */
+void identities_for_login(struct identities *ret);
+void identity_record(struct identity *id, bool accepted);
+struct identity *identity_get(void); /* a reference to the newest; NULL if none is installed */

@@ -1,6 +1,9 @@
 #include "client/login.h"
 
 #include <assert.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
@@ -164,7 +167,7 @@ static int authenticate(struct login *l, struct sasl_login *sasl)
         return sasl->run(sasl, &l->channel);
 }
 
-static struct identity *fresh_identity(struct sasl_channel *ch)
+static void refresh_identities(struct sasl_channel *ch)
 {
         cleanup_with(identity_unrefp) struct identity *id = identity_get();
 
@@ -172,12 +175,10 @@ static struct identity *fresh_identity(struct sasl_channel *ch)
         if (id->refresh)
                 id->refresh();
         ch->stall = NULL;
-        return identity_get();
 }
 
-static int log_in(struct login *l)
+static int log_in_as(struct login *l, const struct identity *id)
 {
-        cleanup_with(identity_unrefp) struct identity *id = fresh_identity(&l->channel);
         struct api_versions_response versions;
         int r = 0;
 
@@ -192,12 +193,55 @@ static int log_in(struct login *l)
                         : ask(l, KEY_API_VERSIONS, &(struct api_versions_request){0}, &versions);
 }
 
+/* A broker closes the connection after a failed login. The new one takes over the descriptor's number. */
+static bool reconnect(struct login *l, const struct sockaddr_storage *peer, socklen_t peer_len)
+{
+        cleanup_with(closep) int fd = socket(peer->ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+        int error = 0;
+
+        l->result.tls = tls_stream_free(l->result.tls);
+        if (fd < 0 || (connect(fd, (const struct sockaddr *)peer, peer_len) < 0 && errno != EINPROGRESS))
+                return false;
+        (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)); /* both are optional */
+        (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &(int){1}, sizeof(int));
+        /* A cancellation either shows here, or shuts the new socket down. */
+        if (dup3(fd, l->fd, O_CLOEXEC) < 0 || l->channel.cancelled)
+                return false;
+        await(l, POLLOUT);
+        return getsockopt(l->fd, SOL_SOCKET, SO_ERROR, &error, &(socklen_t){sizeof(error)}) == 0 &&
+               error == 0;
+}
+
+static int log_in(struct login *l)
+{
+        cleanup_with(identities_done) struct identities candidates = {0};
+        cleanup_with(identity_unrefp) struct identity *newest = NULL;
+        struct sockaddr_storage peer = {0};
+        socklen_t peer_len = sizeof(peer);
+
+        (void)getpeername(l->fd, (struct sockaddr *)&peer, &peer_len); /* reconnect() would fail */
+        refresh_identities(&l->channel);
+        newest = identity_get();
+        identities_for_login(&candidates);
+        for (size_t i = 0; i < candidates.n && (i == 0 || reconnect(l, &peer, peer_len)); i++) {
+                int r = log_in_as(l, candidates.items[i]);
+
+                /* A timeout counts too: the new settings may name a token endpoint that does not respond. */
+                identity_record(candidates.items[i], r >= 0);
+                if (r >= 0 || l->channel.cancelled)
+                        return r;
+                /* The operator can correct only the settings that are on disk. */
+                if (i == 0 || candidates.items[i] == newest)
+                        l->result.why = l->channel.why;
+        }
+        return -EINVAL;
+}
+
 static void *run(void *userdata)
 {
         struct login *l = userdata;
 
         l->result.error = log_in(l) < 0 ? -EKEYREJECTED : 0;
-        l->result.why = l->channel.why;
         l->ended = true;
         (void)eventfd_write(l->done_fd, 1);
         login_unref(l);

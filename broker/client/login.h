@@ -21,7 +21,8 @@ struct login_result {
         int64_t lifetime_ms;    /* of the SASL session; 0: unlimited */
 };
 
-/* The login uses @fd until it is finished or cancelled. *ret_done_fd, which the login owns, becomes readable
+/* The login uses @fd until it is finished or cancelled, and may put a new connection in its place, so
+ * @fd must not be in an event loop meanwhile. *ret_done_fd, which the login owns, becomes readable
  * when it has ended. */
 int login_start(int fd, const char *host, const char *client_id, struct login **ret, int *ret_done_fd)
         must_check;

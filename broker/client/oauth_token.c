@@ -13,10 +13,11 @@
 #include "base/text.h"
 #include "transport/stores.h"
 
-#define TIMEOUT_MS     30000
-#define TEXT_MAX_BYTES 65536
-#define LIFETIME_MAX_S 86400.0
-#define BLANKS         " \t\r\n"
+#define TIMEOUT_MS        30000
+#define TEXT_MAX_BYTES    65536
+#define LIFETIME_MAX_S    86400.0
+#define RETRY_AFTER_MAX_S 300 /* a stop may be waiting for the token */
+#define BLANKS            " \t\r\n"
 
 /* The exp claim; 0 if @token is not a JWT. */
 static double jwt_expiry_s(const char *token)
@@ -194,7 +195,7 @@ static void curl_freep(CURL **curl)
         curl_easy_cleanup(*curl);
 }
 
-/* Returns the HTTP status. */
+/* Returns the HTTP status, -EAGAIN if the network failed, or -EINVAL. */
 static int transfer(CURL *curl, const char *url, const struct tls_settings *trust, struct buf *response,
                     struct reason *why)
 {
@@ -209,24 +210,31 @@ static int transfer(CURL *curl, const char *url, const struct tls_settings *trus
         code = curl_easy_perform(curl);
         if (code == CURLE_WRITE_ERROR)
                 return reason_set(why, "the response exceeds %zu bytes", response->ceiling);
-        if (code != CURLE_OK)
-                return reason_set(why, "%s%s", curl_easy_strerror(code),
-                                  code == CURLE_PEER_FAILED_VERIFICATION
-                                          ? "; set the option ssl.truststore.location in sasl.jaas.config"
-                                          : "");
+        if (code == CURLE_PEER_FAILED_VERIFICATION)
+                return reason_set(why, "%s; set the option ssl.truststore.location in sasl.jaas.config",
+                                  curl_easy_strerror(code));
+        if (code != CURLE_OK) {
+                reason_format(why, "%s", curl_easy_strerror(code));
+                return -EAGAIN;
+        }
         (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status); /* 0 is reported as a failure */
         return (int)status;
 }
 
-static int request_token(const struct oauth_settings *s, struct buf *response, struct reason *why)
+static int request_token(const struct oauth_settings *s, struct buf *response, struct oauth_failure *failure,
+                         struct reason *why)
 {
         cleanup_with(curl_freep) CURL *curl = curl_easy_init();
+        curl_off_t after_s = 0;
         int status;
 
         response->ceiling = TEXT_MAX_BYTES;
         if (!curl || !set_grant(curl, s))
                 return reason_set(why, "out of memory");
         status = transfer(curl, s->url, &s->trust, response, why);
+        failure->transient = status == -EAGAIN || status == 408 || status == 429 || status >= 500;
+        if (curl_easy_getinfo(curl, CURLINFO_RETRY_AFTER, &after_s) == CURLE_OK && after_s > 0)
+                failure->retry_after_ms = 1000 * MIN(after_s, (curl_off_t)RETRY_AFTER_MAX_S);
         if (status < 0)
                 return status;
         return status == 200 || status == 201 ? 0 : explain_status(status, response, why);
@@ -260,7 +268,9 @@ int oauth_download(const char *url, const struct tls_settings *trust, _Atomic bo
             curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L) != CURLE_OK)
                 return reason_set(why, "out of memory");
         r = transfer(curl, url, trust, out, why);
-        return r < 0 || r == 200 ? MIN(r, 0) : reason_set(why, "HTTP status %d", r);
+        if (r < 0)
+                return -EINVAL;
+        return r == 200 ? 0 : reason_set(why, "HTTP status %d", r);
 }
 
 int oauth_settings_of_listener(const struct security_settings *s, struct arena *a, struct oauth_settings *ret,
@@ -329,7 +339,15 @@ int oauth_token_prepare(const struct oauth_settings *s, struct reason *why)
                        : reason_set(why, "cannot initialize libcurl");
 }
 
-int oauth_token_fetch(const struct oauth_settings *s, struct oauth_token *ret, struct reason *why)
+bool oauth_token_is_local(const struct oauth_settings *s)
+{
+        const char *name;
+        enum source source = source_of(s, &name);
+
+        return source == FROM_FILE || source == FROM_SETTINGS;
+}
+
+int oauth_token_fetch(const struct oauth_settings *s, struct oauth_token *ret, struct oauth_failure *failure)
 {
         cleanup_with(buf_donep) struct buf text = {0};
         struct reason cause = {"out of memory"};
@@ -337,17 +355,19 @@ int oauth_token_fetch(const struct oauth_settings *s, struct oauth_token *ret, s
         enum source source = source_of(s, &name);
         int r;
 
+        *failure = (struct oauth_failure){0};
         if (source == FROM_COMMAND)
                 r = run_command(s->command, &text, &cause);
         else if (source == FROM_ENDPOINT)
-                r = request_token(s, &text, &cause);
+                r = request_token(s, &text, failure, &cause);
         else if (source == FROM_SETTINGS)
                 r = buf_append_str(&text, s->token);
         else if ((r = fs_read_file(name, TEXT_MAX_BYTES, &text)) < 0)
                 reason_format(&cause, "%s", strerror(-r));
         if (r < 0 || !buf_cstr(&text) || oauth_token_parse(buf_cstr(&text), clock_real_ms(), ret, &cause) < 0)
-                return reason_set(why, "cannot get an OAuth token from %.200s: %.500s", name, cause.text);
-        if (source == FROM_FILE || source == FROM_SETTINGS)
+                return reason_set(&failure->why, "cannot get an OAuth token from %.200s: %.500s", name,
+                                  cause.text);
+        if (oauth_token_is_local(s))
                 ret->lifetime_ms = 0;
         return 0;
 }

@@ -1,7 +1,11 @@
 /* A token is reused for the first half of its life, so that a session never starts shortly before its end.
- * During the second half it is used only if its source fails. */
+ * During the second half it is used only if its source fails.
+ *
+ * Connections are retried many times per second, so requests to an endpoint or a command have two backoffs of
+ * their own: one for a source that fails, and one for tokens that a broker rejects. */
 #include "client/sasl_oauth.h"
 
+#include <poll.h>
 #include <pthread.h>
 
 #include "base/buf.h"
@@ -12,15 +16,26 @@
 #define EXTENSION_PREFIX "extension_"
 #define LETTERS          "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 
+#define BACKOFF_MS         100 /* this and the next are Kafka's defaults */
+#define BACKOFF_MAX_MS     10000
+#define LOGIN_PAUSE_MAX_MS 1000 /* the longest backoff that a login waits for */
+#define REJECTED_MS        2000
+#define REJECTED_MAX_MS    60000
+
 struct oauth_login {
         struct sasl_login base;
         struct oauth_settings settings;
         struct buf extensions; /* each ends with \1 */
 
-        pthread_mutex_t fetch_lock; /* lets one login at a time use the source */
-        pthread_mutex_t lock;       /* of the members below; never held while blocking */
+        pthread_mutex_t fetch_lock; /* lets one login at a time use the source; guards the next three */
+        struct oauth_failure failure;
+        int64_t backoff_ms, retry_ms;
+
+        pthread_mutex_t lock; /* of the members below; never held while blocking */
         char *token;
-        int64_t renew_ms, expiry_ms;
+        int64_t fetched_ms, renew_ms, expiry_ms;
+        bool rejected;
+        int64_t hold_ms; /* how long after its fetch the token is kept even if it is rejected */
 };
 
 /* A copy of the token, if the time is before *@limit_ms; else NULL. */
@@ -38,9 +53,27 @@ static void store_token(struct oauth_login *o, const char *token, int64_t lifeti
 {
         pthread_mutex_lock(&o->lock);
         free(o->token);
-        o->token = token ? strdup(token) : NULL;
-        o->renew_ms = clock_boot_ms() + lifetime_ms / 2;
-        o->expiry_ms = clock_boot_ms() + lifetime_ms;
+        o->token = strdup(token);
+        o->hold_ms = o->rejected ? MIN(MAX(2 * o->hold_ms, REJECTED_MS), REJECTED_MAX_MS) : 0;
+        o->rejected = false;
+        o->fetched_ms = clock_boot_ms();
+        o->renew_ms = o->fetched_ms + lifetime_ms / 2;
+        o->expiry_ms = o->fetched_ms + lifetime_ms;
+        pthread_mutex_unlock(&o->lock);
+}
+
+/* The token may be revoked, or signed with a withdrawn key, so it is replaced. If its replacement is rejected
+ * too, the broker is the likelier cause, and the other brokers still accept the token. */
+static void note_rejection(struct oauth_login *o, const char *token)
+{
+        pthread_mutex_lock(&o->lock);
+        if (o->token && strcmp(o->token, token) == 0) {
+                bool lifetime_is_unknown = o->expiry_ms == o->fetched_ms;
+
+                o->rejected = true;
+                if (lifetime_is_unknown || o->fetched_ms + o->hold_ms < o->renew_ms)
+                        o->renew_ms = o->fetched_ms + o->hold_ms;
+        }
         pthread_mutex_unlock(&o->lock);
 }
 
@@ -52,18 +85,44 @@ static void postpone_renewal(struct oauth_login *o)
         pthread_mutex_unlock(&o->lock);
 }
 
+/* NULL: see `failure`, which stands until the backoff has passed. */
+static char *fetch_token(struct oauth_login *o)
+{
+        struct oauth_token fresh;
+
+        if (clock_boot_ms() < o->retry_ms)
+                return NULL;
+        postpone_renewal(o);
+        if (oauth_token_fetch(&o->settings, &fresh, &o->failure) < 0) {
+                o->backoff_ms = MIN(MAX(2 * o->backoff_ms, BACKOFF_MS), BACKOFF_MAX_MS);
+                if (!oauth_token_is_local(&o->settings))
+                        o->retry_ms = clock_boot_ms() + MAX(o->backoff_ms, o->failure.retry_after_ms);
+                return NULL;
+        }
+        o->backoff_ms = 0;
+        if (!oauth_token_is_local(&o->settings))
+                store_token(o, fresh.text, fresh.lifetime_ms);
+        return fresh.text;
+}
+
 static char *renew_token(struct oauth_login *o, struct sasl_channel *ch)
 {
         char *token = copy_token(o, &o->renew_ms); /* another login may have been faster */
-        struct oauth_token fresh;
 
-        if (token || ch->cancelled)
-                return token;
-        postpone_renewal(o);
-        if (oauth_token_fetch(&o->settings, &fresh, &ch->why) < 0)
-                return copy_token(o, &o->expiry_ms);
-        store_token(o, fresh.text, fresh.lifetime_ms);
-        return fresh.text;
+        while (!token && !ch->cancelled) {
+                bool retries_soon;
+
+                token = fetch_token(o) ?: copy_token(o, &o->expiry_ms);
+                if (token)
+                        break;
+                ch->why = o->failure.why;
+                /* In a longer outage, logins fail immediately and report its cause instead of a timeout. */
+                retries_soon = MAX(o->backoff_ms, o->failure.retry_after_ms) <= LOGIN_PAUSE_MAX_MS;
+                if (!o->failure.transient || !retries_soon)
+                        break;
+                (void)poll(NULL, 0, BACKOFF_MS / 2);
+        }
+        return token;
 }
 
 static char *get_token(struct oauth_login *o, struct sasl_channel *ch)
@@ -97,8 +156,7 @@ static int run_oauth(struct sasl_login *self, struct sasl_channel *ch)
         r = ch->exchange(ch, (struct wire_bytes){message.data, (int32_t)message.len}, &challenge);
         if (r != -EACCES && (r < 0 || challenge.len <= 0))
                 return r;
-        /* The token may be revoked, or signed with a key that the broker no longer accepts. */
-        store_token(o, NULL, 0);
+        note_rejection(o, token);
         if (r < 0)
                 return r;
         /* A challenge is an error report. Acknowledging it makes the broker log the failure. */

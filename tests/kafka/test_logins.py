@@ -56,7 +56,10 @@ class EnterpriseKafka(StockKafka):
             "listeners": f"CLIENT://{node.address},SECURE://localhost:{ports['other']},"
                          f"MUTUAL://127.0.0.1:{ports['gate']}{controller}",
             "listener.security.protocol.map": "CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL,MUTUAL:SSL",
-            "listener.name.mutual.ssl.client.auth": "required", "sasl.enabled.mechanisms": "GSSAPI,OAUTHBEARER",
+            "listener.name.mutual.ssl.client.auth": "required", "sasl.enabled.mechanisms": "GSSAPI,OAUTHBEARER,PLAIN",
+            # As in the middle of a roll, only node 1 has the new password.
+            f"{prefix}plain.sasl.jaas.config": "org.apache.kafka.common.security.plain.PlainLoginModule required "
+                                               f'user_a="Zürich" user_b="{"new" if node.id == 1 else "old"}";',
             "ssl.keystore.type": "PEM", "ssl.keystore.location": self.store,
             "ssl.truststore.type": "PEM", "ssl.truststore.location": self.ca.cert,
             "sasl.kerberos.service.name": "kafka", f"{prefix}connections.max.reauth.ms": 12000,
@@ -165,13 +168,14 @@ class Logins(StockKafkaCase):
                 path.write_text(tokens.sign(**claims))
                 self.assertIn("rejected the OAuth token", self.attempt(settings))
 
-    def wait_behind_another_stop(self, settings, meanwhile):
+    def wait_behind_another_stop(self, settings, meanwhile, first=lambda: None):
         """Node 3's stop waits for the slot, with these settings, until @meanwhile has returned."""
         holder, node = self.cluster[2], self.cluster[3]
         node.kill_sidecar()
         node.configure_sidecar({"bootstrap.servers": ",".join(reversed(self.servers().split(","))),
                                 "client.properties": str(self.properties(settings))})
         node.start_sidecar()
+        first()
         self.succeed(holder.stepdown("drain", "--wait"))
         stop = node.begin_stop()
         node.wait_state("waiting_for_slot")
@@ -194,6 +198,30 @@ class Logins(StockKafkaCase):
 
         node = self.wait_behind_another_stop(FILE_PROVIDER | self.oauth(f"${{file:{secrets}:secret}}"), rotate)
         self.assertIn("client-settings-reloaded", node.sidecar_log)
+
+    def test_a_password_with_an_accent_is_read_as_kafka_reads_it(self):
+        self.assertEqual(self.attempt({"sasl.mechanism": "PLAIN", "sasl.username": "a", "sasl.password": "Zürich"}), "")
+
+    def outlast_sessions(self):
+        expiry = time.time() + 13
+        c.wait_for("the sessions have ended, and the sidecar has fallen back",
+                   lambda: time.time() > expiry and "client-settings-rejected" in self.cluster[3].sidecar_log, 90, 0.2)
+
+    def test_each_broker_gets_the_password_that_it_accepts(self):
+        old = {"sasl.mechanism": "PLAIN", "sasl.username": "b", "sasl.password": "old"}
+        self.wait_behind_another_stop(old, self.outlast_sessions,
+                                      lambda: self.properties(old | {"sasl.password": "new"}))
+
+    def test_a_trust_store_that_is_replaced_before_the_roll_does_not_block_it(self):
+        store = self.cluster.dir / "replaced.pem"
+        store.write_text(self.cluster.ca.cert.read_text())
+
+        def rotate():
+            store.write_text(Authority(self.cluster.dir, "next").cert.read_text())
+            self.outlast_sessions()
+
+        self.wait_behind_another_stop({"sasl.mechanism": "PLAIN", "sasl.username": "a", "sasl.password": "Zürich",
+                                       "ssl.truststore.location": store}, rotate)
 
     def test_tickets_expire_and_the_keytab_changes_during_a_wait(self):
         realm = self.cluster.realm

@@ -78,6 +78,39 @@ static void a_file_that_is_not_utf8_is_read_as_latin1(void **state)
         assert_string_equal(s.security.password, "grün");
 }
 
+static void java_reads_only_its_own_properties_as_latin1(void **state)
+{
+        struct property_file file = {.arena = &arena, .read = property_read_text, .as_java = true};
+
+        (void)state;
+        put("other", "a=ü");
+        put("client",
+            PROVIDERS "config.providers=file,broker\nconfig.providers.broker.class=FileConfigProvider\n"
+                      "sasl.password=ü \\u00fc ${file:other:a} ${broker:other:a}");
+        assert_int_equal(client_settings_read(&file, "client", NULL, &s, &why), 0);
+        assert_string_equal(s.security.password, "Ã¼ ü ü Ã¼");
+}
+
+static void references_keep_no_copies_and_are_limited(void **state)
+{
+        cleanup_with(arena_donep) struct arena small = {.limit_bytes = 1 << 20};
+        struct property_file file = {.arena = &small, .read = property_read_text};
+        cleanup_with(buf_donep) struct buf large = {0}, text = {0};
+
+        (void)state;
+        assert_int_equal(buf_printf(&large, "a=x\n%20000s", "") |
+                                 buf_append_str(&text, PROVIDERS "sasl.password="),
+                         0);
+        for (int i = 0; i < 256; i++)
+                assert_int_equal(buf_append_str(&text, "${file:other:a}"), 0);
+        put("other", buf_cstr(&large));
+        put("client", buf_cstr(&text));
+        assert_int_equal(client_settings_read(&file, "client", NULL, &s, &why), 0);
+        assert_int_equal(strspn(s.security.password, "x"), 256);
+        assert_int_equal(buf_append_str(&text, "${file:other:a}"), 0);
+        assert_fails(buf_cstr(&text), NULL, "more than 256 references");
+}
+
 static void a_jaas_file_yields_the_entry_of_the_section_and_mechanism(void **state)
 {
         char value[JAAS_WORD_SIZE];
@@ -159,6 +192,8 @@ int main(void)
                 cmocka_unit_test(providers_replace_references_once),
                 cmocka_unit_test(a_reference_without_a_value_names_its_cause),
                 cmocka_unit_test(a_file_that_is_not_utf8_is_read_as_latin1),
+                cmocka_unit_test(java_reads_only_its_own_properties_as_latin1),
+                cmocka_unit_test(references_keep_no_copies_and_are_limited),
                 cmocka_unit_test(a_jaas_file_yields_the_entry_of_the_section_and_mechanism),
                 cmocka_unit_test(a_jaas_file_matters_only_without_other_credentials),
                 cmocka_unit_test(changed_secrets_apply_and_a_broken_file_keeps_the_previous_ones),

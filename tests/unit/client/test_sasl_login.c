@@ -155,11 +155,72 @@ static void a_token_is_renewed_at_half_life_and_outlasts_a_failing_source(void *
         assert_presents(login, 150000, "", NULL);
         assert_non_null(strstr(why.text, "exited with status 1"));
         peer.challenge = "{\"status\":\"invalid_token\"}";
-        assert_presents(login, 150000, "c", NULL);
+        assert_presents(login, 150099, "c", NULL);
         assert_non_null(strstr(why.text, "invalid_token"));
         peer.challenge = NULL;
-        assert_presents(login, 150000, "d", "d");
+        assert_presents(login, 150099, "d", "d");
         login->free(login);
+}
+
+static void a_failing_source_and_rejected_tokens_each_back_off(void **state)
+{
+        const struct oauth_settings s = {.command = (char *)"[ $TOKEN ] && echo $TOKEN",
+                                         .extensions = (char *)"pool=p"};
+        struct sasl_login *login;
+
+        (void)state;
+        assert_int_equal(sasl_oauth_new(&s, &login, &why), 0);
+        assert_presents(login, 0, "", NULL);
+        assert_presents(login, 100, "", NULL);
+        assert_presents(login, 299, "a", NULL);
+        assert_non_null(strstr(why.text, "exited with status 1"));
+        assert_presents(login, 300, "a", "a");
+        peer.challenge = "invalid";
+        assert_presents(login, 1000, "b", NULL);
+        assert_presents(login, 1000, "c", NULL);
+        peer.challenge = NULL;
+        assert_presents(login, 2999, "d", "c");
+        assert_presents(login, 3000, "d", "d");
+        login->free(login);
+}
+
+static struct identity *install(bool keep_previous)
+{
+        struct identity *id;
+
+        assert_int_equal(identity_new(&(struct security_settings){0}, &id, &why), 0);
+        identities_install(&(struct identities){{id}, 1}, keep_previous);
+        return id;
+}
+
+static void assert_candidates(const struct identity *first, const struct identity *second)
+{
+        cleanup_with(identities_done) struct identities list = {0};
+
+        identities_for_login(&list);
+        assert_int_equal(list.n, second ? 2 : 1);
+        assert_ptr_equal(list.items[0], first);
+        assert_ptr_equal(list.items[1], second);
+}
+
+static void settings_that_worked_remain_until_a_week_after_newer_ones_did(void **state)
+{
+        const int64_t week_ms = (int64_t)7 * 24 * 3600 * 1000;
+        struct identity *old = install(false), *fresh = NULL;
+
+        (void)state;
+        for (int i = 0; i < 2 * IDENTITIES_MAX; i++)
+                fresh = install(true);
+        assert_candidates(fresh, old);
+        identity_record(fresh, false);
+        assert_candidates(old, fresh);
+        now_ms += 2 * week_ms;
+        assert_candidates(fresh, old);
+        identity_record(fresh, true);
+        now_ms += week_ms - 1;
+        assert_candidates(fresh, old);
+        now_ms++;
+        assert_candidates(fresh, NULL);
 }
 
 static sem_t entered, released;
@@ -200,6 +261,8 @@ int main(void)
                 cmocka_unit_test(scram_authenticates_both_sides),
                 cmocka_unit_test(a_token_lives_until_the_earlier_of_its_limits),
                 cmocka_unit_test(a_token_is_renewed_at_half_life_and_outlasts_a_failing_source),
+                cmocka_unit_test(a_failing_source_and_rejected_tokens_each_back_off),
+                cmocka_unit_test(settings_that_worked_remain_until_a_week_after_newer_ones_did),
                 cmocka_unit_test(cancelling_does_not_wait_for_a_blocked_login),
         };
 
