@@ -11,7 +11,8 @@ import kafka_wire as k
 from harness import connect, read_frame
 from stock_kafka import jars
 
-NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q", "float64": ">d", "uuid": "16s"}
+NUMBERS = {"bool": ">?", "int8": ">b", "int16": ">h", "int32": ">i", "int64": ">q", "float64": ">d", "uuid": "16s",
+           "uint16": ">H"}
 
 
 def expand(field, common):

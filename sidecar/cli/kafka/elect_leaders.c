@@ -59,8 +59,8 @@ static int fill_partitions(const struct znode_partition_list *l, struct arena *a
         return 0;
 }
 
-int elect_leaders(struct cluster *c, enum elect_type type, const struct znode_partition_list *partitions,
-                  const struct elect_leaders_response **ret)
+static int elect_batch(struct cluster *c, enum elect_type type, const struct znode_partition_list *partitions,
+                       const struct elect_leaders_response **ret)
 {
         struct elect_leaders_request req;
         void *response;
@@ -76,4 +76,65 @@ int elect_leaders(struct cluster *c, enum elect_type type, const struct znode_pa
         if (r == 0)
                 *ret = response;
         return r;
+}
+
+/* A response for all partitions leaves out those that needed no election. */
+static void drop_unneeded(struct elect_leaders_response_replica_election_result *t)
+{
+        int32_t kept = 0;
+
+        for (int32_t i = 0; i < t->partition_result.n; i++)
+                if (t->partition_result.items[i].error_code != KAFKA_ELECTION_NOT_NEEDED)
+                        t->partition_result.items[kept++] = t->partition_result.items[i];
+        t->partition_result.n = kept;
+}
+
+/* Joins the responses. An election can be repeated, so a batch that fails as a whole fails the call. */
+static int elect_in_batches(struct cluster *c, enum elect_type type, const struct znode_partition_list *l,
+                            bool is_all, const struct elect_leaders_response **ret)
+{
+        struct elect_leaders_response *joined = arena_alloc(&c->arena, 1, sizeof(*joined));
+        struct elect_leaders_response_replica_election_result *topics =
+                arena_alloc(&c->arena, l->n, sizeof(*topics));
+        int16_t error = KAFKA_NONE;
+        size_t n = 0;
+
+        if (!joined || !topics)
+                return -ENOMEM;
+        for (size_t at = 0; at < l->n && error == KAFKA_NONE; at += PARTITIONS_PER_REQUEST) {
+                const struct znode_partition_list batch = partitions_batch(l, at);
+                const struct elect_leaders_response *res;
+                int r = elect_batch(c, type, &batch, &res);
+
+                if (r != 0)
+                        return r;
+                error = res->error_code;
+                for (int32_t i = 0; i < res->replica_election_results.n && n < l->n; i++)
+                        topics[n++] = res->replica_election_results.items[i];
+        }
+        for (size_t i = 0; is_all && i < n; i++)
+                drop_unneeded(&topics[i]);
+        *joined = (struct elect_leaders_response){.error_code = error,
+                                                  .replica_election_results = {topics, (int32_t)n}};
+        *ret = joined;
+        return 0;
+}
+
+int elect_leaders(struct cluster *c, enum elect_type type, const struct znode_partition_list *partitions,
+                  const struct elect_leaders_response **ret)
+{
+        cleanup_with(znode_partitions_done) struct znode_partition_list all = {0};
+        struct metadata_response *m;
+        int r;
+
+        if (partitions && partitions->n > PARTITIONS_PER_REQUEST)
+                return elect_in_batches(c, type, partitions, false, ret);
+        /* Only a request without a list reaches the topics that ACLs hide, so that is tried first. */
+        r = elect_batch(c, type, partitions, ret);
+        if (r != 0 || partitions || (*ret)->error_code != KAFKA_POLICY_VIOLATION)
+                return r;
+        r = cluster_metadata(c, NULL, &m);
+        if (r == 0)
+                r = partitions_choose(m, NULL, -1, &all);
+        return r < 0 || all.n == 0 ? r : elect_in_batches(c, type, &all, true, ret);
 }

@@ -117,3 +117,9 @@ void partitions_print(const struct znode_partition_list *l, FILE *to)
         for (size_t i = 0; i < l->n; i++)
                 (void)fprintf(to, "%s[%s,%d]", i > 0 ? ", " : "", l->items[i].topic, l->items[i].partition);
 }
+
+struct znode_partition_list partitions_batch(const struct znode_partition_list *l, size_t at)
+{
+        return (struct znode_partition_list){.items = l->items + at,
+                                             .n = MIN(l->n - at, PARTITIONS_PER_REQUEST)};
+}

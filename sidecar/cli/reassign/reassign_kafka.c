@@ -86,8 +86,8 @@ static int take_results(struct cluster *c, const struct znode_partition_list *l,
         return r;
 }
 
-static int alter(struct cluster *c, const struct znode_partition_list *l, bool cancel, bool keep_factor,
-                 struct reassign_result *ret)
+static int alter_batch(struct cluster *c, const struct znode_partition_list *l, bool cancel, bool keep_factor,
+                       struct reassign_result *ret)
 {
         const struct wire_api *api = wire_api_find(KEY_ALTER_PARTITION_REASSIGNMENTS);
         struct alter_partition_reassignments_request req;
@@ -108,6 +108,26 @@ static int alter(struct cluster *c, const struct znode_partition_list *l, bool c
                 r = kafka_admin_ask_controller(&c->kafka, api, ALTER_MAX_VERSION, &req, alter_moved,
                                                &response);
         return r < 0 ? r : take_results(c, l, response, ret);
+}
+
+static int alter(struct cluster *c, const struct znode_partition_list *l, bool cancel, bool keep_factor,
+                 struct reassign_result *ret)
+{
+        if (l->n <= PARTITIONS_PER_REQUEST)
+                return alter_batch(c, l, cancel, keep_factor, ret);
+        for (size_t at = 0; at < l->n; at += PARTITIONS_PER_REQUEST) {
+                const struct znode_partition_list batch = partitions_batch(l, at);
+                int r = alter_batch(c, &batch, cancel, keep_factor, ret + at);
+
+                if (r < 0 && at > 0)
+                        (void)fprintf(stderr,
+                                      "stepdown %s: the controller had already processed the first %zu of "
+                                      "%zu partitions\n",
+                                      c->verb, at, l->n);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }
 
 int reassign_kafka_alter(struct cluster *c, const struct znode_partition_list *l, bool cancel,

@@ -22,7 +22,8 @@ static int read_reorder_results(struct kafka *k, const struct alter_partition_re
                         if (code == KAFKA_INVALID_REPLICA_ASSIGNMENT)
                                 return kafka_fail(k, -EPERM,
                                                   "Kafka rejected the replica order of %.*s-%" PRId32
-                                                  "; uncordon its brokers' log directories (%.*s)",
+                                                  "; check that all its brokers are registered, and uncordon "
+                                                  "any cordoned log directory of theirs (%.*s)",
                                                   t->name.len, t->name.data,
                                                   t->partitions.items[p].partition_index, MAX(said.len, 0),
                                                   said.len > 0 ? said.data : "");
