@@ -33,13 +33,15 @@ COVERAGE = {
     "broker/security/* broker/api/throttle* broker/net/mute.c sidecar/cli/topics/*quotas* sidecar/*/cmd_configs.c":
         unit("broker/quota_core") + cluster("quotas"),
     "broker/principal/* broker/transport/subject* broker/api/session*":
-        unit("fuzz/principal fuzz/token") + cluster("oauth principals") + jobs("peers", "kafka_principals"),
+        unit("fuzz/principal fuzz/token") + cluster("oauth principals java_rules")
+        + jobs("peers", "kafka_principals kafka_java_rules"),
     "broker/http/* broker/admin/*":
         unit("sidecar/probes fuzz/drain_body") + cluster("admin_tls check drain drain_output readiness status_page"),
     "broker/client/*":
         unit("client/* replica/fetcher cli/topics fuzz/client_settings")
         + cluster("authentication basics replication securing tools"),
-    "broker/client/sasl_* broker/client/oauth_*": jobs("kafka-all", "logins") + cluster("oauth"),
+    "broker/client/sasl_* broker/client/oauth_* broker/client/identity.*":
+        jobs("kafka-all", "logins") + cluster("oauth java_rules"),
     "broker/zk/*":
         unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
     "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics damage disks logs recovery"),

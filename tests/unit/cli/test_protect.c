@@ -109,6 +109,34 @@ static void sasl_takes_the_listeners_jaas_entry_or_else_the_jaas_file(void **sta
         assert_contains(why.text, "--command-config");
 }
 
+static void the_jvms_trust_store_and_directory_are_carried_over(void **state)
+{
+        json_auto_t *words = json_of("['java', '-Djavax.net.ssl.trustStore=/t', "
+                                     "'-Djavax.net.ssl.trustStorePassword=pw', 'kafka.Kafka', 's']");
+        json_auto_t *parsed = server_command_parse(words, false);
+        cleanup_with(freep) char *command = json_dumps(parsed, 0);
+
+        (void)state;
+        assert_int_equal(derive(TLS, command, "{}"), 0);
+        assert_contains(buf_cstr(&out), "ssl.truststore.location=/t\nssl.truststore.password=pw\n");
+        assert_null(strstr(buf_cstr(&shown), "pw"));
+        assert_int_equal(derive(TLS "ssl.truststore.location=/own", command, "{}"), 0);
+        assert_string_equal(buf_cstr(&out), "security.protocol=SSL\nssl.truststore.location=/own\n");
+        assert_int_equal(derive(SASL "sasl.mechanism.inter.broker.protocol=OAUTHBEARER\n"
+                                     "sasl.oauthbearer.header.urlencode=true\n"
+                                     "listener.name.in.oauthbearer.sasl.jaas.config="
+                                     "OAuthBearerLoginModule required;",
+                                command, "{}"),
+                         0);
+        assert_contains(buf_cstr(&out), "sasl.oauthbearer.header.urlencode=true\n");
+        assert_contains(buf_cstr(&out), "https.ca.location=/t\n");
+        assert_int_equal(derive(TLS "config.providers.f.class=FileConfigProvider\n"
+                                    "ssl.key.password=${f:x:y}",
+                                "{'cwd': '/opt'}", "{}"),
+                         0);
+        assert_contains(buf_cstr(&out), "ssl.key.password=${f:/opt/x:y}\n");
+}
+
 static void the_brokers_settings_are_not_used_for_another_listener(void **state)
 {
         const struct server_node broker = {.address = "h:9094"}, controller = {0};
@@ -268,6 +296,7 @@ int main(void)
                 cmocka_unit_test_teardown(sasl_takes_the_listeners_jaas_entry_or_else_the_jaas_file,
                                           tear_down),
                 cmocka_unit_test_teardown(the_operators_lines_and_earlier_options_survive, tear_down),
+                cmocka_unit_test(the_jvms_trust_store_and_directory_are_carried_over),
                 cmocka_unit_test(the_brokers_settings_are_not_used_for_another_listener),
                 cmocka_unit_test_teardown(a_damaged_block_is_not_rewritten, tear_down),
                 cmocka_unit_test_teardown(bootstrap_servers_are_stable_and_bounded, tear_down),

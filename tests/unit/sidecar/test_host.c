@@ -1,5 +1,6 @@
 #include "host/model_core.h"
 #include "base/json_get.h"
+#include "host/server_expand.h"
 #include "host/unit_core.h"
 #include "host_fixture.h"
 
@@ -102,6 +103,41 @@ static void the_node_and_its_inter_broker_listener_are_derived(void **state)
                 assert_string_equal(node.address, cases[i].address);
                 assert_int_equal(node.is_broker, cases[i].address[0] != '\0');
         }
+}
+
+/* @expected: the node's ID and address, or part of the error. */
+static void assert_expands(const char *properties, const char *expected)
+{
+        json_auto_t *settings = settings_of(properties), *expanded = NULL,
+                    *command = json_of("{'cwd': '/proc/sys'}"),
+                    *environment = json_of("{'ID': '7', 'HOST': 'b7'}");
+        struct server_node node;
+        struct reason why;
+
+        assert_int_equal(
+                json_object_update_missing_new(
+                        settings,
+                        settings_of(KRAFT "config.providers=e,d,v\n"
+                                          "config.providers.e.class=EnvVarConfigProvider\n"
+                                          "config.providers.d.class=DirectoryConfigProvider\n"
+                                          "config.providers.v.class=Vault\nssl.key.password=${e:ID}")),
+                0);
+        if (server_settings_expand(settings, environment, command, &expanded, &why) == 0) {
+                assert_string_equal(server_setting(expanded, "ssl.key.password", ""), "${e:ID}");
+                assert_int_equal(server_node_derive(expanded, "h", &node, &why), 0);
+                reason_format(&why, "%d %s", node.id, node.address);
+        }
+        assert_contains(why.text, expected);
+}
+
+static void providers_see_kafkas_environment_and_directory(void **state)
+{
+        (void)state;
+        assert_expands("node.id=${e:ID}\nadvertised.listeners=PLAINTEXT://${e:HOST}:1", "7 b7:1");
+        assert_expands("listeners=PLAINTEXT://${d:kernel:ostype}:1", "2 Linux:1");
+        assert_expands("listeners=${v:a}\nadvertised.listeners=PLAINTEXT://a:1", "2 a:1");
+        assert_expands("listeners=PLAINTEXT://:1\nadvertised.listeners=PLAINTEXT://${v:a}:1", "2 h:1");
+        assert_expands("listeners=${e:PATH}", "PATH is not set");
 }
 
 static void settings_that_describe_no_node_are_rejected_with_the_cause(void **state)
@@ -240,6 +276,7 @@ int main(void)
                 cmocka_unit_test(the_hook_and_its_configuration_are_found),
                 cmocka_unit_test(a_command_line_gives_the_file_the_overrides_and_the_jaas_file),
                 cmocka_unit_test(the_node_and_its_inter_broker_listener_are_derived),
+                cmocka_unit_test(providers_see_kafkas_environment_and_directory),
                 cmocka_unit_test(settings_that_describe_no_node_are_rejected_with_the_cause),
                 cmocka_unit_test(a_process_outside_every_service_belongs_only_to_an_active_unit_without_one),
         };
