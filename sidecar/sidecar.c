@@ -293,10 +293,14 @@ static json_t *do_drain(struct sidecar *s, const json_t *request)
                 .main_pid = json_get_int(request, "main_pid", 0),
                 .invocation_id = json_get_text(request, "invocation_id"),
         };
+        struct host_stop host;
         int r;
 
         if (stop_intent_parse(json_string_value(json_object_get(request, "intent")), &job.intent) < 0)
                 return error_line("bad_intent");
+        if (host_stop_parse(json_string_value(json_object_get(request, "host")), NULL, NULL, &host) < 0)
+                return error_line("bad_host");
+        job.host = host.scope;
         r = drain_run_start(s->run, &job);
         if (r == -EBUSY)
                 return error_line("undoing");
@@ -357,6 +361,7 @@ static const struct {
         {"doctor", do_doctor, false},
         {"cluster", do_cluster, false},
         {"drain-with-terms", do_drain, true},
+        {"drain-with-host", do_drain, true},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -393,6 +398,7 @@ static void on_shutdown(bool begins, void *userdata)
 {
         struct drain_job job = {.reason = "shutdown of the host",
                                 .requested_by = SHUTDOWN_ASKS,
+                                .host = HOST_GOES_DOWN,
                                 .epoch = DRAIN_UNKNOWN,
                                 .before_stop = true,
                                 .intent = STOP_INTENT_UNDECIDED};

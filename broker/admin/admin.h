@@ -31,6 +31,7 @@ struct admin_broker_status { /* of this broker, for GET /v1/broker */
 
 struct admin_env {
         int32_t broker_id;
+        const char *zookeeper_connect;
         struct controller *controller;
         /* On the HTTP thread or the controller's; must not block. cluster_id: "" while none is known; the
          * string outlives the admin. */

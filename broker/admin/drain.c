@@ -56,12 +56,12 @@ static json_t *holder_json(const struct slot_holder *h)
         const struct return_progress back = {(enum return_wait)h->waits_for, h->settle_left_ms,
                                              h->leaders_owed};
 
-        return return_add_json(json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "broker",
+        return return_add_json(json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s, s:s}", "broker",
                                          (int)h->broker, "epoch", (json_int_t)h->epoch, "drain_id",
                                          h->drain_id, "state", slot_state_name(h->state), "since_ms",
                                          (json_int_t)h->since_ms, "expires_ms", (json_int_t)h->expires_ms,
                                          "reason", h->reason, "requested_by", h->requested_by, "intent",
-                                         stop_intent_name(h->intent)),
+                                         stop_intent_name(h->intent), "host", h->host),
                                &back);
 }
 
@@ -171,6 +171,9 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
                        "stopping broker %d now takes %d partitions offline or below min.insync.replicas; "
                        "retry when more replicas are in sync",
                        (int)s->broker_id, s->risks ? (int)(s->risks->gate + s->risks->unconfirmed) : 0);
+        if (s->ruling.cause == CAUSE_ZOOKEEPER_QUORUM || s->ruling.cause == CAUSE_HOST_UNKNOWN)
+                (void)snprintf(message, sizeof(message), "stopping the host of broker %d is not safe yet",
+                               (int)s->broker_id);
         o = json_pack("{s:s, s:s, s:i, s:s, s:I}", "error", "unsafe", "message", message, "broker",
                       (int)s->broker_id, "state", "waiting_for_in_sync", "since_ms", (json_int_t)s->since_ms);
         if (o)
@@ -213,6 +216,17 @@ static void on_drain(int16_t error, const struct drain_status *s, void *userdata
                 http_reply_json(r, s->stale ? MHD_HTTP_GONE : MHD_HTTP_OK, status_json(s));
 }
 
+bool admin_take_host(struct http_request *r, struct host_stop *ret)
+{
+        if (host_stop_parse(http_query(r, "host"), http_query(r, "zookeeper"), http_query(r, "neighbours"),
+                            ret) == 0)
+                return true;
+        http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request",
+                         "host or zookeeper has an unknown value, or neighbours is not a list of at most 15 "
+                         "broker IDs");
+        return false;
+}
+
 void admin_put_drain(struct http_request *r)
 {
         struct drain_request q = {.broker_id = r->id};
@@ -229,6 +243,8 @@ void admin_put_drain(struct http_request *r)
                                  "intent must be stop, restart or undecided");
                 return;
         }
+        if (!admin_take_host(r, &q.host))
+                return;
         q.broker_epoch = b.epoch;
         q.drain_id = b.drain_id;
         q.reason = b.reason;
@@ -245,8 +261,13 @@ void admin_put_drain(struct http_request *r)
 
 void admin_get_drain(struct http_request *r)
 {
+        struct host_stop host;
+
+        if (!admin_take_host(r, &host))
+                return;
         http_wait_begin(r);
-        controller_drain_get(admin_of(r)->env.controller, r->id, http_query(r, "drain_id"), on_drain, r);
+        controller_drain_get(admin_of(r)->env.controller, r->id, http_query(r, "drain_id"), &host, on_drain,
+                             r);
 }
 
 void admin_delete_drain(struct http_request *r)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "admin/admin.h"
+#include "controller/model/host_stop_core.h"
 #include "http/http_server.h"
 
 struct admin {
@@ -35,6 +36,8 @@ json_t *admin_health_json(const struct health_status *h);
 bool admin_allows_origin(void *admin, const char *origin);
 
 /* handlers */
+/* Reads the query parameters of host_stop_core.h. If they are invalid, it responds and returns false. */
+bool admin_take_host(struct http_request *r, struct host_stop *ret);
 void admin_put_drain(struct http_request *r);
 void admin_get_drain(struct http_request *r);
 void admin_delete_drain(struct http_request *r);

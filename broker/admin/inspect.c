@@ -112,7 +112,10 @@ static void on_check(int16_t error, const struct broker_check *c, void *userdata
 void admin_get_check(struct http_request *r)
 {
         const char *scope = http_query(r, "scope");
+        struct host_stop host;
 
+        if (!admin_take_host(r, &host))
+                return;
         if (scope && strcmp(scope, "rack") != 0) {
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_request", "scope must be rack, or absent");
                 return;
@@ -123,7 +126,7 @@ void admin_get_check(struct http_request *r)
                 return;
         }
         http_wait_begin(r);
-        controller_check(admin_of(r)->env.controller, r->id, scope != NULL, on_check, r);
+        controller_check(admin_of(r)->env.controller, r->id, scope != NULL, &host, on_check, r);
 }
 
 /* --- a broker --- */

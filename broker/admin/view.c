@@ -123,6 +123,7 @@ static json_t *view_json(const struct admin *a, const struct cluster_view *v)
         for (size_t i = 0; i < v->n_brokers; i++)
                 (void)json_array_append_new(list, broker_json(&v->brokers[i]));
         admin_set_slot(o, &v->slot);
+        (void)json_object_set_new(o, "zookeeper_connect", json_string(a->env.zookeeper_connect));
         (void)json_object_set_new(o, "brokers", list);
         (void)json_object_set_new(o, "waiting_partitions_total", json_integer(v->n_waiting));
         (void)json_object_set_new(o, "waiting_partitions", waiting_json(v));

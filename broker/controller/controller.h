@@ -23,6 +23,7 @@
 #include "controller/model/demotion_core.h"
 #include "controller/model/stop_check_core.h"
 #include "controller/model/types.h"
+#include "controller/model/host_stop_core.h"
 #include "controller/model/queue_core.h"
 #include "controller/model/ruling_core.h"
 #include "zk/zk.h"
@@ -217,13 +218,14 @@ struct drain_request {
         bool overrule;     /* an operator set @force: it also ends the wait of the drain's other clients */
         bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits from here on */
         enum stop_intent intent;
+        struct host_stop host;
 };
 /* Answers at once with the state as it is now; the work goes on by itself. Strings are copied. */
 void controller_drain_start(struct controller *c, const struct drain_request *r, controller_drain_fn fn,
                             void *userdata);
 /* @drain_id: who drains asks, which renews its lease; NULL or "": somebody else does. */
 void controller_drain_get(struct controller *c, int32_t broker_id, const char *drain_id,
-                          controller_drain_fn fn, void *userdata);
+                          const struct host_stop *host, controller_drain_fn fn, void *userdata);
 /* D2: leadership is allowed again and the followers rejoin. @broker_epoch -1: any. */
 void controller_drain_undo(struct controller *c, int32_t broker_id, int64_t broker_epoch,
                            controller_drain_fn fn, void *userdata);

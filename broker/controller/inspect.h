@@ -43,9 +43,9 @@ struct broker_check {
         int32_t n_group;
 };
 typedef void (*controller_check_fn)(int16_t error, const struct broker_check *check, void *userdata);
-/* With @whole_rack, every online broker in its rack would stop too. */
-void controller_check(struct controller *c, int32_t broker_id, bool whole_rack, controller_check_fn fn,
-                      void *userdata);
+/* With @whole_rack, every online broker in its rack would stop too; otherwise whatever @host lists. */
+void controller_check(struct controller *c, int32_t broker_id, bool whole_rack, const struct host_stop *host,
+                      controller_check_fn fn, void *userdata);
 
 struct broker_info {
         int32_t broker_id, controller_id, controller_epoch;

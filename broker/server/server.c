@@ -474,6 +474,7 @@ void server_fill_admin_env(struct server *s, struct admin_env *ret)
 {
         *ret = (struct admin_env){
                 .broker_id = s->config->broker_id,
+                .zookeeper_connect = s->config->zookeeper_connect,
                 .cluster_id = cluster_id,
                 .controller = s->controller,
                 .broker_status = on_broker_status,

@@ -99,6 +99,8 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
         r = r < 0 ? r : put_intent(out, h->intent);
         if (h->rack[0])
                 r = r < 0 ? r : put_text(out, "rack", h->rack);
+        if (h->host[0])
+                r = r < 0 ? r : put_text(out, "host", h->host);
         if (h->concurrent)
                 r = r < 0 ? r : buf_append_str(out, ",\"concurrent\":true");
         return r < 0 ? r : buf_append_str(out, "}");
@@ -216,6 +218,7 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         r = r < 0 ? r : take_number(o, "leaders", 0, INT32_MAX, &leaders);
         r = r < 0 ? r : take_number(o, "asked_ago_ms", 0, MAX_MS, &h->asked_ago_ms);
         r = r < 0 ? r : take_text(o, "rack", h->rack);
+        r = r < 0 ? r : take_text(o, "host", h->host);
         r = r < 0 ? r : take_text(o, "reason", h->reason);
         r = r < 0 ? r : take_text(o, "requested_by", h->requested_by);
         if (r < 0)

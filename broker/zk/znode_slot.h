@@ -11,6 +11,8 @@
  *
  * A holder has "rack" if others of that rack may join it, and "concurrent" if it has joined others after a
  * check of all of them. An older controller drops both, and admits no broker until every holder is back.
+ * It also drops "host", the advertised address by which the other brokers of a host recognize a holder that
+ * is down.
  *
  * Valid is an object of version 1 whose texts fit; what is missing is empty. The znode is persistent and
  * written whole, in a multi with the check of /controller_epoch and its own version. Times are wall clock,
@@ -44,7 +46,7 @@ struct slot_holder {
         int32_t broker;
         int64_t epoch;
         char drain_id[ZNODE_SLOT_TEXT_SIZE], reason[ZNODE_SLOT_TEXT_SIZE], requested_by[ZNODE_SLOT_TEXT_SIZE];
-        char rack[ZNODE_SLOT_TEXT_SIZE];
+        char rack[ZNODE_SLOT_TEXT_SIZE], host[ZNODE_SLOT_TEXT_SIZE];
         bool concurrent;
         enum slot_state state;
         enum stop_intent intent;

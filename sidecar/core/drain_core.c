@@ -483,6 +483,15 @@ static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now
         d->why = DRAIN_WHY_DISAGREE;
 }
 
+/* The other replicas of what the broker still leads go down with it, so no successor will appear. */
+static bool leaders_are_stranded(const struct drain_event *ev)
+{
+        bool is_stuck = ev->controller.state == CONTROLLER_INCOMPLETE && ev->controller.remaining > 0;
+
+        return is_stuck && ev->with_neighbours && ev->ruling.decision == RULING_GO &&
+               ev->ruling.gap >= GAP_TOO_FEW_REPLICAS;
+}
+
 static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
         enum controller_drain_state state = ev->controller.state;
@@ -510,6 +519,8 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
                 note_counts(d, ev, now_ms);
                 if (state == CONTROLLER_CLEARED && !waits_for_single(d)) {
                         succeed(d, DRAIN_CLEARED, now_ms, fx);
+                } else if (leaders_are_stranded(ev)) {
+                        end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
                 } else if (d->state == DRAIN_REQUESTING || waits(d)) {
                         set_state(d, DRAIN_DRAINING);
                         if (!d->broker_asked)

@@ -169,9 +169,10 @@ struct drain_event {
         int endpoint; /* controller events: index of the endpoint that answered; -1: the one that was asked */
         int http_status;
         bool zookeeper_down;
-        bool slot_held;   /* a refusal: another broker holds the slot (D3) */
-        bool unsafe;      /* a refusal: not safe yet (D4) */
-        bool drain_ended; /* a refusal: the drain with our id is over */
+        bool slot_held;       /* a refusal: another broker holds the slot (D3) */
+        bool unsafe;          /* a refusal: not safe yet (D4) */
+        bool drain_ended;     /* a refusal: the drain with our id is over */
+        bool with_neighbours; /* the ruling covers other nodes, whose host goes down with the broker */
         int64_t epoch;
         /* With a response or a refusal of the controller; zeroed where it has reported none. */
         struct ruling ruling;

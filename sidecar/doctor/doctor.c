@@ -7,7 +7,10 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/json_get.h"
 #include "doctor/host_facts.h"
+#include "doctor/shutdown_core.h"
+#include "driver/check_facts_core.h"
 
 #define UNREACHABLE_FIX "check admin.endpoints, the admin.tls settings and the brokers' logs"
 
@@ -27,6 +30,9 @@ struct doctor {
         char unit[256];          /* the thread's copy, because a reload replaces the configuration */
         struct doctor_host host; /* the thread's until it is joined */
 
+        struct host_survey *survey;
+        struct host_report shared;
+
         struct findings findings;
 };
 
@@ -35,6 +41,44 @@ static void finish(struct doctor *d)
         d->running = false;
         d->findings.checked_real_ms = clock_real_ms();
         d->fn(&d->findings, d->userdata);
+}
+
+/* --- what else stops with the host --- */
+
+static void on_host_checked(const struct controller_result *reply, void *userdata)
+{
+        const struct stop_facts facts = reply->doc ? check_facts(&reply->doc->check) : (struct stop_facts){0};
+        struct doctor *d = userdata;
+
+        doctor_judge_shared_host(d->config->broker_kind, &d->shared, reply->doc ? &facts : NULL,
+                                 &d->findings);
+        finish(d);
+}
+
+static void on_surveyed(const struct host_report *report, void *userdata)
+{
+        struct doctor *d = userdata;
+        struct driver_request request = {
+                .op = DRIVER_CHECK, .broker = d->findings.broker, .host = report->stop};
+
+        d->shared = *report;
+        request.host.scope = HOST_GOES_DOWN;
+        if (report->stop.n_neighbours == 0 || query_send(d->client, &request, on_host_checked, d, NULL) < 0)
+                on_host_checked(&(struct controller_result){0}, d);
+}
+
+/* Only a hook under systemd notices a reboot. */
+static void survey_host(struct doctor *d)
+{
+        if (!d->host.unit || d->findings.broker < 0) {
+                finish(d);
+                return;
+        }
+        d->survey = host_survey_new(d->client, d->config, on_surveyed, d);
+        if (!d->survey || host_survey_start(d->survey, d->findings.broker) < 0)
+                on_surveyed(
+                        &(struct host_report){.stop.ensemble = ENSEMBLE_PENDING, .text = {"out of memory"}},
+                        d);
 }
 
 /* --- the cluster --- */
@@ -54,6 +98,8 @@ static void judge_queue(struct doctor *d, const json_t *document)
 {
         doctor_judge_queue(d->has_fresh ? &d->fresh : d->config, &d->host,
                            queue_from_json(json_object_get(document, "queue")), &d->findings);
+        doctor_judge_cluster_shutdown(d->config->broker_kind, json_get_flag(document, "cluster_shutdown"),
+                                      &d->findings);
 }
 
 static void on_examined(const struct controller_result *reply, void *userdata)
@@ -65,7 +111,7 @@ static void on_examined(const struct controller_result *reply, void *userdata)
                              "check bootstrap.servers and the brokers' logs", "%s", reply->message);
         }
         judge_queue(d, reply->json);
-        finish(d);
+        survey_host(d);
 }
 
 static void on_rights(const struct controller_result *reply, void *userdata)
@@ -79,7 +125,7 @@ static void on_rights(const struct controller_result *reply, void *userdata)
                 findings_add(&d->findings, "rights", FINDING_FAILED,
                              "set admin.token.file to the brokers' token, and check the admin.tls settings",
                              "%s", reply->message);
-        finish(d);
+        survey_host(d);
 }
 
 /* A broker authorizes a request before it reads the body, and rejects `force` without a reason. So this
@@ -224,6 +270,7 @@ int doctor_start(struct doctor *d)
         d->host = (struct doctor_host){
                 .platform = platform_of(d->config), .hook_seen = access(marker, F_OK) == 0, .node_id = -1};
         (void)snprintf(d->unit, sizeof(d->unit), "%s", d->config->broker_unit);
+        d->survey = host_survey_free(d->survey);
         d->findings.n = 0;
         check_configuration(d);
         r = -pthread_create(&d->thread, NULL, inspect_host, d);
@@ -258,6 +305,7 @@ struct doctor *doctor_free(struct doctor *d)
         if (!d)
                 return NULL;
         join(d);
+        (void)host_survey_free(d->survey);
         (void)querier_free(d->client);
         (void)loop_fd_remove(d->done);
         closep(&d->done_fd);

@@ -12,11 +12,14 @@
 #include "base/slog.h"
 #include "base/uuid.h"
 #include "drain/forecaster.h"
+#include "drain/host_survey.h"
 #include "drain/main_process.h"
 
 #define ANY_ENDPOINT (-1)
 #define REFRESH_MS   1000 /* at least, between two looks for the broker's own listener */
 #define OVERRULE_MS  600000
+#define SURVEY_MS    1000 /* how long a survey of the host is reused */
+#define SURVEY_TRIES 3    /* while nothing else delays the stop */
 
 struct drain_run {
         struct loop_timer *timer;
@@ -44,6 +47,12 @@ struct drain_run {
         struct drain_status status;
         char broker_message[256]; /* why the broker itself does not answer */
 
+        enum host_scope scope;
+        struct host_survey *survey;
+        struct host_report host;
+        int64_t surveyed_ms; /* 0: never */
+        int failed_surveys;
+
         drain_query_fn query;
         void *query_userdata;
         bool no_broker;       /* by the last query */
@@ -57,6 +66,7 @@ struct drain_run {
 
 static void on_controller(const struct controller_result *res, void *userdata);
 static void on_broker(const struct controller_result *res, void *userdata);
+static void on_surveyed(const struct host_report *report, void *userdata);
 
 static uint32_t fresh_random(void)
 {
@@ -73,11 +83,22 @@ static int send_request(struct drain_run *run, enum driver_op op, int endpoint, 
         struct driver_request request = {
                 .op = op, .broker = run->broker, .ask = ask, .local_stop = run->local_stop};
 
+        if (ask && !ask->renew_only && op != DRIVER_DRAIN_UNDO) {
+                request.host = run->host.stop;
+                request.host.scope = run->scope;
+        }
         if (endpoint != ANY_ENDPOINT)
                 request.endpoint = endpoints_get(&run->client->endpoints, endpoint);
         if (run->identifying && op == DRIVER_OWN_STATUS)
                 request.broker = -1;
         return query_send(run->client, &request, fn, run, ret);
+}
+
+static int start_survey(struct drain_run *run)
+{
+        if (!run->survey)
+                run->survey = host_survey_new(run->client, run->config, on_surveyed, run);
+        return run->survey ? host_survey_start(run->survey, run->broker) : -ENOMEM;
 }
 
 static int start_controller_call(struct drain_run *run, enum drain_call call)
@@ -119,6 +140,9 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                                "cannot determine the broker ID: set broker.id; %s", run->broker_message);
                 return -EDESTADDRREQ;
         }
+        if (run->scope != HOST_STAYS && call != DRAIN_CALL_DELETE &&
+            clock_mono_ms() - run->surveyed_ms > SURVEY_MS)
+                return start_survey(run);
         return send_request(run, ops[call], run->core.endpoint, &ask, on_controller, &run->controller_call);
 }
 
@@ -178,6 +202,26 @@ static void feed(struct drain_run *run, const struct drain_event *event)
 }
 
 /* --- what comes back --- */
+
+/* Sends the request that the core has in flight, if it was held back. */
+static void resume_call(struct drain_run *run)
+{
+        if (run->core.call != DRAIN_CALL_NONE && !run->controller_call &&
+            start_controller_call(run, run->core.call) < 0)
+                feed(run, &(struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1});
+}
+
+static void on_surveyed(const struct host_report *report, void *userdata)
+{
+        struct drain_run *run = userdata;
+
+        run->host = *report;
+        run->surveyed_ms = clock_mono_ms();
+        /* The cluster rules on stops but does not list its nodes, so more attempts would fail too. */
+        if (report->stop.ensemble == ENSEMBLE_PENDING && run->failed_surveys >= SURVEY_TRIES)
+                run->host.stop.ensemble = ENSEMBLE_UNKNOWN;
+        resume_call(run);
+}
 
 static void set_message(struct drain_run *run, const char *message)
 {
@@ -242,6 +286,19 @@ static struct progress observe_wait(const struct controller_result *res, const s
         return p;
 }
 
+static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct drain_event *ev)
+{
+        bool concerns_host = run->scope == HOST_GOES_DOWN || ruling.decision == RULING_WAIT;
+        struct reason text;
+
+        run->failed_surveys += ruling.cause == CAUSE_HOST_UNKNOWN;
+        ev->with_neighbours = run->scope == HOST_GOES_DOWN && run->host.stop.n_neighbours > 0;
+        if (concerns_host && host_report_explain(&run->host, run->broker, ruling.cause, &text)) {
+                set_message(run, text.text);
+                run->has_cause = true;
+        }
+}
+
 static void on_controller(const struct controller_result *res, void *userdata)
 {
         struct drain_event ev = {
@@ -250,6 +307,7 @@ static void on_controller(const struct controller_result *res, void *userdata)
 
         set_message(run, res->message);
         run->has_cause = res->has_cause;
+        note_host_ruling(run, res->ruling, &ev);
         run->status.queue = res->queue;
         if (res->affected)
                 run->status.affected = *res->affected;
@@ -572,6 +630,11 @@ static void set_params(struct drain_run *run, const struct drain_job *job, struc
                 run->overruled_until_ms = 0;
 }
 
+static enum host_scope scope_of(const struct drain_run *run, const struct drain_job *job)
+{
+        return driver_has(run->config->broker_kind, DRIVER_JUDGES_HOSTS) ? job->host : HOST_STAYS;
+}
+
 /* D1: the drain in progress is the one that is asked for; but it may be asked for with more force now, or
  * with more time: who waits for it may have longer than who began it. */
 static int join(struct drain_run *run, const struct drain_job *job)
@@ -594,6 +657,12 @@ static int join(struct drain_run *run, const struct drain_job *job)
         set_params(run, job, &params);
         drain_prolong(&run->core, &params, clock_mono_ms());
         run->core.params.single = run->force ? SINGLE_IGNORE : run->core.params.single;
+        /* The response in flight could clear the stop of this node alone. */
+        if (scope_of(run, job) > run->scope) {
+                run->scope = job->host;
+                run->controller_call = query_cancel(run->controller_call);
+                resume_call(run);
+        }
         return 0;
 }
 
@@ -617,6 +686,10 @@ int drain_run_start(struct drain_run *run, const struct drain_job *job)
         run->force = job->force;
         run->status.before_stop = run->before_stop = job->before_stop;
         run->has_cause = false;
+        run->scope = scope_of(run, job);
+        run->survey = host_survey_free(run->survey);
+        run->host = (struct host_report){0};
+        run->surveyed_ms = run->failed_surveys = 0;
         run->status.intent = job->intent;
         run->cluster_stop = job->cluster_stop;
         set_service(run, job);
@@ -781,6 +854,7 @@ struct drain_run *drain_run_free(struct drain_run *run)
 {
         if (!run)
                 return NULL;
+        (void)host_survey_free(run->survey);
         (void)querier_free(run->client);
         (void)forecaster_free(run->forecaster);
         (void)loop_timer_remove(run->timer);

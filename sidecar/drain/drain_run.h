@@ -19,6 +19,7 @@ struct drain_job {
         const char *drain_id; /* NULL: one is made up */
         const char *reason, *requested_by;
         enum stop_intent intent;
+        enum host_scope host;
         struct drain_terms terms;
         int64_t epoch;           /* DRAIN_UNKNOWN: that of the broker as it is now */
         int64_t deadline_ms;     /* from now; 0: as configured */

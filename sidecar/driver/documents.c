@@ -159,6 +159,7 @@ static void read_drain(struct reader *r, const json_t *o, void *ret)
                                                       .id = text(r, o, "drain_id"),
                                                       .requested_by = text(r, o, "requested_by"),
                                                       .reason = text(r, o, "reason"),
+                                                      .host = text(r, o, "host"),
                                                       .back = read_return(r, o),
                                                       .expires_ms = number(r, o, "expires_ms", INT64_MAX)};
 }
@@ -289,6 +290,7 @@ static void read_cluster(struct reader *r, const json_t *o, struct cluster_doc *
 {
         read_common(r, o, &c->common);
         c->cluster_id = text_or_null(r, o, "cluster_id");
+        c->zookeeper_connect = text_or_null(r, o, "zookeeper_connect");
         c->topics = count(r, o, "topics");
         c->partitions = count(r, o, "partitions");
         c->under_replicated = count(r, o, "under_replicated");

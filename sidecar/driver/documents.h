@@ -46,6 +46,7 @@ struct doc_partition {
 struct doc_drain {
         int32_t broker, moved;
         const char *state, *id, *requested_by, *reason;
+        const char *host; /* of a holder, as it was advertised */
         int64_t expires_ms;
         struct return_progress back; /* RETURN_DONE unless it is a holder that reports its return */
 };
@@ -110,7 +111,8 @@ struct check_doc {
 
 struct cluster_doc {
         struct doc_common common;
-        const char *cluster_id; /* NULL if missing */
+        const char *cluster_id;        /* NULL if missing */
+        const char *zookeeper_connect; /* NULL if unknown; empty if the cluster has no ZooKeeper */
         int32_t topics, partitions, under_replicated, under_min_isr, offline, waiting_total;
         DOC_LIST(struct doc_member) brokers;
         struct doc_ids down;

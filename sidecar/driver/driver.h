@@ -23,6 +23,7 @@ enum driver_cap {
         DRIVER_LISTS_ENDPOINTS = 1 << 3,  /* DRIVER_CLUSTER names every broker's admin listener */
         DRIVER_EXAMINES = 1 << 4,         /* it implements DRIVER_EXAMINE */
         DRIVER_FORECASTS = 1 << 5,        /* it implements DRIVER_CATCH_UP */
+        DRIVER_JUDGES_HOSTS = 1 << 6,     /* it heeds `host` of a request */
 };
 
 enum driver_op {
@@ -100,6 +101,9 @@ struct driver_request {
         bool of_drain;   /* DRIVER_RESTARTED: only if the drain `ask->drain_id` still holds the slot */
         bool upkeep;     /* a query may also perform DRIVER_UPKEEP */
         bool monitoring; /* every sidecar repeats this query; the cluster document has more counts */
+        /* Of a drain or a check: what stops with the broker. With DRIVER_CLUSTER, a scope requests what a
+         * client needs to find that out. */
+        struct host_stop host;
 };
 
 struct driver_config { /* copied when the driver opens */

@@ -13,7 +13,7 @@
 #include "driver/endpoints.h"
 #include "wire/api_versions.h"
 
-#define URL_SIZE (512 + 3 * DRAIN_TEXT_MAX)
+#define URL_SIZE (512 + HOST_QUERY_SIZE + 3 * DRAIN_TEXT_MAX)
 #define PROBE_MS 5000
 
 enum listener { LISTENER_UNKNOWN, LISTENER_OTHER, LISTENER_KAFKA };
@@ -61,7 +61,7 @@ static const struct {
 
 static void format_url(const struct driver_request *q, char url[URL_SIZE])
 {
-        char id[32] = "", value[3 * DRAIN_TEXT_MAX] = "";
+        char id[32] = "", value[3 * DRAIN_TEXT_MAX] = "", host[1 + HOST_QUERY_SIZE] = "";
         const char *query = "";
 
         if (routes[q->op].suffix)
@@ -87,7 +87,12 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
                 query = "?broker=";
                 (void)snprintf(value, sizeof(value), "%" PRId32, q->broker);
         }
-        (void)snprintf(url, URL_SIZE, "%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value);
+        if (q->host.scope != HOST_STAYS && q->op != DRIVER_CLUSTER) {
+                host[0] = query[0] ? '&' : '?';
+                host_stop_format(&q->host, host + 1);
+        }
+        (void)snprintf(url, URL_SIZE, "%s%s%s%s%s%s", q->endpoint, routes[q->op].prefix, id, query, value,
+                       host);
 }
 
 char *api_format_ask(const struct drain_ask *ask)
@@ -267,7 +272,7 @@ static int open_driver(const struct driver_ops *ops, struct loop *loop, const st
 
 const struct driver_ops *const stepdown_driver = &(const struct driver_ops){
         .name = "stepdown",
-        .caps = DRIVER_COUNTS_RESTARTS | DRIVER_LISTS_ENDPOINTS | DRIVER_FORECASTS,
+        .caps = DRIVER_COUNTS_RESTARTS | DRIVER_LISTS_ENDPOINTS | DRIVER_FORECASTS | DRIVER_JUDGES_HOSTS,
         .open = open_driver,
         .close = close_driver,
         .identify = identify,

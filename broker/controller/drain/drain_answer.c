@@ -47,16 +47,24 @@ void drain_answer_held(struct controller *c, struct drain_call *q)
 
 /* A grant does not settle it: another replica can fail while the broker drains. */
 static struct ruling rule_and_record(struct controller *c, const struct ctx_broker *b,
-                                     const struct stop_check *sum, int32_t isr_needed)
+                                     const struct host_stop *host, const struct stop_check *sum,
+                                     int32_t isr_needed)
 {
-        struct stop_facts facts = stop_check_facts(c, b, c->drains->slot.cur, sum, false, NULL);
+        struct stop_facts facts = stop_check_facts(c, b, host, c->drains->slot.cur, sum, false, NULL);
+        /* The drain keeps the broker in an ISR until its neighbour is back, which a reboot cannot wait for.
+         */
+        bool stays_needed = host->scope == HOST_GOES_DOWN && host->n_neighbours > 0 && sum->doomed > 0;
         struct ruling ruling;
 
-        if (isr_needed > 0 && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
+        if (isr_needed > 0 && !stays_needed && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
                 facts.cure[CAUSE_REPLICAS] = STOP_WAIT_CATCH_UP;
         ruling = stop_ruling(&facts, (struct stop_policy){.forced = b->drain && b->drain->overruled});
-        if (b->drain)
-                drain_history_gap(c, b->drain, ruling.gap);
+        if (!b->drain)
+                return ruling;
+        /* The ControlledShutdown that follows knows nothing of the host, and must not erase its gap. */
+        if (host->scope == HOST_GOES_DOWN)
+                b->drain->host_gap = ruling.gap;
+        drain_history_gap(c, b->drain, b->drain->host_gap ?: ruling.gap);
         return ruling;
 }
 
@@ -85,9 +93,9 @@ void drain_answer(struct controller *c, struct drain_call *q, int16_t error, boo
         drain_status_fill(c, q->broker_id, stale, &a, &status);
         status.unsafe = error == KAFKA_OPERATION_NOT_ATTEMPTED && q->verdict == SLOT_UNSAFE;
         if (b && b->alive && needs_ruling(q, &status) &&
-            stop_check_broker(c, b, q->ask == ASK_START ? RISKS_LISTED : 0, &a, &risks) == 0) {
+            stop_check_broker(c, b, &q->host, q->ask == ASK_START ? RISKS_LISTED : 0, &a, &risks) == 0) {
                 status.risks = q->ask == ASK_START ? &risks : NULL;
-                status.ruling = rule_and_record(c, b, &risks, status.isr_needed);
+                status.ruling = rule_and_record(c, b, &q->host, &risks, status.isr_needed);
                 status.queue = slot_report_queue(c, c->drains->slot.cur, b->id);
         }
         /* Polls skip this pass over all partitions while the controller is busy moving them. */
@@ -122,8 +130,8 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
                         remaining[res.n++] = (struct controller_partition){.topic = p->topic->name,
                                                                            .partition = p->number};
         }
-        if (stop_check_broker(c, b, 0, NULL, &sum) == 0)
-                (void)rule_and_record(c, b, &sum, res.isr_needed);
+        if (stop_check_broker(c, b, &q->host, 0, NULL, &sum) == 0)
+                (void)rule_and_record(c, b, &q->host, &sum, res.isr_needed);
         reply(q, &res);
 }
 

@@ -135,6 +135,7 @@ void controller_drain_start(struct controller *c, const struct drain_request *r,
         q->lease_ms = r->lease_ms;
         q->replace = r->replace;
         q->intent = r->intent;
+        q->host = r->host;
         q->cluster_stop = r->cluster_stop;
         q->force = r->force && r->reason && r->reason[0];
         q->overrule = q->force && r->overrule;
@@ -149,7 +150,8 @@ void controller_drain_start(struct controller *c, const struct drain_request *r,
 }
 
 static void ask_simple(struct controller *c, enum ask ask, int32_t broker_id, int64_t broker_epoch,
-                       const char *drain_id, controller_drain_fn fn, void *userdata)
+                       const char *drain_id, const struct host_stop *host, controller_drain_fn fn,
+                       void *userdata)
 {
         struct drain_call *q = call_new(ask, broker_id, broker_epoch, userdata);
 
@@ -165,19 +167,20 @@ static void ask_simple(struct controller *c, enum ask ask, int32_t broker_id, in
                 return;
         }
         q->fn = fn;
+        q->host = *host;
         ctl_post(c, &q->call, run);
 }
 
 void controller_drain_get(struct controller *c, int32_t broker_id, const char *drain_id,
-                          controller_drain_fn fn, void *userdata)
+                          const struct host_stop *host, controller_drain_fn fn, void *userdata)
 {
-        ask_simple(c, ASK_GET, broker_id, -1, drain_id, fn, userdata);
+        ask_simple(c, ASK_GET, broker_id, -1, drain_id, host, fn, userdata);
 }
 
 void controller_drain_undo(struct controller *c, int32_t broker_id, int64_t broker_epoch,
                            controller_drain_fn fn, void *userdata)
 {
-        ask_simple(c, ASK_UNDO, broker_id, broker_epoch, NULL, fn, userdata);
+        ask_simple(c, ASK_UNDO, broker_id, broker_epoch, NULL, &(struct host_stop){0}, fn, userdata);
 }
 
 void controller_controlled_shutdown(struct controller *c, const struct controller_shutdown *r,

@@ -15,6 +15,7 @@ struct drain_call {
         bool replace, refreshed, cluster_stop, force, overrule;
         bool follows, leaving; /* ControlledShutdown */
         enum stop_intent intent;
+        struct host_stop host;
         char *id, *reason, *requested_by;
         controller_drain_fn fn;
         controller_shutdown_fn shutdown_fn;

@@ -17,6 +17,7 @@ struct drain {
         int64_t asked_ms;           /* loop's clock: when its broker first asked to stop */
         int64_t stop_since_ms;    /* loop's clock: the oldest StopReplica without any answer since; 0: none */
         int64_t telling_since_ms; /* nothing moves any more, but not all brokers have been told; 0: not so */
+        enum stop_gap host_gap;   /* of the last ruling on its whole host */
         bool stop_gave_up;
         bool overruled;        /* an operator has forced it */
         bool leaders_move;     /* followers wait: the last step found leaderships that can move */

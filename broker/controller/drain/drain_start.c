@@ -97,6 +97,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
         size_t n, waiting;
         struct slot_peer *peers = slot_peers(c, slot_needs_missing(next), &n);
         const struct slot_holder *holder;
+        const struct znode_endpoint *endpoint;
         struct stop_check sum;
         bool changed, replace = q->replace && q->reason && q->reason[0];
         struct slot_ask a = {.broker = q->broker_id,
@@ -108,6 +109,7 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
                              .deadline_ms = q->deadline_ms,
                              .lease_ms = q->lease_ms,
                              .intent = q->intent,
+                             .host = q->host,
                              .leaders = b ? b->leaders_multi : 0,
                              .replace = q->replace && (replace || slot_holder_of(next, q->broker_id)),
                              .cluster_stop = q->cluster_stop,
@@ -119,10 +121,12 @@ static bool ask_apply(struct controller *c, struct slot_op *op, struct znode_slo
 
         q->asked_epoch = a.epoch;
         q->verdict = SLOT_FULL;
-        if (!peers || !b || a.epoch < 0 || stop_check_broker(c, b, 0, NULL, &sum) < 0) {
+        if (!peers || !b || a.epoch < 0 || stop_check_broker(c, b, &q->host, 0, NULL, &sum) < 0) {
                 free(peers);
                 return false;
         }
+        endpoint = znode_broker_endpoint(&b->info, c->listener);
+        a.address = endpoint ? endpoint->host : NULL;
         a.sharing = stop_check_sharing(c, b, &sum);
         a.facts = stop_facts_of_partitions(&sum);
         changed = slot_follow_brokers(c, next, peers, n, &now);

@@ -16,6 +16,7 @@ struct inspect_call {
         enum ask ask;
         int32_t broker_id;
         bool refreshed, whole_rack;
+        struct host_stop host;
         union {
                 controller_check_fn check;
                 controller_broker_info_fn info;
@@ -136,6 +137,14 @@ static int fill_group(const struct controller *c, struct arena *a, struct broker
         return 0;
 }
 
+static int fill_sum(const struct controller *c, const struct ctx_broker *b, const struct host_stop *host,
+                    struct arena *a, struct broker_check *ret)
+{
+        if (ret->rack)
+                return stop_check_group(c, ret->group, ret->n_group, INSPECT_LISTED, a, &ret->sum);
+        return stop_check_broker(c, b, host, INSPECT_LISTED, a, &ret->sum);
+}
+
 static void answer_check(struct controller *c, const struct ctx_broker *b, struct inspect_call *q)
 {
         cleanup_with(arena_donep) struct arena a = {0};
@@ -150,14 +159,14 @@ static void answer_check(struct controller *c, const struct ctx_broker *b, struc
 
         arena_init(&a, 0);
         check.rack = q->whole_rack && b->info.rack && b->info.rack[0] ? b->info.rack : NULL;
-        if (fill_group(c, &a, &check) < 0 ||
-            stop_check_group(c, check.group, check.n_group, INSPECT_LISTED, &a, &check.sum) < 0 ||
+        if (fill_group(c, &a, &check) < 0 || fill_sum(c, b, &q->host, &a, &check) < 0 ||
             fill_draining(c, b, &a, &check) < 0 || fill_unhealthy(c, &a, &check) < 0 ||
             slot_describe(c, b->id, &a, &check.slot) < 0) {
                 refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
                 return;
         }
-        check.facts = stop_check_facts(c, b, check.slot.state, &check.sum, check.rack, &check.needs_no_slot);
+        check.facts = stop_check_facts(c, b, &q->host, check.slot.state, &check.sum, check.rack,
+                                       &check.needs_no_slot);
         for (int r = STOP_SAFE + 1; r < N_STOP_RISKS; r++)
                 qsort(check.sum.listed[r], check.sum.n_listed[r], sizeof(*check.sum.listed[r]),
                       compare_items);
@@ -333,12 +342,13 @@ static void post(struct controller *c, const struct inspect_call *what)
         ctl_post(c, &q->call, run);
 }
 
-void controller_check(struct controller *c, int32_t broker_id, bool whole_rack, controller_check_fn fn,
-                      void *userdata)
+void controller_check(struct controller *c, int32_t broker_id, bool whole_rack, const struct host_stop *host,
+                      controller_check_fn fn, void *userdata)
 {
         post(c, &(struct inspect_call){.ask = ASK_CHECK,
                                        .broker_id = broker_id,
                                        .whole_rack = whole_rack,
+                                       .host = *host,
                                        .fn.check = fn,
                                        .userdata = userdata});
 }

@@ -61,9 +61,18 @@ int stop_check_group(const struct controller *c, const int32_t *group, int32_t n
         return 0;
 }
 
-int stop_check_broker(const struct controller *c, const struct ctx_broker *b, size_t max, struct arena *a,
-                      struct stop_check *ret)
+int stop_check_broker(const struct controller *c, const struct ctx_broker *b, const struct host_stop *host,
+                      size_t max, struct arena *a, struct stop_check *ret)
 {
+        int32_t group[1 + HOST_NEIGHBOURS_MAX] = {b->id}, n = 1;
+        int r;
+
+        for (int32_t i = 0; i < host->n_neighbours; i++)
+                if (ctx_broker(&c->ctx, host->neighbours[i]))
+                        group[n++] = host->neighbours[i];
+        r = stop_check_group(c, group, n, max, a, ret);
+        if (r < 0 || n == 1 || host_stop_is_judged_together(host, ret->doomed > 0))
+                return r;
         return stop_check_group(c, &b->id, 1, max, a, ret);
 }
 
@@ -78,11 +87,11 @@ struct slot_sharing stop_check_sharing(const struct controller *c, const struct 
 }
 
 struct stop_facts stop_check_facts(const struct controller *c, const struct ctx_broker *b,
-                                   const struct znode_slot *s, const struct stop_check *sum, bool whole_rack,
-                                   bool *ret_beside)
+                                   const struct host_stop *host, const struct znode_slot *s,
+                                   const struct stop_check *sum, bool whole_rack, bool *ret_beside)
 {
         const struct slot_now now = slot_clock(c);
-        struct slot_ask ask = {.broker = b->id, .facts = stop_facts_of_partitions(sum)};
+        struct slot_ask ask = {.broker = b->id, .host = *host, .facts = stop_facts_of_partitions(sum)};
 
         if (!whole_rack) {
                 ask.beside = slot_is_not_needed(c, b);

@@ -15,6 +15,7 @@ static const enum stop_gap gaps[N_STOP_CAUSES] = {
         [CAUSE_VOTER_BEHIND] = GAP_UNCHECKED,
         [CAUSE_SLOT_HELD] = GAP_NO_SLOT,
         [CAUSE_CONTROLLER_STOPPED] = GAP_CONTROLLER_STOPPED,
+        [CAUSE_ZOOKEEPER_STOPPED] = GAP_CONTROLLER_STOPPED,
         [CAUSE_NO_CONTROLLER] = GAP_UNCHECKED,
         [CAUSE_SETTINGS_UNKNOWN] = GAP_UNCHECKED,
         [CAUSE_QUORUM] = GAP_UNSAFE,
@@ -58,6 +59,9 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         /* The controller cannot return before this broker has stopped, so the wait would never end. */
         case CAUSE_CONTROLLER_STOPPED:
                 return holds(f, CAUSE_SLOT_HELD) ? REJECTS_LAST : REJECTS;
+        /* Nor can a holder of the slot return without ZooKeeper. */
+        case CAUSE_ZOOKEEPER_STOPPED:
+                return REJECTS;
         /* The stop cannot be protected, but it should at least come at a safe moment. */
         case CAUSE_QUORUM_UNKNOWN:
         case CAUSE_SLOT_UNUSABLE:

@@ -17,6 +17,7 @@ enum stop_cause {
         CAUSE_VOTER_BEHIND,     /* the node looks offline, but may be a running controller */
         CAUSE_SLOT_HELD,
         CAUSE_CONTROLLER_STOPPED, /* the only controller has stopped with the broker's host */
+        CAUSE_ZOOKEEPER_STOPPED,  /* the same for a server that ZooKeeper's quorum needs */
         CAUSE_NO_CONTROLLER,
         CAUSE_SETTINGS_UNKNOWN,
         CAUSE_QUORUM,

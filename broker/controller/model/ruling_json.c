@@ -12,6 +12,7 @@ static const char *const cause_names[N_STOP_CAUSES] = {
         [CAUSE_VOTER_BEHIND] = "voter_behind",
         [CAUSE_SLOT_HELD] = "slot_held",
         [CAUSE_CONTROLLER_STOPPED] = "controller_stopped",
+        [CAUSE_ZOOKEEPER_STOPPED] = "zookeeper_stopped",
         [CAUSE_NO_CONTROLLER] = "no_controller",
         [CAUSE_SETTINGS_UNKNOWN] = "settings_unknown",
         [CAUSE_QUORUM] = "quorum",

@@ -219,14 +219,22 @@ bool slot_may_share(const struct znode_slot *s, const struct slot_ask *a, const 
         const struct slot_waiter *own = slot_waiter_of(s, a->broker);
         struct join_facts f = {.leaving = a->sharing.leaving,
                                .same_rack = a->sharing.rack && a->sharing.rack[0],
+                               .shares_host = host_stop_is_shared(&a->host),
                                .max_holders = a->sharing.max_holders};
 
         for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
                 if (h->broker == a->broker)
                         continue;
+                if (host_stop_includes(&a->host, h->broker)) {
+                        f.host_has_turn = true;
+                        continue;
+                }
                 f.holders++;
                 f.same_rack = f.same_rack && strcmp(h->rack, a->sharing.rack) == 0;
         }
+        /* They cannot return before this broker has stopped. The ruling still judges the host's safety. */
+        if (f.host_has_turn && f.holders == 0)
+                return true;
         f.overtakes =
                 s->n_waiting > 0 && queue_overtakes(own ? own->asked_ms : now->mono_ms, s->waiting->asked_ms);
         /* A rack says nothing about where the replicas really are, so only the check makes a stop safe. */
@@ -252,6 +260,10 @@ static enum stop_cause find_holders_cause(const struct znode_slot *s, const stru
         /* A second restart may be what its return needs. Once it is in sync, it has had its turn. */
         if (own->state != SLOT_RETURNING || own->synced_ms == 0 || a->beside)
                 return CAUSE_NONE;
+        /* Its host is half stopped, so the turn is not over. */
+        for (const struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++)
+                if (h->state != SLOT_RETURNING && host_stop_includes(&a->host, h->broker))
+                        return CAUSE_NONE;
         /* Others may have joined since, and rely on it. */
         if (s->n_holders > 1 && !a->sharing.safe)
                 return CAUSE_SLOT_HELD;
@@ -284,6 +296,7 @@ struct stop_facts slot_facts(const struct znode_slot *s, const struct slot_ask *
 
         if (cause != CAUSE_NONE)
                 facts.cure[cause] = STOP_WAIT_DRAINED;
+        host_stop_add_facts(&a->host, &facts);
         return facts;
 }
 
@@ -294,6 +307,12 @@ static struct ruling rule(const struct znode_slot *s, const struct slot_ask *a, 
         return stop_ruling(&facts, (struct stop_policy){.forced = a->forced, .ignores_holders = a->replace});
 }
 
+static bool waits_for_safety(struct ruling r)
+{
+        return r.cause == CAUSE_REPLICAS || r.cause == CAUSE_ZOOKEEPER_QUORUM ||
+               r.cause == CAUSE_HOST_UNKNOWN;
+}
+
 static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
 {
         const struct slot_waiter *w = slot_waiter_of(s, a->broker);
@@ -301,6 +320,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         int64_t asked_ms = w ? w->asked_ms : now->mono_ms;
         enum stop_intent intent = w ? MAX(w->intent, a->intent) : a->intent;
         bool concurrent = slot_may_share(s, a, now);
+        bool admits_rack = a->sharing.max_holders > 1 && !host_stop_is_shared(&a->host);
 
         if (!h) {
                 if (s->n_holders == ZNODE_SLOT_MAX_HOLDERS)
@@ -320,7 +340,8 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
                                   .missing = -1};
         copy_text(h->drain_id, a->drain_id);
         copy_text(h->reason, a->reason);
-        copy_text(h->rack, a->sharing.max_holders > 1 ? a->sharing.rack : NULL);
+        copy_text(h->rack, admits_rack ? a->sharing.rack : NULL);
+        copy_text(h->host, a->address);
         copy_text(h->requested_by, a->requested_by);
         lease_anew(h, now);
         znode_slot_add_due(s, a->broker);
@@ -359,7 +380,7 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
         }
         ruling = rule(s, a, now);
         if (!same_life && ruling.decision != RULING_GO) {
-                if (ruling.cause == CAUSE_REPLICAS)
+                if (waits_for_safety(ruling))
                         return SLOT_UNSAFE; /* back, or undone, and not yet fit to go again */
                 note_waiter(s, a, now);
                 return SLOT_HELD;
@@ -389,7 +410,7 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
                         evict_all(s, a, now);
                 return grant(s, a, now);
         }
-        if (ruling.cause == CAUSE_REPLICAS)
+        if (waits_for_safety(ruling))
                 return SLOT_UNSAFE;
         *ret_holder = s->n_holders > 0 ? s->holders : NULL;
         return SLOT_HELD;

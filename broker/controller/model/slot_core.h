@@ -11,7 +11,8 @@
  * stopped by a signal, and cannot wait for ever, gets it beside its holder, to hand over what it leads; it is
  * told who was first, and ends when that one is back, or when it must.
  *
- * Brokers of one rack, if that is enabled, and leaving brokers also share it: see ruling_may_join().
+ * Brokers of one rack, if that is enabled, and leaving brokers also share it: see ruling_may_join(). So do
+ * the brokers of a host that goes down.
  *
  * Only requests with STOP_INTENT_STOP count toward recognising a cluster shutdown.
  *
@@ -19,6 +20,7 @@
  * controller makes of a slot that another one has written. */
 #pragma once
 
+#include "controller/model/host_stop_core.h"
 #include "controller/model/queue_core.h"
 #include "controller/model/return_core.h"
 #include "controller/model/ruling_core.h"
@@ -58,12 +60,14 @@ struct slot_ask {
         int64_t lease_ms; /* while it drains; 0, or longer than everybody's: everybody's */
         int32_t leaders;
         enum stop_intent intent;
-        bool replace;      /* take it from whoever holds it; a reason is given */
-        bool cluster_stop; /* all of the cluster is being stopped */
-        bool beside;       /* it stops in any case: beside whoever holds it, rather than not at all */
-        bool forced;       /* it does not wait until its stop is safe */
-        bool skips_queue;  /* it may take a free slot ahead of the waiters */
-        bool some_missing; /* a broker that hosts replicas is down and does not hold the slot */
+        bool replace;        /* take it from whoever holds it; a reason is given */
+        bool cluster_stop;   /* all of the cluster is being stopped */
+        bool beside;         /* it stops in any case: beside whoever holds it, rather than not at all */
+        bool forced;         /* it does not wait until its stop is safe */
+        bool skips_queue;    /* it may take a free slot ahead of the waiters */
+        bool some_missing;   /* a broker that hosts replicas is down and does not hold the slot */
+        const char *address; /* its advertised host; may be NULL */
+        struct host_stop host;
         struct slot_sharing sharing;
         struct stop_facts facts; /* of its partitions */
 };

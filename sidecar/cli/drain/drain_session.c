@@ -31,6 +31,7 @@ struct session {
         const struct drain_session_options *o;
         const struct sidecar_config *config;
         struct drain_params params;
+        enum host_scope host;
         struct loop *loop;
         struct json_conn *sidecar; /* NULL: we do the work, or nobody does yet */
         struct drain_run *run;
@@ -195,6 +196,13 @@ static const char *current_id(const struct session *s)
         return s->starts_again ? "" : s->last.drain_id;
 }
 
+static int64_t time_left_ms(const struct session *s)
+{
+        bool extends = s->params.terms.elastic || s->params.terms.blocks;
+
+        return MAX(s->params.deadline_ms - (extends ? 0 : clock_mono_ms() - s->started_ms), INT64_C(1));
+}
+
 static json_t *request_json(const struct session *s, const char *op)
 {
         char reason[DRAIN_TEXT_MAX], by[DRAIN_TEXT_MAX];
@@ -203,7 +211,7 @@ static json_t *request_json(const struct session *s, const char *op)
         text_copy(reason, sizeof(reason), s->o->reason);
         text_copy(by, sizeof(by), s->o->requested_by);
         o = json_pack("{s:s, s:s, s:s, s:I, s:b, s:o, s:s}", "op", op, "reason", reason, "requested_by", by,
-                      "deadline_ms", (json_int_t)s->params.deadline_ms, "subscribe", 1, "terms",
+                      "deadline_ms", (json_int_t)time_left_ms(s), "subscribe", 1, "terms",
                       drain_terms_to_json(s->params.terms), "drain_id", current_id(s));
         /* a failure shows in the send */
         if (o && s->o->force) {
@@ -212,6 +220,8 @@ static json_t *request_json(const struct session *s, const char *op)
         }
         if (o)
                 (void)json_object_set_new(o, "intent", json_string(stop_intent_name(s->o->intent)));
+        if (o && s->host != HOST_STAYS)
+                (void)json_object_set_new(o, "host", json_string(host_scope_name(s->host)));
         if (o && s->o->main_pid > 0) {
                 (void)json_object_set_new(o, "main_pid", json_integer(s->o->main_pid));
                 (void)json_object_set_new(o, "invocation_id", json_string(getenv("INVOCATION_ID")));
@@ -228,11 +238,13 @@ static json_t *request_json(const struct session *s, const char *op)
         return o;
 }
 
-/* An older sidecar would silently drop the intent or the terms of a "drain". It rejects the other operations,
- * and this process then drains directly. Without --wait the drain must stay with the sidecar, which renews
- * its lease. */
+/* An older sidecar would silently drop the intent, the terms or the host of a "drain". It rejects the other
+ * operations, and this process then drains directly. Without --wait the drain must stay with the sidecar,
+ * which renews its lease. */
 static const char *drain_op(const struct session *s)
 {
+        if (s->host == HOST_GOES_DOWN)
+                return "drain-with-host";
         if (s->params.terms.blocks)
                 return "drain-with-terms";
         return s->o->intent == STOP_INTENT_RESTART && s->o->wait ? "drain-with-intent" : "drain";
@@ -287,19 +299,18 @@ static void on_run_change(struct drain_run *run, enum drain_phase from, void *us
 
 static int start_direct(struct session *s)
 {
-        bool extends = s->params.terms.elastic || s->params.terms.blocks;
-        int64_t left_ms = s->params.deadline_ms - (extends ? 0 : clock_mono_ms() - s->started_ms);
         struct drain_job job = {
                 .terms = s->params.terms,
                 .drain_id = current_id(s), /* the sidecar's, if it got as far as to name one */
                 .reason = s->o->reason,
                 .requested_by = s->o->requested_by,
                 .epoch = s->last.drain_id[0] != '\0' ? s->last.epoch : DRAIN_UNKNOWN,
-                .deadline_ms = MAX(left_ms, INT64_C(1)),
+                .deadline_ms = time_left_ms(s),
                 .started_real_ms = s->limited_real_ms ?: s->last.started_real_ms,
                 .replace = s->o->force,
                 .force = s->o->force,
                 .intent = s->o->intent,
+                .host = s->host,
                 .cluster_stop = s->o->cluster_stop,
                 .before_stop = s->o->before_stop,
                 .local_stop = s->o->under_systemd,
@@ -362,7 +373,19 @@ static int64_t patience_ms(const struct drain_params *p, bool undo)
                (p->policy == DRAIN_ABORT ? p->undo_ms : 1000);
 }
 
-/* A wait without a limit must notice what has changed since it began. */
+static void note_host_shutdown(struct session *s)
+{
+        s->host = HOST_GOES_DOWN;
+        if (drain_terms_are_open(s->params.terms)) {
+                s->params.terms.unlimited = s->params.terms.blocks = false;
+                s->started_ms = clock_mono_ms();
+                s->limited_real_ms = clock_real_ms();
+                loop_timer_arm(s->deadline, patience_ms(&s->params, false), 0);
+        }
+        ask_again_later(s);
+}
+
+/* A wait must notice what has changed since it began. */
 static int on_review(struct loop *l, void *userdata)
 {
         int64_t began_ms = clock_mono_ms();
@@ -370,11 +393,7 @@ static int on_review(struct loop *l, void *userdata)
 
         (void)l;
         if (s->o->under_systemd && systemd_pending_jobs().host_goes_down) {
-                s->params.terms.unlimited = s->params.terms.blocks = false;
-                s->started_ms = clock_mono_ms();
-                s->limited_real_ms = clock_real_ms();
-                loop_timer_arm(s->deadline, patience_ms(&s->params, false), 0);
-                ask_again_later(s);
+                note_host_shutdown(s);
                 return 0;
         }
         loop_timer_arm(s->review, REVIEW_MS, 0);
@@ -471,6 +490,7 @@ static void session_init(struct session *s, const struct drain_session_options *
 {
         *s = (struct session){
                 .o = o,
+                .host = o->host,
                 .config = config,
                 .pid_fd = -1,
                 .started_ms = clock_mono_ms(),
@@ -483,12 +503,13 @@ static void session_init(struct session *s, const struct drain_session_options *
 
 static int wait_for_verdict(struct session *s)
 {
+        bool host_may_follow = s->o->under_systemd && !s->o->undo && s->host != HOST_GOES_DOWN;
         int r;
 
         loop_timer_arm(s->tick, 0, NOTIFY_PERIOD_MS);
-        if (drain_terms_are_open(s->params.terms))
+        if (drain_terms_are_open(s->params.terms) || host_may_follow)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
-        else
+        if (!drain_terms_are_open(s->params.terms))
                 loop_timer_arm(s->deadline, patience_ms(&s->params, s->o->undo), 0);
         r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
         s->sidecar_may_return = r < 0;

@@ -103,17 +103,25 @@ static void examine_node(struct exam *e, struct finding *f)
 {
         const struct kafka_view *v = e->step->view;
         int32_t id = e->step->broker;
+        bool is_behind;
 
         if (!e->has_view || !v->controller_available)
                 return;
-        e->node = node_is_up(view_node(v, id)) ? view_node(v, id) : NULL;
-        if (e->node && view_tally(v, id).lost > 0)
+        is_behind = step_facts(e->step).cure[CAUSE_VOTER_BEHIND] != STOP_WAIT_NOTHING;
+        e->node = is_behind || node_is_up(view_node(v, id)) ? view_node(v, id) : NULL;
+        /* Its stop would wait, so it is protected. */
+        if (is_behind)
+                conclude(f, WARNING, "repeat the check; if it stays behind, see its log",
+                         "node %" PRId32 " is a voter that is behind the active controller", id);
+        else if (e->node && view_tally(v, id).lost > 0)
                 conclude(f, WARNING, "repair the disk, and restart the broker",
                          "node %" PRId32
                          " has an offline log directory, so stops of its peers may wait in vain",
                          id);
         else if (e->node)
                 conclude(f, OK, "", "node %" PRId32 " is online", id);
+        else if (view_node(v, id) && view_node(v, id)->voter)
+                conclude(f, FAILED, "start the node", "node %" PRId32 " is a voter that is offline", id);
         else if (id < 0)
                 conclude(f, FAILED, "set broker.id", "cannot determine the node ID: %.600s",
                          e->k->local_why.text[0] ? e->k->local_why.text
@@ -334,9 +342,11 @@ int kafka_examine(struct kafka *k)
                                                     results[f.result], "message", message, "fix", f.fix)) < 0)
                         return -ENOMEM;
         }
+        step_note_shutdown(e.step);
         if (e.has_view)
                 queue = step_queue(e.step);
         return worker_respond(k->reply, DRIVER_OK,
-                              json_pack("{s:i, s:O, s:o}", "broker", e.step->broker, "findings", list,
-                                        "queue", queue_to_json(&queue)));
+                              json_pack("{s:i, s:O, s:o, s:b}", "broker", e.step->broker, "findings", list,
+                                        "queue", queue_to_json(&queue), "cluster_shutdown",
+                                        step_cluster_stops(e.step)));
 }

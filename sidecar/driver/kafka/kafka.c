@@ -108,7 +108,7 @@ static int create(struct loop *loop, const atomic_bool *closing, const struct dr
 static const struct worker_driver driver = {
         .ops = {.name = "kafka",
                 .caps = DRIVER_COUNTS_RESTARTS | DRIVER_SURVIVES_RESTART | DRIVER_NEEDS_UPKEEP |
-                        DRIVER_EXAMINES | DRIVER_FORECASTS,
+                        DRIVER_EXAMINES | DRIVER_FORECASTS | DRIVER_JUDGES_HOSTS,
                 .min_poll_ms = MIN_POLL_MS,
                 WORKER_OPS},
         .create = create,

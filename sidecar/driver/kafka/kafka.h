@@ -106,8 +106,6 @@ void kafka_forget_blocked(struct kafka *k);
 /* The state of an ensemble is the greatest of its servers' states. */
 enum zookeeper_state { ZOOKEEPER_DOWN, ZOOKEEPER_UNKNOWN, ZOOKEEPER_SERVES };
 
-/* @connect_string: "host:port,…/chroot". It takes up to two seconds per address. */
-enum zookeeper_state zookeeper_ask(const char *connect_string);
 /* Of the ensemble that broker @n (may be NULL) uses. It is ZOOKEEPER_DOWN only as seen from that broker's
  * host. */
 enum zookeeper_state kafka_zookeeper_state(struct kafka *k, const struct kafka_node *n);

@@ -49,10 +49,11 @@ static void describe_replicas(const struct step *s, struct reason *ret)
         const struct kafka_view *v = s->view;
 
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
-                if (p->topic->worst < STOP_BELOW_MIN_ISR || !partition_is_on(p, s->broker))
+                if (p->topic->worst < STOP_BELOW_MIN_ISR || !view_affects(v, p, s->broker))
                         continue;
                 for (int32_t i = 0; i < p->m->replica_nodes.n; i++)
                         if (p->m->replica_nodes.items[i] != s->broker &&
+                            !host_stop_includes(&s->request->host, p->m->replica_nodes.items[i]) &&
                             describe_replica(s, p, view_node(v, p->m->replica_nodes.items[i]), ret))
                                 return;
         }

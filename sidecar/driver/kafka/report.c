@@ -20,13 +20,14 @@ static json_t *holder_json(const struct step *s, const struct slot_drain *h)
         const char *state = h->left_ms != 0 ? "returning" : "draining";
         const struct return_progress back = step_return_of(s, h);
 
-        return return_add_json(
-                json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s}", "broker", h->broker, "epoch",
-                          (json_int_t)h->epoch, "drain_id", h->id, "state",
-                          step_holder_is_down(s, h) ? "down" : state, "since_ms", (json_int_t)h->started_ms,
-                          "expires_ms", (json_int_t)h->renewed_ms + h->lease_ms, "reason", h->reason,
-                          "requested_by", h->requested_by, "intent", stop_intent_name(h->intent)),
-                &back);
+        return return_add_json(json_pack("{s:i, s:I, s:s, s:s, s:I, s:I, s:s, s:s, s:s, s:s}", "broker",
+                                         h->broker, "epoch", (json_int_t)h->epoch, "drain_id", h->id, "state",
+                                         step_holder_is_down(s, h) ? "down" : state, "since_ms",
+                                         (json_int_t)h->started_ms, "expires_ms",
+                                         (json_int_t)h->renewed_ms + h->lease_ms, "reason", h->reason,
+                                         "requested_by", h->requested_by, "intent",
+                                         stop_intent_name(h->intent), "host", h->address),
+                               &back);
 }
 
 /* The drain of @broker if it holds the slot, otherwise another holder, or NULL. A roll takes the slot from
@@ -193,6 +194,10 @@ static int report_unregistered(struct kafka *k, int32_t broker)
 
         if (r < 0)
                 return r;
+        if (n && n->voter && !node_is_broker(n) && !n->caught_up)
+                return kafka_fail(k, -EHOSTDOWN,
+                                  "controller %" PRId32 " is offline, or behind the active controller",
+                                  broker);
         if (!node_is_up(n))
                 return kafka_fail(k, -EHOSTDOWN, "broker %" PRId32 " is not registered", broker);
         return respond_own(k, broker, node_is_broker(n) ? "starting" : "running", &tally, !node_is_broker(n));
@@ -276,13 +281,23 @@ static json_t *zookeeper_json(struct kafka *k)
         return state == ZOOKEEPER_UNKNOWN ? json_null() : json_boolean(state == ZOOKEEPER_SERVES);
 }
 
+static const char *zookeeper_connect(struct kafka *k)
+{
+        const struct kafka_node *home = kafka_home(k);
+
+        if (k->round->view.kraft)
+                return "";
+        return home ? kafka_broker_setting(k, home, "zookeeper.connect") : NULL;
+}
+
 int kafka_report_cluster(struct kafka *k)
 {
         cleanup_with(json_decrefp) json_t *up = json_array(), *down = json_array(), *list = json_array();
         bool with_partitions = k->request->op == DRIVER_UNDER_REPLICATED;
         const struct kafka_view *v = &k->round->view;
+        bool only_addresses = k->request->host.scope != HOST_STAYS;
         int32_t ids[KAFKA_NODES_MAX];
-        int r = kafka_check_all_visible(k);
+        int r = only_addresses ? 0 : kafka_check_all_visible(k);
 
         if (r < 0)
                 return r;
@@ -300,11 +315,12 @@ int kafka_report_cluster(struct kafka *k)
                         r |= json_array_append_new(list, partition_json(&v->partitions[i]));
         if (r < 0)
                 return -ENOMEM;
-        return respond(k, json_pack("{s:s, s:i, s:i, s:i, s:i, s:O, s:O, s:O*, s:o*}", "cluster_id",
+        return respond(k, json_pack("{s:s, s:i, s:i, s:i, s:i, s:O, s:O, s:O*, s:o*, s:s*}", "cluster_id",
                                     v->cluster_id, "topics", v->n_topics, "partitions", v->n_partitions,
                                     "under_replicated", v->under_replicated, "offline", v->offline, "brokers",
                                     up, "brokers_down", down, "partition_list", with_partitions ? list : NULL,
-                                    "zookeeper_available", zookeeper_json(k)));
+                                    "zookeeper_available", only_addresses ? NULL : zookeeper_json(k),
+                                    "zookeeper_connect", only_addresses ? zookeeper_connect(k) : NULL));
 }
 
 static json_t *catching_up_json(const struct kafka_view *v, int32_t broker)
@@ -426,8 +442,8 @@ int kafka_report_check(struct kafka *k)
                          sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "drain_state",
                          drain_state(k, n->id), "conditions", conditions_json(k, &facts), "estimate", "ms",
                          (json_int_t)ESTIMATE_BASE_MS + (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
-                         "source", "default", "rack", v->n_group > 0 ? n->rack : NULL, "brokers",
-                         v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL);
+                         "source", "default", "rack", v->n_group > 0 && !v->group_is_host ? n->rack : NULL,
+                         "brokers", v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL);
         return respond(k, stop_check_add_json(body, sum, &facts));
 }
 

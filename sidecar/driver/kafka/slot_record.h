@@ -34,6 +34,7 @@ struct slot_drain {
         char verdict[16];          /* empty while it holds the slot */
         char gap[24];              /* the name of the protection that its stop lacked; may be empty */
         char host[SLOT_HOST_SIZE]; /* whose service is stopping the node; empty if unknown */
+        char address[256];         /* the node's advertised host, which Metadata omits once it is down */
         int32_t broker, intent;
         bool registered; /* it was a registered broker at the start, not only a controller */
         bool demote, forced;

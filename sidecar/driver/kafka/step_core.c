@@ -177,7 +177,8 @@ bool step_is_partner(const struct step *s, const struct slot_drain *h, int32_t b
 
 bool step_competes(const struct step *s, const struct slot_drain *h, int32_t broker)
 {
-        return h->broker != broker && !step_is_partner(s, h, broker);
+        return h->broker != broker && !step_is_partner(s, h, broker) &&
+               !host_stop_includes(&s->request->host, h->broker);
 }
 
 /* A stop records that a drain is over before it relies on that. A check cannot write, so it assumes the
@@ -193,24 +194,24 @@ bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t bro
         const struct drain_ask *ask = s->request->ask;
         /* A query may run without the sidecars' configuration. */
         int32_t limit = ask ? MIN(h->max_holders, s->client->max_holders) : h->max_holders, others = 0;
-        bool follows_partner = false;
+        bool host_has_turn = false;
 
         slot_for_each_holder (other, s->slot) {
                 if (!still_counts(s, other))
                         continue;
                 others += other->broker != broker;
-                /* Two hosts that reboot together would each wait for the other's broker to stop their
-                 * controllers. */
-                follows_partner |= step_is_partner(s, other, broker) && other->registered == h->registered &&
-                                   (other->concurrent || h->concurrent);
+                host_has_turn |= host_stop_includes(&s->request->host, other->broker);
+                host_has_turn |= step_is_partner(s, other, broker) && other->registered == h->registered &&
+                                 (other->concurrent || h->concurrent);
         }
         /* --force takes the slot instead, and a record has room for only so many holders. */
         if (!n || (ask && ask->replace) || others >= SLOT_HOLDERS_MAX)
                 return false;
-        return follows_partner ||
-               ruling_may_join(&(struct join_facts){.leaving = step_rank(s, broker) == RANK_LEAVING,
+        return ruling_may_join(&(struct join_facts){.leaving = step_rank(s, broker) == RANK_LEAVING,
                                                     .same_rack = n->rack[0] && strcmp(n->rack, h->rack) == 0,
                                                     .overtakes = limit > 1 && step_overtakes(s, broker),
+                                                    .host_has_turn = host_has_turn,
+                                                    .shares_host = host_stop_is_shared(&s->request->host),
                                                     .holders = others,
                                                     .max_holders = limit});
 }
@@ -284,6 +285,7 @@ void step_judge(struct step *s)
 {
         /* Two leaving nodes, or one and a holder, would wait for each other. The slot orders them instead. */
         bool heeds_notices = step_rank(s, s->broker) != RANK_LEAVING && !step_active_drain(s, s->broker);
+        bool never_safe;
 
         for (struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++) {
                 const struct slot_drain *h = slot_held_by(s->slot, n->id),
@@ -298,6 +300,12 @@ void step_judge(struct step *s)
                 n->departing = stops || (heeds_notices && step_rank(s, n->id) == RANK_LEAVING);
         }
         view_check(s->view, s->broker, s->check);
+        never_safe =
+                s->check->sum.doomed > 0 || s->check->quorum == STOP_WAIT_NEVER || s->check->quorum_unknown;
+        if (s->view->group_is_host && !host_stop_is_judged_together(&s->request->host, never_safe)) {
+                view_group_host(s->view, s->broker, &(struct host_stop){0});
+                view_check(s->view, s->broker, s->check);
+        }
         s->judged = true;
 }
 
@@ -678,6 +686,8 @@ void step_done(struct step *s, enum step_action action, enum step_outcome outcom
         /* After a failed write `slot` is a record that may not exist, and nothing may rely on it. */
         if ((needs_slot && outcome != STEP_OK) || (action == STEP_VERIFY && outcome == STEP_DENIED))
                 lose_slot(s, outcome);
+        if (action == STEP_VIEW)
+                view_group_host(s->view, s->broker, &s->request->host);
         /* A second slot beside the controller's own would let two brokers stop together. */
         if (action == STEP_VIEW && s->view->stepdown)
                 lose_slot(s, STEP_DENIED);

@@ -205,6 +205,8 @@ static inline bool step_knows_slot(const struct step *s)
 
 /* The time by a broker's clock, or 0 if none is known. */
 int64_t step_cluster_time(const struct step *s);
+/* Updates the client's belief in a cluster shutdown from the slot. */
+void step_note_shutdown(struct step *s);
 bool step_cluster_stops(const struct step *s);
 bool step_holder_is_down(const struct step *s, const struct slot_drain *h);
 /* What a holder still waits for. RETURN_DONE also if it has not restarted yet. */
@@ -216,7 +218,7 @@ struct slot_drain *step_active_drain(const struct step *s, int32_t broker);
 /* A holder that keeps @broker from taking the slot, or NULL. */
 struct slot_drain *step_rival(const struct step *s, int32_t broker);
 /* Whether @h is in the way of @broker unless their stops are safe together: it is neither its own drain nor
- * that of a partner. */
+ * that of a partner or of a node whose host goes down with it. */
 bool step_competes(const struct step *s, const struct slot_drain *h, int32_t broker);
 /* Whether @broker may join @h, provided that their stops are safe together. */
 bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t broker);

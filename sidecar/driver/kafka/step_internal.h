@@ -44,8 +44,6 @@ static inline bool step_is_shutdown(const struct step *s)
 
 /* Reads the slot, then the cluster. */
 int step_load(struct step *s);
-/* Updates the client's belief in a cluster shutdown from the slot. */
-void step_note_shutdown(struct step *s);
 /* Writes once if a decision depends on a broker's clock and none is known. */
 int step_find_time(struct step *s);
 /* Records what has happened to the holders, and restores orders that no drain needs. */

@@ -330,7 +330,8 @@ static int claim(struct step *s, bool demote)
         struct slot_drain d = {.broker = s->broker,
                                .registered = node_of(s)->registered,
                                .demote = demote,
-                               .max_holders = s->client->max_holders,
+                               .max_holders =
+                                       host_stop_is_shared(&s->request->host) ? 1 : s->client->max_holders,
                                .leaders = s->remaining,
                                .replicas = node_of(s)->replicas};
         struct slot_drain *h;
@@ -344,7 +345,9 @@ static int claim(struct step *s, bool demote)
                 assert(h->broker == s->broker || ask->replace);
                 slot_release(s->slot, h, h->left_ms != 0 ? SLOT_STOPPED : SLOT_REPLACED);
         }
-        d.concurrent = step_has_competitor(s);
+        slot_for_each_holder (other, s->slot)
+                d.concurrent |= !step_is_partner(s, other, s->broker);
+        text_copy(d.address, sizeof(d.address), node_of(s)->host);
         text_copy(d.rack, sizeof(d.rack), d.max_holders > 1 ? node_of(s)->rack : "");
         slot_grant(s->slot, &d);
         return STEP_WRITE_GRANT;
@@ -464,6 +467,9 @@ static int demote(struct step *s, struct slot_drain *h)
                 return give_verdict(s, STATE_DRAINED);
         /* A hung broker never confirms that it leads nothing, but its stop needs no more than clearance. */
         if (s->remaining == 0 && !n->responds && ask_of(s)->before_stop)
+                return give_verdict(s, STATE_CLEARED);
+        /* A leader cannot leave a host that has all its replicas. The verdict still waits for the others. */
+        if (s->remaining > 0 && s->view->group_is_host && s->check->sum.doomed > 0)
                 return give_verdict(s, STATE_CLEARED);
         renew(s, h);
         return step_commit(s, state_reply(s->remaining > 0 ? STATE_INCOMPLETE : STATE_DRAINING));

@@ -78,14 +78,55 @@ static bool is_silent(struct step *s, const struct kafka_node *n)
         return !has_lasted(s, s->client->silent, silent, s->client->silent_ms) && silent;
 }
 
+static bool zookeeper_stopped_here(const struct step *s)
+{
+        return s->request->host.scope == HOST_GOES_DOWN && s->request->host.ensemble == ENSEMBLE_STOPPED;
+}
+
+/* Whether the cluster may lack a controller because part of the request's host has stopped first. */
+static bool controller_stopped_here(const struct step *s)
+{
+        const struct host_stop *host = &s->request->host;
+
+        /* A controller still responds from memory, but can move no leader. */
+        if (zookeeper_stopped_here(s))
+                return true;
+        if (s->view->controller_available)
+                return false;
+        slot_for_each_holder (h, s->slot) {
+                if (!h->registered && step_is_partner(s, h, s->broker))
+                        return true;
+                /* Without a controller, no broker reports which nodes are voters. */
+                if (host_stop_includes(host, h->broker))
+                        return true;
+        }
+        /* A neighbour may have taken the slot's leader with it. */
+        return !step_knows_slot(s) && host->scope == HOST_GOES_DOWN && host->n_neighbours > 0;
+}
+
+/* Whether the slot's topic needs replicas that have stopped with the request's host. */
+static bool slot_stopped_here(const struct step *s)
+{
+        const struct kafka_view *v = s->view;
+        const struct kafka_partition *p =
+                v->slot_topic ? view_partition(v, wire_str(v->slot_topic), 0) : NULL;
+        int32_t stopped = 0;
+
+        for (int32_t i = 0; p && i < p->m->replica_nodes.n; i++) {
+                const struct kafka_node *n = view_node(v, p->m->replica_nodes.items[i]);
+
+                stopped += !n->registered && host_stop_includes(&s->request->host, n->id);
+        }
+        return stopped > 0 && p->m->replica_nodes.n - stopped < p->topic->min_isr;
+}
+
 static void add_controllers(struct step *s, struct stop_facts *f)
 {
-        bool absent = !s->view->controller_available, stopped_here = false;
+        bool absent = !s->view->controller_available;
 
-        slot_for_each_holder (h, s->slot)
-                stopped_here |= !h->registered && step_is_partner(s, h, s->broker);
-        if (has_lasted(s, s->client->orphaned, absent && stopped_here, s->client->no_controller_ms))
-                f->cure[CAUSE_CONTROLLER_STOPPED] = STOP_WAIT_NEVER;
+        if (has_lasted(s, s->client->orphaned, controller_stopped_here(s), s->client->no_controller_ms))
+                f->cure[zookeeper_stopped_here(s) ? CAUSE_ZOOKEEPER_STOPPED : CAUSE_CONTROLLER_STOPPED] =
+                        STOP_WAIT_NEVER;
         if (absent)
                 f->cure[CAUSE_NO_CONTROLLER] = STOP_WAIT_CATCH_UP;
         if (absent || !s->judged)
@@ -113,7 +154,7 @@ static enum stop_cause find_slot_cause(const struct step *s)
         if (s->access == SLOT_UNUSABLE)
                 return CAUSE_SLOT_UNUSABLE;
         if (s->access == SLOT_UNAVAILABLE)
-                return CAUSE_SLOT_UNAVAILABLE;
+                return slot_stopped_here(s) ? CAUSE_SLOT_UNUSABLE : CAUSE_SLOT_UNAVAILABLE;
         if (step_cluster_stops(s))
                 return CAUSE_NONE;
         /* No holder can return without a controller, and this node's restart may bring one back. The ruling
@@ -155,5 +196,6 @@ struct stop_facts step_facts(struct step *s)
         if (is_silent(s, n))
                 add_cause(&f, CAUSE_BROKER_SILENT);
         add_controllers(s, &f);
+        host_stop_add_facts(&s->request->host, &f);
         return f;
 }

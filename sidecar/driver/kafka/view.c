@@ -78,20 +78,27 @@ static int load_metadata(struct kafka *k, const struct kafka_node *from, struct 
         return r;
 }
 
-static int identify_software(struct kafka *k, const struct kafka_node *n)
+static int ask_versions(struct kafka *k, const struct kafka_node *n, struct api_versions_response *ret)
 {
         const struct api_versions_request req = {.client_software_name = wire_str("stepdown"),
                                                  .client_software_version = wire_str("1"),
                                                  .cluster_id = WIRE_NULL_STR,
                                                  .node_id = -1};
+        int r = kafka_ask(k, n, KEY_API_VERSIONS, &req, ret);
+
+        return r < 0 ? r : kafka_error(k, ret->error_code, "ApiVersions", "Describe", NULL);
+}
+
+static int identify_software(struct kafka *k, const struct kafka_node *n)
+{
         struct api_versions_response res;
-        int r = kafka_ask(k, n, KEY_API_VERSIONS, &req, &res);
+        int r = ask_versions(k, n, &res);
 
         if (r < 0)
                 return r;
         k->round->view.migrating = res.zk_migration_ready;
         k->round->view.stepdown = versions_are_stepdowns(&res);
-        return kafka_error(k, res.error_code, "ApiVersions", "Describe", NULL);
+        return 0;
 }
 
 /* Late in a migration, the brokers that run in KRaft mode already can describe the quorum. */
@@ -319,6 +326,31 @@ static int load_defaults(struct kafka *k, struct kafka_topic *sample, const stru
         return 0;
 }
 
+/* Brokers of different versions disagree only about a minimum that exceeds the number of replicas. */
+static int load_caps(struct kafka *k)
+{
+        struct kafka_view *v = &k->round->view;
+        int32_t highest_default = 0;
+        bool matters = false;
+
+        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
+                highest_default = MAX(highest_default, n->min_isr);
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
+                matters |= (p->topic->inherits ? highest_default : p->topic->min_isr) > p->m->replica_nodes.n;
+        for (struct kafka_node *n = v->nodes; matters && n < v->nodes + v->n_nodes; n++) {
+                struct api_versions_response res;
+                int r;
+
+                if (!n->responds || n->replicas == 0)
+                        continue;
+                r = ask_versions(k, n, &res);
+                if (r < 0)
+                        return r;
+                n->min_isr_uncapped = !versions_cap_min_isr(&res);
+        }
+        return 0;
+}
+
 int kafka_load_min_isr(struct kafka *k, int32_t broker)
 {
         struct kafka_view *v = &k->round->view;
@@ -356,7 +388,9 @@ int kafka_load_min_isr(struct kafka *k, int32_t broker)
                         sample = t;
         }
         k->round->store_responds = r >= 0;
-        return r >= 0 && sample ? load_defaults(k, sample, home) : MIN(r, 0);
+        if (r >= 0 && sample)
+                r = load_defaults(k, sample, home);
+        return r < 0 ? r : load_caps(k);
 }
 
 int kafka_assess(struct kafka *k, struct kafka_node *n)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #define KEY_CREATE_DELEGATION_TOKEN 38
+#define FETCH_VERSION_OF_3_7        16
 
 bool versions_offer(const struct api_versions_response *r, int16_t key)
 {
@@ -19,6 +20,15 @@ bool versions_are_stepdowns(const struct api_versions_response *r)
 {
         return versions_offer(r, KEY_ALTER_PARTITION) && !versions_offer(r, KEY_CREATE_DELEGATION_TOKEN) &&
                !versions_offer(r, KEY_DESCRIBE_QUORUM);
+}
+
+bool versions_cap_min_isr(const struct api_versions_response *r)
+{
+        for (int32_t i = 0; i < r->api_keys.n; i++)
+                if (r->api_keys.items[i].api_key == KEY_FETCH)
+                        return r->api_keys.items[i].max_version >= FETCH_VERSION_OF_3_7 ||
+                               versions_are_stepdowns(r);
+        return false;
 }
 
 /* --- building --- */
@@ -284,6 +294,15 @@ void view_group_rack(struct kafka_view *v, const struct kafka_node *n)
                         v->group[v->n_group++] = o->id;
 }
 
+void view_group_host(struct kafka_view *v, int32_t id, const struct host_stop *host)
+{
+        v->group_is_host = host->n_neighbours > 0;
+        v->n_group = host->n_neighbours;
+        memcpy(v->group, host->neighbours, (size_t)v->n_group * sizeof(*v->group));
+        if (v->group_is_host)
+                v->group[v->n_group++] = id;
+}
+
 static bool stops(const struct kafka_view *v, int32_t node, int32_t id)
 {
         return node == id || ids_contain(v->group, v->n_group, node);
@@ -297,12 +316,13 @@ bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, i
         return false;
 }
 
-/* The limit that @leader would enforce. Kafka caps it at the number of replicas. */
+/* The limit that @leader would enforce. */
 static int32_t min_isr_at(const struct kafka_view *v, const struct kafka_partition *p, int32_t leader)
 {
-        const struct kafka_node *n = p->topic->inherits ? view_node(v, leader) : NULL;
+        const struct kafka_node *n = view_node(v, leader);
+        int32_t configured = p->topic->inherits && n && n->min_isr > 0 ? n->min_isr : p->topic->min_isr;
 
-        return MIN(n && n->min_isr > 0 ? n->min_isr : p->topic->min_isr, p->m->replica_nodes.n);
+        return n && n->min_isr_uncapped ? configured : MIN(configured, p->m->replica_nodes.n);
 }
 
 bool view_is_under_min_isr(const struct kafka_view *v, const struct kafka_partition *p)
@@ -420,6 +440,18 @@ static const struct kafka_topic *find_read_only_topic(const struct kafka_view *v
         return v->slot_topic ? view_topic(v, wire_str(v->slot_topic)) : NULL;
 }
 
+/* The slot's topic may have several replicas on a host. That harms no client, so it is no gap. */
+static int32_t min_isr_to_keep(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
+{
+        int32_t min_isr = min_isr_without(v, p, id), elsewhere = 0;
+
+        if (!v->group_is_host || !v->slot_topic || strcmp(p->topic->name, v->slot_topic) != 0)
+                return min_isr;
+        for (int32_t i = 0; i < p->m->replica_nodes.n; i++)
+                elsewhere += !stops(v, p->m->replica_nodes.items[i], id);
+        return MIN(min_isr, elsewhere);
+}
+
 void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
 {
         const struct kafka_topic *read_only = find_read_only_topic(v, id);
@@ -437,7 +469,7 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
 
                 if (!view_affects(v, p, id))
                         continue;
-                min_isr = p->topic == read_only ? 1 : min_isr_without(v, p, id);
+                min_isr = p->topic == read_only ? 1 : min_isr_to_keep(v, p, id);
                 verdict = view_judge(v, p, id, min_isr);
                 p->topic->worst = MAX(p->topic->worst, verdict.risk);
                 stop_check_add(&ret->sum, &(struct stop_check_item){

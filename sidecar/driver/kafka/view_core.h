@@ -3,6 +3,7 @@
  * A view borrows the responses that it was built from. They and its own arrays live in one arena. */
 #pragma once
 
+#include "controller/model/host_stop_core.h"
 #include "controller/model/stop_check_core.h"
 #include "wire/api_versions.h"
 #include "wire/describe_quorum.h"
@@ -24,8 +25,9 @@ struct kafka_node {
         bool departing;  /* view_check() counts it as gone */
         bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
         int32_t min_isr; /* its default for min.insync.replicas; 0: not asked */
-        int64_t fetched_ms;   /* a voter's last fetch, by the active controller's clock */
-        int64_t caught_up_ms; /* when it was last caught up; 0: not since that controller's election */
+        bool min_isr_uncapped; /* see versions_cap_min_isr(); asked only if it matters */
+        int64_t fetched_ms;    /* a voter's last fetch, by the active controller's clock */
+        int64_t caught_up_ms;  /* when it was last caught up; 0: not since that controller's election */
         int32_t leaders, replicas;
 };
 
@@ -61,11 +63,15 @@ struct kafka_view {
         struct kafka_partition *partitions;
         int32_t n_topics, n_partitions, under_replicated, offline;
         int32_t group[KAFKA_NODES_MAX], n_group; /* brokers that stop with the one under assessment */
+        bool group_is_host;
 };
 
 bool versions_offer(const struct api_versions_response *r, int16_t key);
 /* Whether a Stepdown broker sent @r. */
 bool versions_are_stepdowns(const struct api_versions_response *r);
+/* Whether the broker limits min.insync.replicas to a partition's number of replicas, as Kafka does since 3.7.
+ */
+bool versions_cap_min_isr(const struct api_versions_response *r);
 
 /* Both return -E2BIG beyond KAFKA_NODES_MAX nodes. view_set_topics() sorts @m, and may return -ENOMEM. */
 int view_set_brokers(struct kafka_view *v, const struct metadata_response *m) must_check;
@@ -111,6 +117,8 @@ int32_t view_count_under_min_isr(const struct kafka_view *v);
 
 /* Makes the registered brokers in the rack of @n the group. */
 void view_group_rack(struct kafka_view *v, const struct kafka_node *n);
+/* Makes @id and its neighbours the group. Without neighbours, there is none. */
+void view_group_host(struct kafka_view *v, int32_t id, const struct host_stop *host);
 /* Whether @p has a replica on @id or in the group. */
 bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
 

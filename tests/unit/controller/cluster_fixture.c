@@ -383,7 +383,7 @@ void drain_get(struct cluster *c, int32_t id, struct drain_seen *ret)
 {
         struct drained d = {.gate = GATE_INIT, .seen = ret};
 
-        controller_drain_get(cluster_active(c), id, NULL, on_drain, &d);
+        controller_drain_get(cluster_active(c), id, NULL, &(struct host_stop){0}, on_drain, &d);
         gate_wait(&d.gate);
 }
 

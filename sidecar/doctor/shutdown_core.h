@@ -1,0 +1,12 @@
+/* Judges stops of more than one node: of the whole host, and of the whole cluster. Pure. */
+#pragma once
+
+#include "doctor/findings.h"
+#include "drain/host_survey.h"
+
+/* Adds the failed check "cluster_shutdown" if one is @in_effect. */
+void doctor_judge_cluster_shutdown(enum broker_kind kind, bool in_effect, struct findings *f);
+/* Adds "shared_host", unless nothing else of the cluster stops with the host of f->broker. @together: the
+ * facts of a check of all its nodes; NULL if that has failed, or if there are no neighbours. */
+void doctor_judge_shared_host(enum broker_kind kind, const struct host_report *host,
+                              const struct stop_facts *together, struct findings *f);

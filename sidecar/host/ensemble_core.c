@@ -1,0 +1,174 @@
+#include "host/ensemble_core.h"
+
+#include <string.h>
+
+#include "auth/security_settings.h"
+#include "base/parse.h"
+
+#define DEFAULT_PORT 2181
+
+void ensemble_parse_connect(const char *text, struct ensemble *e)
+{
+        struct wire_str item;
+
+        for (e->n_servers = 0; list_next_item(&text, ',', &item); e->n_servers++) {
+                struct ensemble_server server = {.port = DEFAULT_PORT};
+                char address[HOST_PORT_SIZE];
+
+                if (e->n_servers == ENSEMBLE_MAX) {
+                        e->n_servers = 0;
+                        return;
+                }
+                (void)snprintf(address, sizeof(address), "%.*s", (int)item.len, item.data);
+                address[strcspn(address, "/")] = '\0'; /* the chroot path */
+                if (parse_host_port(address, server.host, &server.port) < 0)
+                        (void)snprintf(server.host, sizeof(server.host), "%.255s", address);
+                e->servers[e->n_servers] = server;
+        }
+}
+
+/* A line is "server.1=host:2888:3888:participant;0.0.0.0:2181". */
+void ensemble_parse_config(const char *text, struct ensemble *e)
+{
+        struct wire_str item;
+
+        e->n_voters = 0;
+        while (list_next_item(&text, '\n', &item)) {
+                struct ensemble_server voter = {0};
+                char line[1024];
+                bool has_host;
+
+                (void)snprintf(line, sizeof(line), "%.*s", (int)item.len, item.data);
+                if (strncmp(line, "server.", 7) != 0 || strstr(line, ":observer"))
+                        continue;
+                has_host = sscanf(line, "%*[^=]=[%255[^]]", voter.host) == 1 ||
+                           sscanf(line, "%*[^=]=%255[^:]", voter.host) == 1;
+                if (!has_host || e->n_voters == ENSEMBLE_MAX) {
+                        e->n_voters = 0;
+                        return;
+                }
+                e->voters[e->n_voters++] = voter;
+        }
+}
+
+enum server_state ensemble_parse_srvr(const char *response)
+{
+        if (strstr(response, "not currently serving") || strstr(response, "\nMode: read-only"))
+                return SERVER_ELECTING;
+        if (strstr(response, "\nMode: observer"))
+                return SERVER_OBSERVES;
+        if (strstr(response, "\nMode: standalone"))
+                return SERVER_STANDALONE;
+        if (strstr(response, "\nMode: "))
+                return SERVER_VOTES;
+        return strstr(response, "is not executed") ? SERVER_CONCEALED : SERVER_SILENT;
+}
+
+/* Counts of servers, without observers. */
+struct tally {
+        int listed, running, serving, unknown;
+};
+
+struct census {
+        struct tally at[PLACE_HERE + 1];
+        int listed;
+        bool has_quorum_member;
+};
+
+static struct census take_census(const struct ensemble *e)
+{
+        bool srvr_works = false;
+        struct census c = {0};
+
+        for (const struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++)
+                srvr_works |= s->state == SERVER_ELECTING || s->state >= SERVER_OBSERVES;
+        for (const struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++) {
+                struct tally *t = &c.at[s->place];
+
+                if (s->state == SERVER_OBSERVES)
+                        continue;
+                c.listed++;
+                c.has_quorum_member |= s->state == SERVER_VOTES;
+                t->listed++;
+                t->running += s->state != SERVER_DOWN;
+                t->serving += s->state >= SERVER_STANDALONE;
+                /* If its peers respond in plaintext, a silent server is out of order. */
+                t->unknown += s->state == SERVER_CONCEALED || (s->state == SERVER_SILENT && !srvr_works);
+        }
+        return c;
+}
+
+/* How many voters this host has, or -1 if that is unknown. */
+static int count_voters_here(const struct ensemble *e, const struct census *c)
+{
+        int configured[PLACE_HERE + 1] = {0};
+        int listed = c->at[PLACE_HERE].listed;
+
+        for (int i = 0; i < e->n_voters; i++)
+                configured[e->voters[i].place]++;
+        /* A server may list itself as 0.0.0.0, and that entry says nothing about its host. */
+        if (configured[PLACE_HERE] > 0 || (e->n_voters > 0 && configured[PLACE_ELSEWHERE] == e->n_voters))
+                return MAX(configured[PLACE_HERE], listed);
+        /* Several loopback addresses are usually tunnels, and any of them may lead back to this host. */
+        if (c->at[PLACE_LOOPBACK].listed > 1 || c->at[PLACE_UNKNOWN].listed == e->n_servers)
+                return -1;
+        return listed + c->at[PLACE_LOOPBACK].listed;
+}
+
+static enum host_ensemble report_unknown(struct reason *ret, const char *why)
+{
+        reason_format(ret, "cannot tell whether ZooKeeper keeps its quorum without this host: %s", why);
+        return ENSEMBLE_UNKNOWN;
+}
+
+enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_text)
+{
+        const struct census c = take_census(e);
+        const struct tally *local = &c.at[PLACE_HERE], *loopback = &c.at[PLACE_LOOPBACK],
+                           *remote = &c.at[PLACE_ELSEWHERE];
+        int here = count_voters_here(e, &c), voters = e->n_voters ?: c.listed, needed = voters / 2 + 1;
+        /* It is unknown which loopback address is this host's server, so one that serves is taken for it. */
+        int here_by_loopback = MIN(here - local->listed, loopback->listed);
+        int here_unlisted = here - local->listed - here_by_loopback;
+        int unlisted = MAX(voters - c.listed - here_unlisted, 0);
+        int remaining = remote->serving + MAX(loopback->serving - here_by_loopback, 0);
+        int unknown = remote->unknown + loopback->unknown;
+        bool has_stopped = local->running + loopback->running + here_unlisted == 0;
+
+        ret_text->text[0] = '\0';
+        if (e->n_servers == 0)
+                return report_unknown(ret_text, "zookeeper.connect cannot be read; Apache Kafka requires the "
+                                                "ACL DescribeConfigs on the cluster for that");
+        if (here < 0)
+                return report_unknown(
+                        ret_text,
+                        "neither zookeeper.connect nor /zookeeper/config shows where its servers run");
+        if (here > 0 && has_stopped && remote->running + unlisted < needed) {
+                reason_format(ret_text, "the ZooKeeper server on this host has stopped, and the others have "
+                                        "no quorum: order the broker's unit After= ZooKeeper's");
+                return ENSEMBLE_STOPPED;
+        }
+        /* The reboot takes nothing from ZooKeeper, and may be what brings its server back. */
+        if (here == 0 || has_stopped)
+                return ENSEMBLE_UNAFFECTED;
+        if (e->n_voters == 0 && c.listed == 1 && c.has_quorum_member)
+                return report_unknown(ret_text, "zookeeper.connect does not list all of its servers");
+        if (voters - here < needed) {
+                reason_format(ret_text,
+                              "this host runs %d of ZooKeeper's %d voting servers, so ZooKeeper is "
+                              "unavailable during every reboot",
+                              here, voters);
+                return ENSEMBLE_TOO_SMALL;
+        }
+        reason_format(ret_text,
+                      "ZooKeeper needs %d of its %d voting servers, and %d would remain without this host%s",
+                      needed, voters, remaining, remaining < needed ? ": start the others" : "");
+        if (remaining >= needed)
+                return ENSEMBLE_SURVIVES;
+        /* Too many servers are known to be down, whatever the state of the rest is. */
+        if (remaining + unknown + unlisted < needed)
+                return ENSEMBLE_AT_RISK;
+        return report_unknown(ret_text,
+                              unknown > 0 ? "its servers do not respond to the command srvr in plaintext"
+                                          : "zookeeper.connect does not list all of its servers");
+}

@@ -1,0 +1,39 @@
+/* What ZooKeeper's servers say about their ensemble, and whether it survives the stop of this host. Pure. */
+#pragma once
+
+#include "base/reason.h"
+#include "controller/model/host_stop_core.h"
+#include "host/address.h"
+
+#define ENSEMBLE_MAX 16
+
+/* The later, the more a server has revealed. */
+enum server_state {
+        SERVER_DOWN,      /* it accepts no connection */
+        SERVER_ELECTING,  /* it runs, but is not part of a quorum */
+        SERVER_SILENT,    /* no response: it hangs, requires TLS, or is down behind a tunnel */
+        SERVER_CONCEALED, /* it has `srvr` disabled */
+        SERVER_OBSERVES,
+        SERVER_STANDALONE,
+        SERVER_VOTES,
+};
+
+struct ensemble {
+        struct ensemble_server {
+                char host[256];
+                uint16_t port;
+                enum place place;
+                enum server_state state;
+        } servers[ENSEMBLE_MAX],      /* of zookeeper.connect */
+                voters[ENSEMBLE_MAX]; /* of the ensemble's own configuration; only `host` and `place` */
+        int n_servers, n_voters;      /* 0: unknown */
+};
+
+/* Sets the servers from "host:port,…/chroot". A list that is too long leaves them unknown. */
+void ensemble_parse_connect(const char *text, struct ensemble *e);
+/* Sets the voters from the text of the znode /zookeeper/config. Malformed text leaves them unknown. */
+void ensemble_parse_config(const char *text, struct ensemble *e);
+enum server_state ensemble_parse_srvr(const char *response);
+
+/* *@ret_text explains the result to an operator; it is empty for ENSEMBLE_UNAFFECTED. */
+enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_text);
