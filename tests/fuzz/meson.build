@@ -27,6 +27,7 @@ fuzz_targets = {
     'roll': cli_dep,
     'security': security_dep,
     'settings': broker_dep,
+    'shared_host': sidecar_dep,
     'stores': transport_dep,
     'token': principal_dep,
     'transactions': txn_dep,

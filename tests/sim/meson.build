@@ -29,6 +29,9 @@ test('sim/fleet', exe, suite: 'sim', protocol: 'exitcode', timeout: 120)
 exe = executable('test_sim_kafka_fleet', ['test_kafka_fleet.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
 test('sim/kafka_fleet', exe, suite: 'sim', protocol: 'exitcode')
 
+exe = executable('test_sim_kafka_reboot', ['test_kafka_reboot.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
+test('sim/kafka_reboot', exe, suite: 'sim', protocol: 'exitcode', timeout: 120)
+
 wrapped = []
 foreach name : ['stop_ruling', 'shutdown_add', 'shutdown_judge', 'ruling_may_join', 'stop_check_worth_waiting',
                 'queue_must_yield', 'progress_note', 'drain_handle', 'drain_gap']

@@ -122,7 +122,7 @@ static bool slot_stopped_here(const struct step *s)
 
 static void add_controllers(struct step *s, struct stop_facts *f)
 {
-        bool absent = !s->view->controller_available;
+        bool absent = !s->view->controller_available || zookeeper_stopped_here(s);
 
         if (has_lasted(s, s->client->orphaned, controller_stopped_here(s), s->client->no_controller_ms))
                 f->cure[zookeeper_stopped_here(s) ? CAUSE_ZOOKEEPER_STOPPED : CAUSE_CONTROLLER_STOPPED] =

@@ -58,6 +58,26 @@ static bool settle(void)
         return slot_settle(s, peers, n_peers, &now);
 }
 
+static void a_host_that_goes_down_shares_the_slot_only_among_its_brokers(void **state)
+{
+        const struct slot_sharing rack = {.rack = "a", .max_holders = 3, .safe = true};
+        struct slot_ask first = {.broker = 1,
+                                 .intent = STOP_INTENT_RESTART,
+                                 .sharing = rack,
+                                 .host = {HOST_GOES_DOWN, ENSEMBLE_AT_RISK, {2}, 1}};
+        struct slot_ask second = {.broker = 2, .host = {HOST_MAY_GO_DOWN, ENSEMBLE_SURVIVES, {1}, 1}};
+
+        (void)state;
+        assert_int_equal(take_as(first, "a"), SLOT_UNSAFE);
+        first.host.ensemble = ENSEMBLE_SURVIVES;
+        assert_int_equal(take_as(first, "a"), SLOT_GRANTED);
+        assert_int_equal(take_as((struct slot_ask){.broker = 3, .sharing = rack}, "c"), SLOT_HELD);
+        assert_int_equal(take_as(second, "b"), SLOT_HELD);
+        second.host.scope = HOST_GOES_DOWN;
+        assert_int_equal(take_as(second, "b"), SLOT_GRANTED);
+        assert_null(slot_ahead_of(s, 2));
+}
+
 static void one_holds_and_the_next_waits_in_the_order_of_asking(void **state)
 {
         (void)state;
@@ -465,6 +485,7 @@ int main(void)
                 TEST(who_stops_in_any_case_holds_it_beside_the_first),
                 TEST(a_relapse_or_silence_restarts_a_settling_time_that_outlasts_the_lease),
                 TEST(the_wait_for_leaders_ends_when_they_are_back_or_at_its_limit),
+                TEST(a_host_that_goes_down_shares_the_slot_only_among_its_brokers),
                 TEST(one_holds_and_the_next_waits_in_the_order_of_asking),
                 TEST(a_request_that_is_not_retried_takes_a_free_slot_ahead_of_the_waiters),
                 TEST(the_lease_begins_anew_when_the_broker_goes_down_and_when_it_is_back),

@@ -17,6 +17,7 @@ foreach name, deps : {
     'drain_status': [],
     'host': [],
     'kafka_view': [],
+    'shared_host': [],
     'slot_record': [],
     'shutdown_lock': [],
     'sidecar_config': [],

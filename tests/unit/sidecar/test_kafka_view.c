@@ -89,6 +89,25 @@ static void a_stop_needs_min_isr_among_responding_peers(void **state)
         assert_int_equal(waited_for(-1), 1);
 }
 
+static void before_kafka_3_7_a_minimum_above_the_replica_count_is_an_outage_already(void **state)
+{
+        struct api_versions_response versions = {0};
+        __typeof__(*versions.api_keys.items) fetch = {.api_key = KEY_FETCH, .max_version = 15};
+
+        (void)state;
+        versions.api_keys.items = &fetch;
+        versions.api_keys.n = 1;
+        given(1, "12", "12", 3);
+        assert_int_equal(view_count_under_min_isr(&view), 0);
+        for (int i = 0; i < 3; i++)
+                view.nodes[i].min_isr_uncapped = !versions_cap_min_isr(&versions);
+        assert_int_equal(view_count_under_min_isr(&view), 1);
+        assert_int_equal(waited_for(-1), 0);
+        assert_int_equal(check.sum.doomed, 0);
+        fetch.max_version = 16;
+        assert_true(versions_cap_min_isr(&versions));
+}
+
 static void a_partition_that_is_never_safe_is_reported_but_not_awaited(void **state)
 {
         (void)state;
@@ -209,6 +228,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_stop_needs_min_isr_among_responding_peers),
+                cmocka_unit_test(before_kafka_3_7_a_minimum_above_the_replica_count_is_an_outage_already),
                 cmocka_unit_test(a_partition_that_is_never_safe_is_reported_but_not_awaited),
                 cmocka_unit_test(the_quorum_needs_a_caught_up_majority_without_the_node),
                 cmocka_unit_test(a_quorum_without_times_counts_only_voters_that_respond_or_lead),

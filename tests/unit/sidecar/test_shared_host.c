@@ -1,0 +1,195 @@
+/* What else stops with a host: its nodes, its ZooKeeper server, and what the ruling and the doctor make of
+ * it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "doctor/shutdown_core.h"
+#include "host/ensemble_core.h"
+#include "host/neighbours_core.h"
+
+static int index_in(const char *letters, char letter)
+{
+        return (int)(strchr(letters, letter) - letters);
+}
+
+/* A place is (u)nknown, (l)oopback, (e)lsewhere or (h)ere. A server's is followed by its state: (D)own,
+ * (E)lecting, (S)ilent, (C)oncealed, (O)bserves, stand(A)lone or (V)otes. */
+static enum host_ensemble judge(const char *servers, const char *voters)
+{
+        struct ensemble e = {0};
+        struct reason text;
+
+        for (size_t i = 0; i < strlen(servers); i += 3)
+                e.servers[e.n_servers++] = (struct ensemble_server){
+                        .place = (enum place)index_in("uleh", servers[i]),
+                        .state = (enum server_state)index_in("DESCOAV", servers[i + 1])};
+        for (; *voters; voters++)
+                e.voters[e.n_voters++].place = (enum place)index_in("uleh", *voters);
+        return ensemble_judge(&e, &text);
+}
+
+static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **state)
+{
+        static const struct {
+                const char *servers, *voters;
+                enum host_ensemble result;
+        } rows[] = {
+                {"hV eV eV", "", ENSEMBLE_SURVIVES},
+                {"hV eV eD", "hee", ENSEMBLE_AT_RISK},
+                {"hV eV eS", "", ENSEMBLE_AT_RISK},
+                {"hV eV eE", "", ENSEMBLE_AT_RISK},
+                {"hV eV uS", "", ENSEMBLE_AT_RISK},
+                {"hV eV eD eO", "", ENSEMBLE_AT_RISK},
+                {"hV eV eV eD", "hee", ENSEMBLE_SURVIVES},
+                {"hV eV eV eV eD", "", ENSEMBLE_SURVIVES},
+                {"eV eV eD", "eee", ENSEMBLE_UNAFFECTED},
+                {"eS eS eS", "", ENSEMBLE_UNAFFECTED},
+                {"hO eV eV eD", "", ENSEMBLE_UNAFFECTED},
+                {"hD eE eE", "", ENSEMBLE_UNAFFECTED},
+                {"hD eD eE", "", ENSEMBLE_STOPPED},
+                {"lA", "", ENSEMBLE_TOO_SMALL},
+                {"hV hV eV", "", ENSEMBLE_TOO_SMALL},
+                /* TLS only, or srvr disabled */
+                {"hS eS eS", "", ENSEMBLE_UNKNOWN},
+                {"hV eV eC", "", ENSEMBLE_UNKNOWN},
+                {"hS eS eD", "", ENSEMBLE_AT_RISK},
+                /* tunnels */
+                {"lV lV lS", "eee", ENSEMBLE_UNAFFECTED},
+                {"lV lV lV", "hee", ENSEMBLE_SURVIVES},
+                {"lV lV lS", "hee", ENSEMBLE_AT_RISK},
+                {"lV lV lV", "lee", ENSEMBLE_UNKNOWN},
+                /* incomplete lists */
+                {"eV eD", "hee", ENSEMBLE_AT_RISK},
+                {"hV eV eV", "heeee", ENSEMBLE_UNKNOWN},
+                {"lV", "", ENSEMBLE_UNKNOWN},
+                {"uS uS uS", "", ENSEMBLE_UNKNOWN},
+                {"", "", ENSEMBLE_UNKNOWN},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+                if (judge(rows[i].servers, rows[i].voters) != rows[i].result)
+                        fail_msg("%s with voters %s: %d", rows[i].servers, rows[i].voters,
+                                 judge(rows[i].servers, rows[i].voters));
+}
+
+static void zookeepers_texts_name_servers_and_voters(void **state)
+{
+        struct ensemble e;
+
+        (void)state;
+        ensemble_parse_connect("[fd00::1]:2281, b/kafka", &e);
+        assert_int_equal(e.n_servers, 2);
+        assert_string_equal(e.servers[0].host, "fd00::1");
+        assert_string_equal(e.servers[1].host, "b");
+        assert_int_equal(e.servers[1].port, 2181);
+        ensemble_parse_config(
+                "server.1=a:1:2:observer\nserver.2=[fd00::1]:1:2:participant;0.0.0.0:2181\nversion=0", &e);
+        assert_int_equal(e.n_voters, 1);
+        assert_string_equal(e.voters[0].host, "fd00::1");
+        assert_int_equal(ensemble_parse_srvr("srvr is not executed because it is not in the whitelist."),
+                         SERVER_CONCEALED);
+}
+
+static bool is_neighbour(enum place own, enum place other, bool configured)
+{
+        static struct candidates c = {.n = 2};
+        struct host_stop host = {0};
+
+        c.items[0] = (struct candidate){.id = 1, .place = own, .configured = true};
+        c.items[1] = (struct candidate){.id = 4, .place = other, .configured = configured};
+        assert_true(neighbours_choose(&c, 1, &host));
+        return host.n_neighbours > 0;
+}
+
+static void a_configuration_counts_only_where_the_address_says_nothing(void **state)
+{
+        (void)state;
+        assert_true(is_neighbour(PLACE_HERE, PLACE_HERE, false));
+        assert_true(is_neighbour(PLACE_HERE, PLACE_UNKNOWN, true));
+        assert_true(is_neighbour(PLACE_ELSEWHERE, PLACE_ELSEWHERE, true));
+        assert_false(is_neighbour(PLACE_HERE, PLACE_ELSEWHERE, true));
+        assert_false(is_neighbour(PLACE_LOOPBACK, PLACE_LOOPBACK, false));
+}
+
+static void the_sidecar_of_another_cluster_is_ignored(void **state)
+{
+        static struct candidates c;
+
+        (void)state;
+        candidates_add(&c, 2, "b", 9092);
+        assert_true(candidates_share_cluster(&c, "a:9092", "a:9094,b:9092"));
+        assert_true(candidates_share_cluster(&c, "http://a:9644", "http://a:9645,http://a:9644"));
+        assert_false(candidates_share_cluster(&c, "a:9092", "a:9192,b:9192"));
+}
+
+static void only_what_waiting_can_change_delays_a_reboot(void **state)
+{
+        static const struct {
+                enum host_ensemble ensemble;
+                enum ruling_decision decision;
+                enum stop_gap gap;
+                enum finding_result finding;
+        } rows[] = {
+                {ENSEMBLE_SURVIVES, RULING_GO, GAP_NONE, FINDING_OK},
+                {ENSEMBLE_AT_RISK, RULING_WAIT, GAP_UNSAFE, FINDING_OK},
+                {ENSEMBLE_TOO_SMALL, RULING_GO, GAP_TOO_FEW_VOTERS, FINDING_WARNING},
+                {ENSEMBLE_PENDING, RULING_WAIT, GAP_UNCHECKED, FINDING_UNKNOWN},
+                {ENSEMBLE_UNKNOWN, RULING_GO, GAP_UNCHECKED, FINDING_UNKNOWN},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                const struct host_report host = {
+                        .stop = {.scope = HOST_GOES_DOWN, .ensemble = rows[i].ensemble}};
+                struct stop_facts facts = {0};
+                struct findings f = {0};
+
+                host_stop_add_facts(&host.stop, &facts);
+                assert_int_equal(stop_ruling(&facts, (struct stop_policy){0}).decision, rows[i].decision);
+                assert_int_equal(stop_ruling(&facts, (struct stop_policy){0}).gap, rows[i].gap);
+                doctor_judge_shared_host(BROKER_KAFKA, &host, NULL, &f);
+                assert_int_equal(findings_count(&f, rows[i].finding), 1);
+        }
+}
+
+static void an_earlier_controller_does_not_protect_a_host_with_two_brokers(void **state)
+{
+        struct findings f = {0};
+
+        (void)state;
+        doctor_judge_shared_host(BROKER_STEPDOWN, &(struct host_report){.stop.n_neighbours = 1},
+                                 &(struct stop_facts){0}, &f);
+        assert_int_equal(findings_count(&f, FINDING_FAILED), 1);
+}
+
+static void invalid_parameters_are_rejected(void **state)
+{
+        static const char *const lists[] = {"",  "1,",         "-1",
+                                            "x", "2147483648", "1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16"};
+        struct host_stop host;
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(lists); i++)
+                assert_int_equal(host_stop_parse("goes_down", NULL, lists[i], &host), -EINVAL);
+        assert_int_equal(host_stop_parse("later", NULL, NULL, &host), -EINVAL);
+        assert_int_equal(host_stop_parse("goes_down", "later", NULL, &host), -EINVAL);
+}
+
+int main(void)
+{
+        const struct CMUnitTest tests[] = {
+                cmocka_unit_test(an_ensemble_survives_only_by_voters_that_serve_elsewhere),
+                cmocka_unit_test(zookeepers_texts_name_servers_and_voters),
+                cmocka_unit_test(a_configuration_counts_only_where_the_address_says_nothing),
+                cmocka_unit_test(the_sidecar_of_another_cluster_is_ignored),
+                cmocka_unit_test(only_what_waiting_can_change_delays_a_reboot),
+                cmocka_unit_test(an_earlier_controller_does_not_protect_a_host_with_two_brokers),
+                cmocka_unit_test(invalid_parameters_are_rejected),
+        };
+
+        return cmocka_run_group_tests(tests, NULL, NULL);
+}
