@@ -27,7 +27,7 @@ COVERAGE = {
     "broker/wire/*": unit("wire/* api/* client/* fuzz/*") + cluster("basics protocol clients groups transactions"),
     "broker/net/* broker/transport/*":
         unit("net/* client/* fuzz/net_* fuzz/stores") + jobs("hostile", "floods")
-        + cluster("basics authentication idle resource_limits waiting"),
+        + cluster("basics authentication idle java_rules resource_limits waiting"),
     "broker/auth/* broker/security/*":
         unit("broker/security client/* fuzz/security") + cluster("authentication authorization securing"),
     "broker/security/* broker/api/throttle* broker/net/mute.c sidecar/cli/topics/*quotas* sidecar/*/cmd_configs.c":
@@ -94,6 +94,7 @@ COVERAGE = {
     "sidecar/cli/kafka/* sidecar/cli/topics/* sidecar/cli/reassign/*":
         unit("cli/cases cli/decommission_core cli/json_file cli/placement cli/state* cli/t* fuzz/cli_file")
         + cluster("decommission dynamic_defaults replication tools topic_failover"),
+    "sidecar/cli/kafka/elect_* sidecar/cli/reassign/reassign_kafka.c": jobs("kafka-all", "large_requests"),
     "hooks/*": jobs("systemd", "installed stop") + jobs("kubernetes", "pod_life"),
     "units/*": jobs("systemd", "installed shutdown stop"),
     "units/debian/*": jobs("packages", "root"),

@@ -27,8 +27,7 @@ class LargeRequests(unittest.TestCase):
     def register_fake_broker(self, broker: int):
         """It advertises the real broker's address."""
         node = self.cluster[1]
-        port = node.settings["controller"]
-        controller = SimpleNamespace(host=node.host, port=port, address=f"{node.host}:{port}")
+        controller = SimpleNamespace(address=f"{node.host}:{node.settings['controller']}")
         registered = call(controller, "BrokerRegistration", 3, {
             "BrokerId": broker, "ClusterId": CLUSTER_ID, "IncarnationId": uuid.uuid4().bytes,
             "Listeners": [{"Name": "CLIENT", "Host": node.host, "Port": node.settings["kafka"]}],

@@ -11,11 +11,12 @@ from stock_kafka import jars
 
 SEED = int(os.environ.get("STEPDOWN_SEED", "1"))
 CHARACTERS = [*"aaaaaabbbbAK1-., &]é", "É", "\u212a", "\r", "\v", "\x85", "😀"]
-MEMBERS = [*"aabA1-.^&é ", *r"""a-k A-z ,-1 \w \W \d \D \s \S \h \v \V \p{Alpha} \P{Alpha} \p{Lower} \p{Punct} \pL \P{Lu}
-           \x61 \u00e9 \055 \Qa-\E \] [ab] []a] [^a]""".split()]
-ATOMS = [*"aaaaaabbbb......^$", *r"\b \B \Z \z \A \1 \2 (?i) (?s) (?m) (?x) (?-i)".split()]
-OPENERS = ["("] * 8 + "(?: (?: (?i: (?= (?! (?<= (?<! (?>".split()
-QUANTIFIERS = [""] * 12 + "* * + + ? ? *? +? ?? *+ ++ ?+ {2} {1,2} {0,1} {1,}? {2}+".split()
+MEMBERS = [*"aabA1-.^&é ", "a-k", "A-z", ",-1", *(f"\\{letter}" for letter in "wWdDsShvV"), r"\p{Alpha}", r"\P{Alpha}",
+           r"\p{Lower}", r"\p{Punct}", r"\pL", r"\P{Lu}", r"\x61", r"\u00e9", r"\055", r"\Qa-\E", r"\]", "[ab]", "[]a]",
+           "[^a]"]
+ATOMS = [*"aaaaaabbbb......^$", *(f"\\{letter}" for letter in "bBZzA12"), "(?i)", "(?s)", "(?m)", "(?x)", "(?-i)"]
+OPENERS = ["("] * 8 + ["(?:", "(?:", "(?i:", "(?=", "(?!", "(?<=", "(?<!", "(?>"]
+QUANTIFIERS = [""] * 12 + [*"**++??", "*?", "+?", "??", "*+", "++", "?+", "{2}", "{1,2}", "{0,1}", "{1,}?", "{2}+"]
 
 
 def random_pattern(rng: random.Random, depth: int = 0) -> str:
