@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "http/http_server.h"
+#include "kube/gate_doctor.h"
 #include "kube/renewal.h"
 #include "monitor/monitor.h"
 
@@ -17,7 +18,7 @@ struct probes {
         struct http_server *server;
         struct renewal renewal;
         struct drain_run *run;
-        const struct protection *protection;
+        struct protection *protection;
         struct monitor *monitor; /* NULL: no status page */
         struct querier *client;
         struct query *call; /* GET /v1/broker, while somebody waits for it */
@@ -67,6 +68,17 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 answer_all(p, res->message[0] ? res->message : "the broker is not responding");
 }
 
+/* The gate must also answer while Kafka is down, to allow repairs, so it never becomes unready again. But a
+ * new replica with a wrong address must not replace a working one. */
+static const char *why_gate_is_not_ready(struct probes *p, struct http_request *r)
+{
+        if (!http_query(r, "verified") || gate_doctor_has_verified(p->config))
+                return NULL;
+        if (!protection_is_pending(p->protection))
+                protection_refresh(p->protection);
+        return "this replica has not matched Kafka's nodes to their pods yet; run stepdown doctor in its pod";
+}
+
 static void get_readyz(struct http_request *r)
 {
         struct probes *p = r->owner;
@@ -74,9 +86,8 @@ static void get_readyz(struct http_request *r)
                                                .endpoint = drain_run_broker_base(p->run),
                                                .broker = drain_run_status(p->run)->broker};
 
-        /* The gate must also answer while Kafka is down, to allow repairs. */
         if (sidecar_is_gate(p->config)) {
-                answer_ready(r, NULL);
+                answer_ready(r, why_gate_is_not_ready(p, r));
                 return;
         }
         if (p->n_waiting == WAIT_MAX ||
@@ -164,7 +175,7 @@ int probes_check(const struct sidecar_config *config, char **ret_error)
 }
 
 int probes_new(struct loop *loop, const struct sidecar_config *config, struct drain_run *run,
-               const struct protection *protection, struct probes **ret, char **ret_error)
+               struct protection *protection, struct probes **ret, char **ret_error)
 {
         cleanup_with(probes_freep) struct probes *p = calloc(1, sizeof(*p));
         struct http_server_options o = {

@@ -25,7 +25,7 @@ struct probes;
 int probes_check(const struct sidecar_config *config, char **ret_error) must_check;
 /* @run and @protection must outlive it. -errno, and a sentence in *ret_error (the caller's). */
 int probes_new(struct loop *loop, const struct sidecar_config *config, struct drain_run *run,
-               const struct protection *protection, struct probes **ret, char **ret_error) must_check;
+               struct protection *protection, struct probes **ret, char **ret_error) must_check;
 struct probes *probes_free(struct probes *p); /* answers who waits with 503 */
 DEFINE_FREEP(struct probes, probes_free)
 int probes_identify(struct probes *p, const struct http_identity *who) must_check; /* to the broker */

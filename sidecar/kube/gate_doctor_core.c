@@ -127,6 +127,18 @@ void gate_doctor_judge_pods(const json_t *rows, const char *selector, const stru
                              "not tested because Kafka's nodes are unknown");
 }
 
+bool gate_doctor_rows_match(const json_t *rows)
+{
+        bool any_online = false;
+
+        for (size_t i = 0; i < json_array_size(rows); i++) {
+                if (json_has_text(json_array_get(rows, i), "state", "conflict"))
+                        return false;
+                any_online |= json_has_text(json_array_get(rows, i), "state", "online");
+        }
+        return any_online;
+}
+
 /* The API server quotes the webhook's URL, which contains the token. */
 static const char *after_url(const char *message)
 {

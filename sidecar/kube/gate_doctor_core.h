@@ -11,6 +11,8 @@ int gate_doctor_add_pods(json_t *rows, const json_t *list, const struct id_rules
 /* Adds "pods" and "mapping". */
 void gate_doctor_judge_pods(const json_t *rows, const char *selector, const struct cluster_doc *c,
                             struct findings *f);
+/* Whether @rows show that the gate has reached the cluster of these pods. */
+bool gate_doctor_rows_match(const json_t *rows);
 /* Adds "webhook", from the API server's response to a dry-run eviction of the probe's pod. */
 void gate_doctor_judge_probe(int status, const char *message, struct findings *f);
 /* The node to examine: the online broker with the most replicas. -1: there is none. */
