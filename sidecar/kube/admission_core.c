@@ -27,11 +27,11 @@ static bool is_probe(const struct admission *a)
         return a->review.eviction && a->review.dry_run && strcmp(a->review.pod, a->policy.probe_pod) == 0;
 }
 
-/* These delete a pod only when its namespace, its owner or its node is gone. The chart lists them too. */
+/* These delete a pod only when its namespace or its owner is gone, which the pod's state does not show. The
+ * chart lists them too. The node controller is not among them: it also deletes healthy pods, for a taint. */
 static bool cleans_up(const char *user)
 {
-        static const char *const controllers[] = {"namespace-controller", "generic-garbage-collector",
-                                                  "pod-garbage-collector", "node-controller"};
+        static const char *const controllers[] = {"namespace-controller", "generic-garbage-collector"};
         static const char prefix[] = "system:serviceaccount:kube-system:";
 
         if (strncmp(user, prefix, strlen(prefix)) != 0)
@@ -63,8 +63,7 @@ enum admission_action admission_begin(struct admission *a)
             !kube_is_name(r->pod) || is_probe(a))
                 return answer(a, ADMISSION_FOREIGN);
         if (r->deletion && cleans_up(r->user))
-                return conclude(a, ADMISSION_EXEMPT,
-                                "Kubernetes is removing the pod's namespace, owner or node");
+                return conclude(a, ADMISSION_EXEMPT, "Kubernetes is removing the pod's namespace or owner");
         return ADMISSION_READ_POD;
 }
 
@@ -87,7 +86,6 @@ enum admission_action admission_on_pods(struct admission *a, const json_t *list)
                                 p->terminating ? "terminating" : "not running");
         if (p->overridden)
                 return conclude(a, ADMISSION_UNGUARDED, "the pod has the annotation " POD_OVERRIDE);
-        a->terminating = json_array();
         return ADMISSION_READ_PEERS;
 }
 
@@ -96,15 +94,10 @@ enum admission_action admission_on_peers(struct admission *a, const json_t *page
         const json_t *items = json_object_get(page, "items");
 
         assert(a->pod_json);
-        if (!json_is_array(items))
-                return admission_on_failure(a, "the API server returned an invalid list of pods", false);
-        for (size_t i = 0; i < json_array_size(items); i++) {
-                struct pod p;
-
-                if (pod_parse(json_array_get(items, i), &p) == 0 && p.terminating && p.running &&
-                    json_array_append(a->terminating, json_array_get(items, i)) < 0)
-                        return admission_defer(a, "out of memory");
-        }
+        /* Kafka's verdict decides then, with a warning. */
+        a->peers_unknown = !json_is_array(items);
+        if (peers_add(&a->peers, &a->pod, items) < 0)
+                return admission_defer(a, "out of memory");
         json_decref(a->next_page);
         a->next_page = json_incref(json_object_get(json_object_get(page, "metadata"), "continue"));
         if (json_string_length(a->next_page) > 0)
@@ -127,11 +120,16 @@ enum admission_action admission_on_owner(struct admission *a, const json_t *o, b
  * slot, or it would keep the slot from the one pod that may go. */
 enum admission_action admission_on_budgets(struct admission *a, const json_t *list)
 {
-        const char *budget = pod_blocking_budget(&a->pod, list);
-
-        if (budget)
-                return conclude(a, ADMISSION_WAITS, "disruption budget %s allows no eviction now", budget);
+        if (pod_budgets_forbid(&a->pod, list, &a->why))
+                return answer(a, ADMISSION_WAITS);
         return ADMISSION_READ_CLUSTER;
+}
+
+static enum admission_action reject_with_hint(struct admission *a, const char *problem, const char *detail)
+{
+        return conclude(a, ADMISSION_WAITS,
+                        "%s: %.300s; run stepdown doctor in the gate's pod, or, " OVERRIDE_HINT, problem,
+                        detail);
 }
 
 /* Without a verdict from Kafka, readiness is the only sign that tells a repair from a disruption. */
@@ -139,9 +137,14 @@ static enum admission_action reject_if_ready(struct admission *a, const char *pr
 {
         if (a->pod_json && !a->pod.ready)
                 return conclude(a, ADMISSION_EXEMPT, "the pod is not ready, and %s: %.500s", problem, detail);
-        return conclude(a, ADMISSION_WAITS,
-                        "%s: %.300s; run stepdown doctor in the gate's pod, or, " OVERRIDE_HINT, problem,
-                        detail);
+        return reject_with_hint(a, problem, detail);
+}
+
+/* Kafka works, and the gate's settings are at fault. An unready pod may be in sync, and needs no repair for
+ * that. */
+static enum admission_action reject_as_denied(struct admission *a, const char *why)
+{
+        return reject_with_hint(a, "the stop cannot be checked", why);
 }
 
 enum admission_action admission_on_failure(struct admission *a, const char *why, bool give_up)
@@ -172,46 +175,11 @@ static enum admission_action wait_for_holder(struct admission *a, const struct d
                                                   : "nodes stop one at a time");
 }
 
-static bool is_leaving(const struct cluster_doc *c, int32_t node)
-{
-        return c->common.demotions && demotions_rank(c->common.demotions, node, 0) == RANK_LEAVING;
-}
-
-static bool holds_slot(const struct cluster_doc *c, int32_t node)
-{
-        for (size_t i = 0; i < c->common.holders.n; i++)
-                if (c->common.holders.items[i].broker == node)
-                        return true;
-        return false;
-}
-
-/* The name of a terminating pod whose node the safety check would still count on, or NULL. Its deletion was
- * exempt or never reached the gate, so it took no slot. */
-static const char *find_unannounced_stop(const struct admission *a, const struct cluster_doc *c)
-{
-        for (size_t i = 0; i < json_array_size(a->terminating); i++) {
-                struct mapping m;
-                struct pod p;
-
-                if (pod_parse(json_array_get(a->terminating, i), &p) < 0)
-                        continue;
-                pod_map(&p, &a->policy.rules, c, &m);
-                if (m.result == MAPPING_ONLINE && !holds_slot(c, m.node) && !is_leaving(c, m.node))
-                        return p.name;
-                /* These may be any node. Unready pods without an ID are left out, because one whose
-                 * Kubernetes node has failed terminates indefinitely. */
-                if (m.result == MAPPING_CONFLICT ||
-                    (p.ready && (m.result == MAPPING_NONE || m.result == MAPPING_STRANGER)))
-                        return p.name;
-        }
-        return NULL;
-}
-
 /* Whether the driver might admit @m beside @holder. Kafka does not report the rack of an offline holder. */
 static bool might_join(const struct admission *a, const struct cluster_doc *c, const struct doc_member *m,
                        int32_t holder)
 {
-        struct join_facts f = {.leaving = is_leaving(c, m->id),
+        struct join_facts f = {.leaving = cluster_node_is_leaving(c, m->id),
                                .same_rack = m->rack && m->rack[0],
                                .holders = 1, /* the driver may find that the others are back */
                                .max_holders = a->policy.max_holders};
@@ -229,25 +197,84 @@ static enum admission_action take_slot(const struct admission *a)
         return a->previous[0] ? ADMISSION_END_PREVIOUS : ADMISSION_DRAIN;
 }
 
+static enum grant_phase phase_of(const struct admission *a, const struct doc_drain *h)
+{
+        return h && peers_grant_is_unused(&a->peers, h) ? grants_phase(a->policy.grants, h->id) : GRANT_FRESH;
+}
+
+/* The holder's own pod comes last, so that its retries cannot starve the others. */
+static const struct doc_drain *find_revocable(const struct admission *a, const struct cluster_doc *c)
+{
+        for (size_t i = 0; !only_observes(a) && i < c->common.holders.n; i++) {
+                const struct doc_drain *h = &c->common.holders.items[i];
+
+                if (phase_of(a, h) >= (h->broker == a->node ? GRANT_ABANDONED : GRANT_STALE))
+                        return h;
+        }
+        return NULL;
+}
+
+/* An eviction may be part of a node's drain. A deletion restarts only its own pod. */
+static void describe_host(struct admission *a, const struct cluster_doc *c)
+{
+        a->host = (struct host_stop){0};
+        if (!a->review.eviction)
+                return;
+        for (size_t i = 0; i < c->common.holders.n; i++) {
+                const struct doc_drain *h = &c->common.holders.items[i];
+
+                if (peers_holder_is_stranded(&a->peers, &a->pod, h) &&
+                    host_stop_add_neighbour(&a->host, h->broker))
+                        a->host.scope = HOST_GOES_DOWN;
+        }
+        /* A repair and a leaving broker cannot wait for their neighbours, and a rack's brokers stop together
+         * anyway. */
+        if (a->host.scope == HOST_GOES_DOWN || !a->pod.ready || a->policy.max_holders > 1 ||
+            cluster_node_is_leaving(c, a->node))
+                return;
+        peers_add_neighbours(&a->peers, &a->pod, &a->policy.rules, c, &a->host);
+        if (a->host.n_neighbours > 0)
+                a->host.scope = HOST_MAY_GO_DOWN;
+}
+
+static const struct doc_drain *find_holder_in_the_way(const struct admission *a, const struct cluster_doc *c,
+                                                      const struct doc_member *online)
+{
+        /* An offline broker may still be a voter, which only the driver can tell. */
+        if (!online || cluster_holder(c, a->node) || a->host.scope == HOST_GOES_DOWN)
+                return NULL;
+        for (size_t i = 0; i < c->common.holders.n; i++)
+                if (!might_join(a, c, online, c->common.holders.items[i].broker))
+                        return &c->common.holders.items[i];
+        return NULL;
+}
+
 static enum admission_action approach_slot(struct admission *a, const struct cluster_doc *c,
                                            const struct doc_member *online)
 {
-        const struct doc_drain *own = NULL, *rival = NULL;
-        const char *stopping = find_unannounced_stop(a, c);
+        const struct doc_drain *own = cluster_holder(c, a->node), *rival = find_revocable(a, c);
+        const char *stopping = peers_find_unannounced_stop(&a->peers, &a->policy.rules, c);
         struct pod_ref old;
 
         /* Kafka reports that node as healthy until its process exits, so this stop would look safe. */
-        if (stopping && online && !is_leaving(c, a->node))
+        if (stopping && online && !cluster_node_is_leaving(c, a->node))
                 return conclude(
                         a, ADMISSION_WAITS,
                         "pod %s is terminating without the drain slot; waiting until its node has stopped",
                         stopping);
-        for (size_t i = 0; i < c->common.holders.n; i++)
-                *(c->common.holders.items[i].broker == a->node ? &own : &rival) = &c->common.holders.items[i];
-        /* The driver would say the same, but when many pods are evicted together, this saves a query each. An
-         * offline broker may still be a voter, which only the driver can tell. */
-        if (rival && !own && online && !c->common.cluster_shutdown &&
-            !might_join(a, c, online, rival->broker))
+        if (rival) {
+                a->revoked = rival->broker;
+                text_copy(a->previous, sizeof(a->previous), rival->id);
+                return ADMISSION_REVOKE;
+        }
+        /* Another replica may be about to revoke it. */
+        if (phase_of(a, own) != GRANT_FRESH)
+                return admission_defer(a, "this pod was allowed to stop but did not, so others may go first; "
+                                          "check what else rejects its stop");
+        describe_host(a, c);
+        /* The driver would say the same, but when many pods are evicted together, this saves a query each. */
+        rival = find_holder_in_the_way(a, c, online);
+        if (rival)
                 return wait_for_holder(a, rival);
         if (only_observes(a))
                 return ADMISSION_CHECK;
@@ -255,7 +282,18 @@ static enum admission_action approach_slot(struct admission *a, const struct clu
          */
         if (own && pod_of_drain(own->id, &old) && strcmp(old.uid, a->pod.uid) != 0)
                 text_copy(a->previous, sizeof(a->previous), own->id);
-        return online && a->policy.single != SINGLE_IGNORE ? ADMISSION_CHECK : take_slot(a);
+        if (online && (a->policy.single != SINGLE_IGNORE || a->host.scope == HOST_GOES_DOWN))
+                return ADMISSION_CHECK;
+        return take_slot(a);
+}
+
+/* The holder's pod may have begun to terminate meanwhile, so everything is read again. */
+static enum admission_action start_again(struct admission *a)
+{
+        a->previous[0] = '\0';
+        peers_done(&a->peers);
+        json_decref(TAKE_PTR(a->next_page));
+        return ADMISSION_READ_PEERS;
 }
 
 enum admission_action admission_on_cluster(struct admission *a, const struct cluster_doc *c)
@@ -283,8 +321,24 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
         return approach_slot(a, c, m.member);
 }
 
+/* A reboot has to accept such a layout. The drain of a Kubernetes node can be called off instead. */
+static bool outnumbers_the_rest(const struct admission *a, enum stop_gap gap)
+{
+        return a->host.scope == HOST_GOES_DOWN && gap > GAP_SINGLE_REPLICA;
+}
+
+static enum admission_action wait_for_neighbour(struct admission *a)
+{
+        return conclude(a, ADMISSION_WAITS,
+                        "node %" PRId32 " cannot stop together with node %" PRId32
+                        ", whose pod cannot be scheduled; make room for that pod, or uncordon its node",
+                        a->node, a->host.neighbours[0]);
+}
+
 static enum admission_action clear(struct admission *a, enum stop_gap gap, const char *caveat)
 {
+        if (outnumbers_the_rest(a, gap))
+                return wait_for_neighbour(a);
         a->gap = gap;
         if (gap != GAP_NONE && !caveat[0])
                 caveat = stop_gap_text(gap);
@@ -311,6 +365,8 @@ enum admission_action admission_on_check(struct admission *a, const struct check
 
         if (gate_single_forbids(c, a->policy.single, &v))
                 return admission_defer(a, v.message);
+        if (outnumbers_the_rest(a, ruling.gap))
+                return wait_for_neighbour(a);
         if (!only_observes(a))
                 return take_slot(a);
         if (ruling.decision == RULING_GO)
@@ -320,7 +376,7 @@ enum admission_action admission_on_check(struct admission *a, const struct check
         check_explain(c, ruling.cause, &why);
         /* The drain would be denied, as in admission_on_drain(). */
         if (ruling.decision == RULING_REJECT)
-                return admission_on_failure(a, why.text, false);
+                return reject_as_denied(a, why.text);
         return conclude(a, ADMISSION_WAITS, "node %" PRId32 " cannot stop yet: %.500s", a->node, why.text);
 }
 
@@ -332,7 +388,7 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
         if (r->http_status == DRIVER_UNKNOWN_BROKER)
                 return exempt_offline(a);
         if (r->http_status == DRIVER_DENIED)
-                return admission_on_failure(a, r->message, false);
+                return reject_as_denied(a, r->message);
         if (r->unsafe && r->n_blocked > 0)
                 return wait_for_replicas(a, r->blocked_total, r->blocked->topic, r->blocked->partition,
                                          r->has_cause ? r->message : "");
@@ -386,6 +442,10 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         assert(action >= ADMISSION_READ_CLUSTER);
         if (a->policy.statefulset)
                 return reply_by_ordinal(a, action, r, give_up);
+        if (action == ADMISSION_REVOKE)
+                return r->http_status == DRIVER_OK
+                               ? start_again(a)
+                               : admission_defer(a, "a stop that did not happen still holds the drain slot");
         if (action == ADMISSION_END_PREVIOUS)
                 return r->doc ? ADMISSION_DRAIN
                               : admission_defer(a, "the node's previous stop still holds the drain slot");
@@ -393,6 +453,8 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
                 return admission_on_drain(a, r);
         if (action == ADMISSION_CHECK && r->unknown_broker)
                 return exempt_offline(a);
+        if (r->http_status == DRIVER_DENIED)
+                return reject_as_denied(a, r->message);
         if (!r->doc)
                 return admission_on_failure(a, r->message, give_up);
         return action == ADMISSION_CHECK ? admission_on_check(a, &r->doc->check)
@@ -415,6 +477,9 @@ void admission_verdict(const struct admission *a, struct gate_verdict *ret)
                 text = a->why;
         else if (a->gap != GAP_NONE)
                 reason_format(&text, GATE_UNPROTECTED "%.700s", a->why.text);
+        else if (a->outcome == ADMISSION_CLEARED && a->peers_unknown)
+                reason_format(&text, "Kafka allows this stop, but the API server did not tell whether "
+                                     "another pod is terminating");
         else if (a->outcome == ADMISSION_WARNED || a->outcome == ADMISSION_UNGUARDED)
                 reason_format(&text, "%s: %.700s",
                               a->outcome == ADMISSION_WARNED ? "Stepdown would reject this"
@@ -435,5 +500,5 @@ void admission_done(struct admission *a)
 {
         json_decref(TAKE_PTR(a->pod_json));
         json_decref(TAKE_PTR(a->next_page));
-        json_decref(TAKE_PTR(a->terminating));
+        peers_done(&a->peers);
 }

@@ -9,12 +9,13 @@
  *
  *   begin -> [CHECK] -> LOOK -> [RENEW | DRAIN]
  *
- * Nothing is kept between admissions, because the drain slot is in Kafka. The stand-alone gate rejects only
- * with code 429: any other ends `kubectl drain`. */
+ * Only the age of grants is kept between admissions, because the drain slot is in Kafka. The stand-alone gate
+ * rejects only with code 429: any other ends `kubectl drain`. */
 #pragma once
 
 #include "kube/gate_core.h"
-#include "kube/pod_core.h"
+#include "kube/grant_core.h"
+#include "kube/peers_core.h"
 
 enum admission_action {
         ADMISSION_ANSWER,
@@ -23,6 +24,7 @@ enum admission_action {
         ADMISSION_READ_OWNER,
         ADMISSION_READ_BUDGETS,
         ADMISSION_READ_CLUSTER,
+        ADMISSION_REVOKE,       /* undo the drain `previous` of node `revoked`; READ_PEERS follows */
         ADMISSION_END_PREVIOUS, /* report that the process of drain `previous` has exited */
         ADMISSION_LOOK,         /* poll the broker's drain, whoever began it */
         ADMISSION_RENEW,        /* the drain `previous` */
@@ -45,6 +47,7 @@ struct admission_policy {
         int32_t id_offset;       /* with `statefulset` */
         const char *namespace, *probe_pod;
         struct id_rules rules;
+        const struct grants *grants;
         bool warn_only;
         int32_t max_holders; /* drain.slot.max.unavailable */
         enum single_replica_policy single;
@@ -59,9 +62,12 @@ struct admission {
         struct admission_policy policy;
         json_t *pod_json; /* NULL until the pod is known; owns the texts of `pod` */
         struct pod pod;
-        json_t *next_page;   /* a string; NULL: the first */
-        json_t *terminating; /* an array of the other pods that are being deleted but still run */
-        int32_t node;        /* -1: unknown */
+        json_t *next_page; /* a string; NULL: the first */
+        struct peers peers;
+        bool peers_unknown;
+        struct host_stop host; /* for CHECK and DRAIN */
+        int32_t revoked;
+        int32_t node; /* -1: unknown */
         char previous[DRAIN_TEXT_MAX];
         enum admission_outcome outcome;
         enum stop_gap gap;           /* of ADMISSION_CLEARED */
@@ -73,6 +79,7 @@ void admission_done(struct admission *a);
 
 enum admission_action admission_begin(struct admission *a);
 enum admission_action admission_on_pods(struct admission *a, const json_t *list);
+/* @page is NULL if it is unreadable. */
 enum admission_action admission_on_peers(struct admission *a, const json_t *page);
 /* @o is NULL if the StatefulSet is deleted or unreadable. */
 enum admission_action admission_on_owner(struct admission *a, const json_t *o, bool deleted);

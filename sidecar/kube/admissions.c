@@ -10,9 +10,13 @@
 
 #define ANSWER_MS 10000 /* the chart gives the webhook 15 s; a late response would count as a failure */
 /* The webhook of a sidecar's gate has ten seconds. Its last call may begin when WALK_MS are over. */
-#define CALL_MS  2000
-#define WALK_MS  4500
-#define STOPPING "this replica of the gate is stopping"
+#define CALL_MS     2000
+#define WALK_MS     4500
+#define READS_MS    5000 /* of that for Kubernetes, so that Kafka has the rest */
+#define RETRY_MS    1000 /* as the API server requests when it sheds load */
+#define RETRIES_MAX 2
+#define LATE        "Kafka has given no verdict within 10 s"
+#define STOPPING    "this replica of the gate is stopping"
 
 struct admissions {
         struct loop *loop;
@@ -25,6 +29,7 @@ struct admissions {
         struct query *cluster_call; /* serves all requests that wait for ADMISSION_READ_CLUSTER */
         struct list requests;
         struct gate_silence api_silence, kafka_silence;
+        struct grants grants;
         bool stopping;
 };
 
@@ -34,7 +39,8 @@ struct request {
         struct http_request *http;
         struct admission core;
         enum admission_action action;
-        struct loop_timer *deadline;
+        struct loop_timer *deadline, *read_timer;
+        int retries;
         struct api_call *api_call;
         struct query *query;
         int64_t began_ms;
@@ -69,6 +75,7 @@ static void respond(struct request *q)
         (void)api_call_cancel(q->api_call);
         (void)query_cancel(q->query);
         (void)loop_timer_remove(q->deadline);
+        (void)loop_timer_remove(q->read_timer);
         admission_done(&q->core);
         list_remove(&q->node);
         free(q);
@@ -83,25 +90,54 @@ static bool note(struct admissions *s, struct gate_silence *silence, bool respon
 
 /* --- Kubernetes --- */
 
+static void take_object(struct request *q, const struct api_reply *reply)
+{
+        struct admission *a = core_of(q);
+        bool give_up = q->action == ADMISSION_READ_POD && note(q->set, &q->set->api_silence, reply->object);
+
+        loop_timer_disarm(q->read_timer);
+        if (q->action == ADMISSION_READ_OWNER)
+                proceed(q, admission_on_owner(a, reply->object, reply->status == MHD_HTTP_NOT_FOUND));
+        else if (q->action == ADMISSION_READ_BUDGETS)
+                proceed(q, admission_on_budgets(a, reply->object));
+        else if (q->action == ADMISSION_READ_PEERS)
+                proceed(q, admission_on_peers(a, reply->object));
+        else if (reply->object)
+                proceed(q, admission_on_pods(a, reply->object));
+        else
+                proceed(q, admission_on_failure(a, reply->why.text, give_up));
+}
+
+static int64_t reads_left_ms(const struct request *q)
+{
+        return q->began_ms + READS_MS - clock_mono_ms();
+}
+
 static void on_object(const struct api_reply *reply, void *userdata)
 {
         struct request *q = userdata;
-        const json_t *o = reply->object;
-        struct admission *a = core_of(q);
+        bool may_pass =
+                reply->status == 0 || reply->status == MHD_HTTP_TOO_MANY_REQUESTS || reply->status >= 500;
 
-        if (q->action == ADMISSION_READ_OWNER) {
-                proceed(q, admission_on_owner(a, o, reply->status == MHD_HTTP_NOT_FOUND));
-        } else if (q->action == ADMISSION_READ_BUDGETS) {
-                proceed(q, admission_on_budgets(a, o));
-        } else {
-                bool give_up = note(q->set, &q->set->api_silence, o);
+        if (may_pass && reads_left_ms(q) > RETRY_MS && q->retries++ < RETRIES_MAX)
+                loop_timer_arm(q->read_timer, RETRY_MS, 0);
+        else
+                take_object(q, reply);
+}
 
-                if (!o)
-                        proceed(q, admission_on_failure(a, reply->why.text, give_up));
-                else
-                        proceed(q, q->action == ADMISSION_READ_POD ? admission_on_pods(a, o)
-                                                                   : admission_on_peers(a, o));
+/* A read has taken too long, or is due again. */
+static int on_read_timer(struct loop *l, void *userdata)
+{
+        struct request *q = userdata;
+
+        (void)l;
+        if (!q->api_call) {
+                proceed(q, q->action);
+                return 0;
         }
+        q->api_call = api_call_cancel(q->api_call);
+        take_object(q, &(struct api_reply){.why = {"the API server has not responded within 5 s"}});
+        return 0;
 }
 
 static int read_object(struct request *q)
@@ -109,6 +145,7 @@ static int read_object(struct request *q)
         const char *namespace = q->set->config->gate_namespace;
         char path[640];
 
+        loop_timer_arm(q->read_timer, MAX(reads_left_ms(q), (int64_t)RETRY_MS), 0);
         if (q->action == ADMISSION_READ_POD)
                 return api_server_list_pods(q->set->api, q->core.review.pod, NULL, on_object, q,
                                             &q->api_call);
@@ -133,6 +170,8 @@ static void on_reply(const struct controller_result *r, void *userdata)
 
         if (q->action == ADMISSION_DRAIN && q->set->watch)
                 slot_watch_wake(q->set->watch);
+        if (q->action == ADMISSION_DRAIN && r->drain)
+                grants_note(&q->set->grants, r->drain->drain_id, clock_mono_ms());
         q->has_forecast = r->slot_held || r->unsafe;
         proceed(q, admission_on_reply(core_of(q), q->action, r, give_up));
 }
@@ -141,6 +180,10 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
 {
         struct admissions *s = userdata;
 
+        s->grants.drain_ms = s->config->stop_mode == STOP_MODE_DRAIN ? s->config->slot_lease_ms : 0;
+        for (size_t i = 0; reply->doc && i < reply->doc->cluster.common.holders.n; i++)
+                grants_note(&s->grants, reply->doc->cluster.common.holders.items[i].id ?: "",
+                            clock_mono_ms());
         list_for_each_safe (it, tmp, &s->requests) {
                 struct request *q = list_entry(it, struct request, node);
 
@@ -167,7 +210,7 @@ static int ask_cluster(struct request *q, enum driver_op op)
                 .before_stop = true,
         };
         const struct driver_request request = {
-                .op = op, .broker = a->node, .ask = op == DRIVER_CHECK ? NULL : &ask};
+                .op = op, .broker = a->node, .host = a->host, .ask = op == DRIVER_CHECK ? NULL : &ask};
         const struct query_policy policy = {.rejection_is_final = true,
                                             .last_start_ms =
                                                     a->policy.statefulset ? q->began_ms + WALK_MS : 0};
@@ -186,6 +229,9 @@ static int start_action(struct request *q)
         struct admissions *s = q->set;
         struct querier *d = s->client;
         const struct driver_request cluster = {.op = DRIVER_CLUSTER, .broker = -1};
+        const struct drain_ask unused = {.drain_id = q->core.previous};
+        const struct driver_request revoke = {
+                .op = DRIVER_DRAIN_UNDO, .broker = q->core.revoked, .ask = &unused, .of_drain = true};
 
         switch (q->action) {
         case ADMISSION_READ_CLUSTER:
@@ -195,6 +241,8 @@ static int start_action(struct request *q)
         case ADMISSION_LOOK:
         case ADMISSION_RENEW:
                 return ask_cluster(q, DRIVER_DRAIN_POLL);
+        case ADMISSION_REVOKE:
+                return query_send(d, &revoke, on_reply, q, &q->query);
         case ADMISSION_END_PREVIOUS:
                 return slot_report_exit(d, q->core.node, q->core.previous, on_reply, q, &q->query);
         case ADMISSION_DRAIN:
@@ -212,8 +260,8 @@ static void proceed(struct request *q, enum admission_action action)
                 action = admission_defer(core_of(q), STOPPING);
         q->action = action;
         r = action == ADMISSION_ANSWER ? 0 : start_action(q);
-        if (r < 0 && action >= ADMISSION_READ_CLUSTER)
-                q->action = admission_defer(core_of(q), "cannot send a request to the cluster");
+        if (r < 0 && action != ADMISSION_READ_POD)
+                q->action = admission_defer(core_of(q), "the gate cannot send a request");
         else if (r < 0)
                 q->action = admission_on_failure(core_of(q), api_server_error(q->set->api),
                                                  note(q->set, &q->set->api_silence, false));
@@ -227,9 +275,14 @@ static int on_deadline(struct loop *l, void *userdata)
         struct gate_silence *silence = &q->set->kafka_silence;
 
         (void)l;
-        /* A slow cluster is not an unreachable one, so only failed requests start the policy's clock. */
-        proceed(q, admission_on_failure(core_of(q), "Kafka has given no verdict within 10 s",
-                                        silence->last_ms != 0 && note(q->set, silence, false)));
+        /* A slow cluster is not an unreachable one, so only failed requests start the policy's clock or let
+         * an unready pod go. */
+        if (q->action < ADMISSION_READ_CLUSTER)
+                proceed(q, admission_defer(core_of(q), "the API server has not listed the pods within 10 s"));
+        else if (silence->last_ms == 0)
+                proceed(q, admission_defer(core_of(q), LATE));
+        else
+                proceed(q, admission_on_failure(core_of(q), LATE, note(q->set, silence, false)));
         return 0;
 }
 
@@ -237,7 +290,9 @@ void admissions_serve(struct admissions *s, struct http_request *r, const struct
 {
         struct request *q = calloc(1, sizeof(*q));
 
-        if (!q || loop_add_timer(s->loop, on_deadline, q, &q->deadline) < 0) {
+        if (!q || loop_add_timer(s->loop, on_deadline, q, &q->deadline) < 0 ||
+            loop_add_timer(s->loop, on_read_timer, q, &q->read_timer) < 0) {
+                (void)loop_timer_remove(q ? q->deadline : NULL);
                 free(q);
                 http_reply_json(r, MHD_HTTP_OK,
                                 gate_answer(review, &(struct gate_verdict){.code = DRIVER_WAIT,
@@ -248,6 +303,7 @@ void admissions_serve(struct admissions *s, struct http_request *r, const struct
         q->http = r;
         q->began_ms = clock_mono_ms();
         q->core.review = *review;
+        q->core.policy.grants = &s->grants;
         q->core.policy.warn_only = s->config->gate_mode == GATE_MODE_WARN;
         q->core.policy.max_holders = s->config->slot_max_unavailable;
         q->core.policy.single = (enum single_replica_policy)s->config->single_policy;

@@ -161,18 +161,31 @@ static bool budget_allows(const struct pod *p, const json_t *spec, const json_t 
                              (desired > 0 && json_get_int(status, "currentHealthy", 0) >= desired));
 }
 
-const char *pod_blocking_budget(const struct pod *p, const json_t *list)
+bool pod_budgets_forbid(const struct pod *p, const json_t *list, struct reason *why)
 {
         const json_t *items = json_object_get(list, "items");
+        const char *first = NULL;
+        bool allowed = true;
 
         for (size_t i = 0; i < json_array_size(items); i++) {
                 const json_t *budget = json_array_get(items, i), *spec = json_object_get(budget, "spec");
+                const char *name = json_get_text(json_object_get(budget, "metadata"), "name");
 
-                if (selects(json_object_get(spec, "selector"), p->labels) &&
-                    !budget_allows(p, spec, json_object_get(budget, "status")))
-                        return json_get_text(json_object_get(budget, "metadata"), "name");
+                if (!selects(json_object_get(spec, "selector"), p->labels))
+                        continue;
+                if (first) {
+                        reason_format(why,
+                                      "Kubernetes cannot evict a pod with two disruption budgets; delete "
+                                      "%.253s or %.253s",
+                                      first, name);
+                        return true;
+                }
+                first = name;
+                allowed = budget_allows(p, spec, json_object_get(budget, "status"));
         }
-        return NULL;
+        if (!allowed)
+                reason_format(why, "disruption budget %s allows no eviction now", first);
+        return !allowed;
 }
 
 /* --- node IDs --- */
@@ -298,14 +311,15 @@ static void find_disagreement(struct mapping *m)
 static void locate(const struct pod *p, const struct cluster_doc *c, struct mapping *m)
 {
         const struct doc_member *found = NULL;
+        char namespace[64];
 
         for (size_t i = 0; i < c->brokers.n; i++)
                 if (c->brokers.items[i].id == m->node)
                         found = &c->brokers.items[i];
-        /* A bootstrap address of another namespace's cluster would let the gate judge the wrong brokers. */
-        if (found && pod_is_foreign_host(p, found->host)) {
-                reason_format(&m->why, "node %" PRId32 " runs in another namespace, at %s", m->node,
-                              found->host);
+        /* The bootstrap address of another cluster would let the gate judge the wrong brokers. */
+        if (found && is_pod_host(p, found->host, namespace) && !pod_is_at(p, found->host)) {
+                reason_format(&m->why, "node %" PRId32 " runs in another %s, at %s", m->node,
+                              pod_is_foreign_host(p, found->host) ? "namespace" : "pod", found->host);
                 m->result = MAPPING_CONFLICT;
                 m->node = -1;
         } else if (found) {
@@ -350,9 +364,31 @@ void pod_map(const struct pod *p, const struct id_rules *rules, const struct clu
 
 /* --- drain IDs --- */
 
+/* FNV-1a, because the name may not fit. */
+static void digest_node(const struct pod *p, char out[17])
+{
+        uint64_t hash = UINT64_C(14695981039346656037);
+
+        for (const char *c = p->node; *c; c++)
+                hash = (hash ^ (unsigned char)*c) * UINT64_C(1099511628211);
+        (void)snprintf(out, 17, "%016" PRIx64, hash);
+}
+
+bool pod_shares_node(const struct pod *p, const struct pod_ref *other)
+{
+        char digest[sizeof(other->node)];
+
+        digest_node(p, digest);
+        return p->node[0] && strcmp(digest, other->node) == 0;
+}
+
 void pod_drain_id(const struct pod *p, const char *nonce, char out[DRAIN_TEXT_MAX])
 {
-        if (snprintf(out, DRAIN_TEXT_MAX, "%s/%s/%.8s", p->name, p->uid, nonce) >= DRAIN_TEXT_MAX)
+        struct pod_ref ref;
+
+        digest_node(p, ref.node);
+        if (snprintf(out, DRAIN_TEXT_MAX, "%s/%s/%.8s/%s", p->name, p->uid, nonce, ref.node) >=
+            DRAIN_TEXT_MAX)
                 out[0] = '\0';
 }
 
@@ -360,7 +396,9 @@ bool pod_of_drain(const char *drain_id, struct pod_ref *ret)
 {
         char slash;
 
-        return sscanf(drain_id, "%255[^/]/%255[^/]%c", ret->name, ret->uid, &slash) == 3 &&
+        ret->node[0] = '\0';
+        return sscanf(drain_id, "%255[^/]/%255[^/]%c%*[^/]/%16s", ret->name, ret->uid, &slash, ret->node) >=
+                       3 &&
                kube_is_name(ret->name) && kube_is_name(ret->uid);
 }
 

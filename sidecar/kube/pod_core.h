@@ -33,8 +33,8 @@ bool pod_is_at(const struct pod *p, const char *host);
 bool pod_is_foreign_host(const struct pod *p, const char *host);
 /* Whether a StatefulSet is being deleted or has been scaled to zero. */
 bool statefulset_is_removed(const json_t *o);
-/* The name of a disruption budget in @list that would reject the pod's eviction now, or NULL. */
-const char *pod_blocking_budget(const struct pod *p, const json_t *list);
+/* Whether the API server would reject the pod's eviction now, for the disruption budgets in @list. */
+bool pod_budgets_forbid(const struct pod *p, const json_t *list, struct reason *why);
 
 struct id_rules {
         const char *label; /* gate.id.label */
@@ -66,9 +66,10 @@ bool id_names_are_valid(const char *names);
 void pod_map(const struct pod *p, const struct id_rules *rules, const struct cluster_doc *c,
              struct mapping *ret);
 
-/* The gate's drain IDs are NAME/UID/NONCE. They tell every replica which pod was allowed to stop. */
+/* The gate's drain IDs are NAME/UID/NONCE/NODE. They tell every replica which pod was allowed to stop. */
 struct pod_ref {
         char name[DRAIN_TEXT_MAX], uid[DRAIN_TEXT_MAX];
+        char node[17]; /* a digest of its Kubernetes node's name; empty from an earlier release */
 };
 
 /* Empty if it does not fit, which lets the driver choose an ID. */
@@ -77,3 +78,4 @@ void pod_drain_id(const struct pod *p, const char *nonce, char out[DRAIN_TEXT_MA
 bool pod_of_drain(const char *drain_id, struct pod_ref *ret);
 /* Whether @p has taken the place of @old, whose process has therefore exited. */
 bool pod_replaces(const struct pod *p, const struct pod_ref *old);
+bool pod_shares_node(const struct pod *p, const struct pod_ref *other);

@@ -38,7 +38,7 @@ static printf_like(1, 2) json_t *parse(const char *format, ...)
 static json_t *pod_list(const char *name, const char *metadata, const char *status)
 {
         return parse("{'items':[{'metadata':{%s'name':'%s','namespace':'prod','uid':'u1'},"
-                     "'spec':{'subdomain':'kafka'},'status':{'podIP':'10.0.0.1',%s}}]}",
+                     "'spec':{'subdomain':'kafka','nodeName':'n'},'status':{'podIP':'10.0.0.1',%s}}]}",
                      metadata, name, status);
 }
 
@@ -244,6 +244,9 @@ static void the_removal_of_a_cluster_is_exempt(void **state)
         (void)snprintf(a.review.user, sizeof(a.review.user),
                        "system:serviceaccount:kube-system:statefulset-controller");
         assert_int_equal(admission_begin(&a), ADMISSION_READ_POD);
+        (void)snprintf(a.review.user, sizeof(a.review.user),
+                       "system:serviceaccount:kube-system:node-controller");
+        assert_int_equal(admission_begin(&a), ADMISSION_READ_POD);
 }
 
 static enum admission_action read_budget(const char *pod_status, const char *spec, int allowed, int healthy)
@@ -421,7 +424,7 @@ static void a_single_replica_waits_without_the_slot(void **state)
 
 static void only_a_ready_new_pod_proves_a_restart(void **state)
 {
-        struct pod p = {.name = "k-0", .uid = "u1", .ready = true};
+        struct pod p = {.name = "k-0", .uid = "u1", .node = "n", .ready = true};
         char id[DRAIN_TEXT_MAX];
         struct pod_ref old;
 
@@ -481,12 +484,122 @@ static void the_probe_proves_the_webhook_and_hides_the_token(void **state)
         assert_string_equal(f.items->message, "the API server cannot call a webhook: x509");
 }
 
+/* An eviction of @pod, up to the cluster's response. */
+static enum admission_action evict_beside(const char *pod, const json_t *peers, const struct grants *grants)
+{
+        given(pod, false);
+        a.policy.grants = grants;
+        assert_int_equal(admission_on_pods(&a, pod_list(pod, "", READY RUNNING)), ADMISSION_READ_PEERS);
+        assert_int_equal(admission_on_peers(&a, peers), ADMISSION_READ_BUDGETS);
+        return admission_on_cluster(&a, &cluster);
+}
+
+static void an_unused_grant_passes_to_another_pod_first(void **state)
+{
+        static const enum admission_action own[] = {ADMISSION_DRAIN, ADMISSION_ANSWER, ADMISSION_ANSWER,
+                                                    ADMISSION_REVOKE};
+        static const enum admission_action rival[] = {ADMISSION_ANSWER, ADMISSION_ANSWER, ADMISSION_REVOKE,
+                                                      ADMISSION_REVOKE};
+        static struct grants grants;
+        const json_t *running = pod_list("k-broker-0", "", READY RUNNING);
+
+        (void)state;
+        holder = (struct doc_drain){.broker = 100, .state = "draining", .id = "k-broker-0/u1/abc"};
+        cluster.common.holders.n = 1;
+        for (int64_t phase = GRANT_FRESH; phase <= GRANT_ABANDONED; phase++) {
+                grants_note(&grants, holder.id, 1 + phase * GRANT_PHASE_MS);
+                assert_int_equal(evict_beside("k-broker-0", running, &grants), own[phase]);
+                assert_int_equal(evict_beside("k-broker-1", running, &grants), rival[phase]);
+        }
+        assert_int_equal(a.revoked, 100);
+        assert_int_equal(admission_on_reply(&a, ADMISSION_REVOKE,
+                                            &(struct controller_result){.http_status = 200}, false),
+                         ADMISSION_READ_PEERS);
+        assert_answer(evict_beside("k-broker-1",
+                                   pod_list("k-broker-0", "'deletionTimestamp':'now',", RUNNING), &grants),
+                      ADMISSION_WAITS, "holds the drain slot");
+        assert_answer(evict_beside("k-broker-1", NULL, &grants), ADMISSION_WAITS, "holds the drain slot");
+        holder.state = "down";
+        assert_answer(evict_beside("k-broker-1", running, &grants), ADMISSION_WAITS, "holds the drain slot");
+}
+
+static void pods_on_one_node_are_judged_together_and_share_the_slot(void **state)
+{
+        const json_t *stranded = pod_list("k-broker-0", "", "'conditions':[{'reason':'Unschedulable'}]");
+        struct doc_condition voters = {"", "", STOP_WAIT_NEVER, CAUSE_TOO_FEW_VOTERS};
+        struct check_doc check = {.common.freshness = DOC_CURRENT, .conditions = {&voters, 0}};
+        static char id[DRAIN_TEXT_MAX];
+
+        (void)state;
+        assert_int_equal(evict_beside("k-broker-0", pod_list("k-controller-0", "", RUNNING), NULL),
+                         ADMISSION_DRAIN);
+        assert_true(a.host.scope == HOST_MAY_GO_DOWN && a.host.n_neighbours == 1 &&
+                    a.host.neighbours[0] == 0);
+        pod_drain_id(&a.pod, "nonce", id);
+        holder = (struct doc_drain){.broker = 100, .state = "down", .id = id};
+        cluster.common.holders.n = 1;
+        assert_answer(evict_beside("k-controller-0", pod_list("k-broker-0", "", RUNNING), NULL),
+                      ADMISSION_WAITS, "holds the drain slot");
+        assert_int_equal(evict_beside("k-controller-0", stranded, NULL), ADMISSION_CHECK);
+        assert_true(host_stop_includes(&a.host, 100));
+        assert_int_equal(admission_on_check(&a, &check), ADMISSION_DRAIN);
+        check.conditions.n = 1;
+        assert_answer(admission_on_check(&a, &check), ADMISSION_WAITS, "cannot stop together");
+        pod_drain_id(&(struct pod){.name = "k-broker-0", .uid = "u0", .node = "other"}, "nonce", id);
+        assert_answer(evict_beside("k-controller-0", stranded, NULL), ADMISSION_WAITS,
+                      "holds the drain slot");
+}
+
+static void a_fault_of_the_gate_does_not_exempt_an_unready_pod(void **state)
+{
+        const struct controller_result denied = {.http_status = 403, .message = "grant the ACL"};
+
+        (void)state;
+        assert_int_equal(admission_on_pods(&a, pod_list("k-broker-0", "", RUNNING)), ADMISSION_READ_PEERS);
+        assert_int_equal(admission_on_peers(&a, NULL), ADMISSION_READ_BUDGETS);
+        assert_int_equal(admission_on_budgets(&a, NULL), ADMISSION_READ_CLUSTER);
+        assert_answer(admission_on_reply(&a, ADMISSION_READ_CLUSTER, &denied, false), ADMISSION_WAITS, "ACL");
+        assert_answer(admission_on_reply(&a, ADMISSION_DRAIN, &denied, false), ADMISSION_WAITS, "ACL");
+}
+
+static void a_pod_with_two_budgets_takes_no_slot(void **state)
+{
+        static const char budget[] = "{'spec':{'selector':{}},'status':{'disruptionsAllowed':1}}";
+
+        (void)state;
+        assert_int_equal(read_pod("", READY RUNNING), ADMISSION_READ_BUDGETS);
+        assert_answer(admission_on_budgets(&a, parse("{'items':[%s,%s]}", budget, budget)), ADMISSION_WAITS,
+                      "two disruption budgets");
+}
+
+static void another_cluster_in_the_namespace_does_not_match(void **state)
+{
+        json_t *rows = parse("[]");
+
+        (void)state;
+        assert_false(gate_doctor_rows_match(rows));
+        assert_int_equal(
+                gate_doctor_add_pods(rows, pod_list("k-broker-1", "", RUNNING), &a.policy.rules, &cluster),
+                0);
+        assert_true(gate_doctor_rows_match(rows));
+        assert_int_equal(
+                gate_doctor_add_pods(rows, pod_list("j-broker-0", "", RUNNING), &a.policy.rules, &cluster),
+                0);
+        assert_false(gate_doctor_rows_match(rows));
+        assert_contains(map("j-broker-0", "").why.text, "another pod");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 TEST(each_method_finds_the_node),
+                TEST(an_unused_grant_passes_to_another_pod_first),
+                TEST(pods_on_one_node_are_judged_together_and_share_the_slot),
+                TEST(a_fault_of_the_gate_does_not_exempt_an_unready_pod),
+                TEST(a_pod_with_two_budgets_takes_no_slot),
+                TEST(another_cluster_in_the_namespace_does_not_match),
                 TEST(methods_that_disagree_give_no_node),
                 TEST(a_shared_address_needs_another_method),
                 TEST(name_rules_are_validated),
