@@ -103,7 +103,7 @@ sidecar_dep = declare_dependency(link_with: sidecar_lib, include_directories: in
 sidecar_exe = executable('stepdown-sidecar', 'main.c', dependencies: [sidecar_dep], install: true,
     install_dir: get_option('prefix') / get_option('sbindir'))
 
-executable('generator', 'generator/generator.c', dependencies: [sidecar_dep], install: true,
+generator_exe = executable('generator', 'generator/generator.c', dependencies: [sidecar_dep], install: true,
     install_dir: get_option('prefix') / get_option('libexecdir') / 'stepdown')
 install_symlink('stepdown-generator', install_dir: get_option('prefix') / 'lib' / 'systemd' / 'system-generators',
     pointing_to: '../../..' / get_option('libexecdir') / 'stepdown' / 'generator')

@@ -12,4 +12,4 @@ subdir('lint')
 subdir('gate')
 
 # What ./demo needs: everything that is installed, and the load generator.
-alias_target('demo', broker_exe, sidecar_exe, hook_exe, cli_link, completion, loadgen_link)
+alias_target('demo', broker_exe, sidecar_exe, hook_exe, generator_exe, cli_link, completion, loadgen_link)

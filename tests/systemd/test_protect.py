@@ -110,7 +110,8 @@ class Privileges(OneHost):
         self.start(settings=with_password("first"))
         self.protect()
         self.sh(f"{AS_BROKER} ln -sf /etc/root-only {PROPERTIES}")
-        for command in (*QUERIES, "protect --dry-run", f"topics list --bootstrap 127.0.0.1:9 --command-config {CLIENT}"):
+        named = f"topics list --bootstrap 127.0.0.1:9 --command-config {CLIENT}"
+        for command in (*QUERIES, "protect --dry-run", named):
             with self.subTest(command):
                 self.assertIn("Permission denied", self.sh(f"! stepdown {command}"))
 
@@ -156,7 +157,8 @@ class Privileges(OneHost):
                 self.protect()
                 self.sh(f"{AS_BROKER} ln -s /etc/root-only {RECORD}.tmp; {AS_BROKER} ln -s /etc/root-only {RECORD}")
                 self.begin_stop()
-                self.assertEqual(self.sh(f"ps -o ruser=,euser=,suser= {self.show('ControlPID')}").split(), ["broker"] * 3)
+                users = self.sh(f"ps -o ruser=,euser=,suser= {self.show('ControlPID')}")
+                self.assertEqual(users.split(), ["broker"] * 3)
                 self.end_wait()
                 self.assertEqual(self.sh("cat /etc/root-only"), "word=only-for-root")
                 self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "skipped")
@@ -282,7 +284,8 @@ class Model(OneHost):
     def test_a_stopped_unit_needs_only_the_name_of_its_file(self):
         self.start(PLAIN.replace(JVM, f"/bin/sh -c 'exec {JVM}'"))
         self.sh("systemctl stop kafka")
-        self.assertIn("broker.id: 1", self.sh("cd /etc; stepdown protect kafka --no-verify --properties kafka/server.properties"))
+        output = self.sh("cd /etc; stepdown protect kafka --no-verify --properties kafka/server.properties")
+        self.assertIn("broker.id: 1", output)
 
 
 if __name__ == "__main__":
