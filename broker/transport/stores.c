@@ -1,8 +1,13 @@
 #include "transport/stores.h"
 
+#include <dirent.h>
+#include <fnmatch.h>
 #include <gnutls/pkcs12.h>
 #include <gnutls/x509.h>
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/fs.h"
 #include "transport/jks.h"
@@ -43,6 +48,90 @@ static int read_store(const char *path, const char *pem, struct buf *out, struct
                                   "-srckeystore '%.200s' -destkeystore store.p12 -deststoretype PKCS12",
                                   path, path);
         return 0;
+}
+
+static bool is_directory(const char *path)
+{
+        struct stat st;
+
+        return is_set(path) && stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+}
+
+/* The last pattern is that of `openssl rehash`. */
+static int is_ca_file(const struct dirent *e)
+{
+        return fnmatch("*.crt", e->d_name, FNM_PERIOD) == 0 || fnmatch("*.pem", e->d_name, FNM_PERIOD) == 0 ||
+               fnmatch("????????.[0-9]", e->d_name, FNM_PERIOD) == 0;
+}
+
+/* Stops at the first error of @fn, and returns it. */
+static int for_each_ca_file(const char *directory, int (*fn)(const char *path, void *userdata),
+                            void *userdata)
+{
+        cleanup_with(freep) struct dirent **entries = NULL;
+        int n = scandir(directory, &entries, is_ca_file, alphasort);
+        int r = n < 0 ? -errno : 0;
+        char path[PATH_MAX];
+
+        for (int i = 0; i < n; i++) {
+                (void)snprintf(path, sizeof(path), "%s/%s", directory, entries[i]->d_name);
+                if (r == 0)
+                        r = fn(path, userdata);
+                free(entries[i]);
+        }
+        return r;
+}
+
+static int append_ca_file(const char *path, void *out)
+{
+        cleanup_with(buf_donep) struct buf file = {0};
+        int r = fs_read_file(path, STORE_MAX_BYTES, &file);
+
+        /* The kubelet removes the link to a Secret's key after the key itself. */
+        if (r == -ENOENT)
+                return 0;
+        if (r < 0 || !is_pem(&file))
+                return r;
+        return buf_append(out, file.data, file.len) ?: buf_append_str(out, "\n");
+}
+
+static int read_trust(const struct tls_settings *s, struct buf *out, struct reason *why)
+{
+        const char *path = s->truststore_location;
+        int r;
+
+        if (is_set(s->truststore_pem) || !is_directory(path))
+                return read_store(path, s->truststore_pem, out, why);
+        r = for_each_ca_file(path, append_ca_file, out);
+        /* Empty output would mean the system's CAs. */
+        if (r < 0 || out->len == 0)
+                return reason_set(why, "cannot read the CA certificates in %.200s: %s", path,
+                                  r < 0 ? strerror(-r) : "it has no PEM file named *.crt or *.pem");
+        return 0;
+}
+
+static int stamp_file(const char *path, void *userdata)
+{
+        uint64_t *stamp = userdata;
+        struct stat st;
+
+        if (is_set(path) && stat(path, &st) == 0)
+                *stamp = 31 * *stamp + st.st_ino + st.st_size + (uint64_t)st.st_ctim.tv_sec * 1000000000 +
+                         st.st_ctim.tv_nsec;
+        return 0;
+}
+
+uint64_t stores_stamp(const struct tls_settings *s)
+{
+        const char *paths[] = {s->keystore_location, s->certificate_location, s->key_location,
+                               s->truststore_location};
+        uint64_t stamp = 0;
+
+        for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+                stamp_file(paths[i], &stamp);
+        if (is_directory(s->truststore_location))
+                (void)for_each_ca_file(s->truststore_location, stamp_file, &stamp); /* a load reports it */
+        return stamp;
 }
 
 /* @setting: the password that -EKEYREJECTED refers to. */
@@ -296,7 +385,7 @@ int stores_load_trust(const struct tls_settings *s, gnutls_certificate_credentia
 {
         const char *name = is_set(s->truststore_pem) ? "ssl.truststore.certificates" : s->truststore_location;
         cleanup_with(buf_donep) struct buf data = {0};
-        int r = read_store(s->truststore_location, s->truststore_pem, &data, why);
+        int r = read_trust(s, &data, why);
 
         if (r < 0 || data.len == 0)
                 return r;

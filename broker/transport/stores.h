@@ -12,3 +12,5 @@ int stores_load_trust(const struct tls_settings *s, gnutls_certificate_credentia
         must_check;
 /* Appends the CAs in PEM, for libcurl; nothing if no trust store is configured. */
 int stores_export_trust(const struct tls_settings *s, struct buf *out, struct reason *why) must_check;
+/* A number that changes with any file of @s, including those in a directory of CA certificates. */
+uint64_t stores_stamp(const struct tls_settings *s);

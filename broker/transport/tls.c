@@ -5,7 +5,6 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "transport/peer.h"
 #include "transport/stores.h"
@@ -87,25 +86,11 @@ static int64_t earliest_expiry(gnutls_certificate_credentials_t x509)
         return earliest;
 }
 
-static uint64_t stamp_files(const struct tls_settings *s)
-{
-        const char *paths[] = {s->keystore_location, s->certificate_location, s->key_location,
-                               s->truststore_location};
-        uint64_t stamp = 0;
-        struct stat st;
-
-        for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
-                if (is_set(paths[i]) && stat(paths[i], &st) == 0)
-                        stamp = 31 * stamp + st.st_ino + st.st_size +
-                                (uint64_t)st.st_ctim.tv_sec * 1000000000 + st.st_ctim.tv_nsec;
-        return stamp;
-}
-
 int tls_context_reload(struct tls_context *c, bool force, struct reason *why)
 {
         cleanup_with(credentials_unrefp) struct credentials *fresh = NULL;
         struct credentials *old;
-        uint64_t stamp = stamp_files(&c->settings);
+        uint64_t stamp = stores_stamp(&c->settings);
 
         if (!force && stamp == c->files_stamp)
                 return 0;
@@ -173,7 +158,7 @@ struct tls_context *tls_context_free(struct tls_context *c)
 
 int tls_context_renew(struct tls_context *c, struct tls_context **ret, struct reason *why)
 {
-        uint64_t stamp = stamp_files(&c->settings);
+        uint64_t stamp = stores_stamp(&c->settings);
 
         if (stamp == c->files_stamp)
                 return 0;

@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -62,6 +63,42 @@ static void a_jks_trust_store_needs_no_password_but_rejects_a_wrong_one(void **s
         assert_fails(trust("trust.jceks", "secret"), "keytool -importkeystore");
 }
 
+static void export_to(const char *store, const char *path)
+{
+        cleanup_with(buf_donep) struct buf pem = {0};
+
+        assert_int_equal(
+                stores_export_trust(&(struct tls_settings){.truststore_location = (char *)store}, &pem, &why),
+                0);
+        assert_int_equal(fs_write_atomic(path, pem.data, pem.len), 0);
+}
+
+static void every_ca_file_of_a_directory_is_trusted_and_watched(void **state)
+{
+        const char *names[] = {"ca.crt.disabled", "ca.crt", "ca-2026.crt"};
+        char directory[] = "/tmp/stepdown-stores-XXXXXX", paths[3][64];
+        const struct tls_settings settings = {.truststore_location = directory};
+        uint64_t stamp;
+
+        (void)state;
+        assert_non_null(mkdtemp(directory));
+        for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+                (void)snprintf(paths[i], sizeof(paths[i]), "%s/%s", directory, names[i]);
+        export_to("key.jks", paths[0]);
+        assert_fails(trust(directory, NULL), "no PEM file");
+        export_to("trust-40.jks", paths[1]);
+        export_to("key.jks", paths[2]);
+        assert_int_equal(trust(directory, NULL), 41);
+
+        stamp = stores_stamp(&settings);
+        assert_int_equal(truncate(paths[1], 0), 0);
+        assert_int_not_equal(stores_stamp(&settings), stamp);
+        assert_int_equal(trust(directory, NULL), 1);
+        for (size_t i = 0; i < ARRAY_SIZE(paths); i++)
+                assert_int_equal(unlink(paths[i]), 0);
+        assert_int_equal(rmdir(directory), 0);
+}
+
 static void a_jks_key_has_a_password_of_its_own(void **state)
 {
         (void)state;
@@ -99,6 +136,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(every_certificate_of_a_large_store_is_trusted),
                 cmocka_unit_test(a_jks_trust_store_needs_no_password_but_rejects_a_wrong_one),
+                cmocka_unit_test(every_ca_file_of_a_directory_is_trusted_and_watched),
                 cmocka_unit_test(a_jks_key_has_a_password_of_its_own),
                 cmocka_unit_test(keytools_elliptic_curve_key_is_read_from_pkcs12),
                 cmocka_unit_test(a_truncated_jks_store_is_rejected_even_without_its_password),
