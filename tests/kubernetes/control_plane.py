@@ -1,14 +1,16 @@
 """A real Kubernetes on one machine: etcd, API server, controllers, scheduler, kubelet, containerd, in namespaces of their own.
 
-The programs come from $KUBE_BIN_DIR (tests/kubernetes/fetch_kubernetes makes them) and from Debian's packages containerd,
+The programs come from $KUBE_BIN_DIR (`tests/support/setup kubernetes` installs them) and from Debian's packages containerd,
 runc, containernetworking-plugins and etcd-server. Everything runs below one process, and ends with it.
 """
 
+import contextlib
 import fcntl
 import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import tarfile
 from pathlib import Path
@@ -54,22 +56,47 @@ KUBELET = {
     "cgroupDriver": "cgroupfs", "cgroupsPerQOS": False, "enforceNodeAllocatable": [], "failSwapOn": False, "makeIPTablesUtilChains": False,
     "readOnlyPort": 0, "clusterDNS": [NODE_ADDRESS], "clusterDomain": "cluster.local", "protectKernelDefaults": False,
     "evictionHard": {"memory.available": "10Mi"}, "localStorageCapacityIsolation": False, "syncFrequency": "5s",
+    "healthzPort": 0, "imageGCHighThresholdPercent": 100,
 }
 
 
-def why_not():
+def why_not(images=True):
     folder = os.environ.get("KUBE_BIN_DIR")
     if not folder:
-        return "KUBE_BIN_DIR is not set; tests/kubernetes/fetch_kubernetes makes what belongs there"
+        return "KUBE_BIN_DIR is not set; `tests/support/setup kubernetes` fills build/kubernetes"
     missing = [p for p in PROGRAMS if not (Path(folder) / p).exists()]
     if missing:
         return f"{folder} lacks {', '.join(missing)}"
     missing = [package for program, package in PACKAGES.items() if not shutil.which(program)]
     if missing:
         return f"these packages are not installed: {', '.join(missing)}"
-    if not (IMAGES / "stepdown.tar").exists():
+    if images and not (IMAGES / "stepdown.tar").exists():
         return f"there are no images: run manifests/build-image {IMAGES}, or set STEPDOWN_IMAGES"
     return "needs root" if os.getuid() else ""
+
+
+@contextlib.contextmanager
+def machine_settings():
+    """Clusters share the machine's sysctls, mount points and cgroups. The last one to end restores them."""
+    saved = Path("/run/stepdown-test-kubernetes.json")
+    with open("/run/stepdown-test-kubernetes.lock", "ab") as users:
+        fcntl.flock(users, fcntl.LOCK_SH)
+        before = {"sysctls": {name: Path("/proc/sys", name).read_text(encoding="ascii") for name in SYSCTLS},
+                  "absent": [folder for folder in PRIVATE if not Path(folder).exists()]}
+        with contextlib.suppress(FileExistsError), saved.open("x", encoding="ascii") as file:
+            json.dump(before, file)
+        yield
+        try:
+            fcntl.flock(users, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return
+        before = json.loads(saved.read_text(encoding="ascii"))
+        saved.unlink()
+        for name, value in before["sysctls"].items():
+            Path("/proc/sys", name).write_text(value, encoding="ascii")
+        for folder in filter(os.path.exists, before["absent"]):
+            os.rmdir(folder)
+        subprocess.run("find /sys/fs/cgroup/*/k8s.io -depth -type d -exec rmdir {} + 2>/dev/null", shell=True, check=False)
 
 
 class Pods:
@@ -87,12 +114,14 @@ class Pods:
 
 
 class ControlPlane:
-    def __init__(self, directory, build, service_accounts=False):
+    def __init__(self, directory, build, service_accounts=False, nodes=1):
         """@service_accounts: each controller has its own, as in kubeadm's and managed clusters."""
         self.dir, self.build, self.service_accounts = Path(directory), Path(build), service_accounts
         self.bin = Path(os.environ["KUBE_BIN_DIR"]).resolve()
-        self.inside = self.lock = None
-        self.sysctls, self.made = {}, []
+        self.inside, self.machine = None, contextlib.ExitStack()
+        # Each node has its own kubelet, containerd and directory. They share the bridge and its address.
+        self.nodes = {f"node-{i + 1}": self.dir / f"n{i + 1}" if i else self.dir for i in range(nodes)}
+        self.kubelets = {}
         self.logs = self.dir / "logs"
 
     # --- running things inside ---
@@ -120,20 +149,15 @@ class ControlPlane:
 
     # --- set-up ---
     def up(self):
-        # One at a time: down() restores sysctls and removes mount points that belong to the whole machine.
-        self.lock = os.open("/run/stepdown-test-kubernetes.lock", os.O_CREAT | os.O_RDWR, 0o600)
-        fcntl.flock(self.lock, fcntl.LOCK_EX)
+        self.machine.enter_context(machine_settings())
         self.logs.mkdir(parents=True)
-        for folder in ("run", "cni", "certs", "kubelet"):
-            (self.dir / folder).mkdir()
+        (self.dir / "certs").mkdir()
         self.holder = subprocess.Popen(
             ["unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sleep", "infinity"], stdin=subprocess.DEVNULL
         )
         children = Path(f"/proc/{self.holder.pid}/task/{self.holder.pid}/children")
         self.inside = c.wait_for("the namespaces are there", lambda: children.read_text(encoding="ascii").strip(), 10)
         self.run("ip", "link", "set", "lo", "up")
-        self.sysctls = {name: Path("/proc/sys", name).read_text(encoding="ascii") for name in SYSCTLS}
-        self.made = [Path(folder) for folder in PRIVATE if not Path(folder).exists()]
         for folder in PRIVATE:
             Path(folder).mkdir(parents=True, exist_ok=True)
             self.run("mount", "-t", "tmpfs", "tmpfs", folder)
@@ -142,7 +166,7 @@ class ControlPlane:
                         ("addr", "add", "10.96.0.1/32", "dev", "pods0"), ("link", "set", "pods0", "up")):
             self.run("ip", *command)
         self.start_api()
-        self.start_node()
+        self.start_nodes()
 
     def start_api(self):
         ca = self.dir / "certs" / "apiserver.crt"  # signed by itself, and made at its start
@@ -161,56 +185,79 @@ class ControlPlane:
             f"--service-account-key-file={accounts}", f"--service-account-signing-key-file={accounts}", "--service-account-issuer=https://kubernetes.default.svc",
             f"--token-auth-file={self.dir}/certs/tokens.csv", "--authorization-mode=RBAC", "--enable-priority-and-fairness=false",
         )
-        c.wait_for("the API server is ready", lambda: self.kubectl("get", "--raw", "/readyz", check=False).returncode == 0, 60, 0.3)
+        c.wait_for("the API server is ready", lambda: self.kubectl("get", "--raw", "/readyz", check=False).returncode == 0, 180, 0.3)
         self.spawn("controllers", self.bin / "kube-controller-manager", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false",
                    f"--service-account-private-key-file={accounts}", f"--root-ca-file={ca}", f"--use-service-account-credentials={self.service_accounts}")
         self.spawn("scheduler", self.bin / "kube-scheduler", f"--kubeconfig={self.dir}/admin.conf", "--leader-elect=false")
 
-    def start_node(self):
-        (self.dir / "cni" / "pods.conflist").write_text(json.dumps(CNI))
-        overlay = subprocess.run(["stat", "-f", "-c", "%T", self.dir], capture_output=True, text=True, check=True).stdout.strip() != "overlayfs"
-        (self.dir / "containerd.toml").write_text(CONTAINERD.format(dir=self.dir, snapshotter="overlayfs" if overlay else "native"))
-        self.spawn("containerd", "containerd", "--config", self.dir / "containerd.toml")
-        c.wait_for("containerd answers", lambda: self.ctr("version", check=False).returncode == 0, 30, 0.2)
+    def start_runtime(self, node):
+        home = self.nodes[node]
+        for folder in ("run", "cni", "kubelet"):
+            (home / folder).mkdir(parents=True)
+        (home / "cni" / "pods.conflist").write_text(json.dumps(CNI))
+        overlay = subprocess.run(["stat", "-f", "-c", "%T", home], capture_output=True, text=True, check=True).stdout.strip() != "overlayfs"
+        (home / "containerd.toml").write_text(CONTAINERD.format(dir=home, snapshotter="overlayfs" if overlay else "native"))
+        self.spawn(f"containerd-{node}", "containerd", "--config", home / "containerd.toml")
+        c.wait_for("containerd answers", lambda: self.ctr("version", node=node, check=False).returncode == 0, 60, 0.2)
+
+    def start_nodes(self):
+        for node in self.nodes:
+            self.start_runtime(node)
         self.import_image("localhost/pause:1", ["/bin/sleep"], ["/bin/sleep", "infinity"])
-        (self.dir / "kubelet.json").write_text(json.dumps({**KUBELET, "containerRuntimeEndpoint": f"unix://{self.dir}/run/containerd.sock"}))
-        self.start_kubelet()
-        c.wait_for("the node is ready", self.node_ready, 60, 0.5)
+        for port, node in enumerate(self.nodes, 10350):
+            self.start_kubelet(node, port)
         self.spawn("names", "/usr/bin/python3", Path(__file__).parent / "name_server.py", NODE_ADDRESS, SERVER, "admin-token", self.dir / "certs" / "apiserver.crt")
         (self.dir / "resolv.conf").write_text(f"nameserver {NODE_ADDRESS}\noptions timeout:1 attempts:5\n")
         self.run("mount", "--bind", self.dir / "resolv.conf", os.path.realpath("/etc/resolv.conf"))
 
-    def start_kubelet(self):
-        self.kubelet = self.spawn(
-            "kubelet", self.bin / "kubelet", f"--config={self.dir}/kubelet.json", f"--kubeconfig={self.dir}/admin.conf", f"--root-dir={self.dir}/kubelet",
-            f"--cert-dir={self.dir}/certs", "--hostname-override=node-1", f"--node-ip={NODE_ADDRESS}",
+    def start_kubelet(self, node, port):
+        home = self.nodes[node]
+        own = {"containerRuntimeEndpoint": f"unix://{home}/run/containerd.sock", "port": port, "podLogsDir": f"/var/log/pods/{node}"}
+        (home / "kubelet.json").write_text(json.dumps(KUBELET | own))
+        self.kubelets[node] = self.spawn(
+            f"kubelet-{node}", self.bin / "kubelet", f"--config={home}/kubelet.json", f"--kubeconfig={self.dir}/admin.conf", f"--root-dir={home}/kubelet",
+            f"--cert-dir={home}/certs", f"--hostname-override={node}", f"--node-ip={NODE_ADDRESS}",
         )
+        # Kubelets that start together race for the device plugins' socket, whose path is fixed.
+        c.wait_for(f"{node} is ready", lambda: self.node_ready(node), 180, 0.5)
 
-    def node_ready(self):
-        node = self.get("node", "node-1")
+    @contextlib.contextmanager
+    def node_lost(self, node):
+        """Its kubelet stalls and its pods lose the network. No connection is closed."""
+        pods = self.get("pods", "--all-namespaces", f"--field-selector=spec.nodeName={node}")["items"]
+        addresses = [f" {pod['status'].get('podIP')}/" for pod in pods]
+        networks = [name for name in self.run("ls", "/run/netns").stdout.split()
+                    if any(a in self.run("ip", "-n", name, "address", check=False).stdout for a in addresses)]
+        os.killpg(self.kubelets[node].pid, signal.SIGSTOP)
+        try:
+            for name in networks:
+                self.run("ip", "-n", name, "link", "set", "eth0", "down")
+            yield
+        finally:
+            for name in networks:
+                self.run("ip", "-n", name, "link", "set", "eth0", "up")
+                self.run("ip", "-n", name, "route", "replace", "default", "via", NODE_ADDRESS)
+            os.killpg(self.kubelets[node].pid, signal.SIGCONT)
+
+    def node_ready(self, name):
+        node = self.get("node", name)
         return node and any(x["type"] == "Ready" and x["status"] == "True" for x in node["status"]["conditions"])
 
-    def ctr(self, *args, check=True):
-        return self.run("ctr", "--address", self.dir / "run" / "containerd.sock", "--namespace", "k8s.io", *args, check=check)
+    def ctr(self, *args, node="node-1", check=True):
+        return self.run("ctr", "--address", self.nodes[node] / "run" / "containerd.sock", "--namespace", "k8s.io", *args, check=check)
 
     def down(self):
         if self.inside:
             self.holder.kill()  # and with its first process all that run inside
             self.holder.wait()
-            for name, value in self.sysctls.items():
-                Path("/proc/sys", name).write_text(value, encoding="ascii")
-            for folder in self.made:
-                folder.rmdir()
-            subprocess.run("find /sys/fs/cgroup/*/k8s.io -depth -type d -exec rmdir {} + 2>/dev/null", shell=True, check=False)
-        if self.lock is not None:
-            os.close(self.lock)
-            self.lock = None
+        self.machine.close()
 
     # --- images ---
     def import_built_image(self, name):
         """Load an image of manifests/build-image as localhost/NAME:test. With the tag `latest`, the kubelet would pull it."""
-        self.ctr("images", "import", IMAGES / f"{name}.tar")
-        self.ctr("images", "tag", f"localhost/{name}:latest", f"localhost/{name}:test")
+        for node in self.nodes:
+            self.ctr("images", "import", IMAGES / f"{name}.tar", node=node)
+            self.ctr("images", "tag", f"localhost/{name}:latest", f"localhost/{name}:test", node=node)
 
     def import_image(self, name, programs, command=None, root=None):
         """Programs of this machine, with the libraries they need, as an image; @root: files laid over that."""
@@ -229,7 +276,8 @@ class ControlPlane:
         for folder in ("etc", "tmp", "run", "var/lib"):
             (files / folder).mkdir(parents=True, exist_ok=True)
         self._archive(name, command or ["/bin/sh"], work, files)
-        self.ctr("images", "import", work / "image.tar")
+        for node in self.nodes:
+            self.ctr("images", "import", work / "image.tar", node=node)
 
     @staticmethod
     def _archive(name, command, work, files):
