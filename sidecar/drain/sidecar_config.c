@@ -119,6 +119,9 @@ const struct config_row sidecar_config_rows[] = {
         {"gate.probe.pod", CONFIG_STRING, AT(gate_probe_pod), "", .reloadable = true,
          .help = "Stand-alone gate: a name that no pod has. `stepdown doctor` evicts it in a dry run to test "
                  "the webhook; empty: no test."},
+        {"gate.pod.pattern", CONFIG_STRING, AT(gate_pod_pattern), "", .reloadable = true,
+         .help = "Stand-alone gate: the extended regular expression for the pod names for which the webhook "
+                 "fails closed. `stepdown doctor` fails if it misses a selected pod; empty: no test."},
         {"gate.tls.cert.file", CONFIG_STRING, AT(gate_cert_file), "",
          .help = "PEM certificate chain of the gate."},
         {"gate.tls.key.file", CONFIG_STRING, AT(gate_key_file), "",

@@ -121,6 +121,7 @@ static void on_pods(const struct api_reply *reply, void *userdata)
                 return;
         } else {
                 gate_doctor_judge_pods(d->pods, d->config->gate_selector, cluster_of(d), &d->findings);
+                gate_doctor_judge_names(d->pods, d->config->gate_pod_pattern, &d->findings);
                 note_match(d);
         }
         probe_webhook(d);

@@ -1,6 +1,7 @@
 #include "kube/gate_doctor_core.h"
 
 #include <inttypes.h>
+#include <regex.h>
 #include <string.h>
 
 #include "base/json_get.h"
@@ -125,6 +126,31 @@ void gate_doctor_judge_pods(const json_t *rows, const char *selector, const stru
         else
                 findings_add(f, "mapping", FINDING_UNKNOWN, "",
                              "not tested because Kafka's nodes are unknown");
+}
+
+void gate_doctor_judge_names(const json_t *rows, const char *pattern, struct findings *f)
+{
+        static const char fix[] = "set the chart's podPattern to match the names of all of Kafka's pods";
+        regex_t names;
+
+        if (!pattern[0])
+                return;
+        if (regcomp(&names, pattern, REG_EXTENDED | REG_NOSUB) != 0) {
+                findings_add(f, "failure_policy", FINDING_FAILED, fix,
+                             "%s is not an extended regular expression", pattern);
+                return;
+        }
+        for (size_t i = 0; i < json_array_size(rows); i++) {
+                const char *pod = json_get_text(json_array_get(rows, i), "pod");
+
+                if (regexec(&names, pod, 0, NULL, 0) == 0)
+                        continue;
+                findings_add(f, "failure_policy", FINDING_FAILED, fix,
+                             "pod %s does not match %s, so it can be evicted while the gate is down", pod,
+                             pattern);
+                break;
+        }
+        regfree(&names);
 }
 
 bool gate_doctor_rows_match(const json_t *rows)

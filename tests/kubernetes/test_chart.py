@@ -72,6 +72,11 @@ class Chart(unittest.TestCase):
         self.assertEqual(r.returncode, 0, r.stderr)
         return [d for d in yaml.safe_load_all(r.stdout) if d]
 
+    def test_every_namespaced_object_names_its_namespace(self):
+        for d in self.render(EVERYTHING, "prod"):
+            cluster_wide = d["kind"].startswith(("Cluster", "Validating"))
+            self.assertEqual(d["metadata"].get("namespace"), None if cluster_wide else "prod", d["kind"])
+
     def test_the_budget_allows_concurrent_stops_only_behind_the_gate(self):
         for gate, budget in ((True, 3), (False, 1)):
             values = {"config": {"drain.slot.max.unavailable": 3}, "evictionGate": {"enabled": gate}}

@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 import shutil
 import subprocess
 import tempfile
@@ -29,7 +30,8 @@ class Chart(unittest.TestCase):
         r = template(values)
         self.assertEqual(r.returncode, 0, r.stderr)
         documents = [d for d in yaml.safe_load_all(r.stdout) if d]
-        self.files = find(documents, "ConfigMap", "g")["data"]
+        annotations = find(documents, "Deployment", "g")["spec"]["template"]["metadata"]["annotations"]
+        self.files = {k.removeprefix("stepdown/"): v for k, v in annotations.items() if k.startswith("stepdown/")}
         self.config = yaml.safe_load(self.files["sidecar.yaml"])
         self.webhooks = find(documents, "ValidatingWebhookConfiguration", "g.prod")["webhooks"]
         self.secret = {
@@ -56,7 +58,7 @@ class Chart(unittest.TestCase):
             )
             (root / "webhook").mkdir()
             for path, text in files.items():
-                (root / path).write_text(text.replace("/etc/stepdown", name).replace("/etc/kafka-client", name))
+                (root / path).write_text(re.sub("/etc/(stepdown|kafka-client|kafka-ca)", name, text))
             command = [c.find_build() / "sidecar/stepdown-sidecar", "--check-config", "--config", root / "sidecar.yaml"]
             r = subprocess.run(
                 command + (["--set", extra] if extra else []), capture_output=True, text=True, check=False
@@ -101,7 +103,7 @@ class Chart(unittest.TestCase):
         }
         self.render(selector=selector, deletions=True, nodeId={"names": ""})
         self.assertEqual((self.config["gate.selector"], self.config["gate.id.names"]), ("a,!b,c notin (x,y)", ""))
-        self.assertEqual([w.get("objectSelector") for w in self.webhooks], [None, selector])
+        self.assertEqual([w.get("objectSelector") for w in self.webhooks], [None, None, selector, selector])
 
     def test_a_strimzi_user_needs_no_client_properties(self):
         for authentication in ("tls", "scram-sha-512"):
@@ -119,9 +121,34 @@ class Chart(unittest.TestCase):
         self.assertEqual(self.check_config(), "configuration is valid\n")
 
     def test_a_gate_that_only_warns_never_fails_a_request(self):
-        for mode, policy in (("enforce", "Fail"), ("warn", "Ignore")):
+        for mode, policies in (("enforce", ["Fail", "Ignore"]), ("warn", ["Ignore"])):
             self.render(mode=mode, failurePolicy="Fail", deletions=True)
-            self.assertEqual([w["failurePolicy"] for w in self.webhooks], [policy] * 2)
+            self.assertEqual([w["failurePolicy"] for w in self.webhooks], policies * 2)
+
+    def test_a_new_release_fails_closed_for_the_names_of_kafkas_pods(self):
+        for values, names in (
+            ({"preset": "strimzi"}, ["c-kafka-0", "c-pool-a-1000"]),
+            ({"preset": "bitnami"}, ["c-kafka-broker-0", "c-controller-12"]),
+            ({"preset": "confluent"}, ["c-3"]),
+            ({"preset": "koperator"}, ["c-0-x7k2p", "c-controller-3-x7k2p"]),
+            ({"podPattern": "a|b"}, ["a", "b"]),
+        ):
+            self.render(**values)
+            pattern, others = self.config["gate.pod.pattern"], ["db-0", "c-entity-operator-5d8f7c9b64-x7k2p", "ab"]
+            self.assertEqual([name for name in names + others if re.search(pattern, name)], names)
+            self.assertEqual([w["failurePolicy"] for w in self.webhooks], ["Fail", "Ignore"])
+            closed, rest = (w["matchConditions"][-1]["expression"] for w in self.webhooks)
+            self.assertIn(pattern, closed)
+            self.assertEqual(rest, f"!{closed}")
+
+    def test_every_namespaced_object_names_its_namespace(self):
+        for d in self.render(monitoring={"enabled": True}, leavingTaints=["a"]):
+            cluster_wide = d["kind"].startswith(("Cluster", "Validating"))
+            self.assertEqual(d["metadata"].get("namespace"), None if cluster_wide else "prod", d["kind"])
+
+    def test_with_an_own_certificate_and_token_every_rendering_is_the_same(self):
+        webhook = {"secretName": "mine", "caBundle": "PEM", "token": "a" * 40}
+        self.assertEqual(self.render(webhook=webhook), self.render(webhook=webhook))
 
     def test_the_only_budget_is_the_gates_own(self):
         (budget,) = (d for d in self.render() if d["kind"] == "PodDisruptionBudget")
@@ -134,6 +161,7 @@ class Chart(unittest.TestCase):
             ({"preset": ""}, "or selector"),
             ({"preset": "strimsi"}, "strimzi"),
             ({"kafka": {}}, "set kafka.bootstrap"),
+            ({"podPattern": "("}, "missing closing )"),
             ({"deletion": True}, "deletion"),
             ({"preset": "bitnami", "kafka": {"bootstrap": "k:1", "strimziUser": "u"}}, "needs the strimzi preset"),
             ({"webhook": {"secretName": "mine"}}, "needs webhook.caBundle"),

@@ -266,7 +266,7 @@ class GateCase(unittest.TestCase):
 
 
 class StrimziPods(GateCase):
-    shape_class, section = Strimzi, "Strimzi"
+    shape_class, section = Strimzi, "Strimzi with TLS"
 
     @classmethod
     def setUpClass(cls):

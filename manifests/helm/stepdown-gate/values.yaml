@@ -10,6 +10,9 @@ preset: ""
 cluster: ""
 # A label selector (matchLabels, matchExpressions) for all broker and controller pods. It replaces the preset's.
 selector: {}
+# An extended regular expression for the whole names of those pods, whose evictions fail while the gate is down.
+# Empty: the preset's, or with `selector` every name that ends in a number. `stepdown doctor` checks it.
+podPattern: ""
 
 # How to find a pod's node ID, in addition to the hosts that the nodes advertise.
 # null keeps the preset's method, and "" turns it off.
@@ -30,8 +33,9 @@ kafka:
 mode: enforce
 # Also check pod deletions, by which operators and RollingUpdate restart pods.
 deletions: false
-# While the gate is down or cannot reach Kafka: Ignore allows stops, and Fail rejects them.
-failurePolicy: Ignore
+# While the gate is down or cannot reach Kafka: Fail rejects the stops of Kafka's pods, and Ignore allows them.
+# Empty: Fail for a new release, while an upgraded one keeps its policy.
+failurePolicy: ""
 # Keys of node taints that announce the loss of a node, such as aws-node-termination-handler/spot-itn. A broker on
 # such a node is demoted as leaving. The gate gets permission to read nodes.
 leavingTaints: []

@@ -589,6 +589,22 @@ static void another_cluster_in_the_namespace_does_not_match(void **state)
         assert_contains(map("j-broker-0", "").why.text, "another pod");
 }
 
+static void the_doctor_finds_a_pod_that_fails_open(void **state)
+{
+        json_t *rows = parse("[{'pod': 'k-0'}, {'pod': 'quorum-0'}]");
+        static struct findings f;
+
+        (void)state;
+        gate_doctor_judge_names(rows, "", &f);
+        gate_doctor_judge_names(rows, "^(.+-[0-9]+)$", &f);
+        assert_int_equal(f.n, 0);
+        gate_doctor_judge_names(rows, "^(k-[0-9]+)$", &f);
+        assert_int_equal(f.items[0].result, FINDING_FAILED);
+        assert_contains(f.items[0].message, "pod quorum-0 does not match");
+        gate_doctor_judge_names(rows, "(", &f);
+        assert_contains(f.items[0].message, "not an extended regular expression");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -602,6 +618,7 @@ int main(void)
                 TEST(another_cluster_in_the_namespace_does_not_match),
                 TEST(methods_that_disagree_give_no_node),
                 TEST(a_shared_address_needs_another_method),
+                TEST(the_doctor_finds_a_pod_that_fails_open),
                 TEST(name_rules_are_validated),
                 TEST(a_review_of_a_deletion_names_its_pod),
                 TEST(other_pods_are_foreign),

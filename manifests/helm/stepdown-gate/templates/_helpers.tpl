@@ -6,29 +6,33 @@
 stepdown-probe.{{ .Release.Name }}
 {{- end }}
 
-{{/* Each manager's pod labels and node IDs. */}}
+{{/* Each manager's pod labels, pod names and node IDs. */}}
 {{- define "gate.presets" -}}
 strimzi:
   selector:
     matchLabels: {strimzi.io/kind: Kafka, strimzi.io/cluster: {{ quote . }}, strimzi.io/name: "{{ . }}-kafka"}
+  pattern: {{ . }}-.+-[0-9]+
   names: "*=0"
 bitnami:
   selector:
     matchLabels: {app.kubernetes.io/part-of: kafka, app.kubernetes.io/instance: {{ quote . }}}
     matchExpressions:
       - {key: app.kubernetes.io/component, operator: In, values: [broker, controller-eligible]}
+  pattern: {{ . }}(-.+)?-(broker|controller)-[0-9]+
   names: broker=100,controller=0
 confluent:
   selector:
     matchLabels: {app: {{ quote . }}, type: kafka}
+  pattern: {{ . }}-[0-9]+
   names: {{ . }}=0
 koperator:
   selector:
     matchLabels: {app: kafka, kafka_cr: {{ quote . }}}
+  pattern: {{ . }}(-controller)?-[0-9]+-[a-z0-9]+
   label: brokerId
 {{- end }}
 
-{{/* The preset with the user's changes: selector, label and names. */}}
+{{/* The preset with the user's changes: selector, pattern, label and names. */}}
 {{- define "gate.pods" -}}
 {{- $pods := dict }}
 {{- with .Values.preset }}
@@ -37,7 +41,10 @@ koperator:
 {{- end }}
 {{- if or .Values.selector.matchLabels .Values.selector.matchExpressions }}
 {{- $_ := set $pods "selector" .Values.selector }}
+{{- $_ := set $pods "pattern" ".+-[0-9]+" }}
 {{- end }}
+{{- $_ := set $pods "pattern" (printf "^(%s)$" (.Values.podPattern | default $pods.pattern)) }}
+{{- $_ := mustRegexMatch $pods.pattern "" }}
 {{- range $method, $value := .Values.nodeId }}
 {{- if kindIs "string" $value }}
 {{- $_ := set $pods $method $value }}
@@ -45,6 +52,16 @@ koperator:
 {{- end }}
 {{- $_ := required "set preset (strimzi, bitnami, confluent or koperator) or selector" $pods.selector }}
 {{- toJson $pods }}
+{{- end }}
+
+{{/* The user's choice, or else the installed release's. Chart 0.2.0 recorded it only in a ConfigMap. */}}
+{{- define "gate.failurePolicy" -}}
+{{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace .Release.Name }}
+{{- $installed := dig "spec" "template" "metadata" "annotations" "stepdown/sidecar.yaml" "" $deployment }}
+{{- if and $deployment (not $installed) }}
+{{- $installed = lookup "v1" "ConfigMap" .Release.Namespace .Release.Name | dig "data" "sidecar.yaml" "" }}
+{{- end }}
+{{- .Values.failurePolicy | default (get (fromYaml $installed) "gate.failure.policy" | title) | default "Fail" }}
 {{- end }}
 
 {{/* Takes a label selector, and prints it in kubectl's syntax. */}}
@@ -77,10 +94,13 @@ koperator:
   "gate.id.label" ($pods.label | default "")
   "gate.id.names" ($pods.names | default "")
   "gate.mode" .Values.mode
-  "gate.failure.policy" (lower .Values.failurePolicy)
+  "gate.failure.policy" (include "gate.failurePolicy" . | lower)
   "gate.probe.pod" (include "gate.probePod" .)
   "gate.tls.cert.file" "/etc/stepdown/webhook/tls.crt"
   "gate.tls.key.file" "/etc/stepdown/webhook/tls.key" }}
+{{- if eq (get $config "gate.failure.policy") "fail" }}
+{{- $_ := set $config "gate.pod.pattern" $pods.pattern }}
+{{- end }}
 {{- with .Values.leavingTaints }}
 {{- $_ := set $config "gate.leaving.taints" (join "," .) }}
 {{- end }}
@@ -108,7 +128,7 @@ client-ca.crt: {{ toJson . }}
 {{- end }}
 {{- if .Values.kafka.strimziUser }}
 client.properties: |
-  ssl.ca.location=/etc/kafka-client/cluster-ca.crt
+  ssl.ca.location=/etc/kafka-ca
   {{- if eq .Values.kafka.strimziAuthentication "tls" }}
   security.protocol=SSL
   ssl.certificate.location=/etc/kafka-client/user.crt

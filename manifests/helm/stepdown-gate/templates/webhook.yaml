@@ -1,6 +1,8 @@
 {{- $name := .Release.Name }}
 {{- $namespace := .Release.Namespace }}
 {{- $webhook := .Values.webhook }}
+{{- $pods := include "gate.pods" . | fromJson }}
+{{- $failsClosed := and (eq .Values.mode "enforce") (eq (include "gate.failurePolicy" .) "Fail") }}
 {{- /* A new certificate or token in an upgrade would disable the gate until its pods reload them. */}}
 {{- $data := (lookup "v1" "Secret" $namespace (printf "%s-webhook" $name)).data | default dict }}
 {{- if or $webhook.token (not $data.token) }}
@@ -19,12 +21,14 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-webhook
+  namespace: {{ quote $.Release.Namespace }}
 data: {{ toJson $data }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   selector: {{ include "gate.labels" . }}
   ports:
@@ -38,10 +42,13 @@ metadata:
   annotations: {{ toJson $webhook.annotations }}
 webhooks:
   {{- range $operation := ternary (list "evictions" "deletions") (list "evictions") .Values.deletions }}
-  - name: {{ $operation }}.gate.stepdown.internal
+  {{- /* A gate that fails closed splits the requests between two webhooks. It checks both kinds while it is up. */}}
+  {{- range $policy := ternary (list "Fail" "Ignore") (list "Ignore") $failsClosed }}
+  {{- $others := and $failsClosed (eq $policy "Ignore") }}
+  - name: {{ if $others }}other-{{ end }}{{ $operation }}.gate.stepdown.internal
     admissionReviewVersions: [v1]
     sideEffects: NoneOnDryRun
-    failurePolicy: {{ ternary "Ignore" $.Values.failurePolicy (eq $.Values.mode "warn") }}
+    failurePolicy: {{ $policy }}
     timeoutSeconds: 15
     namespaceSelector:
       matchLabels: {kubernetes.io/metadata.name: {{ quote $namespace }}}
@@ -59,11 +66,17 @@ webhooks:
       - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction]}
     matchConditions:
       - name: not-the-gate
-        expression: "!request.name.matches('^{{ $name }}-[a-z0-9]{6,10}-[a-z0-9]{5}$')"
+        expression: "!request.name.matches('^{{ $name }}-[bcdf4-9]{5,10}-[a-z0-9]{5}$')"
+      {{- if $failsClosed }}
+      - name: pod-name
+        expression: >-
+          {{ if $others }}!{{ end }}(request.name.matches({{ toJson $pods.pattern }}) ||
+          request.name == '{{ include "gate.probePod" $ }}')
+      {{- end }}
     {{- else }}
     rules:
       - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods]}
-    objectSelector: {{ (include "gate.pods" $ | fromJson).selector | toJson }}
+    objectSelector: {{ toJson $pods.selector }}
     {{- /* The API server applies these exemptions itself, so they also hold while the gate is down. */}}
     matchConditions:
       - name: running
@@ -76,7 +89,15 @@ webhooks:
           oldObject.metadata.annotations['stepdown/allow-stop'] != 'true'
       - name: no-cleanup
         expression: >-
-          !['namespace-controller', 'generic-garbage-collector', 'pod-garbage-collector', 'node-controller'].exists(
+          !['namespace-controller', 'generic-garbage-collector'].exists(
           c, request.userInfo.username == 'system:serviceaccount:kube-system:' + c)
+      {{- if $failsClosed }}
+      {{- /* No new replica becomes ready while Kafka is down, so Kafka's repair must not depend on one. */}}
+      - name: pod-readiness
+        expression: >-
+          {{ if $others }}!{{ end }}(has(oldObject.status.conditions) &&
+          oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True'))
+      {{- end }}
     {{- end }}
+  {{- end }}
   {{- end }}

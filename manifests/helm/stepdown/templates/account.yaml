@@ -2,6 +2,7 @@ apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
 automountServiceAccountToken: false
 {{- if .Values.events }}
 ---
@@ -9,6 +10,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
 rules:
   - {apiGroups: [""], resources: [events], verbs: [create]}
   {{- if .Values.evictionGate.leavingTaints }}
@@ -19,6 +21,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: stepdown}
 subjects:
   - {kind: ServiceAccount, name: stepdown, namespace: {{ quote .Release.Namespace }}}

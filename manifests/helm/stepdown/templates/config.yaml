@@ -5,6 +5,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
 data:
   broker.yaml: |
     {{- mergeOverwrite $broker .Values.config | toYaml | nindent 4 }}

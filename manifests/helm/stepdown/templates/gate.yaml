@@ -14,6 +14,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: stepdown-gate
+  namespace: {{ quote $.Release.Namespace }}
 type: kubernetes.io/tls
 data: {{ toJson $data }}
 ---
@@ -22,6 +23,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: stepdown-gate
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   publishNotReadyAddresses: true
   selector: {{- include "stepdown.brokerLabels" . | nindent 4 }}

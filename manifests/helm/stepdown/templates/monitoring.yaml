@@ -4,6 +4,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ toJson .Values.monitoring.labels }}
 spec:
   selector:
@@ -19,6 +20,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
   labels: {{ toJson $.Values.monitoring.labels }}
 spec:
   groups: {{- toYaml $groups | nindent 4 }}

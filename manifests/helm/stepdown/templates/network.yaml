@@ -7,6 +7,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   podSelector:
     matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}

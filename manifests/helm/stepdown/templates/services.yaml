@@ -3,6 +3,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: stepdown-brokers
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -15,6 +16,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: stepdown-bootstrap
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   publishNotReadyAddresses: true
   selector: {{- $labels | nindent 4 }}
@@ -29,6 +31,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: stepdown-{{ . }}-external
+  namespace: {{ quote $.Release.Namespace }}
   annotations: {{ merge $name $external.annotations | toJson }}
 spec:
   type: {{ $external.serviceType }}

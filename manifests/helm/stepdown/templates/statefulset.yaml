@@ -10,6 +10,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
   annotations:
     stepdown/protocol: {{ $protocol }}
 spec:
@@ -215,6 +216,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: stepdown
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   {{- /* A budget knows no racks, so only the gate makes a higher number safe. */}}
   maxUnavailable: {{ and .Values.evictionGate.enabled (get .Values.config "drain.slot.max.unavailable") | default 1 | int }}

@@ -5,6 +5,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: stepdown-zookeeper
+  namespace: {{ quote $.Release.Namespace }}
 data:
   zoo.cfg: |
     dataDir=/var/lib/zookeeper
@@ -25,6 +26,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: stepdown-zookeeper
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true  # servers need each other's addresses to become ready
@@ -36,6 +38,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: stepdown-zookeeper
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   serviceName: stepdown-zookeeper
   replicas: 3
@@ -82,6 +85,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: stepdown-zookeeper
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   maxUnavailable: 1
   selector:
@@ -93,6 +97,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: stepdown-zookeeper
+  namespace: {{ quote $.Release.Namespace }}
 spec:
   podSelector:
     matchLabels: {{- $labels | nindent 6 }}
