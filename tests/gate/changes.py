@@ -83,6 +83,9 @@ COVERAGE = {
     "sidecar/cli/drain/*": unit("cli/drain cli/inspect cli/target") + cluster("check drain_output driver_contract"),
     "sidecar/cli/protect/* sidecar/doctor/* sidecar/host/* sidecar/protection*":
         unit("cli/protect sidecar/doctor sidecar/host fuzz/protect") + cluster("doctor") + jobs("packages", "protect"),
+    "sidecar/cli/protect/* sidecar/doctor/* sidecar/host/* sidecar/generator/*":
+        ["comparison", *jobs("systemd", "protect shared_host")],
+    "tests/kafka/comparison/*": ["comparison"],
     "sidecar/cli/dev/*": cluster("dev"),
     "sidecar/cli/records/*": unit("fuzz/cli_records") + cluster("on_call") + jobs("kafka-all", "on_call"),
     "sidecar/cli/topics/* sidecar/cli/*/log_dirs* sidecar/cli/*/reassign_list* sidecar/cli/*/cmd_cluster.c":

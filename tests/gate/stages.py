@@ -58,6 +58,7 @@ BUILD_TYPES = {
     "no-zookeeper": "-Dzookeeper=disabled",
 }
 KAFKA_BY_DEFAULT = ("test_contract", "test_restart")
+COMPARISONS = ("test_comparison", "test_comparison_tables")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_gate", "test_real_helm", "test_real_kafka", "test_real_restricted", "test_roll",
@@ -108,7 +109,7 @@ DEFERRED = {
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
          "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1,
-         "cluster/test_zookeeper_tls": 2}
+         "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3}
 
 
 def build(directory, *options, cc="gcc"):
@@ -266,6 +267,8 @@ def end_to_end_stages(seed):
               may_skip=False),
         stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", KAFKA_BY_DEFAULT), "fetch-kafka-4",
               may_skip=False),
+        stage("comparison", "Kafka's units with and without stepdown protect",
+              one_job_per_class(*python("kafka", ["test_comparison"]), ["StandIn"]), "fetch-kafka-4"),
         stage("clients-debian", "consumer groups with Debian's clients",
               python("clients", ["test_debian", "test_published"])),
         stage("docs", "the links and commands in the docs", python("docs")),
@@ -304,6 +307,7 @@ def long_stages():
     programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
     kube = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
     faults = ["tests/faults/run", "--build=build", "--schedules=25", "--jobs=4"]
+    tables = one_job_per_class(*python("kafka", ["test_comparison_tables"]), ["StandIn"])
     suites = one_job_per_class(*python("clients", ["test_suites"]), ["Librdkafka", "LibrdkafkaConsumerProtocol"])
     return [
         stage("cluster-tsan", "a cluster under TSan",
@@ -312,8 +316,8 @@ def long_stages():
         stage("peers", "every other test with Apache Kafka 3.9",
               slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
-              slow(python("kafka", without=[*KAFKA_BY_DEFAULT, "test_faults", "test_waiting"]) + kafka_fault_jobs()
-                   + kafka_waiting_jobs()),
+              slow(python("kafka", without=[*KAFKA_BY_DEFAULT, *COMPARISONS, "test_faults", "test_waiting"])
+                   + kafka_fault_jobs() + kafka_waiting_jobs() + tables),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-release", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
               slow(python("clients", without=["test_debian", "test_published", "test_suites"])),

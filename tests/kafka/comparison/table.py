@@ -1,0 +1,85 @@
+"""Runs cells of the table on pairs of hosts, and compares the twins. docs/internals/testing.md has the method."""
+
+import os
+import re
+import shutil
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+import cluster as c
+from host_cluster import HOSTS, run
+from stock_kafka import in_parallel
+
+from .events import EVENTS, stop
+from .shapes import SHAPES
+from .twin import Twin
+
+
+def play(host, shape, event):
+    """Returns whether the host is fit for another cell."""
+    host.outcome, host.timings, host.faults, host.remarks = [], [], [], []
+    try:
+        if host.shape is not shape:
+            host.install(shape)
+        host.start()
+        event(host)
+        # Whatever has happened, the doctor must call the host protected, and the next unsafe stop must wait.
+        if event is not stop:
+            host.start()
+            stop(host)
+    except c.ClusterError as error:
+        host.faults.append(f"{error}; {host.show('SubState', 'StatusText')}")
+        return False
+    return True
+
+
+def differences(protected, plain):
+    found = [*protected.faults, *(f"without Stepdown: {fault}" for fault in plain.faults)]
+    if len(protected.outcome) != len(plain.outcome):
+        found.append(f"{protected.outcome} instead of {plain.outcome}")
+    for step, (ours, theirs) in enumerate(zip(protected.outcome, plain.outcome, strict=False), 1):
+        found += [f"step {step}: {key} is {ours.get(key)} instead of {value}"
+                  for key, value in theirs.items() if ours.get(key) != value]
+    for ours, theirs in zip(protected.timings, plain.timings, strict=False):
+        # The margin allows for a stall, but not for a timeout that is skipped or applied twice.
+        if abs(ours - theirs) > 0.6 * plain.cluster.timeout_s:
+            found.append(f"Kafka was killed after {ours:.0f} s instead of {theirs:.0f} s")
+    return found
+
+
+def run_lane(cluster, first_host, cells):
+    twins = [Twin(cluster, first_host, protected=True), Twin(cluster, first_host + 1, protected=False)]
+    results = {}
+    for shape, event in cells:
+        began = time.monotonic()
+        fit = in_parallel(lambda host, s=SHAPES[shape], e=EVENTS[event]: play(host, s, e), twins)
+        found = results[shape, event] = differences(*twins)
+        details = [*found, twins[0].journal()] if found else [*twins[0].outcome[:1], *twins[0].remarks]
+        print("\n    ".join([f"{'DIFFERS' if found else 'same'} {shape}/{event} ({time.monotonic() - began:.0f} s)",
+                             *map(str, details)]), flush=True)
+        if not all(fit):
+            break
+    return results
+
+
+@unittest.skipIf(run(HOSTS, "check", check=False).returncode, "no test hosts can be booted here")
+class TableCase(unittest.TestCase):
+    def compare(self, cluster_class, table):
+        """@table maps shapes to events. STEPDOWN_CELLS, a regular expression for SHAPE/EVENT, narrows it."""
+        wanted = re.compile(os.environ.get("STEPDOWN_CELLS", ""))
+        rows = [row for shape, events in table.items()
+                if (row := [(shape, event) for event in events if wanted.search(f"{shape}/{event}")])]
+        self.assertTrue(rows, "STEPDOWN_CELLS matches no cell")
+        directory = Path(tempfile.mkdtemp(prefix="stepdown-comparison-"))
+        cluster = cluster_class(directory, c.find_build(), len(rows))
+        self.addCleanup(shutil.rmtree, directory, ignore_errors=True)
+        self.addCleanup(cluster.down)
+        cluster.up()
+        lanes = [(host, sum(rows[n::len(cluster.lanes)], [])) for n, host in enumerate(cluster.lanes)]
+        for (_, cells), results in zip(lanes, in_parallel(lambda lane: run_lane(cluster, *lane), lanes), strict=True):
+            for cell in cells:
+                with self.subTest("/".join(cell)):
+                    found = results.get(cell, ["not run, because an earlier cell did not finish"])
+                    self.assertFalse(found)
