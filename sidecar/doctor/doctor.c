@@ -111,7 +111,11 @@ static void on_examined(const struct controller_result *reply, void *userdata)
                              "check bootstrap.servers and the brokers' logs", "%s", reply->message);
         }
         judge_queue(d, reply->json);
-        survey_host(d);
+        /* A cluster that cannot report its queue would only let more requests time out. */
+        if (queue_from_json(json_object_get(reply->json, "queue")).known)
+                survey_host(d);
+        else
+                finish(d);
 }
 
 static void on_rights(const struct controller_result *reply, void *userdata)

@@ -21,9 +21,9 @@ static void judge_nodes(const struct host_report *host, const struct stop_facts 
         struct reason text;
 
         host_report_name_nodes(host, f->broker, &text);
-        if (!together) {
+        if (!together || (together->cure[CAUSE_HOST_UNKNOWN] != STOP_WAIT_NOTHING && !host->text.text[0])) {
                 findings_add(f, SHARED_HOST, FINDING_UNKNOWN, "",
-                             "%s stop together in a reboot, but their check has failed", text.text);
+                             "%s stop together in a reboot, but that stop cannot be checked", text.text);
         } else if (together->cure[CAUSE_TOO_FEW_REPLICAS] != STOP_WAIT_NOTHING) {
                 /* Every reboot rejects writes to topics whose replication promises otherwise. */
                 host_report_explain(host, f->broker, CAUSE_TOO_FEW_REPLICAS, &text);

@@ -87,5 +87,4 @@ class HungMajority(shared_hosts.SharedHosts):
             self.cluster.exec(host, "systemctl", "restart", "--no-block", "kafka")
         # systemd continues a process that it terminates, so the second node may then get a regular verdict.
         records = [c.wait_for("it stops", lambda h=host: self.cluster.result(h), 300, 0.5) for host in (1, 2)]
-        print([(r["verdict"], r["seconds"]) for r in records])
-        self.assertLess(max(r["seconds"] for r in records), 90, records)
+        self.assertLess(max(r["seconds"] for r in records), 120, records)

@@ -124,6 +124,15 @@ static void the_first_node_waits_for_the_quorum_that_its_neighbour_belongs_to(vo
         assert_cleared(stop(1), GAP_NONE);
 }
 
+static void a_broker_takes_its_turn_beside_a_voter_that_cannot_be_judged(void **state)
+{
+        (void)state;
+        given(FAKE_SEPARATE);
+        kafka.quorum_without_times = true;
+        assert_cleared(stop(1), GAP_UNCHECKED);
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
+}
+
 static void only_a_reboot_stops_two_of_three_replicas(void **state)
 {
         (void)state;
@@ -177,6 +186,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(hosts_take_turns_in_every_order_of_events),
                 cmocka_unit_test(the_first_node_waits_for_the_quorum_that_its_neighbour_belongs_to),
+                cmocka_unit_test(a_broker_takes_its_turn_beside_a_voter_that_cannot_be_judged),
                 cmocka_unit_test(only_a_reboot_stops_two_of_three_replicas),
                 cmocka_unit_test(hosts_with_zookeeper_servers_do_not_stop_as_a_rack),
                 cmocka_unit_test(a_broker_does_not_wait_for_the_zookeeper_that_stopped_with_its_host),

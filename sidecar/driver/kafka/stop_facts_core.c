@@ -131,7 +131,10 @@ static void add_controllers(struct step *s, struct stop_facts *f)
                 f->cure[CAUSE_NO_CONTROLLER] = STOP_WAIT_CATCH_UP;
         if (absent || !s->judged)
                 return;
-        if (s->check->quorum_unknown)
+        /* A broker must still take its turn if only the voter beside it cannot be judged. */
+        if (s->check->quorum_unknown && s->view->group_is_host && !view_node(s->view, s->broker)->voter)
+                f->cure[CAUSE_HOST_UNKNOWN] = STOP_WAIT_NEVER;
+        else if (s->check->quorum_unknown)
                 f->cure[CAUSE_QUORUM_UNKNOWN] = STOP_WAIT_NEVER;
         else if (s->check->quorum == STOP_WAIT_NEVER)
                 f->cure[CAUSE_TOO_FEW_VOTERS] = STOP_WAIT_NEVER;
