@@ -75,7 +75,8 @@ class DriverContract(DriverCase):
             reports          |     R | cluster=0 broker=0 drains=1 status=0
             roll_dry_run     | S K   | exit=75 result=not_yet error=incomplete
             roll_dry_run     |     R | exit=1 error=failed
-            doctor           | S K R | exit=0 protected=true
+            doctor           | S K   | exit=80 protected=false failed=cluster_shutdown
+            doctor           |     R | exit=0 protected=true
             page             | S     | With an outage
             page             |   K   | Yes
             gate_dry_run     |   K   | allowed=true
