@@ -102,6 +102,7 @@ COVERAGE = {
     "units/*": jobs("systemd", "installed shutdown stop"),
     "units/debian/*": jobs("packages", "root"),
     "manifests/*": ["kubernetes"],
+    "manifests/helm/stepdown-gate/* sidecar/kube/*": ["kubernetes-drain"],
     "manifests/helm/* docs/monitoring/*": ["kubernetes-chart"],
     "*.md docs/*": ["docs", "model/test_model"],
     "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),

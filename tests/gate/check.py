@@ -4,7 +4,7 @@
   ./check changed   the tests of the files that differ from the upstream branch
   ./check --failed  what failed in the last run
   ./check quick     fast lint, fast unit tests and one cluster
-  ./check --all     also TSan, fuzzing, soaks, random faults, every Kafka test and real Kubernetes
+  ./check --all     also TSan, fuzzing, soaks, random faults, and every Kafka and Kubernetes test
   ./check STAGE...  only these stages and the builds they need; STAGE/JOB runs one job
 
 Results of clang-tidy, the models and the simulators are reused while their inputs stay the same, except with --all.
@@ -34,7 +34,7 @@ from stages import Phase
 
 LOGS = jobs.ROOT / "build/check"
 LAST_RUN = "last-run.json"
-NEED_ALL_PACKAGES = ("fetch-kubernetes", "build-images", "fetch-clients", "build-packages")
+NEED_ALL_PACKAGES = ("build-kubernetes", "build-images", "fetch-clients", "build-packages")
 
 
 class Run:

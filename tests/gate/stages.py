@@ -61,7 +61,8 @@ KAFKA_BY_DEFAULT = ("test_contract", "test_restart")
 COMPARISONS = ("test_comparison", "test_comparison_tables")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
-    "test_real", "test_real_gate", "test_real_helm", "test_real_kafka", "test_real_restricted", "test_roll",
+    "test_real", "test_real_drain", "test_real_gate", "test_real_helm", "test_real_kafka", "test_real_restricted",
+    "test_roll",
 )
 
 # Tests that only --all runs, in the stage end-to-end-rest, because ./check has no time for them. Each area keeps
@@ -208,7 +209,10 @@ def build_stages():
         stage("fetch-promtool", "promtool, for the lint stage", [Job("fetch", [SETUP, "promtool"])]),
         stage("build-images", "the container images",
               [Job("build", ["manifests/build-image", "build/images"], slots=2, timeout_s=3600)]),
-        stage("fetch-kubernetes", "the Kubernetes programs", [Job("fetch", [SETUP, "kubernetes"], timeout_s=7200)]),
+        stage("fetch-kubernetes", "Kubernetes and Helm, if micromamba is installed",
+              [Job("fetch", [SETUP, "kubernetes", "--download-only"], timeout_s=7200)]),
+        stage("build-kubernetes", "the same, or else from source",
+              [Job("build", [SETUP, "kubernetes"], timeout_s=7200)]),
     ]
 
 
@@ -291,6 +295,26 @@ def defer(stages):
     return [*stages, rest]
 
 
+def kubernetes_stages():
+    """Without the programs, the stages of the default mode skip their tests."""
+    programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
+    env = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
+    # One test of the manifests needs kubectl.
+    real = {job.name: job for job in python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=env,
+                                            in_memory=False)}
+    one_drain, other_drains = one_job_per_class(real.pop("test_real_drain"), ["OneDrain"])
+    gates = one_job_per_class(real.pop("test_real_gate"), ["BitnamiPods"])
+    return [
+        Stage("kubernetes-chart", "the Helm charts' output", Phase.COMPUTE, DEFAULT,
+              python("kubernetes", CHARTS, env=env), ("build-gcc", "fetch-kubernetes", "fetch-schemas")),
+        Stage("kubernetes-drain", "one drain with real Kubernetes and Apache Kafka", Phase.ALONE, DEFAULT, [one_drain],
+              ("build-gcc", "fetch-kubernetes", "fetch-kafka-4")),
+        Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, ALL_ONLY,
+              [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates)],
+              ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4"), may_skip=False),
+    ]
+
+
 def long_stages():
     def stage(name, title, jobs, *needs, may_skip=True, phase=Phase.LONG):
         return Stage(name, title, phase, ALL_ONLY, jobs, ("build-gcc", *needs), may_skip)
@@ -304,8 +328,6 @@ def long_stages():
         return [replace(job, slots=1) for job in jobs]  # so that one runs beside the heavy jobs
 
     sanitized = {**SANITIZED_CLUSTER, **PLAIN_LOADGEN}
-    programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
-    kube = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
     faults = ["tests/faults/run", "--build=build", "--schedules=25", "--jobs=4"]
     tables = one_job_per_class(*python("kafka", ["test_comparison_tables"]), ["StandIn"])
     suites = one_job_per_class(*python("clients", ["test_suites"]), ["Librdkafka", "LibrdkafkaConsumerProtocol"])
@@ -325,12 +347,6 @@ def long_stages():
         # Their timeouts assume an idle machine.
         stage("clients-suites", "three clients' own test suites", slow(suites),
               "fetch-clients", may_skip=False, phase=Phase.ALONE),
-        stage("kubernetes-chart", "the Helm charts' output", python("kubernetes", CHARTS, env=kube),
-              "fetch-kubernetes", "fetch-schemas", may_skip=False),
-        # One test of the manifests needs kubectl.
-        stage("kubernetes-real", "a real Kubernetes control plane and kubelet",
-              slow(python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=kube, in_memory=False)),
-              "build-images", "fetch-kubernetes", "fetch-schemas", "fetch-kafka-4", may_skip=False, phase=Phase.ALONE),
         stage("packages", "the Debian packages in a minimal root and on hosts with real systemd",
               python("packages", in_memory=False), "build-packages", may_skip=False, phase=Phase.ALONE),
         stage("faults-long", "100 random fault schedules",
@@ -346,7 +362,7 @@ def long_stages():
 def table(random_seeds=False):
     fixed = {"STEPDOWN_SEED": os.environ.get("STEPDOWN_SEED", "1"), "STEPDOWN_FIXED_RANDOM": "1"}
     stages = [*build_stages(), *program_stages(), *defer(end_to_end_stages({} if random_seeds else fixed)),
-              *long_stages()]
+              *kubernetes_stages(), *long_stages()]
     recorded = durations.load()
     for stage in stages:
         for job in stage.jobs:

@@ -224,6 +224,9 @@ class Strimzi(Shape):
         "my-cluster-data-11": (11, "broker"),
     }
 
+    def placement(self, pod):
+        return {}
+
     def reconcile(self, api):
         for name in self.nodes.keys() - api.pods(self.selector).keys():
             roles = self.nodes[name][1]
@@ -235,7 +238,16 @@ class Strimzi(Shape):
                 **{f"strimzi.io/{role}-role": str(role in roles).lower() for role in ("broker", "controller")},
             }
             spec = self.pod_spec(9092 if "broker" in roles else 9090) | {"hostname": name, "subdomain": self.service}
-            api.call("POST", PODS, {"metadata": {"name": name, "labels": labels}, "spec": spec})
+            api.call("POST", PODS, {"metadata": {"name": name, "labels": labels}, "spec": spec | self.placement(name)})
+
+
+class StrimziOnLocalDisks(Strimzi):
+    """Each pod can run on only one of three Kubernetes nodes."""
+
+    nodes = {f"my-cluster-dual-{i}": (i, "broker,controller") for i in (1, 2, 3)}
+
+    def placement(self, pod):
+        return {"nodeSelector": {"kubernetes.io/hostname": f"node-{self.nodes[pod][0]}"}}
 
 
 class Bitnami(Shape):

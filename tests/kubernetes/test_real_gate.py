@@ -5,266 +5,29 @@ import http.client
 import json
 import os
 import re
-import shutil
 import signal
 import ssl
-import tempfile
 import time
 import unittest
 from base64 import b64decode
 from pathlib import Path
-from types import SimpleNamespace
 
 import cluster as c
 from certificates import Authority
-from control_plane import ControlPlane, Pods, why_not
+from control_plane import why_not
 from existing_unit import commands
-from kafka_load import KafkaLoad
+from gate_case import GATE, WEBHOOK, GateCase
 from kafka_pods import (
     NAMESPACE,
-    Api,
     Background,
     Bitnami,
     Strimzi,
-    import_kafka_image,
     is_ready,
-    is_running,
-    network_of,
 )
-from stock_kafka import in_parallel, is_idle
-
-CHART = c.ROOT / "manifests/helm/stepdown-gate"
-GATE = "app.kubernetes.io/name=stepdown-gate"
-WEBHOOK = f"stepdown-gate.{NAMESPACE}"
-ANY_USER = "podSecurityContext.runAsUser=1000650000"
-ACLS = (
-    ("--cluster", "Describe"),
-    ("--topic=*", "Describe"),
-    ("--topic=*", "DescribeConfigs"),
-    *(("--topic=__stepdown", operation) for operation in ("Create", "Read", "Write", "Delete")),
-)
+from stock_kafka import in_parallel
 
 
 @unittest.skipIf(why_not(), why_not())
-class GateCase(unittest.TestCase):
-    """Each test starts with Kafka in sync and with a new gate, which its section of the manual installs."""
-
-    shape_class = section = None
-
-    @classmethod
-    def setUpClass(cls):
-        cls.dir = Path(tempfile.mkdtemp(prefix="stepdown-test-"))
-        cls.dir.chmod(0o755)
-        cls.plane = ControlPlane(cls.dir / "k", c.find_build(), service_accounts=True)
-        cls.addClassCleanup(shutil.rmtree, cls.dir, ignore_errors=True)
-        cls.addClassCleanup(cls.plane.down)
-        cls.plane.up()
-        cls.enterClassContext(network_of(cls.plane))
-        cls.api, cls.authority = Api(cls.plane), Authority(cls.dir)
-        cls.plane.import_built_image("stepdown")
-        import_kafka_image(cls.plane, cls.dir / "image")
-        cls.shape = cls.shape_class(cls.dir, cls.authority)
-        cls.clients = Pods(cls.plane, cls.dir, map(cls.shape.host, cls.shape.brokers))
-        cls.plane.kubectl("create", "namespace", NAMESPACE)
-        (cls.dir / "kafka.yaml").write_text("\n---\n".join(map(json.dumps, cls.shape.manifests())))
-        cls.kubectl("apply", "-f", cls.dir / "kafka.yaml")
-        cls.enterClassContext(Background(lambda: cls.shape.reconcile(cls.api)))
-        cls.wait_idle()
-        cls.stepdown("topics", "create", "orders", "--partitions", 12, "--replication-factor", 3)
-        for resource, operation in ACLS:
-            cls.stepdown("acls", "add", "--principal", "User:CN=stepdown-gate", "--operation", operation, resource)
-        cert, key = cls.authority.issue("stepdown-gate")
-        for name, file in (("user.crt", cert), ("user.key", key), ("ca.crt", cls.authority.cert)):
-            shutil.copy(file, cls.dir / name)
-        (cls.dir / "manifests").symlink_to(c.ROOT / "manifests")
-
-    @classmethod
-    def kubectl(cls, *args, **options):
-        return cls.plane.kubectl("-n", NAMESPACE, *args, **options)
-
-    @classmethod
-    def shell(cls, script, **options):
-        env = {"PATH": f"{cls.plane.bin}:{os.environ['PATH']}", "KUBECONFIG": str(cls.plane.dir / "admin.conf")}
-        return cls.plane.run("sh", "-ec", f"cd {cls.dir}\n{script}", env=os.environ | env, **options)
-
-    @classmethod
-    def stepdown(cls, *args, **options):
-        return cls.plane.run(
-            cls.plane.build / "broker/cli/stepdown", *args, "--bootstrap-server", cls.clients.bootstrap, **options
-        )
-
-    @classmethod
-    def overview(cls):
-        return json.loads(cls.stepdown("cluster", "--json", check=False).stdout or "{}")
-
-    @classmethod
-    def pods(cls):
-        return cls.api.pods(cls.shape.selector)
-
-    @classmethod
-    def wait_idle(cls):
-        def idle():
-            return (
-                sum(map(is_ready, cls.pods().values())) == len(cls.shape.nodes)
-                and is_idle(v := cls.overview())
-                and len(v["brokers"]) == len(cls.shape.nodes)
-            )
-
-        try:
-            c.wait_for("Kafka is in sync and the slot is free", idle, 400, 1)
-        except c.ClusterError:
-            print(cls.overview(), cls.kubectl("logs", "-l", cls.shape.selector, "--prefix", check=False).stdout)
-            raise
-
-    def uids(self):
-        return {name: pod["metadata"]["uid"] for name, pod in self.pods().items()}
-
-    def setUp(self):
-        self.addCleanup(self.uninstall)
-        self.addCleanup(self.wait_idle)
-        before = self.uids()
-        script = "".join(commands(self.section)).replace(
-            "registry.example/stepdown:1", f"localhost/stepdown:test,{ANY_USER}"
-        )
-        # No Service proxy runs here, so the bootstrap address lists the brokers.
-        self.shell(re.sub(r"(kafka.bootstrap=)\S+", rf"\1'{self.shape.bootstrap(9093)}'".replace(",", r"\\,"), script))
-        self.wait_gate()
-        self.assertEqual(self.uids(), before)
-
-    def _callTestMethod(self, method):
-        try:
-            method()
-        except Exception:
-            print(
-                self.kubectl("logs", "-l", GATE, "--prefix", "--tail=40", check=False).stdout,
-                self.kubectl("get", "pods", check=False).stdout,
-            )
-            raise
-
-    def uninstall(self):
-        self.shell(
-            f"helm uninstall stepdown-gate -n {NAMESPACE} --ignore-not-found\n"
-            f"kubectl -n {NAMESPACE} delete secret stepdown-kafka --ignore-not-found"
-        )
-        c.wait_for("the gate's pods are deleted", lambda: not self.api.pods(GATE), 120, 0.5)
-
-    def wait_gate(self, replicas=2):
-        c.wait_for(
-            "the gate is ready", lambda: [*map(is_ready, self.api.pods(GATE).values())] == [True] * replicas, 180, 0.5
-        )
-        if replicas:
-            c.wait_for("the API server reaches the gate", lambda: "probe has reached" in self.probe().message, 60, 0.5)
-
-    def probe(self):
-        return self.api.evict("stepdown-probe.stepdown-gate", "?dryRun=All")
-
-    def upgrade(self, values, replicas=2):
-        self.shell(
-            f"helm upgrade stepdown-gate {CHART} -n {NAMESPACE} --reuse-values --set '{values},replicas={replicas}'\n"
-            f"kubectl -n {NAMESPACE} rollout status deployment/stepdown-gate"
-        )
-        self.wait_gate(replicas)
-
-    def doctor(self, *args):
-        return self.kubectl("exec", "deployment/stepdown-gate", "--", "stepdown", "doctor", *args, check=False)
-
-    def failures(self):
-        return {
-            f["name"]: f["message"]
-            for f in json.loads(self.doctor("--json").stdout)["findings"]
-            if f["result"] == "failed"
-        }
-
-    def events(self, reason):
-        items = self.api.call("GET", f"/api/v1/namespaces/{NAMESPACE}/events?fieldSelector=reason={reason}").body[
-            "items"
-        ]
-        return [e["message"] for e in items]
-
-    def gate_pids(self):
-        """{pod: its process on this machine}."""
-        found = {}
-        for process in Path("/proc").glob("[0-9]*"):
-            with contextlib.suppress(OSError):
-                if (process / "cmdline").read_bytes() == b"/usr/sbin/stepdown-sidecar\0":
-                    found[re.search(r"HOSTNAME=([^\0]*)|$", (process / "environ").read_text())[1]] = int(process.name)
-        return {pod: found[pod] for pod in self.api.pods(GATE) if pod in found}
-
-    def until_allowed(self, request, pod):
-        """Retries as `kubectl drain` does. Returns the rejections."""
-        responses = []
-        c.wait_for(f"{pod} may stop", lambda: responses.append(request(pod)) or responses[-1].ok, 600, 1)
-        return responses[:-1]
-
-    def wait_replaced(self, before):
-        c.wait_for("the pods are replaced", lambda: not set(self.uids().values()) & set(before.values()), 600, 1)
-        self.wait_idle()
-
-    @contextlib.contextmanager
-    def load(self, harmless=True):
-        seen = SimpleNamespace(smallest_isr=3, most_down=0)
-
-        def watch():
-            pods = self.pods()
-            seen.most_down = max(seen.most_down, len(self.shape.nodes) - sum(map(is_running, pods.values())))
-            seen.smallest_isr = min(seen.smallest_isr, self.shape.smallest_isr(pods))
-
-        with KafkaLoad(self.clients, "orders", 12, rate=100) as load, Background(watch):
-            yield seen
-            load.wait_acked(200, 180)
-            totals = load.finish()
-        print(f"{self.id()}: {vars(seen)} {totals}")
-        if harmless:
-            self.assertEqual((totals["lost"], totals["failed"], seen.smallest_isr, seen.most_down), (0, 0, 2, 1))
-
-    def evict_all(self):
-        before = self.uids()
-        rejections = in_parallel(lambda pod: self.until_allowed(self.api.evict, pod), list(before))
-        self.wait_replaced(before)
-        return [r for of_pod in rejections for r in of_pod]
-
-    @contextlib.contextmanager
-    def broken(self, pod):
-        """The pod runs, but its Kafka does not."""
-        hold = self.shape.data / pod / "hold"
-        hold.touch()
-        try:
-            self.kubectl("annotate", "pod", pod, "stepdown/allow-stop=true")
-            self.kubectl("delete", "pod", pod, "--wait=false")
-            c.wait_for(
-                f"{pod} is down", lambda: self.shape.nodes[pod][0] in self.overview().get("brokers_down", ()), 120, 1
-            )
-            c.wait_for(f"{pod} is replaced", lambda: (p := self.pods().get(pod)) and is_running(p), 120, 0.5)
-            yield
-        finally:
-            hold.unlink()
-
-    def check_mapping(self):
-        r = self.doctor("--json")
-        self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
-        self.assertEqual(
-            {p["pod"]: (p["node"], p["by_host"], p["by_name"], p["roles"]) for p in json.loads(r.stdout)["pods"]},
-            {pod: (i, i, i, roles) for pod, (i, roles) in self.shape.nodes.items()},
-        )
-        print(self.doctor().stdout)
-
-    def check_evicting_all(self):
-        with self.load():
-            rejections = self.evict_all()
-        self.assertEqual({r.status for r in rejections}, {429})
-        self.assertTrue(any("holds the drain slot" in r.message for r in rejections))
-        self.assertTrue(any("holds the drain slot" in message for message in self.events("StopRejected")))
-
-    def evict_all_without_gate(self):
-        before = self.uids()
-        self.uninstall()
-        self.assertIsNone(self.plane.get("validatingwebhookconfiguration", WEBHOOK))
-        self.assertEqual(self.uids(), before)
-        with self.load(harmless=False) as seen:
-            self.evict_all()
-        return seen
-
-
 class StrimziPods(GateCase):
     shape_class, section = Strimzi, "Strimzi with TLS"
 
@@ -291,6 +54,73 @@ class StrimziPods(GateCase):
             rejections = in_parallel(lambda entry: self.until_allowed(*entry), race)
             self.wait_replaced(before)
         self.assertIn("holds the drain slot", "".join(r.message for r in rejections[0] + rejections[1]))
+
+    def is_cleared_in_a_dry_run(self, pod):
+        response = self.api.evict(pod, "?dryRun=All")
+        return response.ok and not response.warning
+
+    def test_without_a_replica_only_kafkas_ready_pods_are_held_until_the_protection_is_lifted(self):
+        pod, broken = "my-cluster-dual-0", "my-cluster-data-11"
+        self.kubectl("run", "database-0", "--image=localhost/pause:1")
+        self.upgrade("mode=enforce", replicas=0)
+        self.assertEqual((self.api.evict(pod).status, self.api.delete(pod).status), (500, 500))
+        self.assertTrue(self.api.evict("database-0").ok)
+        with self.broken(broken):
+            self.kubectl("delete", "pod", broken, "--dry-run=server")
+        self.plane.kubectl("delete", "validatingwebhookconfiguration", WEBHOOK)
+        c.wait_for("the protection is lifted", lambda: self.is_cleared_in_a_dry_run(pod))
+        self.upgrade("mode=enforce")
+
+    def test_a_pod_that_the_pattern_misses_is_reported_and_still_checked(self):
+        self.upgrade("podPattern=my-cluster-(dual|quorum)-[0-9]+")
+        self.assertIn("my-cluster-data-11 does not match", self.failures()["failure_policy"])
+        with self.broken("my-cluster-dual-0"):
+            self.assertEqual(self.api.evict("my-cluster-data-11").status, 429)
+
+    def test_an_upgrade_keeps_the_failure_policy(self):
+        self.upgrade("failurePolicy=Ignore")
+        self.upgrade("failurePolicy=")
+        webhooks = self.plane.get("validatingwebhookconfiguration", WEBHOOK)["webhooks"]
+        self.assertEqual({w["failurePolicy"] for w in webhooks}, {"Ignore"})
+        self.assertRegex(self.doctor().stdout, "warning +failure_policy")
+
+    def test_a_wrong_address_fails_the_upgrade_and_the_old_configuration_survives(self):
+        pod, old = "my-cluster-dual-0", set(self.api.pods(GATE))
+        upgrade = self.start_upgrade(f"kafka.bootstrap={self.shape.host(pod)}:9039", "--wait --timeout 30s", False)
+        self.assertNotEqual(upgrade.returncode, 0)
+        self.assertEqual({name for name, p in self.api.pods(GATE).items() if is_ready(p)}, old)
+        (new,) = self.api.pods(GATE).keys() - old
+        self.assertIn("credentials", self.failures(pod=new))
+        self.kubectl("delete", "pod", *old)
+        c.wait_for("their replacements reach Kafka", lambda: self.is_cleared_in_a_dry_run(pod), 180, 1)
+
+    def test_applying_the_rendered_chart_again_changes_nothing(self):
+        self.shell(f"helm get values stepdown-gate -n {NAMESPACE} -o yaml >values.yaml")
+        self.uninstall()
+        prepare, apply = commands("With helm template")
+        self.shell(prepare + apply)
+        self.addCleanup(self.shell, apply.replace("kubectl apply", "kubectl delete"))
+        self.wait_gate()
+        gates = set(self.api.pods(GATE))
+        with Background(lambda: self.assertIn("probe has reached", self.probe().message)):
+            self.shell(apply * 2)
+            self.check_mapping()
+        self.assertEqual(set(self.api.pods(GATE)), gates)
+
+    def test_a_ca_that_is_added_under_any_name_is_trusted_without_a_restart(self):
+        def publish(files):
+            self.shell(
+                f"kubectl -n {NAMESPACE} create secret generic my-cluster-cluster-ca-cert --from-file={files} "
+                "--dry-run=client -o json | kubectl replace -f -"
+            )
+
+        self.addCleanup(publish, "ca.crt")
+        successor = f"ca.crt={Authority(self.dir, 'successor').cert}"
+        publish(successor)
+        self.force_upgrade("podLabels.restarted=once")
+        self.assertIn("credentials", self.failures())
+        publish(f"{successor},ca-2026-01-01T00-00-00Z.crt=ca.crt")
+        c.wait_for("the gate trusts the brokers", lambda: self.is_cleared_in_a_dry_run("my-cluster-dual-0"), 180, 1)
 
     def post(self, gate, body, token=None, length=None):
         """A request that bypasses the API server."""
@@ -417,7 +247,7 @@ class StrimziPods(GateCase):
         self.assertIn("is forbidden", self.api.evict(pod).message)
         self.uninstall()
         self.setUp()
-        self.upgrade("cluster=my-cluster,selector.matchLabels.app=other")
+        self.force_upgrade("cluster=my-cluster,selector.matchLabels.app=other")
         self.assertEqual(self.failures(), {"pods": "no pod matches app=other"})
         self.plane.kubectl("delete", "validatingwebhookconfiguration", WEBHOOK)
         self.assertEqual(self.failures()["webhook"], "a test eviction did not reach the gate")
@@ -427,15 +257,15 @@ class StrimziPods(GateCase):
         self.kubectl(
             "create", "secret", "generic", "stranger", f"--from-file=user.crt={cert}", f"--from-file=user.key={key}"
         )
-        self.upgrade("kafka.strimziUser=stranger")
+        self.force_upgrade("kafka.strimziUser=stranger")
         self.assertIn("ACL", self.failures()["rights"])
         self.assertRegex(self.api.evict(pod).message, "cannot be checked.*ACL")
-        self.upgrade("kafka.strimziUser=,failurePolicy=Fail,config.no\\.controller\\.budget=1s")
+        self.force_upgrade("kafka.strimziUser=,failurePolicy=Fail,config.no\\.controller\\.budget=1s")
         self.assertIn("credentials", self.failures())
         self.assertEqual([self.api.evict(pod).status for _ in range(2)], [429, 429])
         print(self.doctor().stdout, self.api.evict(pod).message)
         before = {pod: self.uids()[pod]}
-        self.upgrade("failurePolicy=Ignore")
+        self.force_upgrade("failurePolicy=Ignore")
         self.until_allowed(self.api.evict, pod)
         c.wait_for("an Event reports it", lambda: "gate.failure.policy" in "".join(self.events("StopUnchecked")))
         self.wait_replaced(before)
@@ -449,6 +279,7 @@ def has_unread_request(pid):
     return any(row[1].endswith(f":{9443:04X}") and row[3] == "01" and int(row[4].split(":")[1], 16) for row in rows)
 
 
+@unittest.skipIf(why_not(), why_not())
 class BitnamiPods(GateCase):
     shape_class, section = Bitnami, "Other clusters"
 
@@ -517,7 +348,7 @@ class BitnamiPods(GateCase):
 
     def test_a_wrong_offset_is_a_conflict_and_warn_mode_only_reports(self):
         pod = "events-kafka-broker-0"
-        self.upgrade("nodeId.names=*=0")
+        self.force_upgrade("nodeId.names=*=0")
         self.assertIn("node 100 by its host, but node 0 by its name", self.failures()["mapping"])
         self.assertIn("node 100 by its host, but node 0 by its name", self.api.evict(pod).message)
         self.upgrade("nodeId.names=,mode=warn")
