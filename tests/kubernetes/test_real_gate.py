@@ -357,7 +357,7 @@ class BitnamiPods(GateCase):
         with self.broken(pod):
             response = self.api.delete("events-kafka-controller-0")
             self.assertTrue(response.ok)
-            self.assertIn("Stepdown would reject this: without node 0", response.warning)
+            self.assertRegex(response.warning, "Stepdown would reject this: node 0 cannot stop yet: .*min.insync")
         self.wait_replaced({name: before[name] for name in (pod, "events-kafka-controller-0")})
         self.assertTrue(self.events("StopWouldBeRejected"))
 
