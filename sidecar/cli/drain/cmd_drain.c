@@ -158,17 +158,20 @@ static bool writes_record(const struct options *o)
         return o->result_file || o->record_exit || under_exec_stop();
 }
 
-/* Root must not read or write the record in a directory where Kafka's user can leave a link. */
+/* Root must not read or write the record in a directory where Kafka's user can leave a link. Call it after
+ * the login, whose user has precedence: the doctor tests that one. */
 static void enter_for_record(const char *path)
 {
+        const char *slash = strrchr(path, '/');
+        cleanup_with(freep) char *directory = slash ? strndup(path, (size_t)(slash - path)) : strdup(".");
         struct account user;
         struct reason why;
 
-        if ((geteuid() != 0 && privilege_state() != PRIVILEGE_KEPT) || !kafka_user_controls(path, &user))
+        if ((geteuid() != 0 && privilege_state() != PRIVILEGE_KEPT) || !kafka_user_controls(directory, &user))
                 return;
         privilege_renounce();
         /* The stop must still wait, and the record's own functions follow no link. */
-        if (kafka_user_enter(path, &why) < 0)
+        if (kafka_user_enter(directory, &why) < 0)
                 (void)cli_fail(0, "drain", "%s", why.text);
 }
 
@@ -511,8 +514,6 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return nothing_to_drain();
         if (writes_record(&o))
                 privilege_keep(); /* the record's directory may be root's */
-        if (under_exec_stop())
-                enter_for_record(o.result_file);
         if (target_open(self->name, &o.target, is_hook(&o) ? TARGET_HOOK : TARGET_CHANGE, &t) < 0 &&
             !sidecar_can_stand_in(&o, &t.config)) {
                 record_no_config(&o);
