@@ -98,7 +98,7 @@ struct driver_request {
         bool whole_rack; /* DRIVER_CHECK: the broker's rack would stop; if understood, the reply names it */
         bool leaving; /* DRIVER_DEMOTE: the broker is about to go away. DRIVER_DEMOTE_UNDO: end only that */
         bool local_stop; /* a service on this host is stopping the broker */
-        bool of_drain;   /* DRIVER_RESTARTED: only if the drain `ask->drain_id` still holds the slot */
+        bool of_drain;   /* DRIVER_RESTARTED, Kafka's undo: only if `ask->drain_id` holds the slot */
         bool upkeep;     /* a query may also perform DRIVER_UPKEEP */
         bool monitoring; /* every sidecar repeats this query; the cluster document has more counts */
         /* Of a drain or a check: what stops with the broker. With DRIVER_CLUSTER, a scope requests what a

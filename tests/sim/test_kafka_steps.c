@@ -78,13 +78,12 @@ static void the_slot_is_held_until_its_holder_has_been_down_and_is_in_sync(void 
         assert_cleared(stop(2), GAP_NONE);
 }
 
-static void report_exit(int32_t node, const char *drain_id)
+static void end_grant(enum driver_op op, int32_t node, const char *drain_id)
 {
         struct fake_client *c = &clients[node];
 
         c->ask = (struct drain_ask){.drain_id = drain_id};
-        c->request = (struct driver_request){
-                .op = DRIVER_RESTARTED, .broker = node, .ask = &c->ask, .of_drain = true};
+        c->request = (struct driver_request){.op = op, .broker = node, .ask = &c->ask, .of_drain = true};
         assert_int_equal(fake_serve(&kafka, c).kind, REPLY_DONE);
 }
 
@@ -93,9 +92,20 @@ static void a_gates_report_of_a_restart_ends_only_the_drain_that_it_names(void *
         (void)state;
         given(FAKE_COMBINED);
         assert_cleared(stop(1), GAP_NONE);
-        report_exit(1, "earlier");
+        end_grant(DRIVER_RESTARTED, 1, "earlier");
         assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
-        report_exit(1, "d");
+        end_grant(DRIVER_RESTARTED, 1, "d");
+        assert_cleared(stop(2), GAP_NONE);
+}
+
+static void a_gate_revokes_only_the_grant_that_it_names(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        assert_cleared(stop(1), GAP_NONE);
+        end_grant(DRIVER_DRAIN_UNDO, 1, "earlier");
+        assert_int_equal(stop(2).ruling.cause, CAUSE_SLOT_HELD);
+        end_grant(DRIVER_DRAIN_UNDO, 1, "d");
         assert_cleared(stop(2), GAP_NONE);
 }
 
@@ -348,6 +358,7 @@ static void a_sidecar_records_its_presence_once_per_interval(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_gate_revokes_only_the_grant_that_it_names),
                 cmocka_unit_test(the_slot_is_held_until_its_holder_has_been_down_and_is_in_sync),
                 cmocka_unit_test(a_gates_report_of_a_restart_ends_only_the_drain_that_it_names),
                 cmocka_unit_test(a_stop_without_a_usable_slot_waits_for_safety_and_is_never_cleared),
