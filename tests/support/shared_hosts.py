@@ -28,7 +28,8 @@ def install_zookeeper(cluster: Any, host: int) -> None:
     root = cluster.root(host)
     servers = "".join(f"server.{i}={cluster.address(i)}:2888:3888\n" for i in cluster.ids)
     (root / "etc/zoo.cfg").write_text(
-        f"dataDir=/var/lib/zk\nclientPort=2181\ninitLimit=20\nsyncLimit=10\nadmin.enableServer=false\n{servers}")
+        "dataDir=/var/lib/zk\nclientPort=2181\ntickTime=2000\ninitLimit=5\nsyncLimit=5\nadmin.enableServer=false\n"
+        + servers)
     unit = root / "etc/systemd/system/zookeeper.service"
     cluster.exec(host, "systemctl", "unmask", unit.name)
     unit.write_text(ZOOKEEPER_UNIT)
@@ -158,17 +159,33 @@ class TwoBrokers(SharedHosts):
 class LocalZooKeeper(SharedHosts):
     services = ("zookeeper",)
 
+    def await_servers(self, hosts: list[int]) -> None:
+        def serves(host: int) -> bool:
+            ask = "exec 3<>/dev/tcp/127.0.0.1/2181; echo srvr >&3; timeout 10 cat <&3"
+            return "Mode: " in self.cluster.exec(host, "bash", "-c", ask, check=False).stdout
+
+        c.wait_for(f"ZooKeeper serves on hosts {hosts}", lambda: all(map(serves, hosts)), 300, 1)
+
+    def restore(self) -> None:
+        """Brokers need only two servers, so they can be in sync before that of a rebooted host has joined."""
+        super().restore()
+        self.await_servers(list(self.cluster.ids))
+
+    def stop_zookeeper(self, host: int) -> None:
+        self.cluster.exec(host, "systemctl", "stop", "zookeeper")
+        self.await_servers([other for other in self.cluster.ids if other != host])
+
     def test_a_reboot_waits_for_zookeepers_quorum(self) -> None:
         self.topic("1:2:3")
         self.assertEqual(self.finding(3, "shared_host")["result"], "ok")
-        self.cluster.exec(2, "systemctl", "stop", "zookeeper")
+        self.stop_zookeeper(2)
         self.reboot(3)
         self.await_status(3, "ZooKeeper needs 2 of its 3 voting servers, and 1 would remain")
         self.start_host(2)
         self.assertEqual(self.gaps_after_reboot(3), [None])
 
     def test_the_command_before_a_reboot_waits_for_it_too(self) -> None:
-        self.cluster.exec(2, "systemctl", "stop", "zookeeper")
+        self.stop_zookeeper(2)
         self.cluster.exec(3, "systemd-run", "sh", "-c",
                           "stepdown drain --wait --restart --before-stop && systemctl reboot")
         self.await_status(3, "and 1 would remain", ["stepdown-sidecar"])
@@ -176,6 +193,6 @@ class LocalZooKeeper(SharedHosts):
         self.assertEqual(self.gaps_after_reboot(3), [None])
 
     def test_the_host_whose_server_is_down_may_reboot(self) -> None:
-        self.cluster.exec(3, "systemctl", "stop", "zookeeper")
+        self.stop_zookeeper(3)
         self.reboot(3)
         self.assertEqual(self.gaps_after_reboot(3), [None])
