@@ -178,7 +178,11 @@ class Replacement(ProtectedHosts):
             # Node 3 is a healthy broker again, but its vote belongs to the old disk.
             self.assertIn("needs 2 of its 3 voters, and 1 would remain",
                           cl.exec(2, "stepdown", "check", 2, check=False).stdout)
+            jvm, finish = self.unit(2, "MainPID"), self.begin("restart", 2)
+            c.wait_for("the restart waits", lambda: "Waiting" in self.unit(2, "StatusText"), interval=0.5)
             cl.remove_voter(3)
+            self.assertEqual((cl.voters(), self.unit(2, "MainPID"), self.unit(2, "SubState")), ([1, 2], jvm, "stop"))
             cl.add_voter(3)
-            self.restart_together([2])
+            finish()
+            cl.wait_in_sync()
             self.assertEqual(cl.voters(), cl.ids)

@@ -181,9 +181,38 @@ static void a_broker_does_not_wait_for_the_only_voter_if_that_was_its_neighbour(
         assert_int_equal(stop(4).ruling.cause, CAUSE_CONTROLLER_STOPPED);
 }
 
+static void given_a_voter_removed_while_a_stop_waits(void)
+{
+        given(FAKE_SEPARATE);
+        host.scope = HOST_STAYS;
+        take_down(6);
+        assert_int_equal(stop(5).ruling.cause, CAUSE_QUORUM);
+        kafka.now.nodes[6].voter = false;
+        assert_int_equal(stop(5).kind, REPLY_WAIT);
+}
+
+static void a_stop_keeps_waiting_until_a_removed_voter_is_added_again(void **state)
+{
+        (void)state;
+        given_a_voter_removed_while_a_stop_waits();
+        kafka.now.nodes[6].voter = true;
+        bring_back(6);
+        assert_cleared(stop(5), GAP_NONE);
+}
+
+static void a_quorum_that_stays_small_ends_the_wait(void **state)
+{
+        (void)state;
+        given_a_voter_removed_while_a_stop_waits();
+        kafka.now_ms += STEP_REGROW_MS;
+        assert_cleared(stop(5), GAP_TOO_FEW_VOTERS);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_stop_keeps_waiting_until_a_removed_voter_is_added_again),
+                cmocka_unit_test(a_quorum_that_stays_small_ends_the_wait),
                 cmocka_unit_test(hosts_take_turns_in_every_order_of_events),
                 cmocka_unit_test(the_first_node_waits_for_the_quorum_that_its_neighbour_belongs_to),
                 cmocka_unit_test(a_broker_takes_its_turn_beside_a_voter_that_cannot_be_judged),

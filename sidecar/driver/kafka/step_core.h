@@ -29,6 +29,7 @@
 /* How long original replica orders are still enforced after a demotion. Kafka does not fence a reordering, so
  * a stalled client can send an outdated one. */
 #define STEP_LINGER_MS   120000
+#define STEP_REGROW_MS   600000 /* how long a voter that was removed from the quorum is expected back */
 #define STEP_PRESENCE_MS 600000 /* how often a sidecar records that it runs */
 #define STEP_WATCHED     16     /* nodes whose silence one client can time concurrently, as a gate does */
 
@@ -136,6 +137,8 @@ struct step_client {
         int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
         char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
         int64_t announce_until_ms;       /* when that stop may join a cluster shutdown; 0: it has seen none */
+        int32_t most_voters;             /* the largest quorum that it has seen recently, and when */
+        int64_t most_voters_ms;
         struct step_patience {
                 int32_t node;
                 int64_t since_ms, last_ms;

@@ -120,9 +120,26 @@ static bool slot_stopped_here(const struct step *s)
         return stopped > 0 && p->m->replica_nodes.n - stopped < p->topic->min_isr;
 }
 
+/* Replacing a voter's disk removes the voter from the quorum and then adds it again. A stop that was waiting
+ * for that voter must not take the moment in between for a quorum that is too small for good. */
+static bool quorum_has_just_shrunk(struct step *s)
+{
+        struct step_client *c = s->client;
+        int32_t voters = 0;
+
+        for (int32_t i = 0; i < s->view->n_nodes; i++)
+                voters += s->view->nodes[i].voter;
+        if (voters < c->most_voters && s->now_ms - c->most_voters_ms < STEP_REGROW_MS)
+                return c->most_voters >= 3;
+        c->most_voters = voters;
+        c->most_voters_ms = s->now_ms;
+        return false;
+}
+
 static void add_controllers(struct step *s, struct stop_facts *f)
 {
         bool absent = !s->view->controller_available || zookeeper_stopped_here(s);
+        bool may_regrow = quorum_has_just_shrunk(s);
 
         if (has_lasted(s, s->client->orphaned, controller_stopped_here(s), s->client->no_controller_ms))
                 f->cure[zookeeper_stopped_here(s) ? CAUSE_ZOOKEEPER_STOPPED : CAUSE_CONTROLLER_STOPPED] =
@@ -136,6 +153,8 @@ static void add_controllers(struct step *s, struct stop_facts *f)
                 f->cure[CAUSE_HOST_UNKNOWN] = STOP_WAIT_NEVER;
         else if (s->check->quorum_unknown)
                 f->cure[CAUSE_QUORUM_UNKNOWN] = STOP_WAIT_NEVER;
+        else if (s->check->quorum == STOP_WAIT_NEVER && may_regrow)
+                f->cure[CAUSE_QUORUM] = STOP_WAIT_OFFLINE;
         else if (s->check->quorum == STOP_WAIT_NEVER)
                 f->cure[CAUSE_TOO_FEW_VOTERS] = STOP_WAIT_NEVER;
         else
