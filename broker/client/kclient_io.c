@@ -204,7 +204,7 @@ static int kclient_process(struct kclient *c, struct list *finished)
         if (r < 0 || c->generation != generation)
                 return r;
         buf_consume(&in, at);
-        if (in.len > 0 || in.cap <= KEEP_IN_BYTES)
+        if (in.len > 0 || (in.cap <= KEEP_IN_BYTES && !c->options.mostly_idle))
                 c->in = buf_take(&in);
         kclient_send(c); /* answers made room in flight */
         return c->broken;

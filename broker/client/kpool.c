@@ -29,7 +29,7 @@ struct kpool {
         const atomic_bool *cancelled;
         struct list connections;
         struct arena *arena;
-        int64_t deadline_ms;
+        int64_t deadline_ms, received_bytes;
         size_t pending;
 };
 
@@ -63,7 +63,8 @@ static struct connection *connection_find(struct kpool *p, const char *host, uin
 
 static struct connection *connection_get(struct kpool *p, const char *host, uint16_t port)
 {
-        const struct kclient_options options = {.client_id = p->client_id, .fail_fast = true};
+        const struct kclient_options options = {
+                .client_id = p->client_id, .fail_fast = true, .mostly_idle = true};
         struct connection *c = connection_find(p, host, port, NULL);
 
         if (c)
@@ -118,17 +119,19 @@ static void finish(struct exchange *x, int result)
                 loop_stop(x->pool->loop);
 }
 
-/* Decoded strings point into the frame, so it is copied into the arena. */
-static int decode(struct exchange *x, const struct wire_message *m, const uint8_t *frame, size_t len,
-                  void *ret)
+/* Without a sink, decoded strings point into the frame, so it is copied into the arena. */
+static int decode(struct exchange *x, const struct wire_message *m, const struct wire_sink *sink,
+                  const uint8_t *frame, size_t len, void *ret)
 {
-        void *copy = arena_alloc(x->pool->arena, 1, len);
+        const void *data =
+                sink ? (const void *)frame : arena_strndup(x->pool->arena, (const char *)frame, len);
         int32_t correlation_id;
 
-        if (!copy)
+        if (!data)
                 return -ENOMEM;
-        memcpy(copy, frame, len);
-        return wire_decode_response(m, x->version, copy, len, x->pool->arena, &correlation_id, ret);
+        x->pool->received_bytes += (int64_t)len;
+        return wire_decode_response_into(m, x->version, data, len, x->pool->arena, sink, &correlation_id,
+                                         ret);
 }
 
 static void submit(struct exchange *x, const struct wire_api *api, const void *body, kclient_raw_fn fn)
@@ -146,7 +149,7 @@ static void on_response(int r, const uint8_t *frame, size_t len, void *userdata)
 
         if (r == 0) {
                 x->call->local = is_local(x->connection->client->fd);
-                r = decode(x, x->call->api->response, frame, len, x->call->response);
+                r = decode(x, x->call->api->response, x->call->sink, frame, len, x->call->response);
         }
         finish(x, r);
 }
@@ -246,7 +249,7 @@ static void on_versions(int r, const uint8_t *frame, size_t len, void *userdata)
         struct api_versions_response res = {0};
 
         if (r == 0)
-                r = decode(x, &api_versions_response_wire, frame, len, &res);
+                r = decode(x, &api_versions_response_wire, NULL, frame, len, &res);
         if (r < 0 || (res.error_code != KAFKA_NONE && res.error_code != KAFKA_UNSUPPORTED_VERSION)) {
                 finish(x, r < 0 ? r : -EPROTO);
                 return;
@@ -323,6 +326,11 @@ int kpool_collect(struct kpool *p, const struct kpool_call *call)
         if (r != -EINPROGRESS)
                 connection_free(c);
         return r;
+}
+
+int64_t kpool_received_bytes(const struct kpool *p)
+{
+        return p->received_bytes;
 }
 
 int kpool_pause(struct kpool *p, int64_t ms)

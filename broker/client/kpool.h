@@ -16,7 +16,8 @@ struct kpool_call {
         int16_t min_version, max_version;
         bool skips_negotiation; /* send max_version, for an API that the broker does not advertise */
         const void *body;
-        void *response;  /* receives the decoded response */
+        const struct wire_sink *sink; /* for a response that is too large to keep; may be NULL */
+        void *response;               /* receives the decoded response */
         int result;      /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
         int16_t version; /* that was sent */
         bool local;      /* the broker runs on this host */
@@ -35,5 +36,7 @@ void kpool_run_and_watch(struct kpool *p, struct kpool_call *call, int64_t timeo
 /* What became of the last such request with the address and API of @call: -EINPROGRESS while it is pending,
  * then once 0 for a response or -ECONNRESET for a lost connection, and otherwise -ENOENT. */
 int kpool_collect(struct kpool *p, const struct kpool_call *call) must_check;
+/* The size of all responses so far. */
+int64_t kpool_received_bytes(const struct kpool *p);
 /* Returns 0, or -ECANCELED if interrupted. */
 int kpool_pause(struct kpool *p, int64_t ms) must_check;

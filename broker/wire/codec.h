@@ -29,6 +29,16 @@ int wire_decode(const struct wire_message *m, int16_t version, const void *data,
 /* The same, subtracting the array elements at any depth from *@entries_left. -E2BIG: there are more. */
 int wire_decode_bounded(const struct wire_message *m, int16_t version, const void *data, size_t len,
                         struct arena *a, size_t *entries_left, void *ret) must_check;
+/* Receives the elements of every array of one type, each valid during its call only. The decoded message has
+ * those arrays empty, so its memory does not grow with them. An error of @fn ends the decoding. */
+struct wire_sink {
+        const struct wire_struct *element;
+        int (*fn)(void *element, void *userdata);
+        void *userdata;
+};
+/* Like wire_decode(). With a @sink, slices are copied into @a, and @data need not outlive the call. */
+int wire_decode_into(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                     struct arena *a, const struct wire_sink *sink, void *ret) must_check;
 /* Append the encoding to @out; on failure @out is as before. -ENOMEM, -EMSGSIZE (ceiling), -EPROTONOSUPPORT,
  * -EINVAL: a null where @version has no null, or a non-default value of a field that @version cannot carry
  * and that the table marks as not ignorable. */
@@ -77,6 +87,9 @@ int wire_encode_response_around(const struct wire_message *m, int16_t version, i
 /* @data: a response frame without its length prefix. Returns the correlation id without checking it. */
 int wire_decode_response(const struct wire_message *m, int16_t version, const void *data, size_t len,
                          struct arena *a, int32_t *ret_correlation_id, void *ret) must_check;
+int wire_decode_response_into(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                              struct arena *a, const struct wire_sink *sink, int32_t *ret_correlation_id,
+                              void *ret) must_check;
 
 /* --- the table of API keys --- */
 enum { /* Kafka's numbers */

@@ -10,6 +10,7 @@ struct decoder {
         int16_t version;
         bool flexible;
         size_t *entries_left; /* array elements, at any depth */
+        const struct wire_sink *sink;
 };
 
 static int decode_struct(struct decoder *d, const struct wire_struct *s, void *ret);
@@ -53,9 +54,14 @@ static int decode_slice(struct decoder *d, bool is_string, bool nullable, const 
                 return -EBADMSG;
         *ret_len = len;
         *ret_data = NULL;
-        if (len >= 0)
-                return cursor_take(&d->c, (size_t)len, ret_data);
-        return nullable ? 0 : -EBADMSG;
+        if (len < 0)
+                return nullable ? 0 : -EBADMSG;
+        if (cursor_take(&d->c, (size_t)len, ret_data) < 0)
+                return -EBADMSG;
+        if (!d->sink)
+                return 0;
+        *ret_data = (const uint8_t *)arena_strndup(d->arena, (const char *)*ret_data, (size_t)len);
+        return *ret_data ? 0 : -ENOMEM;
 }
 
 static int decode_bool(struct decoder *d, const struct wire_field *f, bool *ret)
@@ -150,6 +156,24 @@ static int decode_value(struct decoder *d, const struct wire_field *f, bool null
         return -EBADMSG;
 }
 
+static int decode_into_sink(struct decoder *d, int32_t n)
+{
+        struct arena *outer = d->arena;
+        int r = 0;
+
+        for (int32_t i = 0; r == 0 && i < n; i++) {
+                cleanup_with(arena_donep) struct arena scratch = {.limit_bytes = outer->limit_bytes};
+                void *element = arena_alloc(&scratch, 1, d->sink->element->size);
+
+                d->arena = &scratch;
+                r = element ? decode_struct(d, d->sink->element, element) : -ENOMEM;
+                d->arena = outer;
+                if (r == 0)
+                        r = d->sink->fn(element, d->sink->userdata);
+        }
+        return r;
+}
+
 static int decode_array(struct decoder *d, const struct wire_field *f, bool nullable,
                         struct wire_any_array *ret)
 {
@@ -172,6 +196,10 @@ static int decode_array(struct decoder *d, const struct wire_field *f, bool null
         if ((size_t)n > *d->entries_left)
                 return -E2BIG;
         *d->entries_left -= (size_t)n;
+        if (d->sink && f->child == d->sink->element) {
+                ret->n = 0;
+                return decode_into_sink(d, n);
+        }
 
         items = arena_alloc(d->arena, (size_t)n, size);
         if (!items)
@@ -263,19 +291,32 @@ static int decode_struct(struct decoder *d, const struct wire_struct *s, void *r
         return d->flexible ? decode_tags(d, s, ret) : 0;
 }
 
-int wire_decode_bounded(const struct wire_message *m, int16_t version, const void *data, size_t len,
-                        struct arena *a, size_t *entries_left, void *ret)
+static int decode_message(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                          struct arena *a, const struct wire_sink *sink, size_t *entries_left, void *ret)
 {
         struct decoder d = {.c = cursor_of(data, len),
                             .arena = a,
                             .version = version,
                             .flexible = wire_is_flexible(m, version),
-                            .entries_left = entries_left};
+                            .entries_left = entries_left,
+                            .sink = sink};
 
         if (version < m->min_version || version > m->max_version)
                 return -EPROTONOSUPPORT;
         memset(ret, 0, m->body.size);
         return decode_struct(&d, &m->body, ret);
+}
+
+int wire_decode_bounded(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                        struct arena *a, size_t *entries_left, void *ret)
+{
+        return decode_message(m, version, data, len, a, NULL, entries_left, ret);
+}
+
+int wire_decode_into(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                     struct arena *a, const struct wire_sink *sink, void *ret)
+{
+        return decode_message(m, version, data, len, a, sink, &(size_t){SIZE_MAX}, ret);
 }
 
 int wire_decode(const struct wire_message *m, int16_t version, const void *data, size_t len, struct arena *a,

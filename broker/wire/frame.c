@@ -168,6 +168,13 @@ int wire_encode_response_around(const struct wire_message *m, int16_t version, i
 int wire_decode_response(const struct wire_message *m, int16_t version, const void *data, size_t len,
                          struct arena *a, int32_t *ret_correlation_id, void *ret)
 {
+        return wire_decode_response_into(m, version, data, len, a, NULL, ret_correlation_id, ret);
+}
+
+int wire_decode_response_into(const struct wire_message *m, int16_t version, const void *data, size_t len,
+                              struct arena *a, const struct wire_sink *sink, int32_t *ret_correlation_id,
+                              void *ret)
+{
         struct cursor c = cursor_of(data, len);
         int32_t correlation_id;
         int r;
@@ -178,7 +185,7 @@ int wire_decode_response(const struct wire_message *m, int16_t version, const vo
                 return -EBADMSG;
         if (response_header_has_tags(m, version) && skip_tags(&c) < 0)
                 return -EBADMSG;
-        r = wire_decode(m, version, c.pos, cursor_left(&c), a, ret);
+        r = wire_decode_into(m, version, c.pos, cursor_left(&c), a, sink, ret);
         if (r < 0)
                 return r;
         *ret_correlation_id = correlation_id;
