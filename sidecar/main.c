@@ -1,5 +1,6 @@
 /* stepdown-sidecar: options, configuration, and the daemon. */
 #include <errno.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -142,6 +143,8 @@ int main(int argc, char **argv)
         struct options o = {.config = SIDECAR_CONFIG_DEFAULT};
         cleanup_with(freep) char *error = NULL;
 
+        /* By default the threshold rises, and each thread's heap would keep the size of its largest view. */
+        (void)mallopt(M_MMAP_THRESHOLD, 128 * 1024);
         for (int i = 1; i < argc; i++)
                 if (parse_option(&o, argc, argv, &i) < 0)
                         return 64;

@@ -7,6 +7,9 @@
 
 #include "core/patience_core.h"
 
+#define QUEUE_FRONT      8    /* waiters that poll at the full rate */
+#define FAR_BACK_POLL_MS 2000 /* added for the others, which must still notice a cluster shutdown */
+
 #define BIT(s) (UINT32_C(1) << (s))
 #define ENDINGS                                                                                              \
         (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_STALE) | BIT(DRAIN_UNKNOWN_BROKER) |   \
@@ -370,7 +373,8 @@ static int64_t pause_after_round(struct drain *d, uint32_t random)
         if (d->failures > 0)
                 return d->backoff_ms;
         if (waits(d)) /* several may wait: not all in step */
-                return d->params.poll_ms + (int64_t)(random % (uint32_t)d->params.poll_ms);
+                return d->params.poll_ms + (int64_t)(random % (uint32_t)d->params.poll_ms) +
+                       (d->far_back ? FAR_BACK_POLL_MS : 0);
         if (d->state != DRAIN_DRAINING || d->controller_state != CONTROLLER_INCOMPLETE)
                 return d->params.poll_ms;
         /* Asking again makes the controller look at every partition again: not at the pace of a poll. */
@@ -684,8 +688,10 @@ static void on_broker_failure(struct drain *d, const struct drain_event *ev, int
 static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t now_ms)
 {
         d->ruling = ev->ruling;
-        if (ev->queue.known)
+        if (ev->queue.known) {
                 d->all_stopping = ev->queue.all_stopping;
+                d->far_back = ev->queue.position > QUEUE_FRONT;
+        }
         if (progress_note(&d->ahead, &ev->ahead))
                 patience_note_progress(d, now_ms);
 }

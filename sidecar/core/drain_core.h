@@ -244,6 +244,7 @@ struct drain {
         int64_t hard_ms; /* the platform's limit, absolute */
         /* Since when the broker has not responded, and has been unknown to the controller; or DRAIN_NEVER. */
         int64_t unresponsive_ms, disowned_ms;
+        bool far_back;     /* in a long queue */
         bool all_stopping; /* as last reported: no broker means to keep running */
         bool hurried;      /* the deadline has overruled a wait */
 };

@@ -806,7 +806,7 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         /* A hook that blocks requests another drain instead. */
         if (d->state == DRAIN_ABORTED && d->params.terms.blocks)
                 s->before_stop = false;
-        s->forecast = drain_phase_is_waiting(d->state)
+        s->forecast = drain_phase_is_waiting(d->state) && !d->far_back
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)
                               : (struct forecast){.phase = FORECAST_NONE};
         describe(run, s);

@@ -49,7 +49,7 @@ static void send_request(struct forecaster *f, enum driver_op op, const char *en
                          query_fn fn)
 {
         const struct driver_request request = {
-                .op = op, .endpoint = endpoint, .broker = broker, .monitoring = true};
+                .op = op, .endpoint = endpoint, .broker = broker, .monitoring = true, .background = true};
         const struct query_policy policy = {.accept = op == DRIVER_CLUSTER ? is_current : NULL};
 
         if (query_walk(f->driver, &request, policy, fn, f, &f->call) < 0)

@@ -201,7 +201,7 @@ static void on_cluster(const struct controller_result *res, void *userdata)
 int host_survey_start(struct host_survey *s, int32_t broker)
 {
         const struct driver_request request = {
-                .op = DRIVER_CLUSTER, .broker = broker, .host.scope = HOST_GOES_DOWN};
+                .op = DRIVER_CLUSTER, .broker = broker, .background = true, .host.scope = HOST_GOES_DOWN};
 
         if (s->query || s->source)
                 return 0;

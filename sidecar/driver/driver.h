@@ -101,6 +101,8 @@ struct driver_request {
         bool of_drain;   /* DRIVER_RESTARTED, Kafka's undo: only if `ask->drain_id` holds the slot */
         bool upkeep;     /* a query may also perform DRIVER_UPKEEP */
         bool monitoring; /* every sidecar repeats this query; the cluster document has more counts */
+        bool background; /* no verdict rests on this query, so it may reuse an earlier view of a large cluster
+                          */
         /* Of a drain or a check: what stops with the broker. With DRIVER_CLUSTER, a scope requests what a
          * client needs to find that out. */
         struct host_stop host;

@@ -31,14 +31,16 @@ static void check_view(const uint8_t *data, size_t size, struct arena *arena)
         static struct kafka_view view;
         static struct kafka_check check;
         struct describe_quorum_response quorum;
+        cleanup_with(snapshot_done) struct snapshot snapshot = {0};
+        const struct wire_sink sink = {&metadata_response_topic_wire, snapshot_add_topic, &snapshot};
         struct metadata_response m;
         int32_t order[ZNODE_MAX_REPLICAS];
 
         memset(&view, 0, sizeof(view));
         if (wire_decode(describe_quorum_api.response, 2, data, size, arena, &quorum) == 0)
                 (void)!view_set_quorum(&view, &quorum);
-        if (wire_decode(&metadata_response_wire, 9, data, size, arena, &m) < 0 ||
-            view_set_topics(&view, &m, arena) < 0)
+        if (wire_decode_into(&metadata_response_wire, 9, data, size, arena, &sink, &m) < 0 ||
+            view_set_brokers(&view, &m) < 0 || view_set_topics(&view, &snapshot, arena) < 0)
                 return;
         for (int32_t i = 0; i < view.n_nodes; i++)
                 view.nodes[i].responds = true;
@@ -50,9 +52,9 @@ static void check_view(const uint8_t *data, size_t size, struct arena *arena)
 
                 if (view_plan_demotion(&view, p, 1, order) != DEMOTION_REORDER)
                         continue;
-                for (int32_t k = 0; k < p->m->replica_nodes.n; k++)
+                for (int32_t k = 0; k < p->m->n_replicas; k++)
                         FUZZ_CHECK(partition_is_on(p, order[k]) &&
-                                   ids_contain(order, p->m->replica_nodes.n, p->m->replica_nodes.items[k]));
+                                   ids_contain(order, p->m->n_replicas, p->m->replicas[k]));
         }
 }
 

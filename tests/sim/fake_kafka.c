@@ -265,16 +265,15 @@ static void view_partitions(const struct fake_kafka *k, struct fake_client *c)
 {
         for (int32_t i = 0; i < k->now.n_partitions; i++) {
                 const struct fake_partition *p = &k->now.partitions[i];
-                struct metadata_response_partition *m = &c->metadata[i];
+                struct snapshot_partition *m = (void *)c->packed[i];
 
-                *m = (struct metadata_response_partition){.leader_id = p->leader,
-                                                          .replica_nodes = {c->orders[i], p->n_replicas},
-                                                          .isr_nodes = {c->isrs[i], 0}};
+                *m = (struct snapshot_partition){.leader_id = p->leader,
+                                                 .n_replicas = (uint8_t)p->n_replicas};
                 for (int32_t r = 0; r < p->n_replicas; r++) {
-                        c->orders[i][r] = p->order[r];
+                        m->replicas[r] = p->order[r];
                         c->view.nodes[p->order[r] - 1].replicas++;
                         if (fake_in_isr(p, p->order[r]))
-                                c->isrs[i][m->isr_nodes.n++] = p->order[r];
+                                m->replicas[m->n_replicas + m->n_isr++] = p->order[r];
                         else if (p->leader > 0)
                                 c->view.nodes[p->order[r] - 1].in_sync = false;
                 }

@@ -63,8 +63,8 @@ struct fake_client {
         struct arena arena;
         struct kafka_topic topics[FAKE_PARTITIONS];
         struct kafka_partition partitions[FAKE_PARTITIONS];
-        struct metadata_response_partition metadata[FAKE_PARTITIONS];
-        int32_t orders[FAKE_PARTITIONS][FAKE_REPLICAS], isrs[FAKE_PARTITIONS][FAKE_REPLICAS];
+        int32_t packed[FAKE_PARTITIONS]
+                      [sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS + FAKE_REPLICAS];
         struct replica_order saved[FAKE_ORDERS];
 };
 

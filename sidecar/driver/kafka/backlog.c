@@ -5,6 +5,7 @@
 
 #include "base/catch_up_core.h"
 #include "base/clock.h"
+#include "base/compare.h"
 #include "base/map.h"
 #include "driver/kafka/kafka.h"
 #include "wire/describe_log_dirs.h"
@@ -24,11 +25,12 @@ struct tracked {
         int64_t sized_ms;
 };
 
-/* One sample. The arrays are parallel to the view's partitions, and hold -1 where nothing is known. */
+/* One sample. The arrays are parallel to `awaited`, and hold -1 where nothing is known. */
 struct sample {
         struct kafka *k;
         const struct kafka_view *view;
         const struct kafka_node *node;
+        int32_t *awaited, n; /* ascending indexes into the view's partitions */
         int64_t *end, *start, *watermark;
 };
 
@@ -69,10 +71,20 @@ static bool is_awaited(const struct sample *s, const struct kafka_partition *p)
         return partition_is_behind(p, s->node->id) && !partition_is_lost(s->view, p, s->node->id);
 }
 
+/* The index into the sample's arrays, or -1. @p may be NULL. */
+static ptrdiff_t index_of(const struct sample *s, const struct kafka_partition *p)
+{
+        int32_t key = p ? (int32_t)(p - s->view->partitions) : -1;
+        const int32_t *found = bsearch(&key, s->awaited, (size_t)s->n, sizeof(key), compare_int32);
+
+        return found ? found - s->awaited : -1;
+}
+
 /* Asks @to about the awaited partitions that it follows or leads. */
 static int list_offsets(const struct sample *s, const struct kafka_node *to, int64_t which, int64_t *ret)
 {
-        size_t room = (size_t)(to == s->node ? to->replicas : to->leaders) + 1;
+        KAFKA_SCRATCH(s->k);
+        size_t room = (size_t)(to == s->node ? s->n : MIN(s->n, to->leaders)) + 1;
         struct list_offsets_request_partition *partitions =
                 arena_alloc(&s->k->arena, room, sizeof(*partitions));
         struct list_offsets_request_topic *topics = arena_alloc(&s->k->arena, room, sizeof(*topics));
@@ -84,9 +96,10 @@ static int list_offsets(const struct sample *s, const struct kafka_node *to, int
 
         if (!partitions || !topics)
                 return -ENOMEM;
-        for (const struct kafka_partition *p = s->view->partitions;
-             p < s->view->partitions + s->view->n_partitions; p++) {
-                if ((to != s->node && p->m->leader_id != to->id) || !is_awaited(s, p))
+        for (int32_t i = 0; i < s->n; i++) {
+                const struct kafka_partition *p = &s->view->partitions[s->awaited[i]];
+
+                if (to != s->node && (p->m->leader_id != to->id || !partition_is_on(p, to->id)))
                         continue;
                 if (p->topic != last)
                         topics[req.topics.n++] = (struct list_offsets_request_topic){wire_str(p->topic->name),
@@ -100,11 +113,11 @@ static int list_offsets(const struct sample *s, const struct kafka_node *to, int
                 for (int32_t j = 0; j < res.topics.items[i].partitions.n; j++) {
                         const struct list_offsets_response_partition *a =
                                 &res.topics.items[i].partitions.items[j];
-                        const struct kafka_partition *p =
-                                view_partition(s->view, res.topics.items[i].name, a->partition_index);
+                        ptrdiff_t at = index_of(
+                                s, view_partition(s->view, res.topics.items[i].name, a->partition_index));
 
-                        if (p && a->error_code == KAFKA_NONE)
-                                ret[p - s->view->partitions] = a->offset;
+                        if (at >= 0 && a->error_code == KAFKA_NONE)
+                                ret[at] = a->offset;
                 }
         return r;
 }
@@ -120,7 +133,7 @@ static void learn_record_size(const struct sample *s, struct tracked *t,
                 const struct describe_log_dirs_response_partition *log = &topic->partitions.items[i];
                 const struct kafka_partition *found =
                         view_partition(s->view, topic->name, log->partition_index);
-                ptrdiff_t at = found ? found - s->view->partitions : -1;
+                ptrdiff_t at = index_of(s, found);
 
                 if (at < 0 || log->is_future_key || s->start[at] < 0 || s->end[at] <= s->start[at])
                         continue;
@@ -141,8 +154,9 @@ static void learn_record_sizes(const struct sample *s, struct tracked *t)
         struct describe_log_dirs_response res;
         bool needed = false;
 
-        for (int32_t i = 0; i < s->view->n_partitions; i++)
-                needed |= s->end[i] > 0 && !map_get_str(t->record_bytes, s->view->partitions[i].topic->name);
+        for (int32_t i = 0; i < s->n; i++)
+                needed |= s->end[i] > 0 &&
+                          !map_get_str(t->record_bytes, s->view->partitions[s->awaited[i]].topic->name);
         if (!needed || clock_mono_ms() - t->sized_ms < SIZES_AGAIN_MS)
                 return;
         t->sized_ms = clock_mono_ms();
@@ -166,15 +180,14 @@ static int64_t measure(const struct sample *s, struct tracked *t)
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
                 if (n != s->node && n->responds)
                         (void)!list_offsets(s, n, LATEST, s->watermark);
-        for (int32_t i = 0; i < v->n_partitions; i++) {
-                const double *size = map_get_str(t->record_bytes, v->partitions[i].topic->name);
+        for (int32_t i = 0; i < s->n; i++) {
+                const double *size = map_get_str(t->record_bytes, v->partitions[s->awaited[i]].topic->name);
 
-                if (is_awaited(s, &v->partitions[i]))
-                        backlog_add(&sum,
-                                    s->end[i] < 0 || s->watermark[i] < 0
-                                            ? CATCH_UP_UNKNOWN
-                                            : MAX(s->watermark[i] - s->end[i], INT64_C(0)),
-                                    size ? *size : 0);
+                backlog_add(&sum,
+                            s->end[i] < 0 || s->watermark[i] < 0
+                                    ? CATCH_UP_UNKNOWN
+                                    : MAX(s->watermark[i] - s->end[i], INT64_C(0)),
+                            size ? *size : 0);
         }
         return backlog_bytes(&sum);
 }
@@ -183,7 +196,9 @@ int kafka_report_catch_up(struct kafka *k)
 {
         const struct kafka_view *v = &k->round->view;
         const struct kafka_node *n = view_node(v, k->request->broker);
-        size_t count = (size_t)v->n_partitions;
+        size_t count = n ? (size_t)n->replicas : 0;
+        struct sample s = {
+                .k = k, .view = v, .node = n, .awaited = arena_alloc(&k->arena, count, sizeof(*s.awaited))};
         int64_t *offsets = arena_alloc(&k->arena, 3 * count + 1, sizeof(*offsets));
         struct catch_up_forecast f;
         struct tracked *t;
@@ -191,18 +206,21 @@ int kafka_report_catch_up(struct kafka *k)
         if (!n)
                 return kafka_reject_unknown(k);
         t = find_tracked(k, n->id);
-        if (!offsets || !t)
+        if (!offsets || !s.awaited || !t)
                 return -ENOMEM;
         memset(offsets, -1, 3 * count * sizeof(*offsets));
         /* Without the list, replicas that are being added count too. */
         if (v->controller_available)
                 (void)!kafka_load_reassignments(k);
-        f = catch_up_note(
-                &t->series,
-                v->controller_available && n->registered
-                        ? measure(&(struct sample){k, v, n, offsets, offsets + count, offsets + 2 * count}, t)
-                        : CATCH_UP_UNKNOWN,
-                clock_mono_ms());
+        s.end = offsets;
+        s.start = offsets + count;
+        s.watermark = offsets + 2 * count;
+        for (int32_t i = 0; i < v->n_partitions; i++)
+                if (is_awaited(&s, &v->partitions[i]))
+                        s.awaited[s.n++] = i;
+        f = catch_up_note(&t->series,
+                          v->controller_available && n->registered ? measure(&s, t) : CATCH_UP_UNKNOWN,
+                          clock_mono_ms());
         if (f.state == CATCH_UP_DONE)
                 tracked_free(map_remove_int(k->backlogs, n->id));
         return worker_respond(k->reply, DRIVER_OK,

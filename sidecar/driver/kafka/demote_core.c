@@ -33,7 +33,7 @@ static bool any_is_demoted(const struct step *s, const int32_t *brokers, int32_t
 
 static bool has_order(const struct kafka_partition *p, const int32_t *order)
 {
-        return memcmp(p->m->replica_nodes.items, order, (size_t)p->m->replica_nodes.n * sizeof(*order)) == 0;
+        return memcmp(p->m->replicas, order, (size_t)p->m->n_replicas * sizeof(*order)) == 0;
 }
 
 /* NULL if it is deleted or has other replicas now: writing an order must never move a replica. */
@@ -41,10 +41,10 @@ static const struct kafka_partition *partition_of(const struct step *s, const st
 {
         const struct kafka_partition *p = view_partition(s->view, wire_str(o->topic), o->partition);
 
-        if (!p || !uuid_equal(&p->topic->id, &o->topic_id) || p->m->replica_nodes.n != o->n)
+        if (!p || !uuid_equal(&p->topic->id, &o->topic_id) || p->m->n_replicas != o->n)
                 return NULL;
         for (int32_t i = 0; i < o->n; i++)
-                if (!ids_contain(o->replicas, o->n, p->m->replica_nodes.items[i]))
+                if (!ids_contain(o->replicas, o->n, p->m->replicas[i]))
                         return NULL;
         return p;
 }
@@ -53,7 +53,7 @@ static const struct kafka_partition *partition_of(const struct step *s, const st
 static bool plan_partition(const struct step *s, const struct kafka_partition *p, const int32_t *original,
                            int32_t *order)
 {
-        int32_t n = p->m->replica_nodes.n, leader = p->m->leader_id, at = 0;
+        int32_t n = p->m->n_replicas, leader = p->m->leader_id, at = 0;
 
         for (int rank = RANK_NORMAL; rank <= RANK_DRAINED; rank++)
                 for (int32_t i = 0; i < n; i++)
@@ -128,7 +128,7 @@ static int add_partition(struct step *s, const struct kafka_partition *p, const 
                          bool is_saved, struct originals *list)
 {
         const struct original_order o = {p->topic->name, p->topic->id, p->m->partition_index,
-                                         p->m->replica_nodes.n, original};
+                                         p->m->n_replicas, original};
         int32_t order[ZNODE_MAX_REPLICAS] = {0}, *after;
         bool elect = plan_partition(s, p, original, order);
         struct order_batch *b = s->batch;
@@ -175,10 +175,13 @@ static int plan(struct step *s)
         s->batch->n_orders = s->batch->n_elections = s->batch->n_kept = 0;
         for (int32_t i = 0; i < v->n_partitions && !order_batch_is_full(v, s->batch); i++) {
                 const struct kafka_partition *p = &v->partitions[i];
-                const int32_t *replicas = p->m->replica_nodes.items;
+                const int32_t *replicas = p->m->replicas;
 
+                /* The order says which replicas are observers. */
+                if (partition_count_observers(p) > 0)
+                        continue;
                 /* A reordering would alter another client's reassignment. */
-                if (p->reassignment || (!saved[i] && !any_is_demoted(s, replicas, p->m->replica_nodes.n)))
+                if (p->reassignment || (!saved[i] && !any_is_demoted(s, replicas, p->m->n_replicas)))
                         continue;
                 if (add_partition(s, p, saved[i] ?: undrained[i] ?: replicas, saved[i], &list) < 0)
                         return -ENOMEM;

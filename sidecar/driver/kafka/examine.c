@@ -71,6 +71,14 @@ static void examine_brokers(struct exam *e, struct finding *f)
         }
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
                 registered += n->registered;
+                if (n->login_failure) {
+                        struct reason why;
+
+                        kafka_describe_login(n, &why);
+                        conclude(f, FAILED, "make the trusted CAs and the credentials valid for every broker",
+                                 "%s", why.text);
+                        return;
+                }
                 if (n->registered && !n->responds) {
                         conclude(f, FAILED, fix,
                                  "broker %" PRId32 " does not respond at %s:%u, so its replicas do not count",
@@ -200,11 +208,11 @@ static void examine_slot_replicas(struct exam *e, struct finding *f)
         const struct kafka_view *v = e->step->view;
         const struct kafka_partition *p = view_partition(v, wire_str(e->k->topic), 0);
 
-        if (p && p->m->replica_nodes.n < MIN(count_brokers(v), 3))
+        if (p && p->m->n_replicas < MIN(count_brokers(v), 3))
                 conclude(f, WARNING, "reassign it to three brokers",
                          "topic %s has too few replicas (%" PRId32
                          "), so one stop can make the slot unavailable",
-                         e->k->topic, p->m->replica_nodes.n);
+                         e->k->topic, p->m->n_replicas);
         else
                 conclude(f, OK, "", "topic %s %s", e->k->topic,
                          p ? "holds the drain slot" : "can be created");

@@ -7,7 +7,7 @@
 
 #define CLIENT_ID   "stepdown-sidecar"
 #define ATTEMPTS    10
-#define MIN_POLL_MS 500 /* a poll reads the metadata of the whole cluster */
+#define MIN_POLL_MS 500 /* a poll can read the metadata of the whole cluster */
 
 static int attempt(struct kafka *k)
 {
@@ -42,11 +42,59 @@ static bool needs_local_id(const struct kafka *k)
                 op == DRIVER_EXAMINE);
 }
 
+static int run_rounds(struct kafka *k, int64_t began_ms)
+{
+        int r = -EAGAIN;
+
+        for (int i = 0; r == -EAGAIN && i < ATTEMPTS; i++) {
+                r = kafka_begin_round(k, began_ms);
+                if (r == 0) {
+                        r = attempt(k);
+                        (void)shared_view_unref(k->round->source);
+                }
+                k->round = NULL;
+                arena_done(&k->arena);
+        }
+        return r;
+}
+
+static void copy_reply(struct worker_reply *to, const struct worker_reply *from)
+{
+        json_decref(to->body);
+        *to = *from;
+        json_incref(to->body);
+}
+
+/* Some obstacles show only in a fresh step, such as a write that fails. A stop that waits for one of them
+ * would download a view at every poll, so it repeats its last reply for a while. That reply is never a
+ * verdict. */
+static int run_with_fresh_view(struct kafka *k, int64_t began_ms)
+{
+        bool waits = k->request->ask && k->request->ask->queues && !k->request->ask->force;
+        int64_t received = kpool_received_bytes(k->pool);
+        int r;
+
+        if (waits && began_ms < k->setback.until_ms) {
+                copy_reply(k->reply, &k->setback.reply);
+                return k->setback.error;
+        }
+        k->needs_fresh_view = true;
+        r = run_rounds(k, began_ms);
+        k->needs_fresh_view = false;
+        if (waits && (r < 0 || k->reply->status == DRIVER_WAIT)) {
+                k->setback.until_ms =
+                        began_ms + pace_lifetime_ms(VIEW_RECENT, kpool_received_bytes(k->pool) - received);
+                k->setback.error = r;
+                copy_reply(&k->setback.reply, k->reply);
+        }
+        return r;
+}
+
 static int serve(void *state, const struct driver_request *request, struct worker_reply *ret)
 {
         int64_t began_ms = clock_mono_ms();
         struct kafka *k = state;
-        int r = -EAGAIN;
+        int r;
 
         k->request = request;
         k->reply = ret;
@@ -54,13 +102,12 @@ static int serve(void *state, const struct driver_request *request, struct worke
                 k->next_address = 0;
         if (request->op == DRIVER_RESTARTED)
                 kafka_forget_blocked(k);
-        for (int i = 0; r == -EAGAIN && i < ATTEMPTS; i++) {
-                r = kafka_begin_round(k, began_ms);
-                if (r == 0)
-                        r = attempt(k);
-                k->round = NULL;
-                arena_done(&k->arena);
-        }
+        r = run_rounds(k, began_ms);
+        if (r == -ESTALE)
+                r = run_with_fresh_view(k, began_ms);
+        /* The broker's next process must not be reported as in sync because this one was. */
+        if (request->op == DRIVER_RESTARTED || (request->op == DRIVER_OWN_STATUS && r < 0))
+                shared_own_forget();
         if (r == -EAGAIN)
                 return worker_reject(ret, DRIVER_BUSY, "busy", "%s", ret->why.text);
         if (r == -EACCES || r == -EPERM)
@@ -72,6 +119,8 @@ static void destroy(void *state)
 {
         (void)kpool_free(((struct kafka *)state)->pool);
         (void)kafka_backlogs_free(((struct kafka *)state)->backlogs);
+        (void)kafka_readings_free(((struct kafka *)state)->readings);
+        json_decref(((struct kafka *)state)->setback.reply.body);
         free(state);
 }
 

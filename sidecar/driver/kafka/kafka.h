@@ -12,7 +12,7 @@
 #include <limits.h>
 
 #include "client/kpool.h"
-#include "driver/kafka/step_core.h"
+#include "driver/kafka/shared_view.h"
 #include "driver/worker.h"
 
 #define KAFKA_ADDRESSES_MAX 64
@@ -22,6 +22,7 @@
 struct kafka_round {
         struct step step;
         struct kafka_view view;
+        struct shared_view *source; /* of the view; the round holds a reference */
         struct slot_state slot;
         struct kafka_check check;
         struct demoted_state last_demoted; /* while the slot is read: of the newest record that has them */
@@ -52,16 +53,47 @@ struct kafka {
         struct reason local_why; /* why local_id cannot be found; empty: not tried yet */
         bool slot_topic_verified;
         /* Queries skip the search for hidden topics until then. */
-        int64_t visible_until_ms, own_visible_until_ms;
+        int64_t visible_until_ms, sampled_until_ms, own_visible_until_ms;
         struct step_client client;
         struct reason warned;
-        struct map *backlogs; /* backlog.c, by broker ID */
+        struct map *backlogs;  /* backlog.c, by broker ID */
+        struct map *readings;  /* settings.c */
+        struct kafka_setback { /* kafka.c: a waiting stop has not advanced, although its old view let it */
+                int64_t until_ms;
+                int error;
+                struct worker_reply reply;
+        } setback;
 
         const struct driver_request *request;
+        bool needs_fresh_view; /* an earlier attempt at the request has found that */
         struct worker_reply *reply;
         struct arena arena;
         struct kafka_round *round;
 };
+
+/* What the driver allocates from here to the end of the block is freed there. */
+#define KAFKA_SCRATCH(k)                                                                                     \
+        cleanup_with(kafka_scratch_end) __attribute__((unused)) struct kafka_scratch scratch =               \
+                kafka_scratch_begin(k)
+
+struct kafka_scratch {
+        struct kafka *k;
+        struct arena outer;
+};
+
+static inline struct kafka_scratch kafka_scratch_begin(struct kafka *k)
+{
+        const struct kafka_scratch s = {k, k->arena};
+
+        arena_init(&k->arena, 0);
+        return s;
+}
+
+static inline void kafka_scratch_end(struct kafka_scratch *s)
+{
+        arena_done(&s->k->arena);
+        s->k->arena = s->outer;
+}
 
 /* --- link.c: requests --- */
 
@@ -74,6 +106,8 @@ struct kpool_call kafka_call(const struct kafka *k, const struct kafka_node *to,
 /* The result of a call that has run, with its reason. */
 int kafka_result(struct kafka *k, const struct kpool_call *call) must_check;
 int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const void *body, void *response)
+        must_check;
+int kafka_ask_versions(struct kafka *k, const struct kafka_node *n, struct api_versions_response *ret)
         must_check;
 /* The broker that serves or forwards the active controller's requests. NULL, with a reason: there is none. */
 const struct kafka_node *kafka_controller(struct kafka *k);
@@ -112,22 +146,36 @@ enum zookeeper_state kafka_zookeeper_state(struct kafka *k, const struct kafka_n
 
 /* --- view.c: the cluster --- */
 
-/* Fills the view after kafka_bootstrap(), from a broker other than @subject if possible. */
+/* Fills the view after kafka_bootstrap(), from a broker other than @subject if possible. Sets step.view_age.
+ */
 int kafka_load_view(struct kafka *k, int32_t subject) must_check;
 int kafka_load_reassignments(struct kafka *k) must_check;
-/* Fails if a broker stores a topic that ACLs hide from Metadata. Success lasts for KAFKA_VISIBLE_MS. */
-int kafka_check_all_visible(struct kafka *k) must_check;
-/* The broker's own count of its partitions. @with_acls: fail if it stores a hidden topic. */
-int kafka_load_own(struct kafka *k, const struct kafka_node *n, bool with_acls, struct kafka_tally *ret)
-        must_check;
 /* 1 if the node is up and no replica is behind by its own view and a peer's, 0 if not, or -EACCES. */
 int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n) must_check;
-/* Reads min.insync.replicas of the topics on @broker; with -1, of the under-replicated ones. */
-int kafka_load_min_isr(struct kafka *k, int32_t broker) must_check;
+/* The broker's own count of its partitions. It must respond, but in a large cluster the count is reused. */
+int kafka_load_own_status(struct kafka *k, const struct kafka_node *n, struct kafka_tally *ret) must_check;
 /* STEP_ASSESS. */
 int kafka_assess(struct kafka *k, struct kafka_node *n) must_check;
 /* Requires a fresh sign of life from every voter and broker. It takes up to twice QUORUM_LAG_MS. */
 int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n) must_check;
+
+/* --- visibility.c: topics that ACLs hide from Metadata. Each function fails with -EACCES if it finds one.
+ * --- */
+
+int kafka_check_visible(struct kafka *k, const struct kafka_view *view, const struct kafka_node *n)
+        must_check;
+/* Asks every broker that responds. Success lasts for KAFKA_VISIBLE_MS. */
+int kafka_check_all_visible(struct kafka *k) must_check;
+/* For a report that gives no verdict: asks a few brokers, and ignores those that fail. */
+int kafka_sample_visible(struct kafka *k) must_check;
+
+/* --- settings.c: settings of topics, and the brokers' defaults for them --- */
+
+/* Reads min.insync.replicas of the topics on @broker; with -1, of the under-replicated ones. */
+int kafka_load_min_isr(struct kafka *k, int32_t broker) must_check;
+/* Reads the placement of topics that may have observers. If that fails, their observers count as behind. */
+void kafka_load_placements(struct kafka *k);
+struct map *kafka_readings_free(struct map *readings);
 
 /* --- slot_log.c: the slot's topic --- */
 
@@ -155,7 +203,7 @@ int kafka_probe_leaders(struct kafka *k, const struct kafka_node *n, int32_t *re
 
 /* Starts k->round. -ENOMEM. */
 int kafka_begin_round(struct kafka *k, int64_t began_ms) must_check;
-/* Runs the step until it has a reply. -EAGAIN: start a new one. */
+/* Runs the step until it has a reply. -EAGAIN: start a new one. -ESTALE: the same, with a fresh view. */
 int kafka_run_step(struct kafka *k) must_check;
 
 /* --- reply.c, report.c, examine.c: documents --- */
@@ -164,6 +212,8 @@ int kafka_run_step(struct kafka *k) must_check;
 int kafka_reply(struct kafka *k);
 /* The message for a cause, with what will end it. Empty if the reply's other members say it all. */
 void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret);
+/* For a node with a `login_failure`. */
+void kafka_describe_login(const struct kafka_node *n, struct reason *ret);
 const char *kafka_state_name(enum step_state state);
 /* The holder that concerns @broker most, or JSON null. */
 json_t *kafka_holder_json(struct kafka *k, int32_t broker);

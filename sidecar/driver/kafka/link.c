@@ -123,6 +123,17 @@ int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const v
         return run(k, &call);
 }
 
+int kafka_ask_versions(struct kafka *k, const struct kafka_node *n, struct api_versions_response *ret)
+{
+        const struct api_versions_request req = {.client_software_name = wire_str("stepdown"),
+                                                 .client_software_version = wire_str("1"),
+                                                 .cluster_id = WIRE_NULL_STR,
+                                                 .node_id = -1};
+        int r = kafka_ask(k, n, KEY_API_VERSIONS, &req, ret);
+
+        return r < 0 ? r : kafka_error(k, ret->error_code, "ApiVersions", "Describe", NULL);
+}
+
 const struct kafka_node *kafka_controller(struct kafka *k)
 {
         const struct kafka_view *v = &k->round->view;

@@ -127,7 +127,7 @@ static int build_probe(struct kafka *k, int32_t subject, int32_t to, struct list
         for (int32_t i = 0; i < v->n_partitions; i++) {
                 const struct kafka_partition *p = &v->partitions[i];
 
-                if (p->m->replica_nodes.n < 2 || !partition_is_on(p, subject) || !partition_is_on(p, to) ||
+                if (p->m->n_replicas < 2 || !partition_is_on(p, subject) || !partition_is_on(p, to) ||
                     (to != subject && p->m->leader_id != to))
                         continue;
                 if (p->topic != last)
@@ -157,6 +157,7 @@ int kafka_probe_leaders(struct kafka *k, const struct kafka_node *n, int32_t *re
         *ret_led = 0;
         *ret_ready = true;
         for (int32_t i = 0; i < v->n_nodes; i++) {
+                KAFKA_SCRATCH(k);
                 const struct kafka_node *to = &v->nodes[i];
                 struct list_offsets_request req;
                 struct list_offsets_response res;

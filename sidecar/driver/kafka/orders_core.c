@@ -22,7 +22,7 @@ int orders_plan_demotion(const struct kafka_view *v, int32_t broker, struct aren
         for (int32_t i = 0; i < v->n_partitions && !order_batch_is_full(v, b); i++) {
                 const struct kafka_partition *p = &v->partitions[i];
                 enum demotion step = view_plan_demotion(v, p, broker, order);
-                int32_t n = p->m->replica_nodes.n, *after;
+                int32_t n = p->m->n_replicas, *after;
 
                 if ((step == DEMOTION_ELECT || step == DEMOTION_REORDER) && p->m->leader_id == broker)
                         b->elections[b->n_elections++] = p;
@@ -36,7 +36,7 @@ int orders_plan_demotion(const struct kafka_view *v, int32_t broker, struct aren
                                                .topic_id = p->topic->id,
                                                .partition = p->m->partition_index,
                                                .n = n,
-                                               .before = p->m->replica_nodes.items,
+                                               .before = p->m->replicas,
                                                .after = memcpy(after, order, (size_t)n * sizeof(*after))};
         }
         return 0;
@@ -62,14 +62,14 @@ static int newest_first(const void *x, const void *y)
 static const struct replica_order *find_original(const struct kafka_partition *p,
                                                  const struct replica_order *changes, int32_t n)
 {
-        const int32_t *order = p->m->replica_nodes.items;
+        const int32_t *order = p->m->replicas;
         const struct replica_order *found = NULL;
 
         for (int32_t i = 0; i < n && !p->reassignment; i++) {
                 const struct replica_order *c = &changes[i];
                 size_t size = (size_t)c->n * sizeof(*order);
 
-                if (c->n == p->m->replica_nodes.n && uuid_equal(&c->topic_id, &p->topic->id) &&
+                if (c->n == p->m->n_replicas && uuid_equal(&c->topic_id, &p->topic->id) &&
                     (memcmp(order, c->after, size) == 0 || memcmp(order, c->before, size) == 0)) {
                         found = c;
                         order = c->before;
@@ -138,8 +138,8 @@ int32_t orders_plan_return(const struct kafka_view *v, int32_t broker, struct or
         if (b)
                 b->n_orders = b->n_elections = b->n_kept = 0;
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
-                if (!partition_has_in_sync(p, broker) || p->m->replica_nodes.n == 0 ||
-                    p->m->replica_nodes.items[0] != broker || p->m->leader_id == broker)
+                if (!partition_has_in_sync(p, broker) || p->m->n_replicas == 0 ||
+                    p->m->replicas[0] != broker || p->m->leader_id == broker)
                         continue;
                 owed++;
                 if (b && !order_batch_is_full(v, b))
@@ -154,8 +154,7 @@ void orders_drop_restored(const struct kafka_view *v, struct order_batch *b)
 
         for (int32_t i = 0; i < b->n_orders; i++) {
                 const struct replica_order *o = &b->orders[i];
-                const int32_t *order =
-                        view_partition(v, wire_str(o->topic), o->partition)->m->replica_nodes.items;
+                const int32_t *order = view_partition(v, wire_str(o->topic), o->partition)->m->replicas;
 
                 if (memcmp(order, o->before, (size_t)o->n * sizeof(*order)) != 0)
                         b->orders[kept++] = *o;

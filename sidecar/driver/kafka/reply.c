@@ -21,6 +21,14 @@ const char *kafka_state_name(enum step_state state)
         return names[state];
 }
 
+void kafka_describe_login(const struct kafka_node *n, struct reason *ret)
+{
+        reason_format(ret,
+                      "Stepdown cannot log in to broker %" PRId32
+                      " at %.100s:%u, so it cannot count on that broker: %.500s",
+                      n->id, n->host, n->port, n->login_failure);
+}
+
 /* Why the replica on @n does not count, unless it only has to catch up. */
 static bool describe_replica(const struct step *s, const struct kafka_partition *p,
                              const struct kafka_node *n, struct reason *ret)
@@ -28,6 +36,8 @@ static bool describe_replica(const struct step *s, const struct kafka_partition 
         if (!n->registered)
                 reason_format(ret, "broker %" PRId32 " is offline: start it, or reassign its replicas",
                               n->id);
+        else if (n->login_failure)
+                kafka_describe_login(n, ret);
         else if (!n->responds)
                 reason_format(ret,
                               "broker %" PRId32
@@ -51,10 +61,10 @@ static void describe_replicas(const struct step *s, struct reason *ret)
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
                 if (p->topic->worst < STOP_BELOW_MIN_ISR || !view_affects(v, p, s->broker))
                         continue;
-                for (int32_t i = 0; i < p->m->replica_nodes.n; i++)
-                        if (p->m->replica_nodes.items[i] != s->broker &&
-                            !host_stop_includes(&s->request->host, p->m->replica_nodes.items[i]) &&
-                            describe_replica(s, p, view_node(v, p->m->replica_nodes.items[i]), ret))
+                for (int32_t i = 0; i < p->m->n_replicas; i++)
+                        if (p->m->replicas[i] != s->broker &&
+                            !host_stop_includes(&s->request->host, p->m->replicas[i]) &&
+                            describe_replica(s, p, view_node(v, p->m->replicas[i]), ret))
                                 return;
         }
 }
@@ -67,9 +77,11 @@ static void describe_quorum(const struct step *s, struct reason *ret)
         for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++)
                 if (n->caught_up && n->departing && n->id != s->broker && step_rank(s, n->id) == RANK_LEAVING)
                         reason_format(&fix, LEAVING_CAUSE, n->id, n->id);
+                else if (n->caught_up && n->login_failure)
+                        kafka_describe_login(n, &fix);
         reason_format(ret,
                       "the controller quorum needs %" PRId32 " of its %" PRId32 " voters, and %" PRId32
-                      " would remain: %.200s",
+                      " would remain: %.600s",
                       c->voters_needed, c->voters, c->voters_left,
                       c->quorum == STOP_WAIT_NEVER ? "run at least three controllers" : fix.text);
 }
@@ -118,8 +130,11 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                 describe_quorum(s, ret);
                 break;
         case CAUSE_BROKER_SILENT:
-                reason_format(ret, "broker %" PRId32 " is registered at %s:%u but does not respond", n->id,
-                              n->host, n->port);
+                if (n->login_failure)
+                        kafka_describe_login(n, ret);
+                else
+                        reason_format(ret, "broker %" PRId32 " is registered at %s:%u but does not respond",
+                                      n->id, n->host, n->port);
                 break;
         case CAUSE_VOTER_BEHIND:
                 reason_format(ret,
@@ -187,6 +202,8 @@ static json_t *blocked_json(const struct step *s)
 
                 if (step == DEMOTION_NO_REPLICA)
                         list_partition(list, &v->partitions[i], "no_other_in_sync_replica");
+                else if (step == DEMOTION_OBSERVED)
+                        list_partition(list, &v->partitions[i], "has_observers");
                 else if (step == DEMOTION_REASSIGNING)
                         list_partition(list, &v->partitions[i], "reassignment_in_progress");
         }
@@ -199,7 +216,7 @@ static json_t *single_replica_json(const struct step *s)
         json_t *list = json_array();
 
         for (int32_t i = 0; i < v->n_partitions; i++)
-                if (v->partitions[i].m->leader_id == s->broker && v->partitions[i].m->replica_nodes.n == 1)
+                if (v->partitions[i].m->leader_id == s->broker && v->partitions[i].m->n_replicas == 1)
                         list_partition(list, &v->partitions[i], "single_replica");
         return list;
 }

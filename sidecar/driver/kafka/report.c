@@ -2,7 +2,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/compare.h"
 #include "base/parse.h"
 #include "base/text.h"
@@ -112,8 +111,8 @@ static json_t *partition_json(const struct kafka_partition *p)
 {
         return json_pack("{s:s, s:i, s:i, s:o, s:o}", "topic", p->topic->name, "partition",
                          p->m->partition_index, "leader", p->m->leader_id, "isr",
-                         json_of_ids(p->m->isr_nodes.items, p->m->isr_nodes.n), "replicas",
-                         json_of_ids(p->m->replica_nodes.items, p->m->replica_nodes.n));
+                         json_of_ids(partition_isr(p), p->m->n_isr), "replicas",
+                         json_of_ids(p->m->replicas, p->m->n_replicas));
 }
 
 static json_t *holders_json(const struct step *s)
@@ -203,20 +202,6 @@ static int report_unregistered(struct kafka *k, int32_t broker)
         return respond_own(k, broker, node_is_broker(n) ? "starting" : "running", &tally, !node_is_broker(n));
 }
 
-/* Replicas that a reassignment is adding do not count, or a rebalance would make every broker unready. */
-static int load_own(struct kafka *k, const struct kafka_node *n, struct kafka_tally *ret)
-{
-        bool check_visible = clock_mono_ms() >= k->own_visible_until_ms;
-        int r = kafka_load_own(k, n, check_visible, ret);
-
-        if (r == 0 && check_visible)
-                k->own_visible_until_ms = clock_mono_ms() + KAFKA_VISIBLE_MS;
-        if (r < 0 || ret->behind == 0 || kafka_load_view(k, n->id) < 0 || kafka_load_reassignments(k) < 0 ||
-            k->round->reassignments->topics.n == 0)
-                return r;
-        return kafka_load_own(k, n, false, ret);
-}
-
 int kafka_report_own(struct kafka *k)
 {
         int32_t broker = k->request->broker;
@@ -235,9 +220,11 @@ int kafka_report_own(struct kafka *k)
         if (broker < 0 || (k->request->local_stop && k->local_id >= 0 && view_node(&k->round->view, broker)))
                 broker = k->local_id;
         n = view_node(&k->round->view, broker);
-        if (!n)
+        if (!n) {
+                shared_own_forget();
                 return report_unregistered(k, broker);
-        r = load_own(k, n, &own);
+        }
+        r = kafka_load_own_status(k, n, &own);
         /* A broker on this host has just responded, so only its advertised address may be at fault. The
          * caller must not take it for hung. */
         if ((r == -ETIMEDOUT || r == -ECONNREFUSED) && k->round->local_responds && k->local_id < 0)
@@ -296,8 +283,8 @@ int kafka_report_cluster(struct kafka *k)
         bool with_partitions = k->request->op == DRIVER_UNDER_REPLICATED;
         const struct kafka_view *v = &k->round->view;
         bool only_addresses = k->request->host.scope != HOST_STAYS;
-        int32_t ids[KAFKA_NODES_MAX];
-        int r = only_addresses ? 0 : kafka_check_all_visible(k);
+        int32_t ids[KAFKA_NODES_MAX], under_replicated = 0;
+        int r = only_addresses ? 0 : kafka_sample_visible(k);
 
         if (r < 0)
                 return r;
@@ -310,14 +297,18 @@ int kafka_report_cluster(struct kafka *k)
                 r |= is_serving(n) ? json_array_append_new(up, node_json(k, n))
                                    : json_array_append_new(down, json_integer(n->id));
         }
-        for (int32_t i = 0; with_partitions && i < v->n_partitions; i++)
-                if (v->partitions[i].m->isr_nodes.n < v->partitions[i].m->replica_nodes.n)
+        for (int32_t i = 0; i < v->n_partitions; i++) {
+                if (!partition_is_under_replicated(&v->partitions[i]))
+                        continue;
+                under_replicated++;
+                if (with_partitions)
                         r |= json_array_append_new(list, partition_json(&v->partitions[i]));
+        }
         if (r < 0)
                 return -ENOMEM;
         return respond(k, json_pack("{s:s, s:i, s:i, s:i, s:i, s:O, s:O, s:O*, s:o*, s:s*}", "cluster_id",
                                     v->cluster_id, "topics", v->n_topics, "partitions", v->n_partitions,
-                                    "under_replicated", v->under_replicated, "offline", v->offline, "brokers",
+                                    "under_replicated", under_replicated, "offline", v->offline, "brokers",
                                     up, "brokers_down", down, "partition_list", with_partitions ? list : NULL,
                                     "zookeeper_available", only_addresses ? NULL : zookeeper_json(k),
                                     "zookeeper_connect", only_addresses ? zookeeper_connect(k) : NULL));
@@ -351,7 +342,7 @@ int kafka_report_broker(struct kafka *k)
         const struct kafka_node *n;
         char address[HOST_PORT_SIZE];
         struct kafka_tally t;
-        int r = kafka_check_all_visible(k);
+        int r = kafka_sample_visible(k);
 
         if (r < 0)
                 return r;
@@ -430,7 +421,7 @@ int kafka_report_check(struct kafka *k)
         r = kafka_assess(k, n);
         if (r == 0)
                 r = try_slot(k);
-        if (r == 0)
+        if (r == 0 && s->view_age == VIEW_FRESH)
                 r = kafka_confirm_peers(k, n);
         if (r < 0)
                 return r;

@@ -172,6 +172,8 @@ int kafka_run_step(struct kafka *k)
                 s->own_node = k->request->broker >= 0 ? k->request->broker : k->local_id;
                 read_clocks(s);
                 action = step_next(s);
+                if (action >= 0 && !pace_allows(s, (enum step_action)action))
+                        return -ESTALE;
                 if (action < 0 || action == STEP_REPLY)
                         return MIN(action, 0);
                 if (action == STEP_RETRY)

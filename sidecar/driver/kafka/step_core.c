@@ -437,6 +437,10 @@ int step_settle(struct step *s)
         r = step_find_time(s);
         if (r != GO_ON)
                 return r;
+        /* The first waiter does this work. If all did, each would download a fresh view for the same record.
+         */
+        if (s->view_age == VIEW_RELAXED && s->request->op != DRIVER_UPKEEP)
+                return GO_ON;
         if (s->access == SLOT_READ && !s->holders_settled) {
                 s->holders_settled = true;
                 if (apply_changes(s))

@@ -86,6 +86,13 @@ enum slot_access {
         SLOT_READ,
 };
 
+/* How old the partitions in a view may be; see pace_core.h. */
+enum view_need {
+        VIEW_FRESH,   /* read during this step */
+        VIEW_RECENT,  /* for the few clients that the next stop depends on */
+        VIEW_RELAXED, /* for all others */
+};
+
 enum step_reply_kind {
         REPLY_STATE,  /* `state`, and `ruling` with a verdict */
         REPLY_WAIT,   /* `ruling` */
@@ -169,6 +176,7 @@ struct step {
 
         /* What the actions have found. */
         enum slot_access access;
+        enum view_need view_age; /* the strictest need that the view satisfies */
         int64_t slot_end;
         struct kafka_tally own; /* by the node itself */
         int32_t led;

@@ -53,6 +53,8 @@ bool step_is_partner(const struct step *s, const struct slot_drain *h, int32_t b
 bool step_has_competitor(const struct step *s);
 /* Whether the slot, if it is free, is still reserved for earlier waiters. */
 bool step_must_yield(const struct step *s);
+/* Whether the request's node is known to be the first in line for the slot. */
+bool step_is_next(const struct step *s);
 /* See queue_overtakes(). */
 bool step_overtakes(const struct step *s, int32_t broker);
 /* For a step whose reply is a wait: takes or renews a place in the queue if that is due, and replies. */

@@ -74,6 +74,9 @@ static bool is_silent(struct step *s, const struct kafka_node *n)
          * the count, except behind a rival, where no assessment follows. */
         if (s->request->op == DRIVER_CHECK || (!silent && !s->did[STEP_ASSESS] && !step_rival(s, s->broker)))
                 return silent;
+        /* With an old view, the assessment has not touched the broker's disks. */
+        if (!silent && s->view_age != VIEW_FRESH)
+                return false;
         /* The stop may be the cure for a hung broker, and its peers' view is enough to judge it. */
         return !has_lasted(s, s->client->silent, silent, s->client->silent_ms) && silent;
 }
@@ -112,12 +115,12 @@ static bool slot_stopped_here(const struct step *s)
                 v->slot_topic ? view_partition(v, wire_str(v->slot_topic), 0) : NULL;
         int32_t stopped = 0;
 
-        for (int32_t i = 0; p && i < p->m->replica_nodes.n; i++) {
-                const struct kafka_node *n = view_node(v, p->m->replica_nodes.items[i]);
+        for (int32_t i = 0; p && i < p->m->n_replicas; i++) {
+                const struct kafka_node *n = view_node(v, p->m->replicas[i]);
 
                 stopped += !n->registered && host_stop_includes(&s->request->host, n->id);
         }
-        return stopped > 0 && p->m->replica_nodes.n - stopped < p->topic->min_isr;
+        return stopped > 0 && p->m->n_replicas - stopped < p->topic->min_isr;
 }
 
 /* Replacing a voter's disk removes the voter from the quorum and then adds it again. A stop that was waiting

@@ -41,6 +41,16 @@ static int32_t count_ahead(const struct step *s, int32_t broker)
         return ahead;
 }
 
+bool step_is_next(const struct step *s)
+{
+        const struct slot_node own = slot_node_of(s->slot, s->broker);
+
+        if (!step_knows_slot(s) || count_ahead(s, s->broker) > 0)
+                return false;
+        /* Any number of nodes may be waiting to take a place behind a new holder. */
+        return has_place(s, &own) || !slot_holder(s->slot);
+}
+
 bool step_must_yield(const struct step *s)
 {
         const struct drain_ask *ask = s->request->ask;

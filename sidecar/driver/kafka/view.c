@@ -1,43 +1,66 @@
 /* Collects what view_core.h decides from. */
+#include <assert.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "base/parse.h"
-#include "client/hidden_topics.h"
 #include "driver/kafka/kafka.h"
 #include "wire/api_versions.h"
-#include "wire/describe_configs.h"
 #include "wire/error.h"
 
-#define QUORUM_POLL_MS 100
+#define QUORUM_POLL_MS               100
+#define DOWNLOAD_WAIT_MS             1500 /* for the download of another driver in this process */
+#define DOWNLOAD_POLL_MS             10
+#define KEY_CONFLUENT_REPLICA_STATUS 10000
 
-static int ping_brokers(struct kafka *k)
+static const struct metadata_request no_topics;
+
+static int discard(void *element, void *userdata)
 {
-        static const struct metadata_request no_topics;
-        struct kafka_view *v = &k->round->view;
-        struct kpool_call *calls = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*calls));
-        struct metadata_response *responses = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*responses));
-        size_t n = 0;
-
-        if (!calls || !responses)
-                return -ENOMEM;
-        for (int32_t i = 0; i < v->n_nodes; i++)
-                if (v->nodes[i].registered)
-                        calls[n++] = kafka_call(k, &v->nodes[i], KEY_METADATA, &no_topics, &responses[i]);
-        kpool_run(k->pool, calls, n, k->timeout_ms, &k->arena);
-        n = 0;
-        for (int32_t i = 0; i < v->n_nodes; i++)
-                v->nodes[i].responds = v->nodes[i].registered && kafka_result(k, &calls[n++]) == 0;
+        (void)element;
+        (void)userdata;
         return 0;
 }
 
+/* Asks the brokers that are not known to respond. */
+static int ping_brokers(struct kafka *k)
+{
+        static const struct wire_sink no_brokers = {.element = &metadata_response_broker_wire, .fn = discard};
+        struct kafka_view *v = &k->round->view;
+        struct kpool_call *calls = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*calls));
+        struct kafka_node *asked[KAFKA_NODES_MAX];
+        struct metadata_response ignored;
+        size_t count = 0;
+
+        if (!calls)
+                return -ENOMEM;
+        for (struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
+                if (!n->registered || n->responds)
+                        continue;
+                calls[count] = kafka_call(k, n, KEY_METADATA, &no_topics, &ignored);
+                calls[count].sink = &no_brokers;
+                asked[count++] = n;
+        }
+        kpool_run(k->pool, calls, count, k->timeout_ms, &k->arena);
+        for (size_t i = 0; i < count; i++) {
+                asked[i]->responds = kafka_result(k, &calls[i]) == 0;
+                if (calls[i].result == -EKEYREJECTED)
+                        asked[i]->login_failure = arena_strndup(&k->arena, kclient_login_error(),
+                                                                strlen(kclient_login_error()));
+        }
+        return 0;
+}
+
+/* Sidecars start at different brokers, which spreads their downloads. */
 static const struct kafka_node *choose_source(const struct kafka *k, int32_t subject)
 {
         const struct kafka_view *v = &k->round->view;
         const struct kafka_node *found = NULL;
+        const struct kafka_node *own =
+                view_node(v, k->request->broker >= 0 ? k->request->broker : k->local_id);
+        unsigned first = k->turn + (own ? (unsigned)(own - v->nodes) : 0);
 
         for (int32_t i = 0; i < v->n_nodes; i++) {
-                const struct kafka_node *n = &v->nodes[(k->turn + (unsigned)i) % (unsigned)v->n_nodes];
+                const struct kafka_node *n = &v->nodes[(first + (unsigned)i) % (unsigned)v->n_nodes];
 
                 if (n->responds && (!found || found->id == subject))
                         found = n;
@@ -64,40 +87,61 @@ static int load_quorum(struct kafka *k)
         return 0;
 }
 
-static int load_metadata(struct kafka *k, const struct kafka_node *from, struct kafka_view *v)
+static int reject_size(struct kafka *k)
 {
-        struct metadata_response *m = arena_alloc(&k->arena, 1, sizeof(*m));
-        int r = m ? kafka_ask(k, from, KEY_METADATA, &(struct metadata_request){.topics.n = -1}, m) : -ENOMEM;
-
-        if (r == 0)
-                r = view_set_topics(v, m, &k->arena);
-        if (r == -E2BIG)
-                return kafka_fail(k, -EACCES,
-                                  "the cluster has more than %d nodes, or a partition more than %d replicas",
-                                  KAFKA_NODES_MAX, ZNODE_MAX_REPLICAS);
-        return r;
+        return kafka_fail(k, -EACCES,
+                          "the cluster has more than %d nodes, or a partition more than %d replicas",
+                          KAFKA_NODES_MAX, ZNODE_MAX_REPLICAS);
 }
 
-static int ask_versions(struct kafka *k, const struct kafka_node *n, struct api_versions_response *ret)
+static int load_metadata(struct kafka *k, const struct kafka_node *from, struct snapshot *s,
+                         struct kafka_view *v)
 {
-        const struct api_versions_request req = {.client_software_name = wire_str("stepdown"),
-                                                 .client_software_version = wire_str("1"),
-                                                 .cluster_id = WIRE_NULL_STR,
-                                                 .node_id = -1};
-        int r = kafka_ask(k, n, KEY_API_VERSIONS, &req, ret);
+        static const struct metadata_request all_topics = {.topics.n = -1};
+        const struct wire_sink sink = {&metadata_response_topic_wire, snapshot_add_topic, s};
+        struct metadata_response m;
+        struct kpool_call call = kafka_call(k, from, KEY_METADATA, &all_topics, &m);
+        int r;
 
-        return r < 0 ? r : kafka_error(k, ret->error_code, "ApiVersions", "Describe", NULL);
+        call.sink = &sink;
+        kpool_run(k->pool, &call, 1, k->timeout_ms, &k->arena);
+        r = kafka_result(k, &call);
+        if (r == 0)
+                r = view_set_brokers(v, &m);
+        if (r == 0)
+                r = view_set_topics(v, s, &k->arena);
+        return r == -E2BIG ? reject_size(k) : r;
+}
+
+static struct download describe_download(const struct kafka *k, int64_t received_before)
+{
+        struct download d = {.ended_ms = clock_mono_ms(),
+                             .bytes = kpool_received_bytes(k->pool) - received_before};
+
+        memcpy(d.cluster_id, k->round->view.cluster_id, sizeof(d.cluster_id));
+        return d;
+}
+
+/* The other download may be waiting for a frozen broker, so a verdict does not wait for it at all. */
+static void begin_download(struct kafka *k, enum view_need need)
+{
+        int64_t until_ms = clock_mono_ms() + DOWNLOAD_WAIT_MS;
+        bool insists = need == VIEW_FRESH;
+
+        while (!shared_download_begin(insists))
+                insists = kpool_pause(k->pool, DOWNLOAD_POLL_MS) < 0 || clock_mono_ms() >= until_ms;
 }
 
 static int identify_software(struct kafka *k, const struct kafka_node *n)
 {
         struct api_versions_response res;
-        int r = ask_versions(k, n, &res);
+        int r = kafka_ask_versions(k, n, &res);
 
         if (r < 0)
                 return r;
         k->round->view.migrating = res.zk_migration_ready;
         k->round->view.stepdown = versions_are_stepdowns(&res);
+        k->round->view.confluent = versions_offer(&res, KEY_CONFLUENT_REPLICA_STATUS);
         return 0;
 }
 
@@ -147,9 +191,9 @@ static int load_controller(struct kafka *k)
         return r == -EACCES ? r : 0;
 }
 
-int kafka_load_view(struct kafka *k, int32_t subject)
+/* Finds the brokers that respond and the controller, and chooses `via`. */
+static int load_nodes(struct kafka *k, int32_t subject)
 {
-        struct kafka_view *v = &k->round->view;
         struct reason last;
         int r = ping_brokers(k);
 
@@ -161,12 +205,77 @@ int kafka_load_view(struct kafka *k, int32_t subject)
                 return kafka_fail(k, -EHOSTUNREACH,
                                   "no broker responds at its advertised address (last: %.500s)", last.text);
         r = load_quorum(k);
-        if (r == 0 && !v->kraft)
-                r = load_controller(k);
+        return r == 0 && !k->round->view.kraft ? load_controller(k) : r;
+}
+
+static int reuse_view(struct kafka *k, int32_t subject, enum view_need need)
+{
+        const struct shared_view *old = k->round->source;
+        struct kafka_view *v = &k->round->view;
+        const struct kafka_node *via;
+        int r;
+
+        k->round->step.view_age = need;
+        for (struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
+                n->responds = n->registered && n->id != k->request->broker &&
+                              ids_contain(old->responded, old->n_responded, n->id);
+        /* Its silence would pass for that of the controller. */
+        via = choose_source(k, subject);
+        if (via)
+                v->nodes[via - v->nodes].responds = false;
+        r = load_nodes(k, subject);
         if (r == 0)
-                r = load_metadata(k, k->round->via, v);
-        if (r < 0 || !v->controller_available)
+                r = view_set_topics(v, &old->snapshot, &k->arena);
+        return r == -E2BIG ? reject_size(k) : r;
+}
+
+static int download_view(struct kafka *k, int32_t subject, enum view_need need)
+{
+        int64_t received = kpool_received_bytes(k->pool);
+        struct shared_view *new = k->round->source = shared_view_new();
+        struct kafka_view *v = &k->round->view;
+        /* In ZooKeeper mode a verdict needs the controller's view, but that broker cannot serve every
+         * sidecar. */
+        bool from_any = need == VIEW_RELAXED && shared_view_is_large();
+        int r = new ? load_nodes(k, subject) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        shared_view_publish(NULL);
+        r = load_metadata(k, from_any ? choose_source(k, subject) : k->round->via, &new->snapshot, v);
+        if (r < 0)
+                return r;
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                if (v->nodes[i].responds)
+                        new->responded[new->n_responded++] = v->nodes[i].id;
+        new->download = describe_download(k, received);
+        shared_view_publish(new);
+        k->round->step.view_age = from_any ? VIEW_RELAXED : VIEW_FRESH;
+        return 0;
+}
+
+int kafka_load_view(struct kafka *k, int32_t subject)
+{
+        struct kafka_round *round = k->round;
+        enum view_need need = k->needs_fresh_view ? VIEW_FRESH : pace_need(&round->step);
+        bool downloads = false;
+        int r = 0;
+
+        assert(!round->source);
+        round->source = shared_view_find(round->view.cluster_id, need);
+        if (!round->source) {
+                begin_download(k, need);
+                round->source = shared_view_find(round->view.cluster_id, need);
+                downloads = !round->source;
+                r = downloads ? download_view(k, subject, need) : 0;
+                shared_download_end();
+        }
+        if (!downloads)
+                r = reuse_view(k, subject, need);
+        if (r < 0 || !round->view.controller_available)
                 k->turn++; /* this broker may be the only one that is cut off */
+        else
+                kafka_load_placements(k);
         return r;
 }
 
@@ -190,48 +299,86 @@ int kafka_load_reassignments(struct kafka *k)
         return 0;
 }
 
-struct visibility {
-        struct kafka *k;
-        const struct kafka_view *view;
-        const struct kafka_node *node;
+/* The partitions of one broker, as it describes them itself. */
+struct own_view {
+        struct snapshot snapshot;
+        struct kafka_view *view;
 };
 
-static int ask_for_visibility(void *userdata, int16_t key, const void *request, void *response)
+static void own_view_done(struct own_view *own)
 {
-        const struct visibility *v = userdata;
-
-        if (key == KEY_DESCRIBE_LOG_DIRS)
-                return kafka_ask_blocking(v->k, KAFKA_DISKS, v->node, key, request, response);
-        return kafka_ask(v->k, v->node, key, request, response);
+        snapshot_done(&own->snapshot);
 }
 
-static bool is_in_view(void *userdata, struct wire_str topic)
+static int download_own(struct kafka *k, const struct kafka_node *n, struct own_view *own)
 {
-        return view_topic(((const struct visibility *)userdata)->view, topic);
+        own->snapshot = (struct snapshot){.filtered = true, .broker = n->id};
+        own->view = arena_alloc(&k->arena, 1, sizeof(*own->view));
+        return own->view ? load_metadata(k, n, &own->snapshot, own->view) : -ENOMEM;
 }
 
-static int check_visible(struct kafka *k, const struct kafka_view *view, const struct kafka_node *n)
+/* Applies what the round knows about reassignments and observers. */
+static struct kafka_tally count_own(const struct kafka *k, struct kafka_view *own, int32_t broker)
 {
-        struct visibility v = {k, view, n};
-        struct reason why;
-        int r = hidden_topics_probe(&(struct hidden_topics_probe){n->id, ask_for_visibility, is_in_view, &v},
-                                    &why);
-
-        return why.text[0] ? kafka_fail(k, r, "%s", why.text) : r;
-}
-
-int kafka_load_own(struct kafka *k, const struct kafka_node *n, bool with_acls, struct kafka_tally *ret)
-{
-        struct kafka_view *own = arena_alloc(&k->arena, 1, sizeof(*own));
-        int r = own ? load_metadata(k, n, own) : -ENOMEM;
-
-        if (r == 0 && with_acls)
-                r = check_visible(k, own, n);
-        if (r < 0)
-                return r;
         if (k->round->reassignments)
                 view_set_reassignments(own, k->round->reassignments);
-        *ret = view_tally(own, n->id);
+        for (struct kafka_topic *t = own->topics; t < own->topics + own->n_topics; t++) {
+                const struct kafka_topic *known = view_topic(&k->round->view, wire_str(t->name));
+
+                if (known)
+                        t->placement = known->placement;
+        }
+        return view_tally(own, broker);
+}
+
+/* For a verdict. It fails if the broker stores a hidden topic. */
+static int load_own(struct kafka *k, const struct kafka_node *n, struct kafka_tally *ret)
+{
+        KAFKA_SCRATCH(k);
+        cleanup_with(own_view_done) struct own_view own = {0};
+        struct kafka_tally earlier;
+        int r;
+
+        begin_download(k, VIEW_FRESH);
+        r = download_own(k, n, &own);
+        shared_download_end();
+        if (r == 0)
+                r = kafka_check_visible(k, own.view, n);
+        if (r < 0)
+                return r;
+        *ret = count_own(k, own.view, n->id);
+        /* A drain compares the broker's status with this count. */
+        if (shared_own_find(own.view->cluster_id, n->id, &earlier) &&
+            (earlier.leaders != ret->leaders || earlier.single != ret->single))
+                shared_own_forget();
+        return 0;
+}
+
+int kafka_load_own_status(struct kafka *k, const struct kafka_node *n, struct kafka_tally *ret)
+{
+        cleanup_with(own_view_done) struct own_view own = {0};
+        int64_t received = kpool_received_bytes(k->pool);
+        struct download download;
+        int r;
+
+        if (shared_own_find(k->round->view.cluster_id, n->id, ret))
+                return kafka_ask(k, n, KEY_METADATA, &no_topics, &(struct metadata_response){0});
+        begin_download(k, VIEW_RELAXED);
+        r = download_own(k, n, &own);
+        shared_download_end();
+        download = describe_download(k, received);
+        if (r == 0 && clock_mono_ms() >= k->own_visible_until_ms) {
+                r = kafka_check_visible(k, own.view, n);
+                k->own_visible_until_ms = r == 0 ? clock_mono_ms() + KAFKA_VISIBLE_MS : 0;
+        }
+        if (r < 0)
+                return r;
+        /* Replicas that a reassignment is adding do not count, or a rebalance would make every broker
+         * unready. */
+        if (view_tally(own.view, n->id).behind > 0 && kafka_load_view(k, n->id) == 0)
+                (void)!kafka_load_reassignments(k);
+        *ret = count_own(k, own.view, n->id);
+        shared_own_publish(&download, n->id, ret);
         return 0;
 }
 
@@ -251,158 +398,25 @@ int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n)
                 r = kafka_load_reassignments(k);
         if (r == 0 && view_tally(v, n->id).behind > 0)
                 return 0;
+        /* A step that would record the return repeats this with a fresh view. */
+        if (r == 0 && k->round->step.view_age != VIEW_FRESH)
+                return 1;
         if (r == 0)
-                r = kafka_load_own(k, n, true, &own);
+                r = load_own(k, n, &own);
         return r == -EACCES ? r : r == 0 && own.behind == 0;
-}
-
-/* Returns 1 and the value, or 0 if the broker does not know the topic. */
-static int parse_min_isr(struct kafka *k, const struct describe_configs_response_result *result,
-                         const char *topic, int32_t *ret, bool *ret_inherited)
-{
-        char text[16] = "";
-
-        if (result->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
-                return 0;
-        if (result->error_code != KAFKA_NONE)
-                return kafka_error(k, result->error_code, "DescribeConfigs", "DescribeConfigs", topic);
-        for (int32_t i = 0; i < result->configs.n; i++) {
-                const struct describe_configs_response_config *c = &result->configs.items[i];
-
-                if (wire_str_equal(c->name, "min.insync.replicas") && c->value.len > 0) {
-                        (void)snprintf(text, sizeof(text), "%.*s", c->value.len, c->value.data);
-                        *ret_inherited = c->config_source != SOURCE_TOPIC;
-                }
-        }
-        if (parse_int32(text, 1, INT32_MAX, ret) < 0)
-                return kafka_fail(k, -EBADMSG, "Kafka reports no min.insync.replicas for topic %s", topic);
-        return 1;
-}
-
-static int describe_min_isr(struct kafka *k, const struct kafka_node *at, struct kafka_topic *const *topics,
-                            int32_t n, struct describe_configs_response *ret)
-{
-        struct describe_configs_request req = {
-                .resources = {arena_alloc(&k->arena, (size_t)n, sizeof(*req.resources.items)), n}};
-        struct wire_str key = wire_str("min.insync.replicas");
-        int r;
-
-        if (!req.resources.items)
-                return -ENOMEM;
-        for (int32_t i = 0; i < n; i++)
-                req.resources.items[i] = (struct describe_configs_request_resource){
-                        CONFIG_ENTITY_TOPIC, wire_str(topics[i]->name), {&key, 1}};
-        r = kafka_ask_blocking(k, KAFKA_STORE, at, KEY_DESCRIBE_CONFIGS, &req, ret);
-        if (r == 0 && ret->results.n != n)
-                return kafka_fail(k, -EBADMSG, "the DescribeConfigs response lacks topics");
-        return r;
-}
-
-/* A leader enforces its own default, which can differ between brokers. One topic without a setting reveals
- * it, and needs no right on the cluster. */
-static int load_defaults(struct kafka *k, struct kafka_topic *sample, const struct kafka_node *home)
-{
-        struct kafka_view *v = &k->round->view;
-
-        for (struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
-                struct describe_configs_response res;
-                bool inherited = false;
-                int r;
-
-                if (n == home)
-                        n->min_isr = sample->min_isr;
-                if (n == home || !n->responds || n->replicas == 0)
-                        continue;
-                r = describe_min_isr(k, n, &sample, 1, &res);
-                if (r == 0)
-                        r = parse_min_isr(k, res.results.items, sample->name, &n->min_isr, &inherited);
-                if (r < 0)
-                        return r;
-                if (!inherited)
-                        return kafka_fail(k, -EREMOTEIO,
-                                          "the brokers disagree about the settings of topic %s",
-                                          sample->name);
-        }
-        return 0;
-}
-
-/* Brokers of different versions disagree only about a minimum that exceeds the number of replicas. */
-static int load_caps(struct kafka *k)
-{
-        struct kafka_view *v = &k->round->view;
-        int32_t highest_default = 0;
-        bool matters = false;
-
-        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
-                highest_default = MAX(highest_default, n->min_isr);
-        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
-                matters |= (p->topic->inherits ? highest_default : p->topic->min_isr) > p->m->replica_nodes.n;
-        for (struct kafka_node *n = v->nodes; matters && n < v->nodes + v->n_nodes; n++) {
-                struct api_versions_response res;
-                int r;
-
-                if (!n->responds || n->replicas == 0)
-                        continue;
-                r = ask_versions(k, n, &res);
-                if (r < 0)
-                        return r;
-                n->min_isr_uncapped = !versions_cap_min_isr(&res);
-        }
-        return 0;
-}
-
-int kafka_load_min_isr(struct kafka *k, int32_t broker)
-{
-        struct kafka_view *v = &k->round->view;
-        struct kafka_topic **topics =
-                arena_alloc(&k->arena, (size_t)v->n_topics + 1, sizeof(struct kafka_topic *));
-        const struct kafka_node *home = kafka_home(k);
-        struct kafka_topic *sample = NULL;
-        struct describe_configs_response res;
-        int32_t n = 0;
-        int r;
-
-        if (!topics)
-                return -ENOMEM;
-        for (int32_t i = 0; i < v->n_partitions; i++) {
-                const struct kafka_partition *p = &v->partitions[i];
-                struct kafka_topic *t = p->topic;
-                bool wanted = broker >= 0 && view_affects(v, p, broker);
-
-                /* Every stop must write to the slot's topic, wherever its replicas are. */
-                if (partition_is_under_replicated(p))
-                        wanted |= broker < 0 || strcmp(t->name, k->topic) == 0;
-                if (wanted && !t->hosted) {
-                        t->hosted = t->inherits = true;
-                        topics[n++] = t;
-                }
-        }
-        if (n == 0 || !home)
-                return n == 0 ? 0 : kafka_fail(k, -EHOSTUNREACH, "no broker responds");
-        r = describe_min_isr(k, home, topics, n, &res);
-        for (int32_t i = 0; r >= 0 && i < n; i++) {
-                struct kafka_topic *t = view_topic(v, res.results.items[i].resource_name);
-
-                r = t ? parse_min_isr(k, &res.results.items[i], t->name, &t->min_isr, &t->inherits) : 0;
-                if (r > 0 && t->inherits && !sample)
-                        sample = t;
-        }
-        k->round->store_responds = r >= 0;
-        if (r >= 0 && sample)
-                r = load_defaults(k, sample, home);
-        return r < 0 ? r : load_caps(k);
 }
 
 int kafka_assess(struct kafka *k, struct kafka_node *n)
 {
-        int r = n->registered && n->responds ? kafka_load_own(k, n, true, &k->round->step.own) : 0;
+        bool is_fresh = k->round->step.view_age == VIEW_FRESH;
+        int r = is_fresh && n->registered && n->responds ? load_own(k, n, &k->round->step.own) : 0;
 
         if (r == -EACCES || r == -ENOMEM)
                 return r;
         if (r < 0)
                 n->responds = false;
         /* A silent broker cannot list its topics, but its peers have replicas of them. */
-        r = n->registered && !n->responds ? kafka_check_all_visible(k) : 0;
+        r = is_fresh && n->registered && !n->responds ? kafka_check_all_visible(k) : 0;
         return r < 0 ? r : kafka_load_min_isr(k, n->id);
 }
 
@@ -445,30 +459,14 @@ int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n)
         bool responded[KAFKA_NODES_MAX] = {0};
         int r = v->controller_ms != 0 && (n->voter || v->n_group > 0) ? confirm_voters(k, n->id) : 0;
 
-        for (int32_t i = 0; i < v->n_nodes; i++)
+        for (int32_t i = 0; i < v->n_nodes; i++) {
                 responded[i] = v->nodes[i].responds;
+                v->nodes[i].responds = false;
+        }
         if (r == 0)
                 r = ping_brokers(k);
         /* The view's ISRs say nothing about a broker that has started since. */
         for (int32_t i = 0; i < v->n_nodes; i++)
                 v->nodes[i].responds &= responded[i];
         return r;
-}
-
-int kafka_check_all_visible(struct kafka *k)
-{
-        const struct kafka_view *v = &k->round->view;
-        const struct kafka_node *only = k->request->monitoring ? kafka_home(k) : NULL;
-        int r = 0;
-
-        if (clock_mono_ms() < k->visible_until_ms)
-                return 0;
-        /* If all sidecars asked all brokers, one unresponsive disk would occupy all threads of its broker. */
-        for (int32_t i = 0; r == 0 && i < v->n_nodes; i++)
-                if (v->nodes[i].registered && v->nodes[i].responds && (!only || only == &v->nodes[i]))
-                        r = check_visible(k, v, &v->nodes[i]);
-        if (r == 0)
-                k->visible_until_ms = clock_mono_ms() + KAFKA_VISIBLE_MS;
-        /* A failing disk is when the page is needed most, and no verdict rests on this query. */
-        return only && (r == -EBUSY || r == -EREMOTEIO) && k->request->op == DRIVER_CLUSTER ? 0 : r;
 }

@@ -4,8 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/compare.h"
+
 #define KEY_CREATE_DELEGATION_TOKEN 38
 #define FETCH_VERSION_OF_3_7        16
+#define NODE_HINTS                  1021
 
 bool versions_offer(const struct api_versions_response *r, int16_t key)
 {
@@ -72,6 +75,8 @@ int view_set_brokers(struct kafka_view *v, const struct metadata_response *m)
                                m->brokers.items[i].rack.len > 0 ? m->brokers.items[i].rack.data : "");
                 set_address(n, m->brokers.items[i].host, (uint16_t)m->brokers.items[i].port);
         }
+        (void)snprintf(v->cluster_id, sizeof(v->cluster_id), "%.*s", MAX(m->cluster_id.len, 0),
+                       m->cluster_id.len > 0 ? m->cluster_id.data : "");
         if (!v->kraft) /* with KRaft, Metadata names a random broker */
                 v->controller = m->controller_id;
         return 0;
@@ -79,75 +84,65 @@ int view_set_brokers(struct kafka_view *v, const struct metadata_response *m)
 
 static int compare_topics(const void *a, const void *b)
 {
-        return wire_str_compare(((const struct metadata_response_topic *)a)->name,
-                                ((const struct metadata_response_topic *)b)->name);
+        return strcmp((*(const struct snapshot_topic *const *)a)->name,
+                      (*(const struct snapshot_topic *const *)b)->name);
 }
 
-static int compare_partitions(const void *a, const void *b)
+static int count_replicas(struct kafka_view *v)
 {
-        int32_t x = ((const struct metadata_response_partition *)a)->partition_index;
-        int32_t y = ((const struct metadata_response_partition *)b)->partition_index;
+        struct kafka_node *recent[NODE_HINTS] = {0}; /* spares a search of all nodes per replica */
 
-        return (x > y) - (x < y);
-}
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                v->offline += p->m->leader_id < 0;
+                for (int32_t i = 0; i < p->m->n_replicas; i++) {
+                        int32_t id = p->m->replicas[i];
+                        struct kafka_node **n = &recent[(uint32_t)id % NODE_HINTS];
 
-static int add_partition(struct kafka_view *v, struct kafka_topic *t,
-                         const struct metadata_response_partition *m)
-{
-        if (m->replica_nodes.n > ZNODE_MAX_REPLICAS)
-                return -E2BIG;
-        v->partitions[v->n_partitions++] = (struct kafka_partition){.topic = t, .m = m};
-        t->n_partitions++;
-        v->offline += m->leader_id < 0;
-        v->under_replicated += m->isr_nodes.n < m->replica_nodes.n;
-        for (int32_t i = 0; i < m->replica_nodes.n; i++) {
-                struct kafka_node *n = add_node(v, m->replica_nodes.items[i]);
-
-                if (!n)
-                        return -E2BIG;
-                n->replicas++;
-                n->leaders += m->leader_id == n->id;
+                        if (!*n || (*n)->id != id)
+                                *n = add_node(v, id);
+                        if (!*n)
+                                return -E2BIG;
+                        (*n)->replicas++;
+                        (*n)->leaders += p->m->leader_id == id;
+                }
         }
         return 0;
 }
 
-static int add_topic(struct kafka_view *v, struct metadata_response_topic *m, struct arena *arena)
+static void add_topic(struct kafka_view *v, const struct snapshot_topic *packed)
 {
+        const struct snapshot_partition *m = snapshot_first(packed);
         struct kafka_topic *t = &v->topics[v->n_topics++];
-        int r = 0;
 
-        *t = (struct kafka_topic){.name = arena_strndup(arena, m->name.data, (size_t)m->name.len),
-                                  .id = m->topic_id,
+        *t = (struct kafka_topic){.name = packed->name,
+                                  .id = packed->id,
                                   .min_isr = 1,
-                                  .partitions = &v->partitions[v->n_partitions]};
-        if (!t->name)
-                return -ENOMEM;
-        qsort(m->partitions.items, (size_t)m->partitions.n, sizeof(*m->partitions.items), compare_partitions);
-        for (int32_t i = 0; r == 0 && i < m->partitions.n; i++)
-                r = add_partition(v, t, &m->partitions.items[i]);
-        return r;
+                                  .partitions = &v->partitions[v->n_partitions],
+                                  .n_partitions = packed->n_partitions};
+        for (int32_t i = 0; i < t->n_partitions; i++, m = snapshot_next(m))
+                v->partitions[v->n_partitions++] = (struct kafka_partition){.topic = t, .m = m};
 }
 
-int view_set_topics(struct kafka_view *v, struct metadata_response *m, struct arena *arena)
+int view_set_topics(struct kafka_view *v, const struct snapshot *s, struct arena *arena)
 {
-        size_t total = 1;
-        int r = view_set_brokers(v, m);
+        const struct snapshot_topic **sorted =
+                arena_alloc(arena, (size_t)s->n_topics, sizeof(const struct snapshot_topic *));
+        const void *at = s->packed.data;
 
-        for (int32_t i = 0; i < m->topics.n; i++)
-                total += (size_t)m->topics.items[i].partitions.n;
-        v->cluster_id = m->cluster_id.len > 0
-                                ? arena_strndup(arena, m->cluster_id.data, (size_t)m->cluster_id.len)
-                                : "";
-        v->topics = arena_alloc(arena, (size_t)m->topics.n + 1, sizeof(*v->topics));
-        v->partitions = arena_alloc(arena, total, sizeof(*v->partitions));
-        if (!v->cluster_id || !v->topics || !v->partitions)
+        v->topics = arena_alloc(arena, (size_t)s->n_topics + 1, sizeof(*v->topics));
+        v->partitions = arena_alloc(arena, (size_t)s->n_partitions + 1, sizeof(*v->partitions));
+        if (!sorted || !v->topics || !v->partitions)
                 return -ENOMEM;
-        if (m->topics.n > 0)
-                qsort(m->topics.items, (size_t)m->topics.n, sizeof(*m->topics.items), compare_topics);
-        for (int32_t i = 0; r == 0 && i < m->topics.n; i++)
-                if (m->topics.items[i].name.len > 0 && m->topics.items[i].partitions.n > 0)
-                        r = add_topic(v, &m->topics.items[i], arena);
-        return r;
+        for (int32_t i = 0; i < s->n_topics; i++) {
+                sorted[i] = at;
+                at = snapshot_first(sorted[i]);
+                for (int32_t k = 0; k < sorted[i]->n_partitions; k++)
+                        at = snapshot_next(at);
+        }
+        qsort(sorted, (size_t)s->n_topics, sizeof(const struct snapshot_topic *), compare_topics);
+        for (int32_t i = 0; i < s->n_topics; i++)
+                add_topic(v, sorted[i]);
+        return count_replicas(v);
 }
 
 static void set_controller_addresses(struct kafka_view *v, const struct describe_quorum_response *q)
@@ -211,13 +206,18 @@ struct kafka_topic *view_topic(const struct kafka_view *v, struct wire_str name)
                        : NULL;
 }
 
+static int find_partition(const void *index, const void *partition)
+{
+        return compare_int32(index, &((const struct kafka_partition *)partition)->m->partition_index);
+}
+
 struct kafka_partition *view_partition(const struct kafka_view *v, struct wire_str topic, int32_t index)
 {
         const struct kafka_topic *t = view_topic(v, topic);
 
-        if (!t || index < 0 || index >= t->n_partitions || t->partitions[index].m->partition_index != index)
-                return NULL;
-        return &t->partitions[index];
+        return t ? bsearch(&index, t->partitions, (size_t)t->n_partitions, sizeof(*t->partitions),
+                           find_partition)
+                 : NULL;
 }
 
 void view_set_reassignments(struct kafka_view *v, const struct list_partition_reassignments_response *r)
@@ -237,11 +237,40 @@ void view_set_reassignments(struct kafka_view *v, const struct list_partition_re
 
 /* --- decisions --- */
 
+static bool is_offline(const struct kafka_partition *p, int32_t id)
+{
+        return ids_contain(partition_isr(p) + p->m->n_isr, p->m->n_offline, id);
+}
+
+int32_t partition_count_observers(const struct kafka_partition *p)
+{
+        const struct placement *wanted = &p->topic->placement;
+
+        /* A new placement takes effect only with a reassignment, and until then all replicas belong in the
+         * ISR. */
+        return p->m->n_replicas == wanted->replicas + wanted->observers ? wanted->observers : 0;
+}
+
+/* An observer that has been promoted into the ISR counts like any other replica. */
+static bool only_observes(const struct kafka_partition *p, int32_t id)
+{
+        int32_t n = partition_count_observers(p);
+
+        return ids_contain(p->m->replicas + p->m->n_replicas - n, n, id) && !partition_has_in_sync(p, id);
+}
+
+bool partition_is_under_replicated(const struct kafka_partition *p)
+{
+        int32_t missing = p->m->n_replicas - p->m->n_isr;
+
+        for (int32_t i = 0; missing > 0 && i < p->m->n_replicas; i++)
+                missing -= only_observes(p, p->m->replicas[i]);
+        return missing > 0;
+}
+
 bool partition_is_lost(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
 {
-        const struct kafka_node *n = ids_contain(p->m->offline_replicas.items, p->m->offline_replicas.n, id)
-                                             ? view_node(v, id)
-                                             : NULL;
+        const struct kafka_node *n = is_offline(p, id) ? view_node(v, id) : NULL;
 
         return n && n->registered;
 }
@@ -251,7 +280,9 @@ bool partition_is_behind(const struct kafka_partition *p, int32_t id)
         bool adding = p->reassignment && ids_contain(p->reassignment->adding_replicas.items,
                                                      p->reassignment->adding_replicas.n, id);
 
-        return partition_is_on(p, id) && !partition_has_in_sync(p, id) && p->m->leader_id >= 0 && !adding;
+        if (!partition_is_on(p, id) || partition_has_in_sync(p, id))
+                return false;
+        return p->m->leader_id >= 0 && !adding && !only_observes(p, id);
 }
 
 struct kafka_tally view_tally(const struct kafka_view *v, int32_t id)
@@ -265,14 +296,14 @@ struct kafka_tally view_tally(const struct kafka_view *v, int32_t id)
                 if (!partition_is_on(p, id))
                         continue;
                 t.replicas++;
-                t.leaders += leads && p->m->replica_nodes.n > 1;
-                t.single += leads && p->m->replica_nodes.n == 1;
+                t.leaders += leads && p->m->n_replicas > 1;
+                t.single += leads && p->m->n_replicas == 1;
                 if (partition_is_lost(v, p, id))
                         t.lost++;
                 else
                         t.behind += partition_is_behind(p, id);
-                t.preferred += p->m->replica_nodes.items[0] == id;
-                t.preferred_elsewhere += p->m->replica_nodes.items[0] == id && !leads;
+                t.preferred += p->m->replicas[0] == id;
+                t.preferred_elsewhere += p->m->replicas[0] == id && !leads;
         }
         return t;
 }
@@ -282,8 +313,7 @@ static bool replica_is_alive(const struct kafka_view *v, const struct kafka_part
 {
         const struct kafka_node *n = view_node(v, id);
 
-        return n && n->registered && n->responds &&
-               !ids_contain(p->m->offline_replicas.items, p->m->offline_replicas.n, id);
+        return n && n->registered && n->responds && !is_offline(p, id);
 }
 
 void view_group_rack(struct kafka_view *v, const struct kafka_node *n)
@@ -310,8 +340,8 @@ static bool stops(const struct kafka_view *v, int32_t node, int32_t id)
 
 bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
 {
-        for (int32_t i = 0; i < p->m->replica_nodes.n; i++)
-                if (stops(v, p->m->replica_nodes.items[i], id))
+        for (int32_t i = 0; i < p->m->n_replicas; i++)
+                if (stops(v, p->m->replicas[i], id))
                         return true;
         return false;
 }
@@ -322,12 +352,12 @@ static int32_t min_isr_at(const struct kafka_view *v, const struct kafka_partiti
         const struct kafka_node *n = view_node(v, leader);
         int32_t configured = p->topic->inherits && n && n->min_isr > 0 ? n->min_isr : p->topic->min_isr;
 
-        return n && n->min_isr_uncapped ? configured : MIN(configured, p->m->replica_nodes.n);
+        return n && n->min_isr_uncapped ? configured : MIN(configured, p->m->n_replicas);
 }
 
 bool view_is_under_min_isr(const struct kafka_view *v, const struct kafka_partition *p)
 {
-        return p->m->leader_id >= 0 && p->m->isr_nodes.n < min_isr_at(v, p, p->m->leader_id);
+        return p->m->leader_id >= 0 && p->m->n_isr < min_isr_at(v, p, p->m->leader_id);
 }
 
 int32_t view_count_under_min_isr(const struct kafka_view *v)
@@ -344,8 +374,8 @@ static int32_t min_isr_without(const struct kafka_view *v, const struct kafka_pa
 {
         int32_t strictest = 0;
 
-        for (int32_t i = 0; i < p->m->replica_nodes.n; i++) {
-                int32_t replica = p->m->replica_nodes.items[i];
+        for (int32_t i = 0; i < p->m->n_replicas; i++) {
+                int32_t replica = p->m->replicas[i];
 
                 if (!stops(v, replica, id) && replica_is_alive(v, p, replica))
                         strictest = MAX(strictest, min_isr_at(v, p, replica));
@@ -362,22 +392,22 @@ static struct stop_verdict view_judge(const struct kafka_view *v, const struct k
         struct stop_check_partition input = {
                 .state = {.has_state = true,
                           .leader = p->m->leader_id,
-                          .isr = p->m->isr_nodes.items,
-                          .n_isr = p->m->isr_nodes.n,
+                          .isr = partition_isr(p),
+                          .n_isr = p->m->n_isr,
                           .replicas = replicas,
-                          .n_replicas = p->m->replica_nodes.n},
+                          .n_replicas = p->m->n_replicas},
                 .broker_id = id,
                 .group = v->group,
                 .n_group = v->n_group,
                 .min_isr = min_isr,
         };
 
-        for (int32_t i = 0; i < p->m->replica_nodes.n; i++) {
-                int32_t replica = p->m->replica_nodes.items[i];
+        for (int32_t i = 0; i < p->m->n_replicas; i++) {
+                int32_t replica = p->m->replicas[i];
 
                 replicas[i] = (struct election_replica){
                         .id = replica,
-                        .assigned = true,
+                        .assigned = !only_observes(p, replica), /* no wait brings it into the ISR */
                         .alive = stops(v, replica, id) || replica_is_alive(v, p, replica),
                         .draining = view_node(v, replica)->departing && !stops(v, replica, id)};
         }
@@ -447,8 +477,8 @@ static int32_t min_isr_to_keep(const struct kafka_view *v, const struct kafka_pa
 
         if (!v->group_is_host || !v->slot_topic || strcmp(p->topic->name, v->slot_topic) != 0)
                 return min_isr;
-        for (int32_t i = 0; i < p->m->replica_nodes.n; i++)
-                elsewhere += !stops(v, p->m->replica_nodes.items[i], id);
+        for (int32_t i = 0; i < p->m->n_replicas; i++)
+                elsewhere += !stops(v, p->m->replicas[i], id);
         return MIN(min_isr, elsewhere);
 }
 
@@ -477,10 +507,10 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
                                                   .partition = p->m->partition_index,
                                                   .leader = p->m->leader_id,
                                                   .min_isr = min_isr,
-                                                  .isr = p->m->isr_nodes.items,
-                                                  .n_isr = p->m->isr_nodes.n,
-                                                  .replicas = p->m->replica_nodes.items,
-                                                  .n_replicas = p->m->replica_nodes.n,
+                                                  .isr = partition_isr(p),
+                                                  .n_isr = p->m->n_isr,
+                                                  .replicas = p->m->replicas,
+                                                  .n_replicas = p->m->n_replicas,
                                                   .verdict = verdict,
                                           });
         }
@@ -496,8 +526,8 @@ bool view_can_lead(const struct kafka_view *v, const struct kafka_partition *p, 
 enum demotion view_plan_demotion(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
                                  int32_t *order)
 {
-        const int32_t *replicas = p->m->replica_nodes.items;
-        int32_t n = p->m->replica_nodes.n, next = p->m->leader_id, at = 0;
+        const int32_t *replicas = p->m->replicas;
+        int32_t n = p->m->n_replicas, next = p->m->leader_id, at = 0;
         bool leads = next == id;
 
         /* As the first replica it would regain the partition at the next automatic rebalance. */
@@ -511,6 +541,9 @@ enum demotion view_plan_demotion(const struct kafka_view *v, const struct kafka_
                 return leads ? DEMOTION_NO_REPLICA : DEMOTION_NONE;
         if (next == replicas[0])
                 return DEMOTION_ELECT;
+        /* The order says which replicas are observers. */
+        if (partition_count_observers(p) > 0)
+                return leads ? DEMOTION_OBSERVED : DEMOTION_NONE;
         order[at++] = next;
         for (int32_t i = 0; i < n && at < n - 1; i++)
                 if (replicas[i] != next && replicas[i] != id)

@@ -1,10 +1,11 @@
 /* A Kafka cluster as one broker described it, and the decisions that follow from that description. Pure.
  *
- * A view borrows the responses that it was built from. They and its own arrays live in one arena. */
+ * A view borrows the snapshot and the responses that it was built from. Its own arrays live in an arena. */
 #pragma once
 
 #include "controller/model/host_stop_core.h"
 #include "controller/model/stop_check_core.h"
+#include "driver/kafka/snapshot_core.h"
 #include "wire/api_versions.h"
 #include "wire/describe_quorum.h"
 #include "wire/list_partition_reassignments.h"
@@ -19,8 +20,9 @@ struct kafka_node {
         int32_t id;
         char host[256], rack[256];
         uint16_t port;
-        bool registered; /* Metadata lists it as a broker */
-        bool responds;   /* it answered a request during this operation */
+        bool registered;           /* Metadata lists it as a broker */
+        bool responds;             /* it answered a request during this operation */
+        const char *login_failure; /* why this client could not log in to it; usually NULL */
         bool voter, caught_up;
         bool departing;  /* view_check() counts it as gone */
         bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
@@ -31,12 +33,18 @@ struct kafka_node {
         int32_t leaders, replicas;
 };
 
+/* The counts in a topic's confluent.placement.constraints. Confluent Server lists observers as the last
+ * replicas, and keeps them out of the ISR. Zeroed: it has none, or that is not known. */
+struct placement {
+        int32_t replicas, observers;
+};
+
 struct kafka_topic {
         const char *name;
         struct uuid id;
         int32_t min_isr;
-        bool inherits;        /* it sets no min.insync.replicas, so each leader applies its own default */
-        bool hosted;          /* the broker under assessment has one of its replicas */
+        bool inherits; /* it sets no min.insync.replicas, so each leader applies its own default */
+        struct placement placement;
         enum stop_risk worst; /* of its partitions, by the last view_check() */
         struct kafka_partition *partitions;
         int32_t n_partitions;
@@ -44,7 +52,7 @@ struct kafka_topic {
 
 struct kafka_partition {
         struct kafka_topic *topic;
-        const struct metadata_response_partition *m;
+        const struct snapshot_partition *m;
         const struct list_partition_reassignments_response_partition *reassignment; /* NULL: none known */
 };
 
@@ -55,13 +63,14 @@ struct kafka_view {
         bool stepdown;  /* the controller is a Stepdown broker, which keeps a drain slot of its own */
         int32_t controller;
         int64_t controller_ms; /* the active KRaft controller's clock; 0 if it reports no times */
-        const char *cluster_id;
+        char cluster_id[256];
+        bool confluent;                           /* known only in ZooKeeper mode */
         const char *slot_topic;                   /* may be NULL */
         struct kafka_node nodes[KAFKA_NODES_MAX]; /* also those that are down but own replicas */
         int32_t n_nodes;
         struct kafka_topic *topics; /* sorted by name */
         struct kafka_partition *partitions;
-        int32_t n_topics, n_partitions, under_replicated, offline;
+        int32_t n_topics, n_partitions, offline;
         int32_t group[KAFKA_NODES_MAX], n_group; /* brokers that stop with the one under assessment */
         bool group_is_host;
 };
@@ -73,9 +82,9 @@ bool versions_are_stepdowns(const struct api_versions_response *r);
  */
 bool versions_cap_min_isr(const struct api_versions_response *r);
 
-/* Both return -E2BIG beyond KAFKA_NODES_MAX nodes. view_set_topics() sorts @m, and may return -ENOMEM. */
+/* Both return -E2BIG beyond KAFKA_NODES_MAX nodes. view_set_topics() may also return -ENOMEM. */
 int view_set_brokers(struct kafka_view *v, const struct metadata_response *m) must_check;
-int view_set_topics(struct kafka_view *v, struct metadata_response *m, struct arena *arena) must_check;
+int view_set_topics(struct kafka_view *v, const struct snapshot *s, struct arena *arena) must_check;
 /* -EAGAIN if the response names no active controller; -E2BIG. */
 int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q) must_check;
 void view_set_reassignments(struct kafka_view *v, const struct list_partition_reassignments_response *r);
@@ -95,20 +104,24 @@ static inline bool node_is_broker(const struct kafka_node *n)
         return n->registered || n->replicas > 0;
 }
 
+static inline const int32_t *partition_isr(const struct kafka_partition *p)
+{
+        return p->m->replicas + p->m->n_replicas;
+}
+
 static inline bool partition_is_on(const struct kafka_partition *p, int32_t id)
 {
-        return ids_contain(p->m->replica_nodes.items, p->m->replica_nodes.n, id);
+        return ids_contain(p->m->replicas, p->m->n_replicas, id);
 }
 
 static inline bool partition_has_in_sync(const struct kafka_partition *p, int32_t id)
 {
-        return ids_contain(p->m->isr_nodes.items, p->m->isr_nodes.n, id);
+        return ids_contain(partition_isr(p), p->m->n_isr, id);
 }
 
-static inline bool partition_is_under_replicated(const struct kafka_partition *p)
-{
-        return p->m->isr_nodes.n < p->m->replica_nodes.n;
-}
+int32_t partition_count_observers(const struct kafka_partition *p);
+/* A replica other than an observer is out of sync. */
+bool partition_is_under_replicated(const struct kafka_partition *p);
 
 /* Whether its leader rejects acks=all. It needs min_isr of the topic. */
 bool view_is_under_min_isr(const struct kafka_view *v, const struct kafka_partition *p);
@@ -124,7 +137,7 @@ bool view_affects(const struct kafka_view *v, const struct kafka_partition *p, i
 
 /* The broker runs, but the replica's log directory has failed. */
 bool partition_is_lost(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
-/* Out of sync, although it has a leader to follow and no reassignment is still adding the replica. */
+/* Out of sync, although it has a leader to follow, is no observer, and no reassignment is still adding it. */
 bool partition_is_behind(const struct kafka_partition *p, int32_t id);
 
 struct kafka_tally {
@@ -152,6 +165,7 @@ enum demotion {
         DEMOTION_ELECT,       /* the first replica can take over */
         DEMOTION_REORDER,     /* write @order; then elect if the broker leads */
         DEMOTION_NO_REPLICA,  /* it leads, and no responding replica is in sync */
+        DEMOTION_OBSERVED,    /* it leads, and a reordering would change the observers */
         DEMOTION_REASSIGNING, /* it leads, and a reordering would alter another client's reassignment */
 };
 /* How to take @p from broker @id. @order needs room for the partition's replicas. */

@@ -13,7 +13,8 @@
 static struct kafka_view view;
 static struct kafka_check check;
 static struct arena arena;
-static int32_t replicas[3], isr[3];
+static struct snapshot snapshot;
+static int32_t replicas[3], isr[3], offline[3];
 static struct metadata_response_partition partition;
 
 static int32_t digits(const char *text, int32_t *ret)
@@ -26,22 +27,32 @@ static int32_t digits(const char *text, int32_t *ret)
 }
 
 /* Broker IDs are digits. */
-static void given(int32_t leader, const char *assigned, const char *in_sync, int32_t min_isr)
+static void given_offline(int32_t leader, const char *assigned, const char *in_sync, const char *failed,
+                          int32_t min_isr)
 {
         struct metadata_response_broker brokers[] = {{.node_id = 1}, {.node_id = 2}, {.node_id = 3}};
         struct metadata_response_topic topic = {.name = wire_str("t"), .partitions = {&partition, 1}};
-        struct metadata_response m = {.brokers = {brokers, 3}, .topics = {&topic, 1}};
+        struct metadata_response m = {.brokers = {brokers, 3}};
 
         arena_done(&arena);
         memset(&view, 0, sizeof(view));
         partition =
                 (struct metadata_response_partition){.leader_id = leader,
                                                      .replica_nodes = {replicas, digits(assigned, replicas)},
-                                                     .isr_nodes = {isr, digits(in_sync, isr)}};
-        assert_int_equal(view_set_topics(&view, &m, &arena), 0);
+                                                     .isr_nodes = {isr, digits(in_sync, isr)},
+                                                     .offline_replicas = {offline, digits(failed, offline)}};
+        snapshot_done(&snapshot);
+        assert_int_equal(snapshot_add_topic(&topic, &snapshot), 0);
+        assert_int_equal(view_set_brokers(&view, &m), 0);
+        assert_int_equal(view_set_topics(&view, &snapshot, &arena), 0);
         view.topics->min_isr = min_isr;
         for (int i = 0; i < 3; i++)
                 view.nodes[i].responds = true;
+}
+
+static void given(int32_t leader, const char *assigned, const char *in_sync, int32_t min_isr)
+{
+        given_offline(leader, assigned, in_sync, "", min_isr);
 }
 
 /* Node 2 is the active controller. */
@@ -160,12 +171,8 @@ static void a_quorum_without_times_counts_only_voters_that_respond_or_lead(void 
 
 static void a_replica_in_an_offline_directory_is_lost_and_not_behind(void **state)
 {
-        int32_t offline = 3;
-
         (void)state;
-        given(1, "123", "12", 2);
-        partition.offline_replicas.items = &offline;
-        partition.offline_replicas.n = 1;
+        given_offline(1, "123", "12", "3", 2);
         assert_true(view_tally(&view, 3).lost == 1 && view_tally(&view, 3).behind == 0);
         view_node(&view, 3)->registered = false;
         assert_true(view_tally(&view, 3).lost == 0 && view_tally(&view, 3).behind == 1);
@@ -224,9 +231,47 @@ static void the_slots_topic_must_stay_writable_only_for_concurrent_stops(void **
         assert_int_equal(waited_for(2), 1);
 }
 
+static void an_observer_is_neither_behind_nor_worth_waiting_for(void **state)
+{
+        int32_t order[3];
+
+        (void)state;
+        given(1, "123", "12", 2);
+        view.topics->placement = (struct placement){2, 1};
+        assert_int_equal(view_tally(&view, 3).behind, 0);
+        assert_false(partition_is_under_replicated(view.partitions));
+        check_without(1, -1);
+        assert_int_equal(check.sum.doomed, 1);
+        check_without(3, -1);
+        assert_true(check.sum.doomed == 0 && check.sum.gate == 0);
+        assert_int_equal(view_plan_demotion(&view, view.partitions, 1, order), DEMOTION_OBSERVED);
+}
+
+static void a_promoted_observer_hides_no_replica_that_is_behind(void **state)
+{
+        (void)state;
+        given(1, "123", "13", 2);
+        view.topics->placement = (struct placement){2, 1};
+        assert_int_equal(view_tally(&view, 2).behind, 1);
+        assert_true(partition_is_under_replicated(view.partitions));
+        check_without(3, -1);
+        assert_int_equal(check.sum.gate, 1);
+}
+
+static void a_placement_that_is_not_applied_yet_makes_no_observer(void **state)
+{
+        (void)state;
+        given(1, "123", "12", 2);
+        view.topics->placement = (struct placement){2, 2};
+        assert_int_equal(view_tally(&view, 3).behind, 1);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(an_observer_is_neither_behind_nor_worth_waiting_for),
+                cmocka_unit_test(a_promoted_observer_hides_no_replica_that_is_behind),
+                cmocka_unit_test(a_placement_that_is_not_applied_yet_makes_no_observer),
                 cmocka_unit_test(a_stop_needs_min_isr_among_responding_peers),
                 cmocka_unit_test(before_kafka_3_7_a_minimum_above_the_replica_count_is_an_outage_already),
                 cmocka_unit_test(a_partition_that_is_never_safe_is_reported_but_not_awaited),
