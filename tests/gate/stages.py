@@ -57,7 +57,7 @@ BUILD_TYPES = {
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
     "no-zookeeper": "-Dzookeeper=disabled",
 }
-KAFKA_BY_DEFAULT = ("test_contract", "test_restart")
+KAFKA_BY_DEFAULT = ("test_contract", "test_large_cluster", "test_restart")
 COMPARISONS = ("test_comparison", "test_comparison_tables")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (

@@ -29,8 +29,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif "fieldSelector" in url.query:
             body = {"items": [pod(int(url.query.rpartition("k-")[2]))]}
         else:
-            at = int(dict(urllib.parse.parse_qsl(url.query)).get("continue", 1))
-            body = {"items": [pod(at)], "metadata": {"continue": str(at + 1) if at < self.server.pods else ""}}
+            query = dict(urllib.parse.parse_qsl(url.query))
+            at = int(query.get("continue", 1))
+            end = min(at + (int(query["limit"]) if self.server.honours_limit else 1), self.server.pods + 1)
+            body = {"items": [pod(n) for n in range(at, end)],
+                    "metadata": {"continue": str(end) if end <= self.server.pods else ""}}
         data = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Length", str(len(data)))
@@ -49,6 +52,8 @@ def pod(number):
 
 
 class FakeNodes(http.server.ThreadingHTTPServer):
+    honours_limit = False  # pages have the requested size instead
+
     def __init__(self, directory, pods):
         super().__init__(("127.0.0.1", 0), Handler)
         self.pods, self.taints, self.forbidden = pods, {}, False
