@@ -118,32 +118,61 @@ static void on_examined(const struct controller_result *reply, void *userdata)
                 finish(d);
 }
 
+/* A broker authorizes a request before it reads the body, and rejects `force` without a reason. So this
+ * request tests the token and starts nothing. */
+static const struct drain_ask invalid_ask = {.drain_id = "",
+                                             .reason = "",
+                                             .requested_by = "stepdown doctor",
+                                             .epoch = DRAIN_UNKNOWN,
+                                             .force = true};
+
+static bool is_authorized(const struct controller_result *reply)
+{
+        return reply->error == 0 && reply->http_status == 400;
+}
+
+static void on_loaded_token(const struct controller_result *reply, void *userdata)
+{
+        struct doctor *d = userdata;
+
+        if (!is_authorized(reply))
+                findings_add(&d->findings, "rights", FINDING_FAILED, "run: systemctl reload stepdown-sidecar",
+                             "the sidecar still uses the previous token: %s", reply->message);
+        survey_host(d);
+}
+
+/* The hook reads the token's file in a reboot, but other stops go through the sidecar, so both must work. */
+static void test_loaded_token(struct doctor *d)
+{
+        const struct http_identity who = sidecar_config_identity(d->config);
+
+        if (querier_identify(d->client, &who) < 0)
+                on_loaded_token(&(struct controller_result){.message = "out of memory"}, d);
+        else
+                send_request(d, DRIVER_DRAIN_START, &invalid_ask, on_loaded_token);
+}
+
 static void on_rights(const struct controller_result *reply, void *userdata)
 {
         struct doctor *d = userdata;
 
-        if (reply->error == 0 && reply->http_status == 400)
+        if (is_authorized(reply))
                 findings_add(&d->findings, "rights", FINDING_OK, "",
                              "the admin API accepts drain requests from this host");
         else
                 findings_add(&d->findings, "rights", FINDING_FAILED,
                              "set admin.token.file to the brokers' token, and check the admin.tls settings",
                              "%s", reply->message);
-        survey_host(d);
+        if (is_authorized(reply) && d->has_fresh && strcmp(d->fresh.token ?: "", d->config->token ?: "") != 0)
+                test_loaded_token(d);
+        else
+                survey_host(d);
 }
 
-/* A broker authorizes a request before it reads the body, and rejects `force` without a reason. So this
- * request tests the token and starts nothing. */
 static void test_rights(struct doctor *d)
 {
-        static const struct drain_ask invalid = {.drain_id = "",
-                                                 .reason = "",
-                                                 .requested_by = "stepdown doctor",
-                                                 .epoch = DRAIN_UNKNOWN,
-                                                 .force = true};
-
         if (d->config->broker_kind == BROKER_STEPDOWN)
-                send_request(d, DRIVER_DRAIN_START, &invalid, on_rights);
+                send_request(d, DRIVER_DRAIN_START, &invalid_ask, on_rights);
         else
                 finish(d);
 }
@@ -263,12 +292,12 @@ static void check_configuration(struct doctor *d)
 
 int doctor_start(struct doctor *d)
 {
-        const struct http_identity who = sidecar_config_identity(d->config);
+        struct http_identity who;
         char marker[PATH_MAX];
-        int r = d->running ? -EBUSY : querier_identify(d->client, &who);
+        int r;
 
-        if (r < 0)
-                return r;
+        if (d->running)
+                return -EBUSY;
         marker_path(d->config, marker);
         json_decref(d->host.unit);
         d->host = (struct doctor_host){
@@ -277,6 +306,10 @@ int doctor_start(struct doctor *d)
         d->survey = host_survey_free(d->survey);
         d->findings.n = 0;
         check_configuration(d);
+        who = sidecar_config_identity(d->has_fresh ? &d->fresh : d->config);
+        r = querier_identify(d->client, &who);
+        if (r < 0)
+                return r;
         r = -pthread_create(&d->thread, NULL, inspect_host, d);
         d->running = d->has_thread = r == 0;
         return r;

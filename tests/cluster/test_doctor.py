@@ -61,6 +61,15 @@ class Doctor(ClusterCase):
         self.start_sidecar({"admin.token.file": ""})
         self.assertEqual(self.failures(), {"rights"})
 
+    def test_both_the_token_on_disk_and_the_sidecars_must_work(self):
+        token = self.cluster.dir / "rotated"
+        for loaded, on_disk in ("a-secret", "wrong"), ("wrong", "a-secret"):
+            token.write_text(loaded)
+            self.start_sidecar({"admin.token.file": str(token)})
+            token.write_text(on_disk)
+            self.assertEqual(self.failures(), {"rights"}, on_disk)
+            self.stop_sidecar()
+
     def test_another_hosts_id_fails(self):
         self.start_sidecar({"broker.id": self.cluster.brokers[1].id})
         self.assertEqual(self.failures(), {"identity"})
