@@ -17,6 +17,7 @@ foreach unit, suffix : {'stepdown-sidecar.service': '', 'stepdown-sidecar@.servi
     unit_files += configure_file(input: 'stepdown-sidecar.service.in', output: unit, configuration: values,
         install: true, install_dir: unit_dir)
 endforeach
+install_data('stepdown-outlast@.target', install_dir: unit_dir)
 
 # For units that are not ours: copied by who wants them (docs/operating/other-brokers.md).
 dropin_dir = get_option('prefix') / get_option('datadir') / 'stepdown' / 'dropins'

@@ -285,6 +285,14 @@ static void judge_order(const struct sidecar_config *c, const struct doctor_host
                      json_get_int(process, "pid", 0), c->broker_unit);
 }
 
+void doctor_judge_controllers(const struct sidecar_config *c, const struct doctor_host *h, const json_t *own,
+                              struct findings *f)
+{
+        for (size_t i = 0; i < json_array_size(h->processes); i++)
+                if (host_needs_controller(own, json_array_get(h->processes, i)))
+                        judge_order(c, h, json_array_get(h->processes, i), "controller", f);
+}
+
 static void judge_reboot(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
 {
         const json_t *own = host_kafka_of(h->processes, h->unit), *p;
@@ -293,9 +301,7 @@ static void judge_reboot(const struct sidecar_config *c, const struct doctor_hos
 
         while (uses_zookeeper && (p = host_next_zookeeper(h->processes, h->unit, &at)))
                 judge_order(c, h, p, "ZooKeeper server", f);
-        for (size_t i = 0; json_get_flag(own, "is_broker") && (p = json_array_get(h->processes, i)); i++)
-                if (json_is_false(json_object_get(p, "is_broker")))
-                        judge_order(c, h, p, "controller", f);
+        doctor_judge_controllers(c, h, own, f);
         if ((own || c->broker_kind == BROKER_KAFKA) && host_kafka_escapes(h->processes, h->unit))
                 findings_add(f, "reboot", FINDING_FAILED,
                              own ? "start Kafka with User=, setpriv or start-stop-daemon instead of su or "

@@ -40,14 +40,30 @@ static bool hook_may_connect(const json_t *unit)
         return unit_find_user(unit, &user) == 0 && (user.uid == 0 || user.uid == geteuid());
 }
 
-static void note_other_unit(const char *name, struct doctor_host *host)
+/* Root has written the drop-in, so it can be read whichever user runs the node. */
+static void describe_by_drop_in(const json_t *unit, json_t *process)
 {
+        json_auto_t *marks = json_array(), *clusters = json_array();
+        const char *text = unit_drop_in_text(unit) ?: "";
+
+        if (unit_file_values(text, UNIT_IS_CONTROLLER, marks) < 0 || json_array_size(marks) == 0 ||
+            unit_file_values(text, UNIT_CLUSTER, clusters) < 0)
+                return;
+        (void)json_object_update_missing_new(process, json_pack("{s:b, s:O*}", "is_broker", false, "cluster",
+                                                                json_array_get(clusters, 0)));
+}
+
+static void note_other_unit(json_t *process, struct doctor_host *host)
+{
+        const char *name = json_get_text(process, "unit");
         json_auto_t *unit = NULL;
         struct reason why;
 
-        if (name[0] && strcmp(name, json_get_text(host->unit, "Id")) != 0 &&
-            unit_load(name, &unit, &why) == 0 && unit_find_hook(unit) < 0)
+        if (!name[0] || json_has_text(host->unit, "Id", name) || unit_load(name, &unit, &why) < 0)
+                return;
+        if (unit_find_hook(unit) < 0)
                 text_copy(host->unprotected_unit, sizeof(host->unprotected_unit), name);
+        describe_by_drop_in(unit, process);
 }
 
 /* Another user's process could name a file that only this user may read, or one that blocks. */
@@ -55,6 +71,7 @@ static void describe_node(json_t *process)
 {
         json_auto_t *written = NULL, *environment = NULL, *settings = NULL;
         struct reason why;
+        char cluster[KAFKA_CLUSTER_ID_SIZE];
         const char *roles;
 
         if (json_get_int(process, "uid", -1) != geteuid() ||
@@ -63,10 +80,12 @@ static void describe_node(json_t *process)
         environment = kafka_process_environment(process);
         if (server_settings_expand(written, environment, process, &settings, &why) < 0)
                 return;
+        kafka_process_cluster(process, settings, cluster);
         roles = server_setting(settings, "process.roles", "");
-        (void)json_object_update_new(
-                process, json_pack("{s:i, s:b, s:b}", "node_id", server_node_id(settings), "is_kraft",
-                                   roles[0] != '\0', "is_broker", !roles[0] || strstr(roles, "broker")));
+        (void)json_object_update_new(process,
+                                     json_pack("{s:s, s:i, s:b, s:b}", "cluster", cluster, "node_id",
+                                               server_node_id(settings), "is_kraft", roles[0] != '\0',
+                                               "is_broker", !roles[0] || strstr(roles, "broker")));
 }
 
 /* Logs in from a new process, which has no connection, token, ticket or previous settings to fall back on. */
@@ -113,7 +132,7 @@ void host_facts_collect(const char *unit, const char *config_path, struct doctor
                 if (!host_is_kafka(process))
                         continue;
                 describe_node(process);
-                note_other_unit(json_get_text(process, "unit"), host);
+                note_other_unit(process, host);
         }
         own = host_kafka_of(host->processes, host->unit);
         host->kafka_pid = json_get_int(own, "pid", 0);

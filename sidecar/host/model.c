@@ -1,5 +1,6 @@
 #include "host/model.h"
 
+#include <ctype.h>
 #include <dirent.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -150,4 +151,36 @@ int kafka_process_settings(const json_t *process, json_t **ret, struct reason *w
         }
         *ret = TAKE_PTR(settings);
         return 0;
+}
+
+void kafka_cluster_id_clean(char id[KAFKA_CLUSTER_ID_SIZE])
+{
+        id[KAFKA_CLUSTER_ID_SIZE - 1] = '\0';
+        for (char *c = id; *c; c++)
+                if (!isalnum((unsigned char)*c) && *c != '-')
+                        *c = '_';
+}
+
+void kafka_process_cluster(const json_t *process, const json_t *settings, char ret[KAFKA_CLUSTER_ID_SIZE])
+{
+        const char *logs =
+                server_setting(settings, "log.dirs", server_setting(settings, "log.dir", "/tmp/kafka-logs"));
+        cleanup_with(freep) char *list = strdup(server_setting(settings, "metadata.log.dir", logs));
+        char *rest = list;
+
+        ret[0] = '\0';
+        while (rest && !ret[0]) {
+                const char *directory = strsep(&rest, ",");
+                json_auto_t *file =
+                        json_pack("{s:o, s:s, s:{}}", "properties",
+                                  json_sprintf("%s/meta.properties", directory + strspn(directory, " \t")),
+                                  "cwd", json_get_text(process, "cwd"), "overrides");
+                json_auto_t *meta = NULL;
+                struct reason ignored;
+
+                if (file && kafka_process_settings(file, &meta, &ignored) == 0)
+                        (void)snprintf(ret, KAFKA_CLUSTER_ID_SIZE, "%s",
+                                       server_setting(meta, "cluster.id", ""));
+        }
+        kafka_cluster_id_clean(ret);
 }

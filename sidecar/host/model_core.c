@@ -271,3 +271,24 @@ const json_t *host_next_zookeeper(const json_t *processes, const json_t *unit, s
         }
         return NULL;
 }
+
+bool host_may_share_cluster(const json_t *a, const json_t *b)
+{
+        const char *ours = json_get_text(a, "cluster"), *theirs = json_get_text(b, "cluster");
+
+        return !ours[0] || !theirs[0] || strcmp(ours, theirs) == 0;
+}
+
+bool host_needs_controller(const json_t *own, const json_t *other)
+{
+        return json_get_flag(own, "is_broker") && json_is_false(json_object_get(other, "is_broker")) &&
+               host_may_share_cluster(own, other);
+}
+
+/* Two hosts that each held one cluster's slot would wait for each other. The cluster IDs give every host the
+ * same order, whatever its units are called. */
+bool host_cluster_stops_later(const json_t *own, const json_t *other)
+{
+        return !host_may_share_cluster(own, other) &&
+               strcmp(json_get_text(own, "cluster"), json_get_text(other, "cluster")) < 0;
+}

@@ -5,6 +5,7 @@
  * "contained" (it has a PID namespace of its own), "unit" (empty outside a systemd service) and "hooked"
  * (that unit has Stepdown's drop-in). A JVM also has the "kind" "kafka", "zookeeper" or "jvm", and Kafka's
  * has the members of server_command_parse(). Its user chooses the name and the kind, so they are untrusted.
+ * A caller that has read a node's files adds "is_broker" and "cluster" (its ID; empty if it is unknown).
  *
  * A unit is that of unit_load(). Results are borrowed from @processes. */
 #pragma once
@@ -35,3 +36,9 @@ bool host_kafka_escapes(const json_t *processes, const json_t *unit);
 bool host_stop_hits_others(const json_t *processes, const json_t *unit);
 /* The first ZooKeeper server from index *@at on that runs outside @unit, or NULL. It advances *@at. */
 const json_t *host_next_zookeeper(const json_t *processes, const json_t *unit, size_t *at);
+/* False only if the two nodes are known to belong to different clusters. */
+bool host_may_share_cluster(const json_t *a, const json_t *b);
+/* Whether @other is a dedicated controller that the broker @own needs until it has stopped. */
+bool host_needs_controller(const json_t *own, const json_t *other);
+/* Whether @other belongs to another cluster, whose drain slot a reboot must take after that of @own. */
+bool host_cluster_stops_later(const json_t *own, const json_t *other);

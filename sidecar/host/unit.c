@@ -10,6 +10,7 @@
 #include "base/json_get.h"
 #include "base/parse.h"
 #include "base/systemd_jobs.h"
+#include "host/unit_core.h"
 #include "host/unit_files.h"
 
 #define SYSTEMD    "org.freedesktop.systemd1"
@@ -145,12 +146,40 @@ int unit_load(const char *name, json_t **ret, struct reason *why)
                 reason_format(why, "cannot query systemd about %s over D-Bus: %s", name, strerrordesc_np(-r));
                 return r == -ENOENT || r == -EHOSTDOWN ? -EIO : r;
         }
+        if (json_has_text(unit, "LoadState", "masked")) {
+                reason_format(why,
+                              "%s is masked or empty, so its settings are unknown; run: systemctl unmask %s",
+                              name, name);
+                return -ENOENT;
+        }
         if (strcmp(json_get_text(unit, "LoadState"), "loaded") != 0 || !json_object_get(unit, "ExecStop")) {
                 reason_format(why, "systemd has no service %s (its state is '%s')", name,
                               json_get_text(unit, "LoadState"));
                 return -ENOENT;
         }
         *ret = TAKE_PTR(unit);
+        return 0;
+}
+
+int unit_complete_before(json_t *unit, struct reason *why)
+{
+        json_t *names = json_object_get(unit, "Before");
+
+        for (size_t i = 0; i < json_array_size(names); i++) {
+                const char *name = json_string_value(json_array_get(names, i));
+                json_auto_t *follower = json_object();
+                int r = read_properties(name, follower);
+                const json_t *more = json_object_get(follower, "Before");
+
+                for (size_t k = 0; r >= 0 && k < json_array_size(more); k++)
+                        if (!unit_lists(unit, "Before", json_string_value(json_array_get(more, k))))
+                                r = json_array_append(names, json_array_get(more, k)) < 0 ? -ENOMEM : 0;
+                if (r < 0) {
+                        reason_format(why, "cannot query systemd about %s over D-Bus: %s", name,
+                                      strerrordesc_np(-r));
+                        return r;
+                }
+        }
         return 0;
 }
 

@@ -14,6 +14,9 @@
  * systemd's order, as {"path", "text"}; unreadable ones are left out.
  * -ENOENT: no such service; -EHOSTDOWN: systemd does not run here; other -errno: D-Bus failed. */
 int unit_load(const char *name, json_t **ret, struct reason *why) must_check;
+/* Adds to "Before" the units that follow @unit only through others. An order after any of them would be a
+ * cycle. -errno: D-Bus failed. */
+int unit_complete_before(json_t *unit, struct reason *why) must_check;
 
 struct unit_user {
         uid_t uid;

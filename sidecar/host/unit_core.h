@@ -10,6 +10,9 @@
 /* The generator writes this one, which systemd reads next, if UNIT_DROP_IN has the key UNIT_FOLLOWS_EDITS. */
 #define UNIT_CURRENT_DROP_IN "stepdown.current.conf"
 #define UNIT_FOLLOWS_EDITS   "X-StepdownFollowsEdits"
+/* In UNIT_DROP_IN of a dedicated controller, for sidecars that may not read its files. */
+#define UNIT_IS_CONTROLLER "X-StepdownController"
+#define UNIT_CLUSTER       "X-StepdownCluster"
 /* In the generator's directory, if it could extend the timeouts at the last reload. */
 #define UNIT_RELOAD_PROOF      "stepdown-extends-timeouts"
 #define UNIT_RELOAD_PROOF_PATH "/run/systemd/generator/" UNIT_RELOAD_PROOF

@@ -102,6 +102,17 @@ class OneHost(unittest.TestCase):
     def end_wait(self, signal="TERM"):
         self.sh(f"systemctl kill --kill-who=control -s {signal} kafka; systemctl stop kafka")
 
+    def assert_shutdown_keeps(self, unit):
+        """Powers off while the hook waits, and boots again."""
+        self.sh("systemctl poweroff")
+        c.wait_for("the shutdown has advanced", lambda: self.sh(
+            "systemctl is-active systemd-user-sessions multi-user.target", None).split() == ["inactive"] * 2)
+        state = self.sh(f"systemctl is-active {unit}", None)
+        self.sh("systemctl kill --kill-who=control kafka", None)
+        c.wait_for("the host is off", lambda: self.hosts.hosts("is-off", "h1", check=False).returncode == 0, 120)
+        self.hosts.hosts("boot", "h1")
+        self.assertEqual(state, "active")
+
 
 class Privileges(OneHost):
     def test_no_command_reads_a_file_of_roots_for_kafkas_user(self):
@@ -215,6 +226,14 @@ class DropIn(OneHost):
         self.sh("systemctl stop kafka")
         self.assertEqual(self.show("Result"), "timeout")
 
+    def test_a_shutdown_keeps_network_storage_during_the_wait(self):
+        self.start()
+        self.protect()
+        self.write("/etc/systemd/system/data.mount", "[Mount]\nWhat=tmpfs\nWhere=/data\nType=tmpfs\nOptions=_netdev\n")
+        self.sh("systemctl start remote-fs.target data.mount")
+        self.begin_stop()
+        self.assert_shutdown_keeps("data.mount")
+
     def test_the_doctor_notices_that_the_generator_does_not_run(self):
         self.start()
         self.protect()
@@ -286,6 +305,79 @@ class Model(OneHost):
         self.sh("systemctl stop kafka")
         output = self.sh("cd /etc; stepdown protect kafka --no-verify --properties kafka/server.properties")
         self.assertIn("broker.id: 1", output)
+
+    def test_a_variable_in_a_stopped_unit_is_not_taken_for_a_file(self):
+        self.start(PLAIN.replace(PROPERTIES, "$CONFIG") + f"Environment=CONFIG={PROPERTIES}\n")
+        self.sh("systemctl stop kafka")
+        self.assertIn("use --properties", self.sh("stepdown protect kafka --no-verify", 1))
+
+    def test_a_masked_unit_waits_and_runs_no_stop_command_as_root(self):
+        self.start(PLAIN + "ExecStop=touch /etc/kafka/ran\n")
+        self.protect()
+        self.addCleanup(self.sh, "systemctl unmask kafka")
+        self.sh("rm /etc/systemd/system/kafka.service; systemctl mask kafka")
+        self.assertIn("systemctl unmask", self.finding("hook")["message"])
+        self.begin_stop()
+        self.end_wait()
+        self.assertEqual(self.sh("ls /etc/kafka"), "server.properties")
+
+
+class SecondNode(OneHost):
+    """kafka.service belongs to cluster M. Another user runs second.service."""
+
+    def start_both(self, role, cluster, order=""):
+        self.start(settings=PLAINTEXT + "log.dirs=/missing, /etc/kafka\n")
+        self.write("/etc/kafka/meta.properties", "cluster.id=M\n")
+        self.protect()
+        self.sh("install -d -m 700 -o other /etc/second")
+        self.write("/etc/second/meta.properties", f"cluster.id={cluster}\n")
+        self.write("/etc/second/server.properties",
+                   PLAINTEXT + f"node.id=2\nprocess.roles={role}\nlog.dirs=/etc/second\n")
+        unit = PLAIN.replace("broker", "other").replace("/etc/kafka", "/etc/second")
+        self.write("/etc/systemd/system/second.service", f"[Unit]\n{order}\n[Service]\n{unit}")
+        self.addCleanup(self.sh, "stepdown protect second --remove; systemctl stop --job-mode=ignore-dependencies "
+                                 "second; systemctl reset-failed")
+        self.sh("systemctl daemon-reload; systemctl start second")
+
+    def order_fails(self, doctor="stepdown doctor"):
+        return "a reboot stops this host's controller" in self.sh(doctor, 80)
+
+    def test_the_order_after_another_users_controller_is_checked(self):
+        self.start_both("controller", "M")
+        self.assertTrue(self.order_fails())
+        self.protect("second")
+        self.assertTrue(self.order_fails(f"{AS_BROKER} stepdown doctor"), "the sidecar knows it without root")
+        self.protect("kafka")
+        self.assertFalse(self.order_fails())
+
+    def test_a_local_controller_can_be_restarted_while_the_brokers_stop_waits(self):
+        self.start_both("controller", "M")
+        self.protect("kafka")
+        before = self.sh("systemctl show -P MainPID second")
+        self.begin_stop()
+        self.sh("timeout 60 systemctl restart --job-mode=ignore-dependencies second")
+        self.assertNotIn(self.sh("systemctl show -P MainPID second"), ("0", before))
+        self.assertEqual(self.show("SubState"), "stop")
+
+    def test_a_controller_is_not_paired_with_another_clusters_broker(self):
+        self.start_both("controller", "A")
+        self.assertIn("--bootstrap-server", self.sh("stepdown protect second --no-verify", 1))
+        self.protect("second --bootstrap-server 127.0.0.1:8")
+        self.assertIn("Nothing to change", self.protect("kafka"))
+        self.assertFalse(self.order_fails())
+
+    def test_an_indirect_order_of_the_operators_does_not_become_a_cycle(self):
+        self.write("/etc/systemd/system/between.target", "[Unit]\nAfter=kafka.service\n")
+        self.start_both("broker", "Z", "After=between.target")
+        self.assertIn("Nothing to change", self.protect("kafka"))
+
+    def test_two_clusters_are_ordered_in_a_shutdown_only(self):
+        self.start_both("broker", "Z")
+        self.assertEqual(self.finding("installation")["result"], "warning")
+        self.protect("kafka")
+        self.begin_stop()
+        self.sh("timeout 60 systemctl restart second")
+        self.assert_shutdown_keeps("second.service")
 
 
 if __name__ == "__main__":

@@ -10,6 +10,7 @@
 #define SUFFIX     ".service"
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.@-"
 #define HEADER     "# Written by `stepdown protect`; `stepdown protect --remove` deletes it.\n"
+#define OUTLAST    "stepdown-outlast@"
 #define STEM_MAX   64 /* keeps the socket's path within sun_path */
 
 #define FORMAT(member, ...) (void)snprintf((member), sizeof(member), __VA_ARGS__)
@@ -64,29 +65,62 @@ bool protect_owns_default(const json_t *settings, const char *unit)
         return kind[0] ? strcmp(kind, "kafka") == 0 : !json_object_get(settings, "admin.endpoints");
 }
 
-/* systemd stops units in the reverse of this order, so @name outlives the hook in a reboot. */
-static int write_after(const struct drop_in_source *from, const char *name, struct buf *out)
+static bool may_order_after(const struct drop_in_source *from, const char *name)
 {
         bool is_valid = name[0] && !name[strspn(name, NAME_CHARS)];
-        /* systemd would break a cycle by dropping a job. The doctor reports the wrong order instead. */
+        /* systemd would break a cycle by dropping a job, so the operator's order stays. */
         bool makes_cycle = unit_lists(from->unit, "Before", name) || strcmp(name, from->names->unit) == 0;
 
-        return is_valid && !makes_cycle ? buf_printf(out, "After=%s\n", name) : 0;
+        return is_valid && !makes_cycle;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+        return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Writes a line for the unit of each node that @applies to. They are sorted, because the order of the
+ * processes changes with every restart. */
+static int write_nodes(const struct drop_in_source *from,
+                       bool (*applies)(const json_t *own, const json_t *other), const char *prefix,
+                       const char *suffix, struct buf *out)
+{
+        cleanup_with(freep) const char **names = calloc(json_array_size(from->processes) + 1, sizeof(*names));
+        size_t n = 0;
+        int r = 0;
+
+        if (!names)
+                return -ENOMEM;
+        for (size_t i = 0; i < json_array_size(from->processes); i++) {
+                const json_t *other = json_array_get(from->processes, i);
+
+                if (applies(from->node, other) && may_order_after(from, json_get_text(other, "unit")))
+                        names[n++] = json_get_text(other, "unit");
+        }
+        qsort(names, n, sizeof(*names), compare_names);
+        for (size_t i = 0; i < n; i++)
+                r |= buf_printf(out, "%s%.*s%s\n", prefix, (int)stem_length(names[i]), names[i], suffix);
+        return r;
+}
+
+static bool is_zookeeper(const json_t *own, const json_t *other)
+{
+        (void)own;
+        return json_has_text(other, "kind", "zookeeper");
 }
 
 /* There is no order against the sidecar: it would deadlock a stop during which the sidecar crashes. */
 static int write_order(const struct drop_in_source *from, struct buf *out)
 {
-        const json_t *server;
-        size_t at = 0;
         int r = buf_printf(out,
                            "Wants=network-online.target %s\nAfter=network-online.target nss-lookup.target "
-                           "dbus.service\n",
+                           "remote-fs.target dbus.service\n",
                            from->names->sidecar);
 
-        r |= write_after(from, from->controller, out);
-        while ((server = host_next_zookeeper(from->processes, from->unit, &at)))
-                r |= write_after(from, json_get_text(server, "unit"), out);
+        /* systemd stops units in the reverse of this order, so these outlive the hook in a reboot. */
+        r |= write_nodes(from, host_needs_controller, "After=", SUFFIX, out);
+        r |= write_nodes(from, is_zookeeper, "After=", SUFFIX, out);
+        r |= write_nodes(from, host_cluster_stops_later, "After=" OUTLAST, ".target", out);
         return r;
 }
 
@@ -128,14 +162,18 @@ int drop_in_for_unit(const struct drop_in_source *from, struct buf *out)
                 r |= buf_append_str(out, "NotifyAccess=exec\n");
         if (json_has_text(from->unit, "ProtectSystem", "strict"))
                 r |= buf_printf(out, "ReadWritePaths=-%s\n", n->record_dir);
+        if (json_is_false(json_object_get(from->node, "is_broker")))
+                r |= buf_printf(out, UNIT_IS_CONTROLLER "=yes\n" UNIT_CLUSTER "=%s\n",
+                                json_get_text(from->node, "cluster"));
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
 }
 
 /* The sidecar reads the broker's stores, which may be in its home directory or belong to another of its
  * groups. */
-int drop_in_for_sidecar(const char *user, const char *group, const json_t *unit, struct buf *out)
+int drop_in_for_sidecar(const char *user, const char *group, const struct drop_in_source *from,
+                        struct buf *out)
 {
-        const json_t *groups = json_object_get(unit, "SupplementaryGroups");
+        const json_t *groups = json_object_get(from->unit, "SupplementaryGroups");
         int r = buf_printf(out, HEADER "[Service]\nUser=%s\nGroup=%s\nProtectHome=read-only\n", user, group);
 
         r |= buf_append_str(out, "# A token command may run Java.\nMemoryDenyWriteExecute=no\n");
@@ -146,6 +184,8 @@ int drop_in_for_sidecar(const char *user, const char *group, const json_t *unit,
         for (size_t i = 0; i < json_array_size(groups); i++)
                 r |= buf_printf(out, "SupplementaryGroups=%s\n",
                                 json_string_value(json_array_get(groups, i)));
+        /* Only an active target orders a shutdown. The sidecar starts it, because Kafka is not restarted. */
+        r |= write_nodes(from, host_cluster_stops_later, "[Unit]\nWants=" OUTLAST, ".target", out);
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
 }
 

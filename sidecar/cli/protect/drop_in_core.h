@@ -32,13 +32,14 @@ struct drop_in_source {
         const json_t *unit;      /* from unit_load() */
         const json_t *on_disk;   /* from unit_files_find(), as the generator sees the unit */
         const json_t *processes; /* from host_processes() */
-        const char *controller;  /* the unit of a controller on this host, or empty */
+        const json_t *node;      /* the unit's own, described as in host/model_core.h */
         const char *bindir, *libexecdir;
 };
 
 /* -ENOMEM. */
 int drop_in_for_unit(const struct drop_in_source *from, struct buf *out) must_check;
-int drop_in_for_sidecar(const char *user, const char *group, const json_t *unit, struct buf *out) must_check;
+int drop_in_for_sidecar(const char *user, const char *group, const struct drop_in_source *from,
+                        struct buf *out) must_check;
 /* A script that runs the generator of an installation whose own link systemd does not find. */
 int drop_in_generator(const char *libexecdir, struct buf *out) must_check;
 

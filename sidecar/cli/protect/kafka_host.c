@@ -64,6 +64,7 @@ static void report_node(void *result, const void *userdata)
         ret->id = node.id;
         ret->is_broker = node.is_broker;
         memcpy(ret->address, node.address, sizeof(ret->address));
+        kafka_process_cluster(command, settings, ret->cluster);
         report_client(&(struct client_source){&node, settings, command, environment, path}, ret);
 }
 
@@ -74,7 +75,7 @@ bool is_address_list(const char *text)
         return !text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:%[],")];
 }
 
-/* Fills @i, whose user is set. */
+/* Fills @i, whose user is set, and describes the node in @command. */
 static int load_instance(json_t *command, struct kafka_instance *i, struct reason *why)
 {
         cleanup_with(freep) struct kafka_report *node = calloc(1, sizeof(*node));
@@ -97,6 +98,10 @@ static int load_instance(json_t *command, struct kafka_instance *i, struct reaso
         if (!is_address_list(node->address))
                 return reason_set(why, "%s advertises '%s', which is not a host and port",
                                   json_get_text(command, "properties"), node->address);
+        kafka_cluster_id_clean(node->cluster);
+        if (json_object_update_new(command, json_pack("{s:b, s:s}", "is_broker", node->is_broker, "cluster",
+                                                      node->cluster)) < 0)
+                return reason_set(why, "out of memory");
         i->command = json_incref(command);
         i->node = TAKE_PTR(node);
         return 0;
@@ -150,6 +155,9 @@ static json_t *command_of_unit(const json_t *unit)
         json_t *command = server_command_parse(json_array_get(json_object_get(unit, "ExecStart"), 0), true);
 
         command = command ? command : json_pack("{s:{}}", "overrides");
+        /* systemd expands variables only when it starts the command. */
+        if (strchr(json_get_text(command, "properties"), '$'))
+                (void)json_object_del(command, "properties");
         (void)json_object_set_new(command, "cwd", json_string(directory + strspn(directory, "!-")));
         return command;
 }
@@ -204,19 +212,22 @@ static bool accept_other(const struct kafka_host *h, const json_t *process, stru
         return host_check_manager(h->processes, unit, &why, &fix) == 0 && find_user(unit, process, ret) == 0;
 }
 
-static void find_other(struct kafka_host *h)
+static void find_others(struct kafka_host *h)
 {
         struct reason ignored;
 
-        for (size_t i = 0; !h->other.node && i < json_array_size(h->processes); i++) {
+        for (size_t i = 0; i < json_array_size(h->processes); i++) {
                 json_t *process = json_array_get(h->processes, i);
                 bool is_own = json_get_int(process, "pid", 0) == json_get_int(h->own.command, "pid", -1);
+                struct kafka_instance found = {0};
 
-                if (is_own || !host_is_kafka(process) || !accept_other(h, process, &h->other.user))
+                if (is_own || !host_is_kafka(process) || !accept_other(h, process, &found.user) ||
+                    load_instance(process, &found, &ignored) < 0)
                         continue;
-                if (load_instance(process, &h->other, &ignored) == 0 &&
-                    h->other.node->is_broker == h->own.node->is_broker)
-                        instance_done(&h->other);
+                if (!h->other.node && host_needs_controller(process, h->own.command))
+                        h->other = found;
+                else
+                        instance_done(&found);
         }
 }
 
@@ -231,7 +242,9 @@ int kafka_host_find(const char *unit, const char *properties, struct kafka_host 
         if (r == 0)
                 r = find_own(properties, ret, why);
         if (r == 0)
-                find_other(ret);
+                r = unit_complete_before(ret->unit, why);
+        if (r == 0)
+                find_others(ret);
         return r;
 }
 

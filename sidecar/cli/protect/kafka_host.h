@@ -2,16 +2,18 @@
  * that node's user. Errors come with a reason. */
 #pragma once
 
+#include "host/model.h"
 #include "host/server_core.h"
 #include "host/unit.h"
 
 #define CLIENT_TEXT_SIZE (256 * 1024)
 
-/* What a node's user has reported. The address has been validated; the texts are untrusted. */
+/* What a node's user has reported. The address and the cluster ID are safe to write; the texts are untrusted.
+ */
 struct kafka_report {
         struct reason failure; /* empty, or why there is no report */
         int32_t id, is_broker; /* see struct server_node */
-        char address[HOST_PORT_SIZE];
+        char address[HOST_PORT_SIZE], cluster[KAFKA_CLUSTER_ID_SIZE];
         char client[CLIENT_TEXT_SIZE], shown[CLIENT_TEXT_SIZE]; /* from client_derive() */
         struct reason no_client;                                /* empty, or why that failed */
 };
@@ -23,9 +25,9 @@ struct kafka_instance {
 };
 
 struct kafka_host {
-        json_t *unit, *processes;
+        json_t *unit, *processes; /* the other nodes, and own.command, have "is_broker" and "cluster" */
         struct kafka_instance own;
-        struct kafka_instance other; /* a node of the opposite role that runs on this host */
+        struct kafka_instance other; /* beside a dedicated controller: a broker of its cluster on this host */
 };
 
 /* @unit NULL: the only service that runs Kafka. @properties NULL: the file on Kafka's command line. Fills the

@@ -311,7 +311,7 @@ static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reas
                 .unit = h->unit,
                 .on_disk = on_disk,
                 .processes = h->processes,
-                .controller = h->own.node->is_broker ? json_get_text(h->other.command, "unit") : "",
+                .node = h->own.command,
                 .bindir = STEPDOWN_BINDIR,
                 .libexecdir = STEPDOWN_LIBEXECDIR,
         };
@@ -325,7 +325,7 @@ static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reas
             drop_in_generator(STEPDOWN_LIBEXECDIR, &p->files[FILE_GENERATOR].text) < 0)
                 return reason_set(why, "out of memory");
         if (drop_in_for_unit(&source, &p->files[FILE_UNIT_DROP_IN].text) < 0 ||
-            drop_in_for_sidecar(user->pw_name, group->gr_name, h->unit,
+            drop_in_for_sidecar(user->pw_name, group->gr_name, &source,
                                 &p->files[FILE_SIDECAR_DROP_IN].text) < 0)
                 return reason_set(why, "out of memory");
         return 0;
@@ -334,7 +334,7 @@ static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reas
 int plan_protect(struct plan *p, const struct kafka_host *h, json_t *given, struct reason *why)
 {
         /* A controller serves no clients, so its sidecar connects as the broker on its host does. */
-        const struct kafka_instance *client = !h->own.node->is_broker && h->other.node ? &h->other : &h->own;
+        const struct kafka_instance *client = h->other.node ? &h->other : &h->own;
 
         if (take_given(p, given, why) < 0)
                 return -EINVAL;

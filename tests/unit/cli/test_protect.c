@@ -248,15 +248,19 @@ static const char *drop_in(const char *changes_literal)
                 "%H\\nExecStop=/kafka-server-stop.sh'}]}");
         json_auto_t *changes = json_of(changes_literal);
         json_auto_t *processes = json_of("[{'kind': 'zookeeper', 'unit': 'z.service'}, {'kind': 'zookeeper', "
-                                         "'unit': '%n x.service'}]");
+                                         "'unit': '%n x.service'},"
+                                         "{'unit': 'c.service', 'is_broker': false},"
+                                         "{'unit': 'peer.service', 'is_broker': true, 'cluster': 'M'},"
+                                         "{'unit': 'earlier.service', 'is_broker': false, 'cluster': 'A'}]");
+        json_auto_t *node = json_of("{'is_broker': true, 'cluster': 'M'}");
         struct protect_names n;
 
         buf_done(&out);
         assert_int_equal(protect_names_init("k", false, &n) | json_object_update(unit, changes), 0);
-        assert_int_equal(drop_in_for_unit(&(struct drop_in_source){&n, unit, NULL, processes, "c.service",
-                                                                   "/bin", "/lib"},
-                                          &out),
-                         0);
+        assert_int_equal(
+                drop_in_for_unit(&(struct drop_in_source){&n, unit, NULL, processes, node, "/bin", "/lib"},
+                                 &out),
+                0);
         return buf_cstr(&out);
 }
 
@@ -286,9 +290,30 @@ static void a_reboot_stops_the_broker_before_the_quorum(void **state)
         assert_null(strstr(drop_in("{'Before': ['z.service']}"), "z.service"));
 }
 
+static void other_clusters_stop_in_the_order_of_their_ids(void **state)
+{
+        json_auto_t *unit = json_of("{'Before': ['ordered.service']}");
+        json_auto_t *node = json_of("{'cluster': 'M'}");
+        json_auto_t *processes = json_of("[{'unit': 'k@2.service', 'cluster': 'N'},"
+                                         "{'unit': 'b.service', 'cluster': 'Z'},"
+                                         "{'unit': 'ordered.service', 'cluster': 'Z'},"
+                                         "{'unit': 'unknown.service', 'cluster': ''},"
+                                         "{'unit': 'earlier.service', 'cluster': 'A'}]");
+        struct protect_names n;
+        const struct drop_in_source from = {&n, unit, NULL, processes, node, "/bin", "/lib"};
+
+        (void)state;
+        assert_int_equal(protect_names_init("k", false, &n), 0);
+        assert_int_equal(drop_in_for_unit(&from, &out), 0);
+        assert_contains(
+                buf_cstr(&out),
+                "dbus.service\nAfter=stepdown-outlast@b.target\nAfter=stepdown-outlast@k@2.target\n\n");
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_teardown(other_clusters_stop_in_the_order_of_their_ids, tear_down),
                 cmocka_unit_test_teardown(a_reboot_stops_the_broker_before_the_quorum, tear_down),
                 cmocka_unit_test_teardown(a_plaintext_listener_needs_no_file, tear_down),
                 cmocka_unit_test_teardown(the_listeners_settings_win_and_secrets_are_not_copied, tear_down),
