@@ -9,10 +9,12 @@
 #include "kube/slot_watch.h"
 
 #define ANSWER_MS 10000 /* the chart gives the webhook 15 s; a late response would count as a failure */
+#define READS_MS  5000  /* of that for Kubernetes, so that Kafka has the rest */
+
 /* The webhook of a sidecar's gate has ten seconds. Its last call may begin when WALK_MS are over. */
-#define CALL_MS     2000
-#define WALK_MS     4500
-#define READS_MS    5000 /* of that for Kubernetes, so that Kafka has the rest */
+#define CALL_MS 2000
+#define WALK_MS 4500
+
 #define RETRY_MS    1000 /* as the API server requests when it sheds load */
 #define RETRIES_MAX 2
 #define LATE        "Kafka has given no verdict within 10 s"

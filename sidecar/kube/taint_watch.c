@@ -1,5 +1,6 @@
-/* A round reads each pod and its node, one request at a time. It queries the cluster only if a node is
- * tainted or a notice may have to be withdrawn. */
+/* A round lists the pods and reads each of their nodes once, one request at a time and at a limited rate.
+ * Listing the nodes instead would download all of them, of which Kafka may use a small part. The round
+ * queries Kafka only if a node is tainted or a notice may have to be withdrawn. */
 #include "kube/taint_watch.h"
 
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "kube/taint_core.h"
 
 #define ROUND_MS  5000 /* the shortest notices, for spot instances, give 30 s */
+#define PAUSE_MS  50   /* after each node, so at most 20 are read per second */
 #define POLLS_MAX 20   /* each moves a batch of Kafka's partitions; upkeep moves the rest */
 #define PATH_SIZE 640
 
@@ -26,6 +28,7 @@ struct taint_watch {
         /* The round. */
         json_t *page;
         size_t next;
+        json_t *taints; /* by node name: its leaving taint, "" for none, or null if it is unreadable */
         struct document cluster;
         struct reason trouble;
 
@@ -34,11 +37,13 @@ struct taint_watch {
         int32_t broker;
         char reason[DRAIN_TEXT_MAX]; /* empty: its node is not tainted */
         int polls;
+        bool has_read_node;
 };
 
 static void next_pod(struct taint_watch *w)
 {
-        loop_timer_arm(w->timer, 0, 0);
+        loop_timer_arm(w->timer, w->has_read_node ? PAUSE_MS : 0, 0);
+        w->has_read_node = false;
 }
 
 static void end_round(struct taint_watch *w)
@@ -49,6 +54,7 @@ static void end_round(struct taint_watch *w)
         w->logged = w->trouble;
         w->trouble.text[0] = '\0';
         json_decref(TAKE_PTR(w->page));
+        (void)json_object_clear(w->taints);
         document_done(&w->cluster);
         loop_timer_arm(w->timer, ROUND_MS, 0);
 }
@@ -148,22 +154,33 @@ static json_t *object_of(struct taint_watch *w, const struct api_reply *reply)
         return reply->object;
 }
 
-static void on_node(const struct api_reply *reply, void *userdata)
+static void follow_taint(struct taint_watch *w)
 {
-        struct taint_watch *w = userdata;
-        const json_t *node = object_of(w, reply);
-        const char *taint = taint_find(node, w->config->gate_leaving_taints);
+        const char *taint = json_string_value(json_object_get(w->taints, w->pod.node));
 
         w->reason[0] = '\0';
-        if (taint)
+        if (taint && taint[0])
                 (void)snprintf(w->reason, sizeof(w->reason), "node %.100s has the taint %.130s", w->pod.node,
                                taint);
-        if (!node || (!taint && !w->may_have_notices))
+        /* An unreadable node may still be tainted, so its notices stay. */
+        if (!taint || (!taint[0] && !w->may_have_notices))
                 next_pod(w);
         else if (w->cluster.json)
                 apply(w);
         else
                 request(w, DRIVER_CLUSTER, on_cluster);
+}
+
+static void on_node(const struct api_reply *reply, void *userdata)
+{
+        struct taint_watch *w = userdata;
+        const json_t *node = object_of(w, reply);
+        const char *taint = taint_find(node, w->config->gate_leaving_taints) ?: "";
+
+        w->has_read_node = true;
+        if (json_object_set_new(w->taints, w->pod.node, node ? json_string(taint) : json_null()) < 0)
+                reason_format(&w->trouble, "out of memory");
+        follow_taint(w);
 }
 
 static void read_node(struct taint_watch *w, const json_t *pod)
@@ -172,6 +189,10 @@ static void read_node(struct taint_watch *w, const json_t *pod)
 
         if (pod_parse(pod, &w->pod) < 0 || !w->pod.node[0]) {
                 next_pod(w);
+                return;
+        }
+        if (json_object_get(w->taints, w->pod.node)) {
+                follow_taint(w);
                 return;
         }
         (void)snprintf(path, sizeof(path), "/api/v1/nodes/%s", w->pod.node);
@@ -251,6 +272,9 @@ int taint_watch_new(struct loop *loop, const struct sidecar_config *config, stru
 
         if (!w)
                 return -ENOMEM;
+        w->taints = json_object();
+        if (!w->taints)
+                return -ENOMEM;
         w->config = config;
         w->may_have_notices = true;
         r = api_server_new(loop, config, &w->api, ret_error);
@@ -278,6 +302,7 @@ struct taint_watch *taint_watch_free(struct taint_watch *w)
         (void)api_server_free(w->api);
         (void)loop_timer_remove(w->timer);
         json_decref(w->page);
+        json_decref(w->taints);
         document_done(&w->cluster);
         free(w);
         return NULL;

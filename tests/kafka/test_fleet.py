@@ -31,6 +31,26 @@ class Fleet(fleet.FleetChecks, StockKafkaCase):
         return {"gate.selector": "app=k", "gate.namespace": "prod", "gate.id.names": "k=0", "broker.id": -1,
                 "gate.token.file": directory / "token"}
 
+    def test_the_gate_reads_each_node_once_per_round_at_a_limited_rate(self):
+        def leaving():
+            return {d["broker"] for d in m.ask(self.cluster[1], "cluster").get("demotions") or ()}
+
+        def whole_round():
+            reads = list(api.node_reads)
+            ends = [i for i, (node, _) in enumerate(reads) if node == "node-20"]
+            starts = [i for i, (node, _) in enumerate(reads) if node == "node-1"]
+            return len(ends) >= 2 and reads[max(i for i in starts if i < ends[1]) : ends[1] + 1]
+
+        api, _, _ = self.start_gate()
+        api.moved, api.pods = {"k-4": "node-2"}, 20
+        nodes, times = zip(*c.wait_for("a whole round has passed", whole_round, 120))
+        self.assertEqual(list(nodes), [f"node-{i}" for i in range(1, 21) if i != 4])
+        self.assertGreater(times[-1] - times[0], 0.04 * (len(nodes) - 1))
+        api.taints = {"node-2": ["example.com/spot"]}
+        c.wait_for("both brokers of the node are leaving", lambda: leaving() == {2, 4}, 120, 0.5)
+        api.taints = {}
+        c.wait_for("the notices are withdrawn", lambda: not leaving(), 120, 0.5)
+
     def downgrade(self, node):
         self.addCleanup(setattr, node, "build", node.build)
         try:

@@ -4,6 +4,7 @@ import http.server
 import json
 import ssl
 import threading
+import time
 import urllib.parse
 import urllib.request
 import uuid
@@ -18,6 +19,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         url = urllib.parse.urlsplit(self.path)
         *_, kind, name = url.path.split("/")
         status = 200
+        if kind == "nodes":
+            self.server.node_reads.append((name, time.monotonic()))
         if kind == "nodes" and self.server.forbidden:
             status, body = 403, {"message": "nodes are forbidden"}
         elif kind == "nodes":
@@ -34,6 +37,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             end = min(at + (int(query["limit"]) if self.server.honours_limit else 1), self.server.pods + 1)
             body = {"items": [pod(n) for n in range(at, end)],
                     "metadata": {"continue": str(end) if end <= self.server.pods else ""}}
+        for item in body.get("items", ()):
+            item["spec"]["nodeName"] = self.server.moved.get(item["metadata"]["name"], item["spec"]["nodeName"])
         data = json.dumps(body).encode()
         self.send_response(status)
         self.send_header("Content-Length", str(len(data)))
@@ -57,6 +62,8 @@ class FakeNodes(http.server.ThreadingHTTPServer):
     def __init__(self, directory, pods):
         super().__init__(("127.0.0.1", 0), Handler)
         self.pods, self.taints, self.forbidden = pods, {}, False
+        self.moved = {}  # {pod: another node}
+        self.node_reads = []  # (node, time)
         authority = Authority(directory)
         cert, key = authority.issue("server")
         (directory / "ca.crt").write_text(authority.cert.read_text())
