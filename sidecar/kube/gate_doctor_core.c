@@ -110,8 +110,9 @@ void gate_doctor_judge_pods(const json_t *rows, const char *selector, const stru
 {
         if (json_array_size(rows) == 0) {
                 findings_add(f, "pods", FINDING_FAILED,
-                             "correct the chart's cluster or selector, and install it in Kafka's namespace",
-                             "no pod matches %s", selector);
+                             "if Kafka's pods are pending, get them started; otherwise correct the chart's "
+                             "cluster or selector, and install it in Kafka's namespace",
+                             "no running pod matches %s", selector);
                 return;
         }
         findings_add(f, "pods", FINDING_OK, "", "%zu pods match %s", json_array_size(rows), selector);
@@ -184,6 +185,12 @@ void gate_doctor_judge_probe(int status, const char *message, struct findings *f
         /* The probe's pod does not exist, so this is the response if the webhook was skipped. */
         else if (status == DRIVER_UNKNOWN_BROKER)
                 findings_add(f, "webhook", FINDING_FAILED, fix, "a test eviction did not reach the gate");
+        /* The API server has not tried to connect, so neither a firewall nor a certificate is at fault. */
+        else if (strstr(message, "no endpoints available for service"))
+                findings_add(f, "webhook", FINDING_FAILED,
+                             "fix the other failed checks first: a replica of the gate becomes ready once it "
+                             "has found its cluster",
+                             "a webhook has no ready replica: %s", after_url(message));
         else if (strstr(message, "failed calling webhook"))
                 findings_add(f, "webhook", FINDING_FAILED, fix, "the API server cannot call a webhook: %s",
                              after_url(message));

@@ -248,7 +248,7 @@ class StrimziPods(GateCase):
         self.uninstall()
         self.setUp()
         self.force_upgrade("cluster=my-cluster,selector.matchLabels.app=other")
-        self.assertEqual(self.failures(), {"pods": "no pod matches app=other"})
+        self.assertEqual(self.failures(), {"pods": "no running pod matches app=other"})
         self.plane.kubectl("delete", "validatingwebhookconfiguration", WEBHOOK)
         self.assertEqual(self.failures()["webhook"], "a test eviction did not reach the gate")
         self.uninstall()

@@ -461,7 +461,8 @@ static void the_doctor_requires_one_pod_per_node(void **state)
         assert_contains(JUDGE_PODS("k-controller-0", "k-broker-0")->message, "no selected pod runs node 101");
         assert_contains(JUDGE_PODS("k-broker-1", "j-broker-1")->message, "both map to node 101");
         assert_contains(JUDGE_PODS("k-broker-5")->message, "pod k-broker-5 cannot be stopped");
-        assert_contains(JUDGE_PODS(NULL)->message, "no pod matches app=k");
+        assert_contains(JUDGE_PODS(NULL)->message, "no running pod matches app=k");
+        assert_contains(JUDGE_PODS(NULL)->fix, "pending");
 }
 
 static void the_probe_proves_the_webhook_and_hides_the_token(void **state)
@@ -482,6 +483,15 @@ static void the_probe_proves_the_webhook_and_hides_the_token(void **state)
         gate_doctor_judge_probe(
                 500, "failed calling webhook \"w\": Post \"https://g/v1/admissions/secret\": x509", &f);
         assert_string_equal(f.items->message, "the API server cannot call a webhook: x509");
+        f.n = 0;
+        gate_doctor_judge_probe(500,
+                                "failed calling webhook \"w\": Post \"https://g/v1/admissions/secret\": no "
+                                "endpoints available for service \"g\"",
+                                &f);
+        assert_int_equal(f.items->result, FINDING_FAILED);
+        assert_string_equal(f.items->message,
+                            "a webhook has no ready replica: no endpoints available for service \"g\"");
+        assert_contains(f.items->fix, "other failed checks");
 }
 
 /* An eviction of @pod, up to the cluster's response. */
