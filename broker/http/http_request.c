@@ -250,6 +250,8 @@ static void add_headers(struct exchange *x, struct MHD_Response *resp)
         (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_CONTENT_TYPE, x->content_type);
         (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
         allow_origin(x, resp);
+        if (x->server->options.no_keep_alive)
+                (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_CONNECTION, "close");
         if (r->location)
                 (void)MHD_add_response_header(resp, MHD_HTTP_HEADER_LOCATION, r->location);
         if (x->challenge)

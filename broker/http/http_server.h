@@ -57,6 +57,7 @@ struct http_server_options {
         uint16_t port;                /* 0: the kernel's choice, see http_server_port() */
         int max_connections;          /* 0: 256 */
         size_t authorized_body_bytes; /* a higher limit for clients that may change things; 0: none */
+        bool no_keep_alive;           /* close each connection after one response */
         /* A route that also accepts PATH/TOKEN, for clients that cannot send a header. NULL: none. */
         const char *token_path;
         struct loop *loop;

@@ -113,6 +113,9 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
                 .routes = &evictions_route,
                 .n_routes = 1,
                 .files = files_of(config),
+                /* The API server reuses a connection even after its pod has left the Service, and does not
+                 * repeat a call that the pod's exit or the idle timeout interrupts. */
+                .no_keep_alive = true,
         };
         char host[256];
         int r;

@@ -88,6 +88,7 @@ class StandAlone(SidecarCase):
         with contextlib.closing(link):
             link.request("POST", path, body, {"Content-Length": length or len(body)})
             response = link.getresponse()
+            self.last_headers = response.headers
             return response.status, response.read().decode()
 
     def evict(self, pod, padding=0):
@@ -108,6 +109,11 @@ class StandAlone(SidecarCase):
             self.assertNotIn("secret", response[1])
         self.assertEqual(self.evict("web-0", padding=200000), {"uid": "r", "allowed": True})
         self.assertEqual(self.ask({"op": "drain"})["error"], "broker_not_known")
+
+    def test_the_api_server_cannot_keep_a_connection_to_one_replica(self):
+        self.start()
+        self.assertTrue(self.evict("web-0")["allowed"])
+        self.assertEqual(self.last_headers["Connection"], "close")
 
     def test_policy_fail_allows_only_the_unready_pod(self):
         self.start(GATE_FAILURE_POLICY="fail", NO_CONTROLLER_BUDGET="1ms")
