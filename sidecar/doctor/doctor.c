@@ -67,10 +67,18 @@ static void on_surveyed(const struct host_report *report, void *userdata)
                 on_host_checked(&(struct controller_result){0}, d);
 }
 
-/* Only a hook under systemd notices a reboot. */
+static bool identity_failed(const struct findings *f)
+{
+        for (const struct finding *item = f->items; item < f->items + f->n; item++)
+                if (strcmp(item->name, "identity") == 0)
+                        return item->result == FINDING_FAILED;
+        return false;
+}
+
+/* Only a hook under systemd notices a reboot. With a wrong ID, the real node would seem to be a second. */
 static void survey_host(struct doctor *d)
 {
-        if (!d->host.unit || d->findings.broker < 0) {
+        if (!d->host.unit || d->findings.broker < 0 || identity_failed(&d->findings)) {
                 finish(d);
                 return;
         }
