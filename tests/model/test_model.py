@@ -42,6 +42,9 @@ RECOVERY_GUARDS = re.findall(r"#ifn?def (NO_\w+)", RECOVERY.read_text())
 DAMAGE = MODEL.with_name("damage.pml")
 DAMAGE_GUARDS = re.findall(r"#ifdef (NO_\w+)", DAMAGE.read_text())
 
+CONTENT = MODEL.with_name("content.pml")
+CONTENT_GUARDS = re.findall(r"#ifdef (NO_\w+)", CONTENT.read_text())
+
 TRANSFER = MODEL.with_name("transfer.pml")
 TRANSFER_GUARDS = re.findall(r"#ifdef (NO_\w+)", TRANSFER.read_text())
 
@@ -113,6 +116,9 @@ class Model(unittest.TestCase):
     def test_damage_does_not_spread_and_needs_every_guard(self):
         self.assert_needs_every_guard(DAMAGE, DAMAGE_GUARDS, ["FAULTS=5"])
 
+    def test_replicas_in_sync_have_the_same_content_and_need_every_guard(self):
+        self.assert_needs_every_guard(CONTENT, CONTENT_GUARDS, ["FAULTS=3"])
+
     def test_a_planned_leader_change_loses_nothing_and_needs_every_guard(self):
         self.assert_needs_every_guard(TRANSFER, TRANSFER_GUARDS, [])
 
@@ -123,7 +129,7 @@ class Model(unittest.TestCase):
 class Document(unittest.TestCase):
     def test_what_the_document_names_exists(self):
         text = DOCUMENT.read_text()
-        for guard in [*BREAKS, *RECOVERY_GUARDS, *DAMAGE_GUARDS, *TRANSFER_GUARDS]:
+        for guard in [*BREAKS, *RECOVERY_GUARDS, *DAMAGE_GUARDS, *CONTENT_GUARDS, *TRANSFER_GUARDS]:
             self.assertIn(f"`{guard}`", text)
         named = re.findall(r"`([\w./]+\.(?:c|h|py|pml|md))`((?:\s+`\w+(?:\(\))?`)*)", text)
         self.assertGreater(len(named), 30)
