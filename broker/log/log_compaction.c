@@ -96,7 +96,8 @@ struct batches {
         struct log_compaction *c;
         struct segment *s;
         int64_t position;
-        struct buf *buf; /* [position - consumed …) */
+        int64_t next_offset, end_offset; /* the remaining batches lie in between */
+        struct buf *buf;                 /* [position - consumed …) */
         struct record_batch_iter it;
 };
 
@@ -136,6 +137,10 @@ static int next_batch(struct batches *b, struct record_batch *ret)
         }
         if (r > 0 && record_batch_check(ret) < 0)
                 r = -EBADMSG;
+        /* The CRC does not cover the base offset, which decides which record of a key is the newest. */
+        if (r > 0 &&
+            (ret->base_offset < b->next_offset || ret->base_offset >= b->end_offset - ret->last_offset_delta))
+                r = -EBADMSG;
         if (r == 0 || r == -ENODATA || r == -EPROTO)
                 r = -EBADMSG;
         if (r == -EBADMSG)
@@ -143,13 +148,22 @@ static int next_batch(struct batches *b, struct record_batch *ret)
         if (r < 0)
                 return r;
         b->position += (int64_t)ret->size;
+        b->next_offset = record_batch_last_offset(ret) + 1;
         return 1;
 }
 
 static struct batches batches_of(struct log_compaction *c, struct segment *s)
 {
+        size_t after = segment_list_floor(&c->sources, s->base_offset) + 1;
+
         c->in.len = 0;
-        return (struct batches){.c = c, .s = s, .buf = &c->in, .it = record_batch_iter("", 0)};
+        return (struct batches){.c = c,
+                                .s = s,
+                                .next_offset = s->base_offset,
+                                .end_offset =
+                                        after < c->sources.n ? c->sources.items[after]->base_offset : c->end,
+                                .buf = &c->in,
+                                .it = record_batch_iter("", 0)};
 }
 
 /* --- begin --- */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/fs.h"
 #include "base/slog.h"
 #include "log/log_damage_internal.h"
 #include "wire/record_batch.h"
@@ -43,6 +44,13 @@ void log_mark_gaps(const struct partition_log *l)
                 log_create_empty_file(path);
 }
 
+bool log_has_gaps_mark(const struct partition_log *l)
+{
+        char path[PATH_MAX];
+
+        return log_path(l, GAPS_MARK, path) == 0 && access(path, F_OK) == 0;
+}
+
 void log_mark_first(const struct partition_log *l, int64_t base_offset)
 {
         create_mark(l->dir, base_offset, SEGMENT_SUFFIX_FIRST);
@@ -76,6 +84,12 @@ void log_note_read_error(struct segment *s, int64_t offset, int error)
                 log_note_damage(s, offset, "the segment file is missing");
 }
 
+void log_note_index_error(struct segment *s, int error)
+{
+        if (log_error_is_damage(error))
+                log_note_damage(s, s->base_offset, "the transaction index is corrupt or missing");
+}
+
 static void note_damage_at(struct partition_log *l, int64_t offset, const char *cause)
 {
         int64_t next;
@@ -90,6 +104,16 @@ void partition_log_note_unreadable(struct partition_log *l, int64_t offset)
         note_damage_at(l, offset, "the disk returned an I/O error");
 }
 
+int log_sync_damage_mark(const struct segment *s)
+{
+        cleanup_with(closep) int fd = -1;
+        char path[PATH_MAX];
+        int r = segment_path(s->dir, s->base_offset, SEGMENT_SUFFIX_DAMAGED, path);
+
+        fd = r < 0 ? r : file_cache_open(path, O_WRONLY | O_CREAT);
+        return fd < 0 ? fd : fs_sync_dir(s->dir);
+}
+
 void log_remove_damage_mark(const struct partition_log *l, int64_t base_offset)
 {
         char path[PATH_MAX];
@@ -98,12 +122,12 @@ void log_remove_damage_mark(const struct partition_log *l, int64_t base_offset)
                 (void)unlink(path); /* a stale mark costs one needless repair */
 }
 
-static bool has_segment_in(struct partition_log *l, unsigned conditions)
+static bool has_segment_in(struct partition_log *l, int64_t from, unsigned conditions)
 {
         bool found = false;
 
         pthread_mutex_lock(&l->lock);
-        for (size_t i = 0; !found && i < l->segments.n; i++)
+        for (size_t i = segment_list_floor(&l->segments, from); !found && i < l->segments.n; i++)
                 found = conditions & 1U << atomic_load(&l->segments.items[i]->condition);
         pthread_mutex_unlock(&l->lock);
         return found;
@@ -111,12 +135,17 @@ static bool has_segment_in(struct partition_log *l, unsigned conditions)
 
 bool partition_log_is_damaged(struct partition_log *l)
 {
-        return has_segment_in(l, 1U << SEGMENT_DAMAGED | 1U << SEGMENT_UNINDEXED);
+        return has_segment_in(l, 0, 1U << SEGMENT_DAMAGED | 1U << SEGMENT_UNINDEXED);
 }
 
 bool partition_log_is_unindexed(struct partition_log *l)
 {
-        return has_segment_in(l, 1U << SEGMENT_UNINDEXED);
+        return has_segment_in(l, 0, 1U << SEGMENT_UNINDEXED);
+}
+
+bool partition_log_knows_outcomes(struct partition_log *l, int64_t offset)
+{
+        return !has_segment_in(l, offset, 1U << SEGMENT_DAMAGED) && !partition_log_is_unindexed(l);
 }
 
 int log_insert_placeholder(struct partition_log *l, size_t at, int64_t base_offset, const char *cause)
@@ -203,6 +232,14 @@ static int check_file(struct segment *s)
         return log_error_is_damage(r) ? 0 : r;
 }
 
+static int check_txn_index(struct segment *s)
+{
+        int r = txn_index_verify(s);
+
+        log_note_index_error(s, r);
+        return log_error_is_damage(r) ? 0 : r;
+}
+
 int partition_log_check_segment(struct partition_log *l, int64_t offset, int64_t *ret_next)
 {
         cleanup_with(segment_unrefp) struct segment *s = NULL;
@@ -211,6 +248,8 @@ int partition_log_check_segment(struct partition_log *l, int64_t offset, int64_t
         pthread_rwlock_rdlock(&l->content);
         s = log_segment_for(l, offset, ret_next);
         r = check_file(s);
+        if (r == 0)
+                r = check_txn_index(s);
         if (r == 0 && *ret_next < INT64_MAX && atomic_load(&s->condition) != SEGMENT_DAMAGED)
                 r = check_end(l, s, *ret_next, false);
         pthread_rwlock_unlock(&l->content);
@@ -236,10 +275,7 @@ static bool differ_in_one_bit(int64_t a, int64_t b)
 
 static bool may_have_gaps(const struct partition_log *l)
 {
-        char path[PATH_MAX];
-
-        return atomic_load(&l->clean_offset) > 0 ||
-               (log_path(l, GAPS_MARK, path) == 0 && access(path, F_OK) == 0);
+        return atomic_load(&l->clean_offset) > 0 || log_has_gaps_mark(l);
 }
 
 /* The CRC covers neither field, and recovery stops only at the batch after the wrong one, if there is any.

@@ -12,6 +12,9 @@
 bool partition_log_is_damaged(struct partition_log *l);
 /* Whether a repair has left the indexes of aborted transactions incomplete. Any thread. */
 bool partition_log_is_unindexed(struct partition_log *l);
+/* Whether those indexes decide the outcome of every transaction from @offset on. They do not if a marker may
+ * lie in a segment that awaits its repair. Any thread. */
+bool partition_log_knows_outcomes(struct partition_log *l, int64_t offset);
 
 /* Checks the CRCs and leader epochs of the batches that a read at @offset returned, which the read itself
  * does not. Returns the bytes before the first bad batch, and records that one as damage. Needs the
@@ -21,9 +24,9 @@ size_t partition_log_check_batches(struct partition_log *l, int64_t offset, cons
 /* Records that the disk returned an I/O error for the records at @offset. Any thread. */
 void partition_log_note_unreadable(struct partition_log *l, int64_t offset);
 
-/* Checks that the segment that holds @offset has its file, of the right size, and ends where the next one
- * begins. Stores the next one's base offset, or INT64_MAX, in *ret_next. Returns 0 also if it recorded
- * damage, and -errno if it could not check. Any thread. */
+/* Checks that the segment that holds @offset has its file, of the right size, and a sound transaction index,
+ * and ends where the next one begins. Stores the next one's base offset, or INT64_MAX, in *ret_next. Returns
+ * 0 also if it recorded damage, and -errno if it could not check. Any thread. */
 int partition_log_check_segment(struct partition_log *l, int64_t offset, int64_t *ret_next) must_check;
 
 /* Checks that every segment ends where the next one begins. @shrank: the log is known to have lost bytes, so

@@ -11,8 +11,12 @@ bool log_error_is_damage(int error);
 void log_note_damage(struct segment *s, int64_t offset, const char *cause);
 /* The same if log_error_is_damage(@error). */
 void log_note_read_error(struct segment *s, int64_t offset, int error);
+/* The same for an error from reading the transaction index. */
+void log_note_index_error(struct segment *s, int error);
 /* For marks, which take no disk space. If it fails all the same, the cost is a late or a needless repair. */
 void log_create_empty_file(const char *path);
+/* Creates the mark of @s under its final name, and syncs it. -errno. */
+int log_sync_damage_mark(const struct segment *s) must_check;
 void log_remove_damage_mark(const struct partition_log *l, int64_t base_offset);
 /* Call before deleting the segments below @base_offset, so that the next start does not take them for lost.
  */
@@ -20,6 +24,8 @@ void log_mark_first(const struct partition_log *l, int64_t base_offset);
 /* Call before storing a batch behind an offset gap, so that recovery does not take the gap for a flipped bit.
  */
 void log_mark_gaps(const struct partition_log *l);
+/* Whether that was ever called, whatever the topic's cleanup.policy is now. */
+bool log_has_gaps_mark(const struct partition_log *l);
 /* Inserts a damaged segment without a file at index @at. -ENOMEM. */
 int log_insert_placeholder(struct partition_log *l, size_t at, int64_t base_offset, const char *cause)
         must_check;

@@ -15,6 +15,7 @@ enum file_kind {
         FILE_INDEX,
         FILE_TIMEINDEX,
         FILE_TXNINDEX,
+        FILE_TXNSUM,
         FILE_SNAPSHOT,
         FILE_SWAP,
         FILE_DAMAGE_MARK,
@@ -30,6 +31,7 @@ static const struct {
         {SEGMENT_SUFFIX_INDEX, FILE_INDEX},
         {SEGMENT_SUFFIX_TIMEINDEX, FILE_TIMEINDEX},
         {SEGMENT_SUFFIX_TXNINDEX, FILE_TXNINDEX},
+        {SEGMENT_SUFFIX_TXNSUM, FILE_TXNSUM},
         {LOG_SUFFIX_SNAPSHOT, FILE_SNAPSHOT},
         {SEGMENT_SUFFIX_LOG SEGMENT_SUFFIX_SWAP, FILE_SWAP},
         {SEGMENT_SUFFIX_DAMAGED, FILE_DAMAGE_MARK},
@@ -41,11 +43,12 @@ static const char *const LEFTOVERS[] = {SEGMENT_SUFFIX_DELETED,
                                         ".tmp",
                                         SEGMENT_SUFFIX_INDEX SEGMENT_SUFFIX_SWAP,
                                         SEGMENT_SUFFIX_TIMEINDEX SEGMENT_SUFFIX_SWAP,
-                                        SEGMENT_SUFFIX_TXNINDEX SEGMENT_SUFFIX_SWAP};
+                                        SEGMENT_SUFFIX_TXNINDEX SEGMENT_SUFFIX_SWAP,
+                                        SEGMENT_SUFFIX_TXNSUM SEGMENT_SUFFIX_SWAP};
 
 static bool is_index(enum file_kind kind)
 {
-        return kind == FILE_INDEX || kind == FILE_TIMEINDEX || kind == FILE_TXNINDEX ||
+        return kind == FILE_INDEX || kind == FILE_TIMEINDEX || kind == FILE_TXNINDEX || kind == FILE_TXNSUM ||
                kind == FILE_FIRST_MARK;
 }
 
@@ -145,7 +148,9 @@ static void mark_index(struct log_dir_listing *l, int64_t offset, enum file_kind
 
         if (l->n_segments > 0)
                 f = bsearch(&key, l->segments, l->n_segments, sizeof(key), by_offset);
-        if (!f)
+        if (!f && kind == FILE_TXNSUM) /* no sign of a loss: Apache Kafka deletes a segment without it */
+                l->n_leftovers++;
+        else if (!f)
                 l->n_orphans++;
         else if (kind == FILE_INDEX)
                 f->has_index = true;

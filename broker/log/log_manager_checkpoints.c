@@ -9,7 +9,9 @@
 #include <sys/stat.h>
 
 #include "base/fs.h"
+#include "base/slog.h"
 #include "log/checkpoint.h"
+#include "log/checkpoint_sum.h"
 #include "log/log_dir.h"
 
 static const struct {
@@ -75,7 +77,11 @@ int manager_read_checkpoints(struct managed_dir *d, char **ret_error)
                 struct reading reading = {.dir = d, .kind = (enum checkpoint_kind)i};
                 int line = 0, r = manager_path(d, kinds[i].file, NULL, path);
 
-                if (r == 0 && !is_unused(path))
+                if (r == 0 && checkpoint_sum_fails(path))
+                        slog_warning("checkpoint-ignored",
+                                     "a checkpoint fails its checksum and is ignored; check the disk",
+                                     SL_STR("file", path), SL_STR("effect", kinds[i].without));
+                else if (r == 0 && !is_unused(path))
                         r = checkpoint_read_offsets(path, on_offset, &reading, &line);
                 if (r == -EBADMSG)
                         return manager_error(ret_error, r,
@@ -164,6 +170,8 @@ int manager_write_checkpoint(struct log_manager *m, struct managed_dir *d, enum 
                 r = buf_append(&text, lines.data, lines.len);
         if (r == 0)
                 r = fs_write_atomic(path, text.data, text.len);
+        if (r == 0)
+                checkpoint_sum_write(path, text.data, text.len);
         d->written[kind] = r == 0 ? n > 0 : d->written[kind];
         return r;
 }

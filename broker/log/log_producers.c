@@ -228,7 +228,12 @@ static int replay_segment(struct partition_log *l, struct segment *s, int64_t fr
                 return r;
         /* Not a look further: what follows @to may be torn. */
         while (from < to && (r = batch_cursor_next_with_marker(&w.cursor, &b)) > 0 && b.base_offset < to) {
-                r = log_producers_note(l, &b, now_ms);
+                /* A corrupt header could open a transaction that never ends, or end one wrongly. */
+                r = b.attributes & RECORD_ATTR_TRANSACTIONAL || b.size <= (int64_t)window_size
+                            ? batch_cursor_check_crc(&w.cursor, &b)
+                            : 0;
+                if (r == 0)
+                        r = log_producers_note(l, &b, now_ms);
                 if (r < 0)
                         break;
                 from = b.last_offset + 1;

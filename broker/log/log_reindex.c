@@ -6,15 +6,16 @@
 
 #include "log/log_damage.h"
 #include "log/log_damage_internal.h"
+#include "log/segment_verify.h"
 
-#define STEP_BATCHES 4096
+#define STEP_BYTES   (INT64_C(4) << 20)
 #define WINDOW_BYTES 65536
 
 struct log_reindex {
         struct partition_log *log; /* a reference, as is the next */
         struct segment *segment;
         uint64_t generation;
-        int64_t position;
+        int64_t position, next_offset;
         /* No damaged segment was skipped so far. Otherwise a marker may have been missed, and the state that
          * the log already has is more likely to be right. */
         bool complete;
@@ -54,8 +55,9 @@ struct log_reindex *log_reindex_free(struct log_reindex *x)
 }
 
 /* 1: at the segment's end. */
-static int read_headers(struct log_reindex *x, size_t max_batches)
+static int read_headers(struct log_reindex *x, int64_t max_bytes)
 {
+        int64_t began = x->position, end_offset;
         struct segment_walk w;
         struct batch_meta b;
         int r;
@@ -64,13 +66,16 @@ static int read_headers(struct log_reindex *x, size_t max_batches)
                 x->complete = false;
                 return 1;
         }
+        segment_unref(log_segment_for(x->log, x->segment->base_offset, &end_offset));
         r = segment_walk_init(&w, x->segment, x->position, x->window, sizeof(x->window));
         if (r < 0)
                 return r;
-        for (size_t n = 0; r == 0 && n < max_batches && x->position < w.cursor.end; n++) {
-                r = batch_cursor_next_with_marker(&w.cursor, &b);
-                if (r > 0)
+        while (r == 0 && x->position - began < max_bytes && x->position < w.cursor.end) {
+                r = segment_walk_verified(&w, MAX(x->next_offset, x->segment->base_offset), end_offset, &b);
+                if (r > 0) {
+                        x->next_offset = b.last_offset + 1;
                         r = log_replay_batch(&x->producers, &b, &x->entries);
+                }
                 x->position = w.cursor.position;
         }
         segment_walk_done(&w);
@@ -87,7 +92,7 @@ int log_reindex_step(struct log_reindex *x)
         pthread_mutex_lock(&l->lock);
         truncated = x->generation != l->generation;
         pthread_mutex_unlock(&l->lock);
-        r = truncated ? -ESTALE : read_headers(x, STEP_BATCHES);
+        r = truncated ? -ESTALE : read_headers(x, STEP_BYTES);
         log_note_read_error(x->segment, x->segment->base_offset, r);
         pthread_rwlock_unlock(&l->content);
         return log_error_is_damage(r) ? -ESTALE : r;
@@ -149,8 +154,10 @@ static void finish(struct log_reindex *x)
                 struct segment *s = l->segments.items[i];
                 enum segment_condition unindexed = SEGMENT_UNINDEXED;
 
-                if (atomic_compare_exchange_strong(&s->condition, &unindexed, SEGMENT_SOUND))
-                        txn_index_stamp(s);
+                if (!atomic_compare_exchange_strong(&s->condition, &unindexed, SEGMENT_SOUND))
+                        continue;
+                txn_index_stamp(s);
+                log_remove_damage_mark(l, s->base_offset);
         }
 }
 
@@ -162,7 +169,8 @@ int log_reindex_commit(struct log_reindex *x)
 
         if (x->generation != l->generation || l->segments.items[at] != x->segment || atomic_load(&l->failed))
                 return -ESTALE;
-        r = read_headers(x, SIZE_MAX); /* what was appended since the last step */
+        r = read_headers(x, INT64_MAX); /* what was appended since the last step */
+        log_note_read_error(x->segment, x->segment->base_offset, r);
         if (r >= 0 && (x->complete || atomic_load(&x->segment->condition) == SEGMENT_UNINDEXED))
                 r = install_index(x);
         if (r < 0)

@@ -1,5 +1,5 @@
 /* Completes the repair of a segment with transactions (log_repair.h). Which transactions an abort marker ends
- * depends on all batches before it, so the batch headers of the whole log are read again, while it is in use.
+ * depends on all batches before it, so the whole log is read and verified again, while it is in use.
  *
  *   begin  [the partition's lock]
  *   step   [no lock]               reads part of a segment

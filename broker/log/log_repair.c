@@ -73,8 +73,8 @@ int log_repair_begin(struct partition_log *l, int64_t from, struct log_repair **
         p->old = segment_ref(l->segments.items[at]);
         p->generation = l->generation;
         p->segment_bytes = l->config.segment_bytes;
-        p->compacted =
-                l->config.cleanup & CLEANUP_COMPACT || p->old->base_offset < atomic_load(&l->clean_offset);
+        p->compacted = l->config.cleanup & CLEANUP_COMPACT || log_has_gaps_mark(l) ||
+                       p->old->base_offset < atomic_load(&l->clean_offset);
         p->stored = p->next = p->old->base_offset;
         p->end = l->segments.items[at + 1]->base_offset;
         r = epoch_cache_copy(&l->epochs, &p->epochs);
@@ -211,6 +211,8 @@ static int finish_output(struct log_repair *p)
                 r = segment_sync(p->new);
         if (r == 0)
                 r = segment_sync_indexes(p->new);
+        if (r == 0)
+                r = log_sync_damage_mark(p->new);
         return r < 0 ? r : LOG_REPAIR_WRITTEN;
 }
 
@@ -337,6 +339,13 @@ static int exchange_files(struct log_repair *p)
         return segment_rename(p->new, "");
 }
 
+/* What was derived while the segment was damaged may be wrong for any transaction of the log. */
+static bool has_transactions(const struct log_repair *p)
+{
+        return atomic_load(&p->new->txns.transactional) || atomic_load(&p->log->aborted_end) > 0 ||
+               producer_state_oldest_txn(p->log->producers, -1) < INT64_MAX;
+}
+
 static int swap_locked(struct log_repair *p, size_t at)
 {
         struct partition_log *l = p->log;
@@ -347,12 +356,13 @@ static int swap_locked(struct log_repair *p, size_t at)
         r = exchange_files(p);
         if (r < 0) /* the names no longer match the segments in memory */
                 return log_fail(l, r);
-        log_remove_damage_mark(l, p->old->base_offset);
-        /* A restart also notices the missing transaction index, and rebuilds it. */
-        if (atomic_load(&p->new->txns.transactional))
+        /* The mark stays until the indexes are rebuilt, so that a restart repeats the repair. */
+        if (has_transactions(p)) {
                 atomic_store(&p->new->condition, SEGMENT_UNINDEXED);
-        else
+        } else {
                 txn_index_stamp(p->new);
+                log_remove_damage_mark(l, p->new->base_offset);
+        }
         pthread_mutex_lock(&l->lock);
         /* The other replica may have had values that were compacted away here. Unless they are compacted
          * again, they outlive their tombstones. A compaction in progress must not undo this. */

@@ -10,6 +10,7 @@
 #include "base/slog.h"
 #include "log/checkpoint.h"
 #include "log/log_dir.h"
+#include "log/segment_verify.h"
 
 #define FUTURE_MS (INT64_C(3600) * 1000) /* Kafka 4's default for message.timestamp.after.max.ms */
 
@@ -32,10 +33,69 @@ static int newest_timestamp(struct segment *s, bool active, int64_t *ret)
 {
         int r = 0;
 
+        pthread_mutex_lock(&s->lock);
         *ret = active ? s->max_timestamp : -1;
+        pthread_mutex_unlock(&s->lock);
         if (!active)
                 r = segment_read_max_timestamp(s, ret);
         return r < 0 || *ret >= 0 ? r : written_ms(s, ret);
+}
+
+/* Batch headers and the time index are read without a checksum. If the file was last written before
+ * @cutoff_ms, that confirms them independently, and the segment need not be read. */
+static bool is_file_expired(struct segment *s, int64_t cutoff_ms)
+{
+        int64_t written = 0;
+
+        return written_ms(s, &written) == 0 && written < cutoff_ms;
+}
+
+/* As newest_timestamp(), but a result before @cutoff_ms is confirmed. */
+static int confirmed_timestamp(struct segment *s, bool active, int64_t cutoff_ms, int64_t *ret)
+{
+        int r = newest_timestamp(s, active, ret);
+
+        if (r < 0 || *ret >= cutoff_ms || is_file_expired(s, cutoff_ms))
+                return r;
+        while ((r = segment_verify_max_timestamp(s, ret)) == 0)
+                ;
+        return r < 0 || *ret >= 0 ? MIN(r, 0) : written_ms(s, ret);
+}
+
+/* 1: @s has expired. 0: call again. Negative: retention stops here, or finds the error again. */
+static int prepare_segment(struct segment *s, bool active, int64_t cutoff_ms)
+{
+        int64_t newest = -1;
+        int r = newest_timestamp(s, active, &newest);
+
+        if (r < 0 || newest >= cutoff_ms)
+                return -ECANCELED;
+        return is_file_expired(s, cutoff_ms) ? 1 : segment_verify_max_timestamp(s, &newest);
+}
+
+int64_t partition_log_retention_ms(const struct partition_log *l)
+{
+        return l->config.cleanup & CLEANUP_DELETE ? l->config.retention_ms : -1;
+}
+
+void partition_log_verify_expired(struct partition_log *l, int64_t cutoff_ms, const atomic_bool *stop)
+{
+        int64_t offset = 0, next;
+        int r = 0;
+
+        while (r >= 0 && offset < INT64_MAX && !atomic_load(stop)) {
+                struct segment *s;
+
+                pthread_rwlock_rdlock(&l->content);
+                s = log_segment_for(l, offset, &next);
+                r = atomic_load(&s->condition) == SEGMENT_DAMAGED
+                            ? 1
+                            : prepare_segment(s, next == INT64_MAX, cutoff_ms);
+                segment_unref(s);
+                pthread_rwlock_unlock(&l->content);
+                if (r > 0)
+                        offset = next;
+        }
 }
 
 /* As in Kafka, a record stays until retention.ms after its own timestamp, and so do all later ones. */
@@ -66,7 +126,8 @@ static int first_expired(const struct partition_log *l, int64_t now_ms)
 
                 r = atomic_load(&s->condition) == SEGMENT_DAMAGED
                             ? -EBADMSG
-                            : newest_timestamp(s, i + 1 == l->segments.n, &newest);
+                            : confirmed_timestamp(s, i + 1 == l->segments.n, now_ms - l->config.retention_ms,
+                                                  &newest);
                 log_note_read_error(s, s->base_offset, r);
                 if (log_error_is_damage(r) && written_ms(s, &newest) == 0 &&
                     newest >= now_ms - l->config.retention_ms)

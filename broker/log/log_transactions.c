@@ -109,8 +109,7 @@ int log_collect_aborted(struct partition_log *l, int64_t from, int64_t to, struc
                 struct segment *s = log_segment_for(l, offset, &offset);
 
                 r = txn_index_read(s, from, to, out);
-                if (log_error_is_damage(r))
-                        log_note_damage(s, s->base_offset, "the transaction index is corrupt or missing");
+                log_note_index_error(s, r);
                 segment_unref(s);
         }
         return MIN(r, 0);

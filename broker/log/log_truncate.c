@@ -126,7 +126,7 @@ static void leave_lent_pages(struct partition_log *l, int64_t position)
         if (segment_write_indexes(old) < 0 || segment_own_path(old, SEGMENT_SUFFIX_LOG, path) < 0 ||
             segment_new(l->dir, &l->gone, old->base_offset, position, l->config.index_interval_bytes, &s) < 0)
                 return;
-        if (copy_head(path, position) < 0) {
+        if (txn_index_copy(old, s) < 0 || copy_head(path, position) < 0) {
                 segment_unref(s);
                 return;
         }

@@ -6,38 +6,30 @@
 #include "log/log_damage_internal.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/slog.h"
+#include "log/segment_verify.h"
 #include "wire/record_batch.h"
 
-typedef int (*batch_fn)(struct partition_log *l, const struct batch_meta *b, void *userdata);
+#define WINDOW_BYTES 65536
 
-/* Stops at the first nonzero result of @fn. Damage ends the segment; recovery or a reader reports it. */
-static int for_each_batch(struct partition_log *l, struct segment *s, batch_fn fn, void *userdata)
+/* Returns 1 if so. Damage ends the segment; recovery or a reader reports it. */
+static int has_transactions(struct segment *s)
 {
         uint8_t window[SEGMENT_WINDOW];
-        int64_t next = s->base_offset;
         struct segment_walk w;
         struct batch_meta b;
         int r = segment_walk_init(&w, s, 0, window, sizeof(window));
 
         if (r < 0)
                 return r;
-        while (r == 0 && (r = batch_cursor_next_with_marker(&w.cursor, &b)) > 0) {
-                r = b.base_offset < next ? -EBADMSG : fn(l, &b, userdata);
-                next = b.last_offset + 1;
-        }
+        while ((r = batch_cursor_next(&w.cursor, &b)) > 0 && !(b.attributes & RECORD_ATTR_TRANSACTIONAL))
+                ;
         segment_walk_done(&w);
         return r == -EBADMSG || r == -ENODATA ? 0 : r;
-}
-
-static int is_transactional(struct partition_log *l, const struct batch_meta *b, void *userdata)
-{
-        (void)l;
-        (void)userdata;
-        return !!(b->attributes & RECORD_ATTR_TRANSACTIONAL);
 }
 
 int log_replay_batch(struct producer_state **producers, const struct batch_meta *b, struct buf *entries)
@@ -50,15 +42,34 @@ int log_replay_batch(struct producer_state **producers, const struct batch_meta 
         return log_producers_note_in(producers, b, clock_real_ms());
 }
 
-static int replay(struct partition_log *l, const struct batch_meta *b, void *entries)
+/* Damage ends the segment. Its repair rebuilds the indexes again. */
+static int replay(struct partition_log *l, size_t at, int64_t recovery_point, struct buf *entries)
 {
-        return log_replay_batch(&l->producers, b, entries);
+        cleanup_with(freep) uint8_t *window = malloc(WINDOW_BYTES);
+        struct segment *s = l->segments.items[at];
+        int64_t next = s->base_offset;
+        int64_t end = at + 1 < l->segments.n ? l->segments.items[at + 1]->base_offset : INT64_MAX;
+        struct segment_walk w;
+        struct batch_meta b;
+        int r = window ? segment_walk_init(&w, s, 0, window, WINDOW_BYTES) : -ENOMEM;
+
+        if (r < 0)
+                return r;
+        while (r == 0 && (r = segment_walk_verified(&w, next, end, &b)) > 0) {
+                r = log_replay_batch(&l->producers, &b, entries);
+                next = b.last_offset + 1;
+        }
+        segment_walk_done(&w);
+        if (next < recovery_point) /* above it, recovery truncates a torn tail */
+                log_note_read_error(s, next, r);
+        return log_error_is_damage(r) ? 0 : r;
 }
 
-static int rebuild_segment(struct partition_log *l, struct segment *s)
+static int rebuild_segment(struct partition_log *l, size_t at, int64_t recovery_point)
 {
         cleanup_with(buf_donep) struct buf entries = {0};
-        int r = for_each_batch(l, s, replay, &entries);
+        struct segment *s = l->segments.items[at];
+        int r = replay(l, at, recovery_point, &entries);
 
         if (r == 0 && entries.len > 0)
                 r = txn_index_replace(s, (struct aborted_txn *)entries.data,
@@ -69,7 +80,7 @@ static int rebuild_segment(struct partition_log *l, struct segment *s)
         return r;
 }
 
-static int rebuild(struct partition_log *l, size_t n)
+static int rebuild(struct partition_log *l, size_t n, int64_t recovery_point)
 {
         int r = 0;
 
@@ -84,21 +95,23 @@ static int rebuild(struct partition_log *l, size_t n)
         for (size_t i = 0; r == 0 && i < n; i++) {
                 if (i > 0)
                         log_producers_try_snapshot(l, l->segments.items[i]->base_offset);
-                r = rebuild_segment(l, l->segments.items[i]);
+                r = rebuild_segment(l, i, recovery_point);
         }
         return r;
 }
 
 /* 1: the log needs a rebuild. Appends since the last flush make the index of @active older than its log. */
-static int check_segment(struct partition_log *l, struct segment *s, bool active)
+static int check_segment(struct segment *s, int64_t recovery_point, bool active)
 {
-        int r = txn_index_load(s);
+        int r = txn_index_load(s, recovery_point);
 
+        if (r == -EBADMSG)
+                return 1;
         if (r == -ESTALE && active)
                 return 0;
         if (r != -ENOENT && r != -ESTALE)
                 return r;
-        r = s->txns.n > 0 ? 1 : for_each_batch(l, s, is_transactional, NULL);
+        r = s->txns.n > 0 ? 1 : has_transactions(s);
         if (r == 0)
                 r = txn_index_truncate(s, 0);
         if (r == 0)
@@ -114,9 +127,10 @@ int log_load_txn_indexes(struct partition_log *l, int64_t recovery_point)
         while (n < l->segments.n && l->segments.items[n]->base_offset < recovery_point)
                 n++;
         for (size_t i = 0; r == 0 && i < n; i++)
-                r = check_segment(l, l->segments.items[i], i + 1 == n && recovery_point < INT64_MAX);
+                r = check_segment(l->segments.items[i], recovery_point,
+                                  i + 1 == n && recovery_point < INT64_MAX);
         if (r > 0)
-                r = rebuild(l, n);
+                r = rebuild(l, n, recovery_point);
         for (size_t i = 0; i < n; i++)
                 if (l->segments.items[i]->txns.n > 0)
                         atomic_store(&l->aborted_end, l->segments.items[i]->txns.last_offset + 1);

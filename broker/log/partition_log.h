@@ -5,6 +5,7 @@
  * bound taken under the lock, which may run without it (segments are reference-counted). */
 #pragma once
 
+#include <stdatomic.h>
 #include <stdint.h>
 
 #include "base/buf.h"
@@ -191,7 +192,13 @@ bool partition_log_flush_due(const struct partition_log *l, int64_t now_ms);
 /* Delete whole old segments below @hw by time and size (KAFKA-5634), forget expired producers; returns the
  * number deleted or -errno. The files are only renamed: */
 int partition_log_retain(struct partition_log *l, int64_t now_ms, int64_t hw) must_check;
-/* Did the last call keep the oldest segment only because one of its timestamps lies in the future? */
+/* retention.ms if the topic deletes by time; otherwise negative. */
+int64_t partition_log_retention_ms(const struct partition_log *l);
+/* Reads what partition_log_retain() would have to verify under the partition's lock before it deletes the
+ * records older than @cutoff_ms. Long, unless *@stop becomes true. Any thread, without the lock. */
+void partition_log_verify_expired(struct partition_log *l, int64_t cutoff_ms, const atomic_bool *stop);
+/* Did partition_log_retain() last keep the oldest segment only because one of its timestamps lies in the
+ * future? */
 bool partition_log_retention_is_blocked(const struct partition_log *l);
 /* Delete what is before @offset (DeleteRecords, or because the leader did): it can be read no more, and goes
  * from the disk with the last record of its segment. 0 also when the log begins there or later. -ERANGE:

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
+#include "log/segment_verify.h"
 #include "log/txn_index.h"
 #include "wire/record_batch.h"
 
@@ -72,6 +73,7 @@ int segment_new(const char *dir, const atomic_bool *gone, int64_t base_offset, i
         s->index_interval_bytes = index_interval_bytes;
         s->first_timestamp = s->max_timestamp = s->max_timestamp_last_offset = -1;
         s->newest_position = s->newest_base_offset = -1;
+        s->verified_max_timestamp = -1;
         cached_file_init(&s->file, gone);
         (void)pthread_mutex_init(&s->lock, NULL); /* cannot fail with default attributes */
         sparse_index_init(&s->offsets, OFFSET_INDEX_ENTRY);
@@ -94,6 +96,7 @@ struct segment *segment_unref(struct segment *s)
         sparse_index_done(&s->offsets);
         sparse_index_done(&s->times);
         (void)pthread_mutex_destroy(&s->lock);
+        free(s->txns.crcs);
         free(s);
         return NULL;
 }
@@ -333,6 +336,7 @@ int segment_append(struct segment *s, const void *data, size_t len, struct batch
         for (size_t i = 0; i < n; i++) {
                 metas[i].position = at;
                 note_locked(s, &metas[i]);
+                segment_note_verified(s, &metas[i]);
                 at += metas[i].size;
         }
         /* Before the lock is free: who hears of the newest batch finds it. */

@@ -18,6 +18,7 @@
 #define SEGMENT_SUFFIX_INDEX     ".index"
 #define SEGMENT_SUFFIX_TIMEINDEX ".timeindex"
 #define SEGMENT_SUFFIX_TXNINDEX  ".txnindex"
+#define SEGMENT_SUFFIX_TXNSUM    ".txnsum"  /* see log/txn_index.h */
 #define SEGMENT_SUFFIX_DAMAGED   ".damaged" /* empty; see log/log_damage.h */
 #define SEGMENT_SUFFIX_FIRST     ".first"   /* empty: the segments before this one were deleted on purpose */
 /* After the other suffix: */
@@ -34,6 +35,9 @@ struct txn_index {                   /* see log/txn_index.h */
         _Atomic int64_t n, n_synced; /* entries */
         _Atomic int64_t last_offset; /* of the newest entry's marker */
         int64_t stamped_size;        /* of the segment */
+        /* Guarded by the segment's lock. */
+        uint32_t *crcs;   /* per block of entries: the checksum from the file's start to the block's end */
+        int64_t n_summed; /* entries that the .txnsum file covers */
         atomic_bool exists;
         atomic_bool transactional; /* a transactional batch was noted */
 };
@@ -41,7 +45,7 @@ struct txn_index {                   /* see log/txn_index.h */
 enum segment_condition {
         SEGMENT_SOUND,     /* as far as is known */
         SEGMENT_DAMAGED,   /* records between its base offset and the next segment's are missing or corrupt */
-        SEGMENT_UNINDEXED, /* repaired, but its transaction index is still missing */
+        SEGMENT_UNINDEXED, /* repaired, but its transaction index is still missing; it keeps its mark */
 };
 
 struct segment {
@@ -64,7 +68,8 @@ struct segment {
         int64_t first_timestamp;           /* the first batch's largest; -1: unknown or empty */
         int64_t max_timestamp;             /* -1: none. Of a sealed segment: segment_read_max_timestamp() */
         int64_t max_timestamp_last_offset; /* of the batch that has it */
-        int64_t newest_position, newest_base_offset; /* the batch appended last; -1: unknown */
+        int64_t verified_bytes, verified_max_timestamp; /* see log/segment_verify.h */
+        int64_t newest_position, newest_base_offset;    /* the batch appended last; -1: unknown */
         struct {
                 int32_t offset, position; /* of batches that readers want next; position 0: none */
         } hints[SEGMENT_HINTS];

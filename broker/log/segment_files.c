@@ -9,13 +9,14 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "log/segment_verify.h"
 #include "log/txn_index.h"
 
 #define DIRECT_BLOCK 4096 /* a direct write begins and ends with one */
 
-static const char *const SUFFIXES[] = {SEGMENT_SUFFIX_LOG,       SEGMENT_SUFFIX_INDEX,
-                                       SEGMENT_SUFFIX_TIMEINDEX, SEGMENT_SUFFIX_TXNINDEX,
-                                       SEGMENT_SUFFIX_DAMAGED,   SEGMENT_SUFFIX_FIRST};
+static const char *const SUFFIXES[] = {
+        SEGMENT_SUFFIX_LOG,     SEGMENT_SUFFIX_INDEX, SEGMENT_SUFFIX_TIMEINDEX, SEGMENT_SUFFIX_TXNINDEX,
+        SEGMENT_SUFFIX_DAMAGED, SEGMENT_SUFFIX_FIRST, SEGMENT_SUFFIX_TXNSUM};
 #define N_SPARSE_INDEXES 2
 
 /* Note the batches from @position on; *ret_end_offset: behind the last, or unchanged when there is none. */
@@ -273,6 +274,7 @@ int segment_truncate(struct segment *s, int64_t position, int64_t offset)
                 return r;
         s->size = position;
         atomic_store(&s->sealed_max_timestamp, SEGMENT_UNKNOWN);
+        segment_forget_verified(s);
         r = txn_index_truncate(s, offset);
         if (r < 0)
                 return r;

@@ -6,6 +6,9 @@
  * file, so Stepdown also writes empty ones. That tells its own complete indexes from those that a release
  * without transactions has left behind the log.
  *
+ * Kafka's format has no checksum. An index with entries therefore has a `.txnsum` (log/checked_file.h) with
+ * their number and CRC-32C. Loading checks the whole file, and every read checks the blocks that it uses.
+ *
  * Changes need the partition's lock. txn_index_read() and txn_index_sync() may run beside an append. */
 #pragma once
 
@@ -16,13 +19,20 @@ struct aborted_txn {
         int64_t stable_offset; /* every transaction that began below it had ended by then */
 };
 
-/* -ENOENT: missing. -ESTALE: its valid entries are loaded, but it is damaged or older than the log file. */
-int txn_index_load(struct segment *s) must_check;
+/* Entries at or above @recovery_point need no checksum, because recovery replaces them. -ENOENT: missing.
+ * -EBADMSG: the checksum is wrong or missing. -ESTALE: its entries are loaded, but it has a torn tail or is
+ * older than the log file. */
+int txn_index_load(struct segment *s, int64_t recovery_point) must_check;
+/* Gives @to, a new segment with the same files, what is loaded of @from. -ENOMEM. */
+int txn_index_copy(const struct segment *from, struct segment *to) must_check;
+/* Reads the whole file. -EBADMSG: damaged. -ENOENT: missing. */
+int txn_index_verify(struct segment *s) must_check;
 /* Writes an entry ahead of its marker. Readers see it after txn_index_publish(); if the marker's append
  * fails, txn_index_truncate() removes it. */
 int txn_index_write(struct segment *s, const struct aborted_txn *t) must_check;
 void txn_index_publish(struct segment *s, const struct aborted_txn *t);
-/* Removes the entries of markers at or above @offset, and a torn tail. */
+/* Removes the entries of markers at or above @offset, and all that were not loaded or published. If the file
+ * is damaged, it removes all and marks the segment. */
 int txn_index_truncate(struct segment *s, int64_t offset) must_check;
 int txn_index_remove(struct segment *s) must_check;
 /* Replaces the file atomically with @n > 0 entries. */

@@ -323,6 +323,8 @@ int16_t partition_end_offset_for_epoch(struct partition *p, int32_t current_lead
 int64_t partition_high_watermark(struct partition *p);
 /* Returns the number of segments deleted. *ret_blocked: a timestamp in the future keeps the next one. */
 int partition_retain(struct partition *p, int64_t now_real_ms, bool *ret_blocked) must_check;
+/* Call before partition_retain(): see partition_log_verify_expired(). */
+void partition_verify_expired(struct partition *p, int64_t now_real_ms, const atomic_bool *stop);
 /* Reads batches at *offset into @out with every check, and moves *offset behind them. 1, 0 at the log's end,
  * or -errno; after -EBADMSG and -EIO the replica is damaged. */
 int partition_read_verified(struct partition *p, int64_t *offset, size_t max_bytes, struct buf *out)

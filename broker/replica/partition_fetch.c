@@ -8,6 +8,7 @@
 #include "log/log_damage.h"
 #include "replica/stale.h"
 #include "wire/error.h"
+#include "wire/record_batch.h"
 
 #define TIMESTAMP_LATEST         (-1)
 #define TIMESTAMP_EARLIEST       (-2)
@@ -263,13 +264,27 @@ static int16_t read_error(const struct partition_fetch *f, int r)
         return r == -ENOMEM || r == -EMSGSIZE ? KAFKA_UNKNOWN_SERVER_ERROR : KAFKA_STORAGE_ERROR;
 }
 
+/* Drops the last *n bytes of @out from the first transactional batch on. -EBADMSG: nothing is left. */
+static int drop_transactions(struct buf *out, size_t *n)
+{
+        struct record_batch_iter it = record_batch_iter(out->data + out->len - *n, *n);
+        struct record_batch b;
+        size_t kept = 0;
+
+        while (record_batch_iter_next(&it, &b) > 0 && !(b.attributes & RECORD_ATTR_TRANSACTIONAL))
+                kept += b.size;
+        out->len -= *n - kept;
+        *n = kept;
+        return kept > 0 ? 0 : -EBADMSG;
+}
+
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,
                           bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
                           struct buf *aborted, struct partition_fetch_state *ret)
 {
         int64_t bound;
         int32_t leader_epoch;
-        bool check;
+        bool check, outcomes_unknown;
         int r;
 
         *ret_n = 0;
@@ -279,15 +294,12 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
                 pthread_mutex_unlock(&p->lock);
                 return;
         }
-        /* Until a repair has indexed the aborted transactions, their records would pass as committed. */
-        if (f->read_committed && atomic_load(&p->damaged) && partition_log_is_unindexed(p->log)) {
-                ret->error = KAFKA_STORAGE_ERROR;
-                pthread_mutex_unlock(&p->lock);
-                return;
-        }
         bound = read_bound(p, f);
         leader_epoch = p->leader_epoch;
         check = must_check_read(p, f);
+        /* Aborted records would pass as committed while their marker or its index entry awaits a repair. */
+        outcomes_unknown = f->read_committed && atomic_load(&p->damaged) &&
+                           !partition_log_knows_outcomes(p->log, f->offset);
         /* Appends may go on while we read below the bound; truncation and deletion wait. */
         pthread_rwlock_rdlock(&p->reading);
         pthread_mutex_unlock(&p->lock);
@@ -302,6 +314,8 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         } else if (r == 0 && f->replica_id < 0) {
                 note_consumed(p, f->offset);
         }
+        if (r == 0 && *ret_n > 0 && outcomes_unknown)
+                r = drop_transactions(out, ret_n);
         if (r < 0)
                 ret->error = read_error(f, r);
         if (r < 0 && r != -ERANGE)

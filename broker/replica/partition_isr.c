@@ -95,6 +95,7 @@ int partition_retain(struct partition *p, int64_t now_real_ms, bool *ret_blocked
         pthread_mutex_lock(&p->lock);
         if (p->log && (p->role == REPLICA_LEADER || p->role == REPLICA_FOLLOWER))
                 r = partition_log_retain(p->log, now_real_ms, p->hw);
+        partition_update_damage(p);
         *ret_blocked = p->log && partition_log_retention_is_blocked(p->log);
         if (r > 0) {
                 partition_changed(p);

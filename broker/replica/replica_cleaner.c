@@ -56,6 +56,9 @@ static void report_failure(struct partition *p, int r)
 {
         if (r == -ESTALE || r == -ECANCELED || r == -ENOENT) /* the log changed, or the broker stops */
                 return;
+        (void)partition_check_log(p);                  /* notices the damage */
+        if (r == -EBADMSG && atomic_load(&p->damaged)) /* compaction resumes after the repair */
+                return;
         p->compact_at_ms = clock_mono_ms() + FAILED_PAUSE_MS;
         slog_warning("compaction-failed",
                      "compaction failed and left the log unchanged; retrying in ten minutes",

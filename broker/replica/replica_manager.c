@@ -236,8 +236,12 @@ static int on_retention(struct loop *l, void *userdata)
                 return 0;
         for (size_t i = 0; i < s.n; i++) {
                 bool blocked;
-                int r = partition_retain(s.items[i], now_ms, &blocked);
+                int r;
 
+                partition_verify_expired(s.items[i], now_ms, &m->closed);
+                if (atomic_load(&m->closed))
+                        break;
+                r = partition_retain(s.items[i], now_ms, &blocked);
                 n_blocked += blocked;
                 if (r > 0) /* followers are to hear where the log begins now */
                         (void)purgatory_check(&s.items[i]->fetch_key);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "log/checked_file.h"
 #include "log/producer_state_core.h"
 #include "wire/crc32c.h"
 
@@ -21,11 +22,20 @@ static void check_round_trip(const struct producer_state *s)
         FUZZ_CHECK(producer_state_count(back) == producer_state_count(s));
 }
 
+static void as_checked_file(const uint8_t *data, size_t size)
+{
+        int64_t values[CHECKED_FILE_VALUES_MAX];
+
+        for (size_t n = 1; n <= ARRAY_SIZE(values); n++)
+                FUZZ_CHECK(checked_file_parse(data, size, n, values) == -EBADMSG || size == 8 * n + 4);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         cleanup_with(producer_state_freep) struct producer_state *s = producer_state_new();
         cleanup_with(buf_donep) struct buf copy = {};
 
+        as_checked_file(data, size);
         if (!s || buf_append(&copy, data, size) < 0)
                 return 0;
         for (int fixed = 0; fixed < 2; fixed++) {

@@ -23,6 +23,9 @@ static void as_index(const uint8_t *data, size_t size)
         FUZZ_CHECK(mkdtemp(dir) && segment_new(dir, &gone, 0, 0, 4096, &s) == 0);
         FUZZ_CHECK(segment_own_path(s, SEGMENT_SUFFIX_TXNINDEX, path) == 0 &&
                    checkpoint_replace_unsynced(path, data, size) == 0);
+        FUZZ_CHECK(segment_own_path(s, SEGMENT_SUFFIX_LOG, path) == 0 &&
+                   checkpoint_replace_unsynced(path, "", 0) == 0);
+        FUZZ_CHECK(txn_index_load(s, INT64_MAX) == -EBADMSG || s->txns.n == 0); /* it has no checksum */
         FUZZ_CHECK(txn_index_truncate(s, INT64_MAX) == 0);
         FUZZ_CHECK(txn_index_read(s, 0, INT64_MAX, &found) >= 0);
         for (size_t i = 0; i < found.len / sizeof(struct aborted_txn); i++) {
@@ -31,7 +34,7 @@ static void as_index(const uint8_t *data, size_t size)
                 FUZZ_CHECK(t->first_offset < t->last_offset &&
                            (i == 0 || t[-1].last_offset < t->last_offset));
         }
-        FUZZ_CHECK(txn_index_remove(s) == 0 && rmdir(dir) == 0);
+        FUZZ_CHECK(txn_index_remove(s) == 0 && unlink(path) == 0 && rmdir(dir) == 0);
 }
 
 static void as_marker(const uint8_t *data, size_t size)
