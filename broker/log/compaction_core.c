@@ -40,7 +40,7 @@ struct filtering {
         const struct compaction_rules *rules;
         int64_t horizon; /* of the tombstones in the batch; -1: none was set yet */
         int64_t base_timestamp, max_timestamp;
-        int32_t n_kept, n_tombstones;
+        int32_t n_kept, n_tombstones, n_purged;
         bool sets_horizon, no_horizon; /* the latter: tombstones stay */
 };
 
@@ -55,15 +55,30 @@ static bool expires(const struct filtering *f, const struct record *rec)
         return rec->value.len < 0 || record_batch_is_control(f->b);
 }
 
-static bool is_kept(const struct filtering *f, const struct record *rec)
+static bool is_obsolete(const struct filtering *f, const struct record *rec)
 {
         if (rec->key.len < 0)
-                return false; /* nobody could ever replace it */
-        if (!record_batch_is_control(f->b) &&
-            f->b->base_offset + rec->offset_delta <
-                    key_offsets_get(f->rules->newest, rec->key.data, (size_t)rec->key.len))
-                return false;
-        return !expires(f, rec) || f->horizon < 0 || f->sets_horizon || f->rules->now_ms < f->horizon;
+                return true; /* nobody could ever replace it */
+        return !record_batch_is_control(f->b) &&
+               f->b->base_offset + rec->offset_delta <
+                       key_offsets_get(f->rules->newest, rec->key.data, (size_t)rec->key.len);
+}
+
+/* A horizon that was copied from the leader may pass before this log has lost what the tombstone deletes. */
+static bool has_expired(const struct filtering *f)
+{
+        return f->horizon >= 0 && !f->sets_horizon && f->rules->now_ms >= f->horizon &&
+               record_batch_last_offset(f->b) < f->rules->clean_end;
+}
+
+static bool is_purged(const struct filtering *f, const struct record *rec)
+{
+        return expires(f, rec) && has_expired(f) && record_batch_last_offset(f->b) < f->rules->shared_offset;
+}
+
+static bool is_kept(const struct filtering *f, const struct record *rec)
+{
+        return !is_obsolete(f, rec) && !is_purged(f, rec);
 }
 
 /* First look: how many are kept, and does the batch get a horizon? */
@@ -74,8 +89,12 @@ static int count_kept(struct filtering *f, struct record_iter it)
 
         f->max_timestamp = INT64_MIN;
         while ((r = record_iter_next(&it, &rec)) > 0) {
-                if (!is_kept(f, &rec))
+                if (is_obsolete(f, &rec))
                         continue;
+                if (is_purged(f, &rec)) {
+                        f->n_purged++;
+                        continue;
+                }
                 f->n_kept++;
                 f->n_tombstones += expires(f, &rec);
                 f->max_timestamp = MAX(f->max_timestamp, timestamp_of(f->b, &rec));
@@ -168,7 +187,11 @@ static int filter_records(const struct record_batch *b, const struct compaction_
                 return buf_append(out, b->data, b->size);
         }
         sum->dropped += b->n_records - f.n_kept;
-        if (f.n_tombstones > 0 && f.horizon >= 0)
+        if (f.n_purged > 0)
+                sum->purged_end = record_batch_last_offset(b) + 1;
+        if (f.n_tombstones > 0 && has_expired(&f))
+                sum->held_end = record_batch_last_offset(b) + 1;
+        else if (f.n_tombstones > 0 && f.horizon >= 0)
                 sum->horizon_ms = MIN(sum->horizon_ms, f.horizon);
         if (f.n_kept == 0)
                 return keep ? append_empty(b, out) : 0;

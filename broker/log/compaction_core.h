@@ -23,13 +23,15 @@ int compaction_note_keys(struct key_offsets *newest, const struct record_batch *
 struct compaction_rules {
         const struct key_offsets *newest; /* of all records before @clean_end */
         int64_t clean_end, now_ms, delete_retention_ms;
+        int64_t shared_offset; /* tombstones and markers at or above it stay although they have expired */
 };
 
 struct compacted {          /* summed up over all batches */
         int64_t dropped;    /* records */
         int64_t horizon_ms; /* when the first of the tombstones that are left may go; INT64_MAX: there is none
                              */
-        bool hides;         /* a batch of records was taken as it is */
+        int64_t purged_end, held_end; /* after the last batch that lost, or kept, an expired one; 0: none */
+        bool hides;                   /* a batch of records was taken as it is */
         struct map *in_txn; /* by producer ID: a batch was kept since its last marker. The caller's */
 };
 

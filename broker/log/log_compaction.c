@@ -40,6 +40,7 @@ struct log_compaction {
         struct buf aborted;               /* the sources' struct aborted_txn, by producer ID and offset */
         struct compaction_rules rules;
         struct compacted sum;
+        struct log_purge purge; /* of the log once @cleaned is in it */
         struct log_compaction_result result;
         int64_t segment_bytes;
         size_t at, n;                 /* sources [at, at + n) become @cleaned */
@@ -192,11 +193,26 @@ static int64_t end_of(const struct partition_log *l, size_t i)
         return l->segments.items[i + 1]->base_offset;
 }
 
+/* A replica below the purge offset is being copied afresh, and any further purge would restart its copy. */
+static int64_t purge_limit(const struct partition_log *l, int64_t hw)
+{
+        int64_t shared = MIN(l->shared_offset, hw);
+
+        return shared >= l->purge.offset ? shared : 0;
+}
+
+static bool is_purge_due(const struct partition_log *l, int64_t hw, int64_t now_ms)
+{
+        int64_t held = atomic_load(&l->held_offset);
+
+        return atomic_load(&l->tombstones_ms) <= now_ms || (held < INT64_MAX && held <= purge_limit(l, hw));
+}
+
 /* References to the segments that may be compacted. True when it is worth it. */
 static int choose(struct log_compaction *c, int64_t hw, int64_t now_ms)
 {
         struct partition_log *l = c->log;
-        int64_t clean = atomic_load(&l->clean_offset), total = 0, dirty = 0;
+        int64_t clean = log_dirty_offset(l), total = 0, dirty = 0;
         int64_t bound = MIN(partition_log_stable_offset(l, hw), atomic_load(&l->recovery_point));
         bool overdue = false;
         int r = 0;
@@ -222,7 +238,7 @@ static int choose(struct log_compaction *c, int64_t hw, int64_t now_ms)
         if (r < 0 || total == 0)
                 return r;
         return (dirty > 0 && (overdue || (double)dirty > l->config.min_cleanable_ratio * (double)total)) ||
-               atomic_load(&l->tombstones_ms) <= now_ms;
+               is_purge_due(l, hw, now_ms);
 }
 
 static int copy_producers(const struct partition_log *l, struct producer_state **ret)
@@ -269,8 +285,10 @@ int log_compaction_begin(struct partition_log *l, int64_t hw, int64_t now_ms, si
         if (getrandom(secret, sizeof(secret), 0) != sizeof(secret))
                 return -EIO;
         c->newest = key_offsets_new(map_bytes, secret);
-        c->rules = (struct compaction_rules){
-                .newest = c->newest, .now_ms = now_ms, .delete_retention_ms = l->config.delete_retention_ms};
+        c->rules = (struct compaction_rules){.newest = c->newest,
+                                             .now_ms = now_ms,
+                                             .delete_retention_ms = l->config.delete_retention_ms,
+                                             .shared_offset = purge_limit(l, hw)};
         c->sum.in_txn = map_new();
         r = c->newest && c->sum.in_txn ? copy_producers(l, &c->producers) : -ENOMEM;
         if (r < 0)
@@ -458,6 +476,7 @@ static int write_group(struct log_compaction *c)
 {
         int r = segment_create_beside(c->sources.items[c->at], SEGMENT_SUFFIX_CLEANED, &c->cleaned);
 
+        c->sum.purged_end = 0;
         for (size_t i = 0; r == 0 && i < c->n; i++)
                 r = filter_segment(c, c->sources.items[c->at + i], i + 1 == c->n);
         if (r == 0)
@@ -468,6 +487,8 @@ static int write_group(struct log_compaction *c)
         }
         if (r == 0)
                 r = segment_sync_indexes(c->cleaned);
+        if (r == 0 && c->sum.purged_end > 0)
+                r = log_prepare_purge(c->log, c->generation, c->sum.purged_end, &c->purge);
         if (r == 0)
                 copy_times(c->sources.items[c->at + c->n - 1], c->cleaned);
         return r;
@@ -482,10 +503,13 @@ static int finish(struct log_compaction *c)
         same = c->generation == l->generation; /* else others may have come in the place of what was read */
         if (same) {
                 atomic_store(&l->tombstones_ms, c->sum.horizon_ms);
+                atomic_store(&l->held_offset, c->sum.held_end > 0 ? c->sum.held_end : INT64_MAX);
                 atomic_store(&l->clean_offset, c->clean_end);
+                atomic_store(&l->recompact_offset, INT64_MAX);
         }
         pthread_mutex_unlock(&l->lock);
         c->result.records_dropped = c->sum.dropped;
+        log_refresh_purge(l);
         log_note_contiguous(l);
         return same ? fs_sync_dir(l->dir) : -ESTALE;
 }
@@ -588,6 +612,8 @@ int log_compaction_swap(struct log_compaction *c)
         pthread_mutex_unlock(&l->lock);
         if (r == 0)
                 r = log_storage_error(l, segment_rename(c->cleaned, SEGMENT_SUFFIX_SWAP));
+        if (r == 0 && c->sum.purged_end > 0)
+                l->purge = c->purge;
         if (r == 0) {
                 r = exchange_files(c);
                 if (r < 0) { /* its files may be all that is left: the next start completes the exchange */

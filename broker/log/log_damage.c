@@ -36,10 +36,12 @@ static void create_mark(const char *dir, int64_t base_offset, const char *suffix
                 log_create_empty_file(path);
 }
 
-void log_mark_gaps(const struct partition_log *l)
+void log_mark_gaps(struct partition_log *l)
 {
         char path[PATH_MAX];
 
+        if (!atomic_load(&l->has_purge_file)) /* with this mark, a missing file counts as lost */
+                log_refresh_purge(l);
         if (log_path(l, GAPS_MARK, path) == 0)
                 log_create_empty_file(path);
 }
@@ -301,6 +303,19 @@ int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *sto
                      SL_STR("dir", l->dir), SL_INT("end_offset", expected), SL_INT("bytes_cut", last.size),
                      SL_INT("segments_deleted", 0));
         return partition_log_truncate_to(l, expected);
+}
+
+/* Replication depends on this epoch immediately, long before the background verification checks it. */
+void log_check_last_epoch(struct partition_log *l)
+{
+        int64_t offset = atomic_load(&l->end_offset) - 1;
+        struct segment *s = l->segments.items[segment_list_floor(&l->segments, offset)];
+        int32_t epoch = epoch_cache_at(&l->epochs, offset);
+        struct batch_meta last;
+
+        if (epoch >= 0 && segment_locate(s, offset, &last) == 0 && last.n_records > 0 &&
+            last.leader_epoch != epoch)
+                log_note_damage(s, offset, "leader-epoch-checkpoint contradicts the last batch");
 }
 
 static int restore_start(struct partition_log *l, int64_t known_start)

@@ -23,7 +23,7 @@ void log_remove_damage_mark(const struct partition_log *l, int64_t base_offset);
 void log_mark_first(const struct partition_log *l, int64_t base_offset);
 /* Call before storing a batch behind an offset gap, so that recovery does not take the gap for a flipped bit.
  */
-void log_mark_gaps(const struct partition_log *l);
+void log_mark_gaps(struct partition_log *l);
 /* Whether that was ever called, whatever the topic's cleanup.policy is now. */
 bool log_has_gaps_mark(const struct partition_log *l);
 /* Inserts a damaged segment without a file at index @at. -ENOMEM. */
@@ -34,6 +34,8 @@ bool log_batch_is_sound(const struct record_batch *b, const struct epoch_cache *
 /* After recovery: truncates the last batch if one bit of its base offset or leader epoch has flipped.
  * @stored: the epoch checkpoint. */
 int log_drop_flipped_tail(struct partition_log *l, const struct epoch_cache *stored) must_check;
+/* After recovery: marks the last batch as damaged if the epoch checkpoint contradicts it. */
+void log_check_last_epoch(struct partition_log *l);
 /* After recovery: finds what is missing. The log began at @known_start or later when it was last used. */
 int log_load_damage(struct partition_log *l, const struct log_dir_listing *files, int64_t known_start,
                     bool clean) must_check;

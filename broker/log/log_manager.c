@@ -351,8 +351,12 @@ enum log_integrity log_manager_integrity(const struct log_manager *m, const char
                                          int64_t in_sync_epoch)
 {
         const struct managed_log *l = find(m, topic, partition);
+        struct log_continuity continuity;
 
-        return l ? log_integrity_since(&l->dir->history, &l->continuity, in_sync_epoch) : LOG_DAMAGED;
+        if (!l)
+                return LOG_DAMAGED;
+        continuity = manager_continuity(l);
+        return log_integrity_since(&l->dir->history, &continuity, in_sync_epoch);
 }
 
 int log_manager_topic_id(const struct log_manager *m, const char *topic, int32_t partition, struct uuid *ret)

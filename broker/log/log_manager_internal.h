@@ -117,3 +117,5 @@ bool manager_topic_valid(const char *topic);
 bool manager_split_name(const char *name, char topic[256], int32_t *ret_partition);
 /* Find, open and recover what is in all directories, with @threads at once. */
 int manager_load(struct log_manager *m, int threads, char **ret_error) must_check;
+/* l->continuity, unless the log has been set aside since. */
+struct log_continuity manager_continuity(const struct managed_log *l);

@@ -15,6 +15,7 @@
 #include "base/fs.h"
 #include "base/slog.h"
 #include "log/log_damage.h"
+#include "log/partition_log_internal.h"
 
 #define INVENTORY_FILE    ".stepdown_inventory"
 #define INVENTORY_VERSION 1
@@ -82,6 +83,17 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
         }
 }
 
+struct log_continuity manager_continuity(const struct managed_log *l)
+{
+        int64_t refilled_offset = atomic_load(&l->log->refilled_offset);
+        bool is_refilled = partition_log_end_offset(l->log) >= refilled_offset;
+
+        if (refilled_offset < 0)
+                return l->continuity;
+        return (struct log_continuity){.epochs = is_refilled ? MIN(l->continuity.epochs, 1) : 0,
+                                       .damaged = true};
+}
+
 /* Topic names need no JSON escapes. */
 static int put_logs(const struct log_manager *m, const struct managed_dir *d, struct buf *out)
 {
@@ -92,12 +104,13 @@ static int put_logs(const struct log_manager *m, const struct managed_dir *d, st
 
         while (r == 0 && map_next(m->logs, &cursor, NULL, NULL, &value)) {
                 const struct managed_log *l = value;
+                struct log_continuity continuity = manager_continuity(l);
 
                 if (l->dir != d)
                         continue;
                 r = buf_printf(out, "%s\n\"%s\":[%" PRId64 ",%" PRId64 ",%d,%s]", separator, l->name,
                                partition_log_end_offset(l->log), partition_log_size_bytes(l->log),
-                               l->continuity.epochs, l->continuity.damaged ? "true" : "false");
+                               continuity.epochs, continuity.damaged ? "true" : "false");
                 separator = ",";
         }
         return r;
@@ -130,8 +143,13 @@ void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch)
 
         for (size_t i = 0; i < m->n_dirs; i++)
                 epoch_history_add(&m->dirs[i].history, broker_epoch);
-        while (map_next(m->logs, &cursor, NULL, NULL, &value))
-                log_continuity_extend(&((struct managed_log *)value)->continuity);
+        while (map_next(m->logs, &cursor, NULL, NULL, &value)) {
+                struct managed_log *l = value;
+
+                l->continuity = manager_continuity(l);
+                atomic_store(&l->log->refilled_offset, -1);
+                log_continuity_extend(&l->continuity);
+        }
 }
 
 void log_manager_distrust_all(struct log_manager *m)

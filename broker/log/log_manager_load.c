@@ -194,7 +194,7 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
                 return r;
         l->hw = saved ? MIN(saved->at[CHECKPOINT_HW], partition_log_end_offset(l->log)) : 0; /* KAFKA-539 */
         l->continuity.damaged = saved && saved->at[CHECKPOINT_HW] > l->hw;
-        return 0;
+        return log_load_purge(l->log, l->hw);
 }
 
 static const char *reason(int r)

@@ -569,5 +569,9 @@ int log_load(struct partition_log *l, int64_t recovery_point, bool clean)
                 log_producers_reset(l);
         if (r == 0 && files.n_snapshots > l->segments.n + 1)
                 log_producers_sweep(l);
-        return r < 0 ? r : settle_epochs(l, &stored);
+        if (r == 0)
+                r = settle_epochs(l, &stored);
+        if (r == 0)
+                log_check_last_epoch(l);
+        return r;
 }

@@ -371,6 +371,8 @@ static int swap_locked(struct log_repair *p, size_t at)
         l->generation++;
         l->segments.items[at] = TAKE_PTR(p->new);
         pthread_mutex_unlock(&l->lock);
+        if (p->has_foreign_batches && p->compacted)
+                log_refresh_purge(l);
         segment_unref(p->old); /* the list's reference */
         atomic_store(&l->dir_dirty, true);
         return 0;

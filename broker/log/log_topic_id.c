@@ -7,13 +7,13 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/fs.h"
 #include "base/slog.h"
 #include "log/checkpoint.h"
 
-#define PARTITION_METADATA "partition.metadata"
-#define FILE_MAX           4096
+#define FILE_MAX 4096
 
 static int read_topic_id(const char *path, struct uuid *ret)
 {
@@ -63,6 +63,18 @@ int log_write_topic_id(struct partition_log *l)
                 r = checkpoint_replace_unsynced(path, text, (size_t)n);
         if (r == 0)
                 l->topic_id_unwritten = false;
+        return r;
+}
+
+int log_forget_topic_id(struct partition_log *l)
+{
+        char path[PATH_MAX];
+        int r = log_path(l, PARTITION_METADATA, path);
+
+        if (r == 0 && unlink(path) < 0 && errno != ENOENT)
+                r = -errno;
+        if (r == 0)
+                l->topic_id = (struct uuid){0};
         return r;
 }
 

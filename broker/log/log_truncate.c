@@ -351,3 +351,32 @@ int partition_log_truncate_fully_and_start_at(struct partition_log *l, int64_t o
         pthread_rwlock_unlock(&l->content);
         return r < 0 ? log_fail(l, r) : 0;
 }
+
+static int unlink_segments(struct partition_log *l)
+{
+        struct segment *s;
+        int r;
+
+        (void)lower_recovery_point(l, 0); /* the caller syncs in any case */
+        while (l->segments.n > 1)
+                drop_last(l);
+        segment_unlink(log_active(l));
+        r = segment_create(l->dir, &l->gone, 0, l->config.index_interval_bytes, &s);
+        if (r == 0)
+                replace_active(l, s);
+        return r;
+}
+
+int log_unlink_all(struct partition_log *l)
+{
+        int r;
+
+        pthread_rwlock_wrlock(&l->content);
+        r = unlink_segments(l);
+        if (r == 0)
+                r = start_afresh(l, 0);
+        if (r == 0)
+                r = sync_cut(l, true);
+        pthread_rwlock_unlock(&l->content);
+        return r < 0 ? log_fail(l, r) : 0;
+}

@@ -14,6 +14,7 @@
 #include "log/checkpoint.h"
 #include "log/log_dir.h"
 #include "log/log_damage_internal.h"
+#include "log/log_set_aside.h"
 
 #define DAY_MS (INT64_C(24) * 3600 * 1000)
 
@@ -245,8 +246,13 @@ static int log_new(const char *dir, const struct log_config *config, struct part
         l->config = *config;
         l->checkpointed_bound = l->snapshot_offset = -1;
         atomic_init(&l->tombstones_ms, INT64_MAX);
+        atomic_init(&l->held_offset, INT64_MAX);
+        atomic_init(&l->recompact_offset, INT64_MAX);
+        atomic_init(&l->refilled_offset, -1);
+        l->shared_offset = INT64_MAX;
         (void)pthread_mutex_init(&l->lock, NULL); /* these cannot fail on Linux */
         (void)pthread_mutex_init(&l->naming, NULL);
+        (void)pthread_mutex_init(&l->purge_lock, NULL);
         (void)pthread_rwlockattr_init(&attr);
         /* A stream of readers must not keep a truncation waiting. Readers do not nest. */
         (void)pthread_rwlockattr_setkind_np(&attr, PTHREAD_RWLOCK_PREFER_WRITER_NONRECURSIVE_NP);
@@ -274,6 +280,7 @@ struct partition_log *partition_log_unref(struct partition_log *l)
         (void)pthread_rwlock_destroy(&l->content);
         (void)pthread_mutex_destroy(&l->lock);
         (void)pthread_mutex_destroy(&l->naming);
+        (void)pthread_mutex_destroy(&l->purge_lock);
         free(l->dir);
         free(l);
         return NULL;
@@ -307,6 +314,7 @@ int partition_log_open_compacted(const char *dir, const struct log_config *confi
         if (r < 0)
                 return r;
         partition_log_restore_clean(l, cleaner_offset);
+        log_find_set_aside(l);
         *ret = TAKE_PTR(l);
         return 0;
 }
@@ -376,7 +384,10 @@ int log_rename_deleted(struct partition_log *l, char out[4096])
 {
         int r = deleted_name(l->dir, out);
 
+        partition_log_drop_set_aside(l, true);
+        pthread_mutex_lock(&l->purge_lock); /* the cleaner must not write to the next log of this name */
         atomic_store(&l->gone, true);
+        pthread_mutex_unlock(&l->purge_lock);
         atomic_store(&l->failed, true); /* whoever still holds a reference appends no more */
         if (r == 0)
                 r = rename_dir(l->dir, out);

@@ -14,12 +14,14 @@
 
 #include "log/epoch_cache_core.h"
 #include "log/log_dir.h"
+#include "log/log_purge.h"
 #include "log/log_space.h"
 #include "log/partition_log.h"
 #include "log/producer_state_core.h"
 #include "log/txn_index.h"
 
-#define EPOCH_CHECKPOINT "leader-epoch-checkpoint"
+#define PARTITION_METADATA "partition.metadata"
+#define EPOCH_CHECKPOINT   "leader-epoch-checkpoint"
 
 struct segment_list {
         struct segment **items; /* each holds a reference */
@@ -59,6 +61,18 @@ struct partition_log {
         _Atomic int64_t aborted_end; /* no abort marker lies at or above it */
         struct uuid topic_id;        /* zero: not known. Set once */
         bool topic_id_unwritten;     /* partition.metadata comes with the first data */
+
+        struct log_purge purge;
+        int64_t shared_offset;
+        _Atomic int64_t held_offset; /* the shared offset that expired tombstones wait for; INT64_MAX: none */
+        _Atomic int64_t recompact_offset; /* the cleaner checkpoint does not hold above it */
+        pthread_mutex_t purge_lock;       /* guards the next and its file; taken before @lock */
+        struct log_purge stored_purge;    /* ahead of @purge while a compaction prepares its swap */
+        atomic_bool has_purge_file;
+
+        atomic_bool has_set_aside;
+        /* It was set aside in this broker epoch, and is whole again at this end offset; -1: it was not. */
+        _Atomic int64_t refilled_offset;
 };
 
 /* --- segment lists --- */
@@ -155,7 +169,25 @@ int log_collect_aborted(struct partition_log *l, int64_t from, int64_t to, struc
  */
 int log_load_txn_indexes(struct partition_log *l, int64_t recovery_point) must_check;
 
+/* log_purge.c */
+/* After the log is opened. @hw: its checkpointed high watermark. */
+int log_load_purge(struct partition_log *l, int64_t hw) must_check;
+/* Stores and syncs that the log is about to be purged below @offset. The swap must then make *ret the log's
+ * state. -ESTALE: the log is no longer of @generation. Long. Any thread. */
+int log_prepare_purge(struct partition_log *l, uint64_t generation, int64_t offset, struct log_purge *ret)
+        must_check;
+/* Where the next compaction must begin to note keys. Any thread. */
+int64_t log_dirty_offset(const struct partition_log *l);
+/* Stores that offset, without a sync. Any thread. */
+void log_refresh_purge(struct partition_log *l);
+
+/* log_set_aside.c: after the log is opened. */
+void log_find_set_aside(struct partition_log *l);
+/* log_truncate.c: empties the log without writing to its segment files, which may have other names. -EIO. */
+int log_unlink_all(struct partition_log *l) must_check;
+
 /* log_topic_id.c */
+int log_forget_topic_id(struct partition_log *l) must_check;
 int log_read_topic_id(struct partition_log *l) must_check; /* 0 also when there is none */
 int log_write_topic_id(struct partition_log *l) must_check;
 

@@ -369,13 +369,11 @@ static int on_retry(struct loop *l, void *userdata)
         return 0;
 }
 
-void fetchers_want(struct fetchers *o, struct partition *p, int32_t leader, int32_t leader_epoch)
+void fetchers_restart(struct fetchers *o, struct partition *p)
 {
         bool post;
 
         pthread_mutex_lock(&o->lock);
-        p->want_leader = leader;
-        p->want_epoch = leader_epoch;
         if (!o->stopped && !list_linked(&p->want_node)) {
                 (void)partition_ref(p);
                 list_push_back(&o->wants, &p->want_node);
@@ -384,6 +382,15 @@ void fetchers_want(struct fetchers *o, struct partition *p, int32_t leader, int3
         pthread_mutex_unlock(&o->lock);
         if (post)
                 loop_post_task(o->loop, &o->task);
+}
+
+void fetchers_want(struct fetchers *o, struct partition *p, int32_t leader, int32_t leader_epoch)
+{
+        pthread_mutex_lock(&o->lock);
+        p->want_leader = leader;
+        p->want_epoch = leader_epoch;
+        pthread_mutex_unlock(&o->lock);
+        fetchers_restart(o, p);
 }
 
 /* --- life --- */

@@ -15,6 +15,8 @@ int fetchers_new(struct replica_manager *m, struct loop *l, struct fetchers **re
  * loop's thread; answers to fetches of another epoch are ignored from the moment the partition's own epoch
  * changed. */
 void fetchers_want(struct fetchers *f, struct partition *p, int32_t leader, int32_t leader_epoch);
+/* [any thread] The log of @p has changed under its fetcher, which must send the new position. */
+void fetchers_restart(struct fetchers *f, struct partition *p);
 void fetchers_stop(struct fetchers *f);             /* loop thread: drop everything, close all connections */
 struct fetchers *fetchers_free(struct fetchers *f); /* stopped, the loop's thread ended */
 DEFINE_FREEP(struct fetchers, fetchers_free)

@@ -400,6 +400,29 @@ int64_t leader_low_watermark(const struct leader *l, int64_t own, int64_t now_ms
         return low;
 }
 
+int64_t leader_shared_offset(const struct leader *l, int64_t absence_ms, int64_t now_ms)
+{
+        int64_t shared = INT64_MAX;
+
+        for (int32_t i = 0; i < l->n_replicas; i++) {
+                const struct leader_replica *r = &l->replicas[i];
+                bool is_absent =
+                        r->leo == LEO_UNKNOWN || now_ms - r->last_fetch_ms > MAX(absence_ms, l->lag_max_ms);
+
+                if (!r->in_isr && !is_absent)
+                        shared = MIN(shared, r->leo);
+        }
+        return shared;
+}
+
+bool leader_can_spare(const struct leader *l, int32_t follower_id)
+{
+        const struct leader_replica *r = find(l, follower_id);
+
+        /* It may still be eligible, but no election trusts a replica that reports damage. */
+        return r && !in_maximal_isr(r);
+}
+
 int32_t leader_behind(const struct leader *l, int64_t offset, int32_t *ids, int32_t max)
 {
         int32_t n = 0;

@@ -119,6 +119,11 @@ void leader_set_min_isr(struct leader *l, int32_t min_isr, int64_t now_ms, struc
 /* Where the logs of all replicas begin, at the latest; ours does at @own. Who is out of the ISR and has not
  * asked for long does not count: it deletes when it is back. */
 int64_t leader_low_watermark(const struct leader *l, int64_t own, int64_t now_ms);
+/* The offset that all replicas outside the ISR have reached; INT64_MAX if there are none. One that has not
+ * fetched in this leader epoch, or neither for @absence_ms nor for the lag limit, does not count. */
+int64_t leader_shared_offset(const struct leader *l, int64_t absence_ms, int64_t now_ms);
+/* Whether the damaged replica on @follower_id may empty its log. */
+bool leader_can_spare(const struct leader *l, int32_t follower_id);
 /* For whom does the high watermark wait below @offset? Up to @max ids; returns how many. */
 int32_t leader_behind(const struct leader *l, int64_t offset, int32_t *ids, int32_t max);
 /* min.insync.replicas, but never more than there are replicas. */

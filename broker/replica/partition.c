@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "log/log_purge.h"
 #include "wire/error.h"
 #include "wire/internal_topics.h"
 
@@ -65,6 +66,8 @@ void partition_set_role(struct partition *p, enum replica_role role)
                 p->term++;
                 note_refusal(p, KAFKA_NOT_LEADER_OR_FOLLOWER); /* by us or the leader before */
                 transfer_begin_term(&p->transfer, partition_log_end_offset(p->log));
+                partition_log_limit_purge(p->log);
+                p->replaces_damage = false;
         }
         if (role != REPLICA_LEADER) {
                 leader_done(&p->leader);

@@ -20,6 +20,7 @@
 #include "replica/read_replica_core.h"
 #include "replica/replica_manager.h"
 #include "replica/transfer_core.h"
+#include "wire/source_report.h"
 
 struct fetch_entry;
 
@@ -46,7 +47,8 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
 struct partition_repair {    /* see repairer.c */
         int64_t from_offset; /* earlier segments have had their attempt in this round */
         int64_t due_ms, pause_ms, work_ms;
-        bool no_copy; /* no replica has what is missing */
+        int64_t waiting_since_ms; /* for a fresh copy; 0: it is not */
+        bool no_copy;             /* no replica has what is missing */
 };
 
 struct partition {
@@ -75,7 +77,8 @@ struct partition {
          * moves on; what was appended in another term may be gone (R73). */
         uint32_t term;
         int64_t hw;
-        int64_t leader_hw; /* follower: in the last response of this leader; -1: none yet */
+        int64_t leader_hw;            /* follower: in the last response of this leader; -1: none yet */
+        int64_t leader_shared_offset; /* of the same response */
         /* Why and when Produce was refused last, or leadership began; when a gap was first found: see
          * partition.c, GAP_GRACE_MS. */
         int16_t refusal;
@@ -90,6 +93,8 @@ struct partition {
         bool in_isr;    /* follower: as the controller last said */
         bool adding;    /* a reassignment is adding this replica */
         bool loading;   /* leader: its coordinator is not serving yet */
+        /* Follower: its damaged log was set aside, and it counts as damaged until it has caught up. */
+        bool replaces_damage;
         /* Truncation below the high watermark: follower_may_truncate(). */
         bool unclean_enabled, truncation_refused;
         int32_t unclean_epoch;
@@ -152,6 +157,12 @@ enum partition_outcome {
 int16_t partition_apply(struct partition *p, const struct partition_assignment *a, int64_t now_ms,
                         enum partition_outcome *ret, enum replica_role *ret_old,
                         struct partition_effects *ret_effects);
+/* Call before partition_apply(). Sets the log aside if it was loaded with another topic ID than that of @a,
+ * and other replicas serve the partition. Returns whether it did. */
+bool partition_set_aside_foreign(struct partition *p, const struct partition_assignment *a,
+                                 struct uuid *ret_old_id);
+/* Deletes the log that a fresh copy has replaced, if it is time. Long. */
+void partition_drop_set_aside(struct partition *p);
 /* Loaded at start, of this topic or without anything in it, and not named by any LeaderAndIsr since. */
 bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id);
 /* Whether it is a follower in an earlier epoch than @leader_epoch. */
@@ -227,6 +238,8 @@ struct partition_fetch {
         bool read_committed;
         bool keeps_epoch; /* a consumer that may follow redirections without learning the new leader epoch */
         struct near_brokers near; /* of the request that is being served */
+        bool repairs;             /* the replica on @repairing_broker reads for its repair */
+        int32_t repairing_broker;
 };
 struct partition_fetch_state {
         int16_t error;
@@ -238,6 +251,7 @@ struct partition_fetch_state {
         int64_t diverging_end_offset;
         bool redirects; /* the consumer is to read from `read_replica` instead */
         int32_t read_replica;
+        struct source_report source;
         uint32_t changes; /* the partition's count that this is the state of */
         bool throttled;   /* for a follower that is not in sync, of a partition whose throttle counts here */
         bool at_rest;     /* nothing to read, nothing to commit, nobody to take into the ISR: until the next
@@ -275,6 +289,7 @@ struct partition_answer {
         struct follower_answer answer;
         struct wire_bytes records;
         int64_t leader_hw, leader_log_start;
+        struct source_report source;
 };
 /* Handle what the leader answered to a fetch made in @leader_epoch. *ret_action says what was found; append
  * and truncation have been done. -ESTALE: role or epoch changed meanwhile, ignore; -EBADMSG: bad records, ask

@@ -9,7 +9,7 @@
 
 void partition_update_damage(struct partition *p)
 {
-        bool damaged = p->log && partition_log_is_damaged(p->log);
+        bool damaged = p->log && (p->replaces_damage || partition_log_is_damaged(p->log));
 
         if (atomic_exchange(&p->damaged, damaged) == damaged)
                 return;

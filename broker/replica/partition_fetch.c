@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "log/log_damage.h"
+#include "log/log_purge.h"
 #include "replica/stale.h"
 #include "wire/error.h"
 #include "wire/record_batch.h"
@@ -139,6 +140,7 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         ret->hw = p->hw;
         ret->stable_offset = partition_log_stable_offset(p->log, p->hw);
         ret->throttled = is_throttled(p, f);
+        ret->source = partition_source_report(p, f);
         ret->log_start_offset = partition_log_start_offset(p->log);
         ret->error = check_history(p, f, ret);
         if (ret->error != KAFKA_NONE || ret->diverging_epoch >= 0)
@@ -278,6 +280,18 @@ static int drop_transactions(struct buf *out, size_t *n)
         return kept > 0 ? 0 : -EBADMSG;
 }
 
+/* Drops the last *n bytes of @out if a purge during the read has outdated their report. */
+static void drop_if_purged(struct partition *p, const struct source_report *report, struct buf *out,
+                           size_t *n)
+{
+        pthread_mutex_lock(&p->lock);
+        if (!p->log || partition_log_purge(p->log).id != report->purge_id) {
+                out->len -= *n;
+                *n = 0;
+        }
+        pthread_mutex_unlock(&p->lock);
+}
+
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,
                           bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
                           struct buf *aborted, struct partition_fetch_state *ret)
@@ -314,6 +328,8 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         } else if (r == 0 && f->replica_id < 0) {
                 note_consumed(p, f->offset);
         }
+        if (r == 0 && ret->source.present)
+                drop_if_purged(p, &ret->source, out, ret_n);
         if (r == 0 && *ret_n > 0 && outcomes_unknown)
                 r = drop_transactions(out, ret_n);
         if (r < 0)

@@ -208,6 +208,10 @@ static int append_locked(struct partition *p, const struct partition_answer *a)
         partition_log_note_high_watermark(p->log, p->hw);
         if (log.end_offset >= a->leader_hw)
                 p->caught_up = true;
+        if (p->caught_up && p->replaces_damage) {
+                p->replaces_damage = false;
+                partition_update_damage(p);
+        }
         /* What the leader deleted goes here, too. */
         if (a->leader_log_start > log.start_offset)
                 deleted = partition_log_advance_start(p->log, MIN(a->leader_log_start, p->hw), p->hw);
@@ -218,13 +222,14 @@ static int answer_locked(struct partition *p, const struct partition_answer *a,
                          enum follower_action *ret_action)
 {
         struct follower_log log = log_state(p);
+        int r = 0;
 
         *ret_action = follower_on_answer(&log, &a->answer);
-        if (*ret_action == FOLLOWER_APPEND)
-                return append_locked(p, a);
         if (*ret_action == FOLLOWER_TRUNCATE)
                 return resolve_divergence(p, &a->answer);
-        return 0;
+        if (*ret_action == FOLLOWER_APPEND)
+                r = partition_check_source(p, &a->source, ret_action);
+        return r == 0 && *ret_action == FOLLOWER_APPEND ? append_locked(p, a) : r;
 }
 
 /* -ERANGE and -EBADMSG are the leader's bytes, -ENOSPC and -EMFILE pass; after anything else the log is in

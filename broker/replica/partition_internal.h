@@ -1,6 +1,7 @@
 /* Shared by the files that make up a partition; all under its lock unless said otherwise. */
 #pragma once
 
+#include "replica/fresh_copy_core.h"
 #include "replica/partition.h"
 
 static inline void partition_changed(struct partition *p)
@@ -31,3 +32,15 @@ int16_t partition_guard_error(const struct partition *p, const struct record_bat
                               const struct txn_guard *g);
 /* KIP-320: -1 is not checked. */
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch);
+
+/* --- partition_fresh_copy.c; the partition has a log --- */
+/* Compaction may purge below this offset and the high watermark. */
+int64_t partition_shared_offset(const struct partition *p);
+/* All zero for a reader that needs none. */
+struct source_report partition_source_report(const struct partition *p, const struct partition_fetch *f);
+struct copied_log partition_copied_log(const struct partition *p);
+/* Call before a follower appends. Changes *action if it must not. -errno as an append. */
+int partition_check_source(struct partition *p, const struct source_report *leader,
+                           enum follower_action *action) must_check;
+/* Empties a follower's log. -EIO: the log has failed. */
+int partition_set_aside(struct partition *p, const char *cause) must_check;

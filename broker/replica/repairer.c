@@ -45,6 +45,7 @@ struct repairer {
         struct log_repair *job; /* either this or the next */
         struct log_reindex *reindex;
         struct uuid topic_id;
+        int32_t leader_id, leader_epoch; /* when it began */
         int32_t peers[PEERS_MAX];
         int n_peers, peer;      /* index of the one that is asked, or that supplied last */
         struct kclient *client; /* to that one */
@@ -217,6 +218,8 @@ static int send_fetch(struct repairer *r)
         partition.partition = r->p->index;
         partition.fetch_offset = r->missing.from + r->probing;
         partition.partition_max_bytes = FETCH_BYTES;
+        partition.repairs = true;
+        partition.repairing_broker = r->m->options.broker_id;
         req.replica_id = DEBUGGING_CONSUMER_ID;
         req.topics.items = &topic;
         req.topics.n = 1;
@@ -264,35 +267,91 @@ static void rebuild_epochs(struct repairer *r)
         fail(r, result < 0 ? result : -ESTALE); /* the next attempt has the right epochs */
 }
 
-static void on_fetched(int error, const void *response, struct arena *arena, void *userdata)
+static void copy_afresh(struct repairer *r, const char *cause)
 {
-        struct repairer *r = userdata;
-        const struct fetch_response_partition *a = only_partition(error == 0 ? response : NULL);
-        bool has_records = !r->probing && a && a->error_code == KAFKA_NONE && a->records.len > 0;
-        int supplied;
+        struct partition *p = r->p;
+        int result = -ESTALE;
 
-        (void)arena;
-        if (r->stopped)
+        pthread_mutex_lock(&p->lock);
+        /* The consent of a replaced leader says nothing about the present ISR. */
+        if (p->role == REPLICA_FOLLOWER && p->leader_epoch == r->leader_epoch &&
+            r->peers[r->peer] == r->leader_id)
+                result = partition_set_aside(p, cause);
+        pthread_mutex_unlock(&p->lock);
+        if (result < 0) {
+                fail(r, result);
                 return;
-        supplied = has_records ? log_repair_supply(r->job, a->records.data, (size_t)a->records.len) : 0;
-        if (supplied == -EILSEQ) {
+        }
+        fetchers_restart(r->m->fetchers, p);
+        p->repair = (struct partition_repair){0};
+        succeed(r);
+}
+
+static enum copy_verdict judge_source(const struct repairer *r, const struct source_report *source)
+{
+        struct partition *p = r->p;
+        int64_t now_ms = clock_mono_ms();
+        int64_t since_ms = p->repair.waiting_since_ms > 0 ? p->repair.waiting_since_ms : now_ms;
+        struct copied_log log = {0};
+        enum copy_verdict verdict;
+
+        pthread_mutex_lock(&p->lock);
+        if (p->log)
+                log = partition_copied_log(p);
+        pthread_mutex_unlock(&p->lock);
+        verdict = copy_decide_repair(&log, source, r->missing.from, now_ms - since_ms);
+        if (verdict == COPY_WAIT)
+                p->repair.waiting_since_ms = since_ms;
+        return verdict;
+}
+
+static void on_records(struct repairer *r, const struct fetch_response_partition *a)
+{
+        enum copy_verdict verdict = judge_source(r, &a->source);
+        int supplied = verdict == COPY_APPEND
+                               ? log_repair_supply(r->job, a->records.data, (size_t)a->records.len)
+                               : 0;
+
+        if (verdict == COPY_AFRESH) {
+                copy_afresh(r, "it is damaged where tombstones or markers were purged");
+        } else if (verdict == COPY_WAIT) { /* the records exist, so they must not be given up */
+                note_no_copy(r, KAFKA_NONE, -1);
+                ask_next_peer(r);
+        } else if (supplied == -EILSEQ) {
                 rebuild_epochs(r);
         } else if (supplied < 0) {
                 fail(r, supplied);
         } else if (supplied > 0) {
                 metric_add(&repaired_bytes, a->records.len);
                 loop_timer_arm(r->timer, 0, 0);
-        } else {
-                if (has_records) /* corrupt, of another history, or with a gap of its own */
-                        note_no_copy(r, KAFKA_CORRUPT_MESSAGE, -1);
-                else if (a && a->error_code == KAFKA_NONE && !r->probing)
-                        r->probing = true;
-                else if (a)
-                        note_no_copy(r, a->error_code, a->log_start_offset);
-                else
-                        note_no_copy(r, KAFKA_NETWORK_EXCEPTION, -1);
+        } else if (copy_may_replace(&a->source)) {
+                copy_afresh(r, "it is damaged, and the leader's records do not fit into it");
+        } else { /* corrupt, of another history, or with a gap of its own */
+                note_no_copy(r, KAFKA_CORRUPT_MESSAGE, -1);
                 ask_next_peer(r);
         }
+}
+
+static void on_fetched(int error, const void *response, struct arena *arena, void *userdata)
+{
+        struct repairer *r = userdata;
+        const struct fetch_response_partition *a = only_partition(error == 0 ? response : NULL);
+        bool is_first_read = a && a->error_code == KAFKA_NONE && !r->probing;
+
+        (void)arena;
+        if (r->stopped)
+                return;
+        if (is_first_read && a->records.len > 0) {
+                on_records(r, a);
+                return;
+        }
+        if (is_first_read)
+                r->probing = true;
+        else if (a)
+                note_no_copy(r, a->error_code, a->log_start_offset);
+        else
+                note_no_copy(r, KAFKA_NETWORK_EXCEPTION, -1);
+        ask_next_peer(r);
 }
 
 /* --- steps --- */
@@ -350,10 +409,15 @@ static int begin_locked(struct repairer *r)
             p->n_replicas > PEERS_MAX)
                 return 0;
         r->topic_id = p->topic_id;
+        r->leader_id = p->leader_id;
+        r->leader_epoch = p->leader_epoch;
         r->n_peers = r->peer = 0;
         for (int32_t i = 0; i < p->n_replicas; i++)
                 if (p->replicas[i] != p->env->broker_id)
                         r->peers[r->n_peers++] = p->replicas[i];
+        for (int i = 0; i < r->n_peers; i++)
+                if (r->peers[i] == p->leader_id) /* first, because only it can offer a fresh copy */
+                        r->peer = i;
         result = log_repair_begin(p->log, p->repair.from_offset, &r->job);
         if (result == 0)
                 result = log_reindex_begin(p->log, &r->reindex);

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "log/log_compaction.h"
+#include "log/log_purge.h"
 #include "replica/partition_internal.h"
 
 /* What failed most likely fails again: a damaged batch costs all that is read before it, and a full disk the
@@ -31,8 +32,10 @@ static int begin(struct partition *p, size_t map_bytes, struct log_compaction **
         if (now_ms == 0) /* the expiry of tombstones would be dated from 1970 */
                 return 0;
         pthread_mutex_lock(&p->lock);
-        if (p->log && (p->role == REPLICA_LEADER || p->role == REPLICA_FOLLOWER))
+        if (p->log && (p->role == REPLICA_LEADER || p->role == REPLICA_FOLLOWER)) {
+                partition_log_set_shared_offset(p->log, partition_shared_offset(p));
                 r = log_compaction_begin(p->log, p->hw, now_ms, map_bytes, ret);
+        }
         pthread_mutex_unlock(&p->lock);
         return r;
 }
@@ -83,6 +86,7 @@ static void compact(struct replica_manager *m, struct partition *p)
         cleanup_with(log_compaction_freep) struct log_compaction *c = NULL;
         int r;
 
+        partition_drop_set_aside(p);
         if (clock_mono_ms() < p->compact_at_ms)
                 return;
         if (has_unsynced_segment(

@@ -262,6 +262,7 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
         /* D9: before the first client is sent away, or it would be sent back here by our Metadata. */
         metadata_cache_lead(m->metadata, o->topic, o->index, o->assignment.leader,
                             o->assignment.leader_epoch);
+        replica_set_aside_foreign(m, p, &o->assignment);
         error = partition_apply(p, &o->assignment, clock_mono_ms(), &outcome, &old, &e);
         o->response->damaged = atomic_load(&p->damaged);
         if (error == KAFKA_NONE && o->state->report_log)

@@ -255,15 +255,18 @@ static void take_part(struct fetch_op *op, struct fetch_topic *topic,
         to->index = from->partition;
         to->topic = topic;
         to->max_bytes = (size_t)MAX(from->partition_max_bytes, 0);
-        to->fetch = (struct partition_fetch){.replica_id = op->replica_id,
-                                             .replica_epoch = op->replica_epoch,
-                                             .current_leader_epoch = from->current_leader_epoch,
-                                             .last_fetched_epoch = from->last_fetched_epoch,
-                                             .offset = from->fetch_offset,
-                                             .log_start_offset = from->log_start_offset,
-                                             .read_committed = op->read_committed,
-                                             .keeps_epoch = op->keeps_epoch,
-                                             .near = op->near};
+        to->fetch =
+                (struct partition_fetch){.replica_id = op->replica_id,
+                                         .replica_epoch = op->replica_epoch,
+                                         .current_leader_epoch = from->current_leader_epoch,
+                                         .last_fetched_epoch = from->last_fetched_epoch,
+                                         .offset = from->fetch_offset,
+                                         .log_start_offset = from->log_start_offset,
+                                         .read_committed = op->read_committed,
+                                         .keeps_epoch = op->keeps_epoch,
+                                         .repairs = from->repairs && op->replica_id == DEBUGGING_CONSUMER_ID,
+                                         .repairing_broker = from->repairing_broker,
+                                         .near = op->near};
         to->state = (struct partition_fetch_state){.hw = -1,
                                                    .stable_offset = -1,
                                                    .log_start_offset = -1,

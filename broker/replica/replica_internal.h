@@ -124,6 +124,9 @@ int replica_add(struct replica_manager *m, const char *topic, int32_t index, str
 int replica_create(struct replica_manager *m, const char *topic, int32_t index, struct partition **ret)
         must_check;
 void replica_set_topic_id(struct replica_manager *m, struct partition *p, const struct uuid *id);
+/* partition_set_aside_foreign(), and the old ID no longer finds the partition. Control thread. */
+void replica_set_aside_foreign(struct replica_manager *m, struct partition *p,
+                               const struct partition_assignment *a);
 /* Out of the maps; the log is still there. Control thread. */
 void replica_remove(struct replica_manager *m, struct partition *p);
 void replica_set_endpoint(struct replica_manager *m, int32_t id, struct wire_str host, int32_t port);

@@ -137,6 +137,21 @@ void replica_set_topic_id(struct replica_manager *m, struct partition *p, const 
         pthread_rwlock_unlock(&m->map_lock);
 }
 
+void replica_set_aside_foreign(struct replica_manager *m, struct partition *p,
+                               const struct partition_assignment *a)
+{
+        struct replica_key k;
+        struct uuid old_id;
+
+        if (!partition_set_aside_foreign(p, a, &old_id))
+                return;
+        k = replica_key(&old_id, sizeof(old_id), p->index);
+        pthread_rwlock_wrlock(&m->map_lock);
+        if (map_get(m->by_id, k.bytes, k.len) == p)
+                (void)map_remove(m->by_id, k.bytes, k.len); /* borrowed */
+        pthread_rwlock_unlock(&m->map_lock);
+}
+
 int replica_add(struct replica_manager *m, const char *topic, int32_t index, struct partition_log *log,
                 struct partition **ret)
 {

@@ -17,6 +17,8 @@ static const struct wire_field fetch_request_partition_fields[] = {
         FIELD(fetch_request_partition, replica_directory_id, UUID, 17, LAST, TAG(0), IGNORABLE),
         FIELD(fetch_request_partition, high_watermark, INT64, 18, LAST, TAG(1), DEFAULT(INT64_MAX),
               IGNORABLE),
+        FIELD(fetch_request_partition, repairs, BOOL, 12, LAST, TAG(7300), IGNORABLE),
+        FIELD(fetch_request_partition, repairing_broker, INT32, 12, LAST, TAG(7301), IGNORABLE),
 };
 const struct wire_struct fetch_request_partition_wire = STRUCT_TABLE(fetch_request_partition);
 
@@ -75,6 +77,16 @@ static const struct wire_field fetch_response_aborted_transaction_fields[] = {
 const struct wire_struct fetch_response_aborted_transaction_wire =
         STRUCT_TABLE(fetch_response_aborted_transaction);
 
+static const struct wire_field source_report_fields[] = {
+        FIELD(source_report, present, BOOL, 12, LAST),
+        FIELD(source_report, sound, BOOL, 12, LAST),
+        FIELD(source_report, replaceable, BOOL, 12, LAST),
+        FIELD(source_report, purge_offset, INT64, 12, LAST),
+        FIELD(source_report, purge_id, INT64, 12, LAST),
+        FIELD(source_report, shared_offset, INT64, 12, LAST),
+};
+const struct wire_struct source_report_wire = STRUCT_TABLE(source_report);
+
 static const struct wire_field fetch_response_partition_fields[] = {
         FIELD(fetch_response_partition, partition_index, INT32, 0, LAST),
         FIELD(fetch_response_partition, error_code, INT16, 0, LAST),
@@ -88,6 +100,7 @@ static const struct wire_field fetch_response_partition_fields[] = {
                  NULL_FROM(4), IGNORABLE),
         FIELD(fetch_response_partition, preferred_read_replica, INT32, 11, LAST, DEFAULT(-1)),
         FIELD(fetch_response_partition, records, RECORDS, 0, LAST, NULL_FROM(0), DEFAULT_NULL),
+        STRUCT(fetch_response_partition, source, source_report, 12, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_struct fetch_response_partition_wire = STRUCT_TABLE(fetch_response_partition);
 

@@ -3,6 +3,7 @@
 
 #include "wire/codec.h"
 #include "wire/node_endpoint.h"
+#include "wire/source_report.h"
 
 #define FETCH_ENDPOINTS_VERSION 16 /* KIP-951 */
 
@@ -20,6 +21,8 @@ struct fetch_request_partition {
         int32_t partition_max_bytes;
         struct uuid replica_directory_id; /* v17+ */
         int64_t high_watermark;           /* v18+, default INT64_MAX; only KRaft uses it */
+        bool repairs; /* v12+, Stepdown's: the sender repairs its replica, and wants a source_report */
+        int32_t repairing_broker; /* with that */
 };
 
 struct fetch_request_topic {
@@ -87,6 +90,7 @@ struct fetch_response_partition {
         WIRE_ARRAY(struct fetch_response_aborted_transaction) aborted_transactions; /* may be null */
         int32_t preferred_read_replica;                                             /* v11+, default -1 */
         struct wire_bytes records;                                                  /* may be null */
+        struct source_report source;                                                /* v12+, Stepdown's */
 };
 
 struct fetch_response_topic {
@@ -107,6 +111,7 @@ extern const struct wire_struct fetch_response_diverging_epoch_wire;
 extern const struct wire_struct fetch_response_current_leader_wire;
 extern const struct wire_struct fetch_response_snapshot_id_wire;
 extern const struct wire_struct fetch_response_aborted_transaction_wire;
+extern const struct wire_struct source_report_wire;
 extern const struct wire_struct fetch_response_partition_wire;
 extern const struct wire_struct fetch_response_topic_wire;
 extern const struct wire_message fetch_response_wire;
