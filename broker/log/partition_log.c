@@ -555,7 +555,8 @@ static int flush_begin(struct partition_log *l, struct flush *f)
         return r;
 }
 
-static bool is_listed(struct partition_log *l, const struct segment *s)
+/* A log that is being emptied unlinks its last segment before it replaces it in the list. */
+static bool is_listed(struct partition_log *l, struct segment *s)
 {
         bool found = false;
 
@@ -563,6 +564,9 @@ static bool is_listed(struct partition_log *l, const struct segment *s)
         for (size_t i = 0; i < l->segments.n; i++)
                 found = found || l->segments.items[i] == s;
         pthread_mutex_unlock(&l->lock);
+        pthread_mutex_lock(&s->lock);
+        found = found && !s->nameless;
+        pthread_mutex_unlock(&s->lock);
         return found;
 }
 

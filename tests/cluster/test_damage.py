@@ -243,6 +243,71 @@ class FoundInTheBackground(DamageCase):
         self.assertEqual(self.read("alone"), RECORDS[int(second.stem):])
 
 
+class FreshCopies(DamageCase):
+    config = {**FoundInTheBackground.config, "log.cleaner.backoff.ms": 100}
+
+    def set_aside(self, broker, topic):
+        return list((broker.dir / "data").glob(f"{topic}-0.*-stray"))
+
+    def values(self, topic):
+        return [value for value in t.read_committed(self.cluster, topic) if value and b"filler" not in value]
+
+    def begin(self, topic):
+        self.place(topic, [(1, 2, 3)])
+        self.configure(topic, "cleanup.policy=compact,segment.bytes=1024,min.cleanable.dirty.ratio=0,"
+                              "delete.retention.ms=0")
+        producer = t.Producer(self.cluster, topic)
+        self.assertEqual(producer.init(), 0)
+        producer.transact(topic, [b"deleted"], key=b"doomed")
+        self.assertEqual(producer.send(topic, b"aborted", key=b"open"), 0)
+        return producer
+
+    def abort_and_purge(self, topic, producer):
+        def purged():
+            producer.transact(topic, [b"filler" * 100], key=b"filler")
+            logs = [self.stored(b, topic) for b in self.cluster.brokers if b.running()]
+            return all(log and b"doomed" not in log for log in logs)
+
+        self.assertEqual(producer.end(False), 0)
+        producer.transact(topic, [b"committed"], key=b"kept")
+        producer.transact(topic, [None], key=b"doomed")
+        c.wait_for("the tombstone is purged", purged, interval=0.2)
+
+    def assert_copied_afresh(self, broker, topic):
+        c.wait_for("the log is set aside", lambda: self.events(broker, "replica-set-aside", topic=topic))
+        self.cluster.wait_in_sync()
+        self.elect_preferred()
+        c.wait_for("it returns only the committed record", lambda: self.values(topic) == [b"committed"])
+        c.wait_for("the old log is deleted", lambda: not self.set_aside(broker, topic))
+
+    def test_a_replica_that_missed_a_purge_is_copied_afresh(self):
+        producer, victim = self.begin("absent"), self.cluster[1]
+        self.assertEqual(victim.stop(), 0)
+        self.abort_and_purge("absent", producer)
+        victim.start()
+        self.assert_copied_afresh(victim, "absent")
+
+    def test_a_replica_that_is_damaged_below_a_purge_is_copied_afresh(self):
+        victim = self.cluster[1]
+        self.abort_and_purge("purged", self.begin("purged"))
+        self.assertEqual(victim.stop(), 0)
+        flip(segments(victim, "purged")[0], 30)
+        victim.start()
+        self.assert_copied_afresh(victim, "purged")
+
+    def test_a_log_with_another_topic_id_is_kept_and_replaced(self):
+        self.fill("foreign")
+        victim = self.cluster[1]
+        before = self.stored(victim, "foreign")
+        self.assertEqual(victim.stop(), 0)
+        (victim.dir / "data/foreign-0/partition.metadata").write_text(f"version: 0\ntopic_id: {'Q' * 22}\n")
+        victim.start()
+        self.cluster.wait_in_sync()
+        self.wait_repaired("foreign", before)
+        (kept,) = self.set_aside(victim, "foreign")
+        self.assertEqual(b"".join(path.read_bytes() for path in sorted(kept.glob("*.log"))), before)
+
+
 class OverTls(DamageCase):
     cluster_class = SecureCluster
     config = FoundInTheBackground.config

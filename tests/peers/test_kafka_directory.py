@@ -1,10 +1,11 @@
-"""Stepdown starts on the log directory of a real Apache Kafka broker that is running or was killed."""
+"""Stepdown starts on the log directory of a real Apache Kafka broker that is running or was killed, and the reverse."""
 
 import subprocess
 import unittest
 
 import cluster as c
 import kafka_peer
+import txn_link
 from harness import PATIENT, ClusterCase
 
 
@@ -75,6 +76,43 @@ class UnfinishedCleanerPass(KafkaDirectory):
 
     unwritten = (*KafkaDirectory.unwritten, "cleaner")
     delete_delay_ms = 600000
+
+
+class StepdownDirectory(ClusterCase):
+    brokers = 2
+    sidecars = False
+    config = {**PATIENT, "log.cleaner.backoff.ms": 100, "transaction.state.log.num.partitions": 1,
+              "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+
+    def test_kafka_ignores_checksums_purge_state_and_a_log_that_was_set_aside(self):
+        try:
+            kafka_peer.jars()
+        except kafka_peer.Missing as e:
+            self.skipTest(str(e))
+        broker, producer = self.cluster[2], txn_link.Producer(self.cluster, "p")
+        data, values = broker.dir / "data", [b"%900d" % i for i in range(3)]
+        self.cluster.create_topic("t", 1, 2, cleanup_policy="compact", segment_bytes=1024, min_insync_replicas=1)
+        self.assertEqual(producer.init(), 0)
+        for i, value in enumerate(values):
+            producer.transact("t", [value], key=b"%d" % i)
+            producer.transact("t", [b"aborted"], commit=False, key=b"%d" % i)
+        txn_link.wait_committed(self.cluster, "t", values)
+        self.assertEqual(broker.stop(), 0)
+        (data / "t-0/partition.metadata").write_text(f"version: 0\ntopic_id: {'Q' * 22}\n")
+        broker.start()
+        self.cluster.wait_in_sync()
+        patterns = ("*-stray", "*.sum", "t-0/*.txnsum", "t-0/purge-state")
+        c.wait_for("there is a file of each kind", lambda: all(any(data.glob(pattern)) for pattern in patterns))
+        self.assertEqual(broker.stop(), 0)
+
+        kafka = self.cluster.brokers[-1] = kafka_peer.KafkaBroker(self.cluster, 2)
+        kafka.configure(PATIENT)
+        kafka.start()
+        self.cluster.wait_brokers(2)
+        c.wait_for("Kafka is in sync", lambda: [len(p["isr"]) for p in self.cluster.partitions("t") or []] == [2])
+        self.assertEqual(self.cluster[1].stop(), 0)
+        txn_link.wait_committed(self.cluster, "t", values)
+        self.assertTrue(any(data.glob("*-stray/*.log")))
 
 
 if __name__ == "__main__":

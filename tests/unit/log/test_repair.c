@@ -13,7 +13,7 @@
 #include "log/log_manager.h"
 #include "log/log_reindex.h"
 #include "log/log_repair.h"
-#include "log/partition_log_internal.h"
+#include "log/log_damage_internal.h"
 #include "wire/txn_marker.h"
 
 #define BATCHES   60
@@ -599,6 +599,133 @@ static void a_damaged_log_is_not_compacted_and_ages_with_its_next_segment(void *
         pair_close(&p);
 }
 
+static size_t first_with_aborts(const struct pair *p)
+{
+        size_t segment = 0;
+
+        while (p->log->segments.items[segment]->txns.n == 0)
+                segment++;
+        return segment;
+}
+
+static void a_flipped_bit_in_a_transaction_index_is_never_believed(void **state)
+{
+        for (int64_t bit = 0; bit < INT64_C(8) * 34; bit += 7) {
+                cleanup_with(buf_donep) struct buf aborted = {0};
+                enum moment when = (enum moment)(bit % N_MOMENTS);
+                size_t segment;
+                struct pair p;
+
+                pair_open(&p, state, true);
+                segment = first_with_aborts(&p);
+                stop(&p, when);
+                flip(file_of(&p, segment, ".txnindex"), bit);
+                start(&p, when);
+                if (when == RUNNING) {
+                        assert_int_equal(log_collect_aborted(p.log, 0, INT64_MAX, &aborted), -EBADMSG);
+                        assert_int_equal(repair(p.log, p.peer), 0);
+                }
+                assert_same(&p);
+                pair_close(&p);
+        }
+}
+
+static void an_emptied_transaction_index_is_found_without_a_consumer(void **state)
+{
+        for (enum moment when = RUNNING; when < N_MOMENTS; when++) {
+                size_t segment;
+                struct pair p;
+
+                pair_open(&p, state, true);
+                segment = first_with_aborts(&p);
+                stop(&p, when);
+                assert_int_equal(truncate(file_of(&p, segment, ".txnindex"), 0), 0);
+                start(&p, when);
+                assert_int_equal(count_unreadable(&p), 0);
+                assert_int_equal(repair(p.log, p.peer), 0);
+                assert_same(&p);
+                pair_close(&p);
+        }
+}
+
+static void a_restart_between_a_repair_and_its_reindexing_repeats_the_repair(void **state)
+{
+        for (enum moment when = STOPPED; when < N_MOMENTS; when++) {
+                struct log_repair *job = NULL;
+                struct pair p;
+
+                pair_open(&p, state, true);
+                flip(file_of(&p, first_with_aborts(&p), ".log"), INT64_C(8) * 70);
+                assert_true(count_unreadable(&p) > 0);
+                assert_int_equal(log_repair_begin(p.log, 0, &job), 1);
+                (void)repair_segment(job, p.peer);
+                log_repair_free(job);
+                stop(&p, when);
+                start(&p, when);
+                assert_false(partition_log_knows_outcomes(p.log, 0));
+                assert_true(partition_log_knows_outcomes(p.log, p.bases[p.n - 1]));
+                assert_int_equal(repair_and_compare(&p), 0);
+        }
+}
+
+static void retention_does_not_believe_a_flipped_timestamp(void **state)
+{
+        for (int sealed = 0; sealed < 2; sealed++) {
+                const int64_t now_ms = INT64_C(1) << 40;
+                struct pair p;
+
+                pair_open(&p, state, false);
+                assert_int_equal(log_roll(p.log), 0);
+                p.bases[0] = partition_log_end_offset(p.log);
+                append_many(p.log, 1, (struct made){.timestamp_ms = now_ms}, 4);
+                assert_int_equal(sealed ? log_roll(p.log) : 0, 0);
+                p.config.retention_ms = 1000;
+                stop(&p, STOPPED);
+                flip(file_of(&p, 0, ".log"), INT64_C(8) * 37); /* bit 40 of the largest timestamp */
+                start(&p, STOPPED);
+                assert_int_equal(partition_log_retain(p.log, now_ms, INT64_MAX), p.n);
+                assert_int_equal(partition_log_start_offset(p.log), p.bases[0]);
+                assert_true(partition_log_is_damaged(p.log));
+                pair_close(&p);
+        }
+}
+
+static void compaction_does_not_believe_a_flipped_offset(void **state)
+{
+        for (int64_t bit = INT64_C(8) * 6; bit < INT64_C(8) * 8; bit++) {
+                struct log_compaction *compaction = NULL;
+                struct batch_meta last;
+                struct pair p;
+
+                pair_open(&p, state, false);
+                p.log->config.cleanup = CLEANUP_COMPACT;
+                assert_int_equal(segment_locate(p.log->segments.items[1], p.bases[2] - 1, &last), 0);
+                flip(file_of(&p, 1, ".log"), last.position * 8 + bit);
+                assert_int_equal(log_compaction_begin(p.log, INT64_MAX, 0, 1 << 20, &compaction), 1);
+                assert_int_equal(log_compaction_step(compaction), -EBADMSG);
+                log_compaction_free(compaction);
+                (void)repair_and_compare(&p);
+        }
+}
+
+static void a_formerly_compacted_log_accepts_a_gap(void **state)
+{
+        cleanup_with(buf_donep) struct buf data = {0};
+        struct log_missing missing;
+        struct log_repair *job;
+        struct pair p;
+
+        pair_open(&p, state, false);
+        log_mark_gaps(p.log);
+        lose(&p, 2, HALF);
+        assert_true(count_unreadable(&p) > 0);
+        job = begin_until_missing(p.log, &missing);
+        assert_int_equal(read_batch(p.peer, missing.from + 2, &data), 0);
+        assert_int_equal(log_repair_supply(job, data.data, data.len), 1);
+        log_repair_free(job);
+        pair_close(&p);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -621,6 +748,12 @@ int main(void)
                 TEST(gaps_are_normal_again_after_apache_kafka_has_run),
                 TEST(giving_up_loses_only_the_corrupt_batch),
                 TEST(a_damaged_log_is_not_compacted_and_ages_with_its_next_segment),
+                TEST(a_flipped_bit_in_a_transaction_index_is_never_believed),
+                TEST(an_emptied_transaction_index_is_found_without_a_consumer),
+                TEST(a_restart_between_a_repair_and_its_reindexing_repeats_the_repair),
+                TEST(retention_does_not_believe_a_flipped_timestamp),
+                TEST(compaction_does_not_believe_a_flipped_offset),
+                TEST(a_formerly_compacted_log_accepts_a_gap),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

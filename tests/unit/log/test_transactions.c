@@ -326,6 +326,25 @@ static void an_index_is_trusted_after_a_clean_shutdown_and_after_a_crash(void **
         partition_log_free(h.log);
 }
 
+static void an_index_of_several_blocks_survives_truncations_and_restarts(void **state)
+{
+        struct history h;
+
+        start(&h, state, 1);
+        h.config.segment_bytes = 1 << 20;
+        partition_log_set_config(h.log, &h.config);
+        for (int i = 0; i < 250; i++)
+                append(&h, 0, i % 2 ? MARKER_ABORT : MARKER_NONE);
+        while (h.end > 234) {
+                assert_int_equal(partition_log_truncate_to(h.log, --h.end), 0);
+                check(&h);
+                assert_int_equal(log_active(h.log)->txns.n, h.end / 2);
+                reopen(&h);
+                check(&h);
+        }
+        partition_log_free(h.log);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, memdir_setup, tmpdir_teardown)
 
 int main(void)
@@ -336,6 +355,7 @@ int main(void)
                 TEST(compaction_ends_with_neither_aborted_records_nor_their_markers),
                 TEST(a_rebuild_does_not_reopen_a_transaction_whose_marker_is_gone),
                 TEST(an_index_is_trusted_after_a_clean_shutdown_and_after_a_crash),
+                TEST(an_index_of_several_blocks_survives_truncations_and_restarts),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
