@@ -78,8 +78,9 @@ def remove_segment(file, rng):
 
 def flip_bit(file, rng):
     """Half of the flips hit the first batch's offset, length, leader epoch or magic, which its CRC leaves out."""
+    size = file.stat().st_size
     with file.open("r+b") as f:
-        position = rng.randrange(rng.choice((17, file.stat().st_size)))
+        position = rng.randrange(rng.choice((min(17, size), size)))
         byte = os.pread(f.fileno(), 1, position)[0]
         os.pwrite(f.fileno(), bytes([byte ^ 1 << rng.randrange(8)]), position)
 

@@ -104,7 +104,7 @@ class LoadedCluster:
 
     def expect_identical_replicas(self):
         """ISR membership is only a claim. Every replica's segments must hold the same bytes."""
-        topics = {workload.topic for workload in self.workloads}
+        topics = {workload.topic for workload in self.workloads if workload.has_identical_files}
         for p in c.wait_for("the controller lists the partitions", self.cluster.partitions, 60, POLL_S):
             if p["topic"] in topics:
                 name = f"{p['topic']}-{p['partition']}"

@@ -19,6 +19,7 @@ from loaded_cluster import LoadedCluster, require
 from network import NamespacedCluster
 from racks import RACKS, RackedCluster, RackFaults
 from sickness import SICKNESS, Sickness, VulnerableCluster
+from storage import LEDGERS, STORAGE, StorageCluster, StorageFaults
 from transactions import Transactions
 from workloads import MIN_ISR, Commits, Idle, LeaderAcks, Stream
 
@@ -29,6 +30,7 @@ MODES = {
     "sick": (SICKNESS, Sickness, VulnerableCluster, WORKLOADS),
     "planned": (PLANNED, Faults, NamespacedCluster, (*WORKLOADS, LeaderAcks)),
     "racks": (RACKS, RackFaults, RackedCluster, WORKLOADS),
+    "storage": (STORAGE, StorageFaults, StorageCluster, LEDGERS),
 }
 
 

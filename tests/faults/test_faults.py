@@ -13,9 +13,11 @@ import network
 import txn_link
 from faults import FAULTS, PLANNED, plan
 from harness import ClusterCase
+from ledgers import Compacted, Kept
 from loaded_cluster import LoadedCluster
 from racks import RACKS
 from sickness import SICKNESS
+from storage import STORAGE
 from transactions import Transactions
 from workloads import Commits, Idle, Stream, Workload
 
@@ -23,13 +25,15 @@ SEEDS = (1, 11, 14, 3, 15, 30, 45, 67, 70, 87, 1022, 3280, 3321)
 SICK_SEEDS = (16, 17, 53, 74, 147, 196)
 PLANNED_SEEDS = (2, 3, 9)
 RACK_SEEDS = (1, 6, 14)
+STORAGE_SEEDS = (1, 4, 9, 12, 19, 27, 66)
 STEPS = 3
 QUICK = 3  # ./check runs only the first schedules, and ./check --all also the others
 
 
 class FixedSchedules(unittest.TestCase):
     def test_seeds_cover_every_choice_of_every_fault(self):
-        for table, seeds in ((FAULTS, SEEDS), (SICKNESS, SICK_SEEDS), (PLANNED, PLANNED_SEEDS), (RACKS, RACK_SEEDS)):
+        for table, seeds in ((FAULTS, SEEDS), (SICKNESS, SICK_SEEDS), (PLANNED, PLANNED_SEEDS), (RACKS, RACK_SEEDS),
+                             (STORAGE, STORAGE_SEEDS)):
             wanted = {(name, key, value) for name, (_, choices) in table.items() for key in choices
                       for value in choices[key]}
             covered = {(name, *choice) for seed in seeds for name, chosen in plan(seed, STEPS, table)[1]
@@ -51,6 +55,12 @@ class FixedSchedules(unittest.TestCase):
 
     def test_demotions_and_concurrent_stops_keep_every_partition_writable(self):
         self.run_schedules(RACK_SEEDS, "--racks")
+
+    def test_every_replica_returns_what_was_acknowledged(self):
+        self.run_schedules(STORAGE_SEEDS[:2], "--storage")
+
+    def test_the_other_storage_schedules(self):
+        self.run_schedules(STORAGE_SEEDS[2:], "--storage")
 
     def run_schedules(self, seeds, *flags):
         if why := network.unavailable():
@@ -97,6 +107,16 @@ class Checks(ClusterCase):
             workload.attempted = workload.committed = attempted
             with self.assertRaisesRegex(c.ClusterError, message):
                 workload.verify()
+
+    def test_a_replica_with_a_missing_or_an_unacknowledged_record_is_detected(self):
+        for ledger in (Kept(self.cluster), Compacted(self.cluster)):
+            ledger.start()
+            ledger.put(b"last", b"value")
+            ledger.verify()
+            for expected in (ledger.expected[:-1], [*ledger.expected, (b"last", b"lost")]):
+                ledger.expected = expected
+                with self.assertRaisesRegex(c.ClusterError, "on broker 1 differs"):
+                    ledger.verify()
 
     def known_everywhere(self, topic):
         return all(b"partition 0," in subprocess.check_output(["kcat", "-b", b.address, "-L", "-m", "60", "-t", topic])

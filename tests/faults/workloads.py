@@ -18,6 +18,7 @@ class Workload:
     """Every method raises ClusterError for a broken guarantee. `acked` and `lost` count records or commits."""
 
     topic = None
+    has_identical_files = True  # on all replicas; each compacts its own
 
     def __init__(self, cluster):
         self.cluster, self.acked, self.lost = cluster, 0, None  # None: not verified

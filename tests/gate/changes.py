@@ -45,7 +45,8 @@ COVERAGE = {
     "broker/zk/*":
         unit("zk/* controller/* fuzz/znode") + cluster("authentication sessions") + jobs("hostile", "strangers"),
     "broker/log/*": unit("log/* replica/* fuzz/log_*") + cluster("basics damage disks logs recovery"),
-    "broker/replica/*damage* broker/replica/repair* broker/replica/verifier* broker/server/clock_check*":
+    "broker/replica/*damage* broker/replica/*fresh_copy* broker/replica/repair* "
+    "broker/replica/verifier* broker/server/clock_check*":
         ["sim", *cluster("damage")],
     "broker/health/*": unit("*health*") + cluster("disks health"),
     "broker/*health*.[ch]": cluster("health"),

@@ -82,6 +82,7 @@ DEFERRED = {
     "cluster/test_zookeeper_tls": [],
     "faults/test_faults": [
         "FixedSchedules.test_the_other_schedules",
+        "FixedSchedules.test_the_other_storage_schedules",
         "FixedSchedules.test_demotions_and_concurrent_stops_keep_every_partition_writable",
         "FixedSchedules.test_planned_operations_lose_no_record_written_with_acks_1",
         "FixedSchedules.test_one_sick_broker_costs_no_record_and_the_cluster_heals",
@@ -353,6 +354,8 @@ def long_stages():
               [Job(f"run-{i + 1}", faults, in_memory=True) for i in range(4)], phase=Phase.ALONE),
         stage("faults-sick", "50 random schedules with a sick broker",
               [Job(f"run-{i + 1}", [*faults, "--sick"], in_memory=True) for i in range(2)], phase=Phase.ALONE),
+        stage("faults-storage", "100 random schedules that compare the content of all replicas",
+              [Job(f"run-{i + 1}", [*faults, "--storage"], in_memory=True) for i in range(4)], phase=Phase.ALONE),
         stage("soak", "a ten-minute soak", soak("build", {})),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
         stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),

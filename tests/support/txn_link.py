@@ -186,32 +186,41 @@ class Fetched(NamedTuple):
     batches: list
 
 
+def fetch_over(link, topic, offset, partition=0, committed=True, limit=1 << 20, replica=-1):
+    body = i32(replica) + i32(0) + i32(0) + i32(limit) + i8(committed)
+    r = link.ask(1, 4, body + topic_list(topic, [i32(partition) + i64(offset) + i32(limit)]))
+    r.i32()
+    return Fetched(only_error(r), r.i64(), r.i64(), r.array(lambda: (r.i64(), r.i64())),
+                   list(parse_batches(r.bytes() or b"")))
+
+
 def fetch(cluster, topic, offset, partition=0, committed=True, limit=1 << 20):
     def attempt():
-        body = i32(-1) + i32(0) + i32(0) + i32(limit) + i8(committed)
         with Link(leader(cluster, topic, partition), 60) as link:
-            r = link.ask(1, 4, body + topic_list(topic, [i32(partition) + i64(offset) + i32(limit)]))
-        r.i32()
-        return Fetched(only_error(r), r.i64(), r.i64(), r.array(lambda: (r.i64(), r.i64())),
-                       list(parse_batches(r.bytes() or b"")))
+            return fetch_over(link, topic, offset, partition, committed, limit)
 
     return settled("the leader responds", attempt)
 
 
+def committed_records(got):
+    """The (key, value) of one response, filtered as Kafka's consumer filters them."""
+    pending, aborting = sorted(got.aborted, key=lambda t: t[1]), set()
+    for batch in got.batches:
+        while pending and pending[0][1] <= batch.last:
+            aborting.add(pending.pop(0)[0])
+        if batch.attributes & CONTROL:
+            if batch.records and batch.records[0][0] == bytes(4):
+                aborting.discard(batch.producer)
+        elif not (batch.attributes & TRANSACTIONAL and batch.producer in aborting):
+            yield from batch.records
+
+
 def read_committed(cluster, topic, partition=0, limit=1 << 20):
-    """The values up to the last stable offset, filtered as Kafka's consumer filters them."""
+    """The values up to the last stable offset."""
     values, offset = [], 0
     while (got := fetch(cluster, topic, offset, partition, limit=limit)).batches:
-        pending, aborting = sorted(got.aborted, key=lambda t: t[1]), set()
-        for batch in got.batches:
-            while pending and pending[0][1] <= batch.last:
-                aborting.add(pending.pop(0)[0])
-            if batch.attributes & CONTROL:
-                if batch.records and batch.records[0][0] == bytes(4):
-                    aborting.discard(batch.producer)
-            elif not (batch.attributes & TRANSACTIONAL and batch.producer in aborting):
-                values += [value for _, value in batch.records]
-            offset = batch.last + 1
+        values += [value for _, value in committed_records(got)]
+        offset = got.batches[-1].last + 1
     assert got.error == 0, got
     return values
 
