@@ -436,6 +436,12 @@ static enum admission_action reply_by_ordinal(struct admission *a, enum admissio
         return gate_next(r) == GATE_RENEW ? ADMISSION_RENEW : ADMISSION_DRAIN;
 }
 
+/* These failures are immediate, so there is time for another query, unlike after a timeout. */
+static bool has_lost_its_broker(const struct controller_result *r)
+{
+        return r->error == -ECONNREFUSED || r->error == -ECONNRESET;
+}
+
 enum admission_action admission_on_reply(struct admission *a, enum admission_action action,
                                          const struct controller_result *r, bool give_up)
 {
@@ -449,6 +455,12 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         if (action == ADMISSION_END_PREVIOUS)
                 return r->doc ? ADMISSION_DRAIN
                               : admission_defer(a, "the node's previous stop still holds the drain slot");
+        /* A broker that exits during the query is no outage of Kafka, which would exempt an unready pod just
+         * when a replica is missing. The next query goes to another broker. */
+        if (has_lost_its_broker(r) && !a->has_repeated) {
+                a->has_repeated = true;
+                return action;
+        }
         if (action == ADMISSION_DRAIN && r->error == 0)
                 return admission_on_drain(a, r);
         if (action == ADMISSION_CHECK && r->unknown_broker)

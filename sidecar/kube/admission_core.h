@@ -65,6 +65,7 @@ struct admission {
         json_t *next_page; /* a string; NULL: the first */
         struct peers peers;
         bool peers_unknown;
+        bool has_repeated;     /* a query that had lost its broker */
         struct host_stop host; /* for CHECK and DRAIN */
         int32_t revoked;
         int32_t node; /* -1: unknown */

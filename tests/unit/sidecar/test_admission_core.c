@@ -572,6 +572,28 @@ static void a_fault_of_the_gate_does_not_exempt_an_unready_pod(void **state)
         assert_answer(admission_on_reply(&a, ADMISSION_DRAIN, &denied, false), ADMISSION_WAITS, "ACL");
 }
 
+static void one_lost_connection_does_not_exempt_an_unready_pod(void **state)
+{
+        static const enum admission_action queries[] = {ADMISSION_READ_CLUSTER, ADMISSION_CHECK,
+                                                        ADMISSION_DRAIN};
+        static const int errors[] = {-ECONNREFUSED, -ECONNRESET, -ETIMEDOUT};
+
+        (void)state;
+        for (size_t q = 0; q < ARRAY_SIZE(queries); q++) {
+                for (size_t e = 0; e < ARRAY_SIZE(errors); e++) {
+                        const struct controller_result lost = {.error = errors[e], .message = "lost"};
+
+                        given("k-broker-0", true);
+                        assert_int_equal(read_pod("", RUNNING), ADMISSION_READ_CLUSTER);
+                        if (errors[e] != -ETIMEDOUT)
+                                assert_int_equal(admission_on_reply(&a, queries[q], &lost, false),
+                                                 queries[q]);
+                        assert_answer(admission_on_reply(&a, queries[q], &lost, false), ADMISSION_EXEMPT,
+                                      "not ready");
+                }
+        }
+}
+
 static void a_pod_with_two_budgets_takes_no_slot(void **state)
 {
         static const char budget[] = "{'spec':{'selector':{}},'status':{'disruptionsAllowed':1}}";
@@ -624,6 +646,7 @@ int main(void)
                 TEST(an_unused_grant_passes_to_another_pod_first),
                 TEST(pods_on_one_node_are_judged_together_and_share_the_slot),
                 TEST(a_fault_of_the_gate_does_not_exempt_an_unready_pod),
+                TEST(one_lost_connection_does_not_exempt_an_unready_pod),
                 TEST(a_pod_with_two_budgets_takes_no_slot),
                 TEST(another_cluster_in_the_namespace_does_not_match),
                 TEST(methods_that_disagree_give_no_node),
