@@ -43,7 +43,7 @@ class Fleet(fleet.FleetChecks, StockKafkaCase):
 
         api, _, _ = self.start_gate()
         api.moved, api.pods = {"k-4": "node-2"}, 20
-        nodes, times = zip(*c.wait_for("a whole round has passed", whole_round, 120))
+        nodes, times = zip(*c.wait_for("a whole round has passed", whole_round, 120), strict=True)
         self.assertEqual(list(nodes), [f"node-{i}" for i in range(1, 21) if i != 4])
         self.assertGreater(times[-1] - times[0], 0.04 * (len(nodes) - 1))
         api.taints = {"node-2": ["example.com/spot"]}
