@@ -1,4 +1,5 @@
 /* Bring the modules up, bottom first: logs, replicas, controller, listeners, ZooKeeper. */
+#include "base/clock.h"
 #include "server/server_internal.h"
 
 #include <errno.h>
@@ -231,6 +232,8 @@ static int start_helpers(struct server *s)
                                        &s->security);
         if (r == 0)
                 r = producer_ids_new(s->zk, s->control_loop, s->config->broker_id, &s->producer_ids);
+        if (r == 0)
+                producer_ids_follow_clock(s->producer_ids, clock_real_ms);
         if (r == 0)
                 r = dir_report_new(s->zk, s->control_loop, s->config->broker_id, &s->dir_report);
         if (r == 0)

@@ -28,6 +28,7 @@ struct producer_ids {
         int refs; /* the owner, and the operation in flight */
         bool closed, claiming;
         int tries;
+        int64_t (*clock_ms)(void);       /* may be NULL */
         int64_t next, last;              /* what is left: next <= last */
         int64_t claim_first, claim_last; /* of the write in flight */
         struct list waiters;
@@ -120,10 +121,12 @@ static void on_claimed(const struct zk_result *res, void *userdata)
 /* Locked. The block after the one @res shows. */
 static int next_block(struct producer_ids *p, const struct zk_result *res, struct znode_producer_ids *ret)
 {
+        int64_t floor = p->clock_ms ? znode_producer_id_floor(p->clock_ms()) : 0;
         struct znode_producer_ids old;
         int r;
 
-        *ret = (struct znode_producer_ids){.broker_id = p->broker_id, .first = 0, .last = BLOCK_IDS - 1};
+        *ret = (struct znode_producer_ids){
+                .broker_id = p->broker_id, .first = floor, .last = floor + BLOCK_IDS - 1};
         if (!res->data || res->data_len == 0)
                 return 0; /* the node is made empty: no block was claimed yet */
         r = znode_producer_ids_decode(res->data, res->data_len, &old);
@@ -131,8 +134,8 @@ static int next_block(struct producer_ids *p, const struct zk_result *res, struc
                 return r;
         if (old.last > INT64_MAX - BLOCK_IDS)
                 return -EOVERFLOW;
-        ret->first = old.last + 1;
-        ret->last = old.last + BLOCK_IDS;
+        ret->first = MAX(old.last + 1, floor);
+        ret->last = ret->first + (BLOCK_IDS - 1);
         return 0;
 }
 
@@ -190,6 +193,13 @@ int producer_ids_new(struct zk *z, struct loop *loop, int32_t broker_id, struct 
         list_init(&p->waiters);
         *ret = p;
         return 0;
+}
+
+void producer_ids_follow_clock(struct producer_ids *p, int64_t (*clock_ms)(void))
+{
+        (void)pthread_mutex_lock(&p->lock);
+        p->clock_ms = clock_ms;
+        (void)pthread_mutex_unlock(&p->lock);
 }
 
 struct producer_ids *producer_ids_free(struct producer_ids *p)

@@ -10,6 +10,8 @@ struct producer_ids;
 /* @z and @loop are borrowed and must outlive it; ZooKeeper's answers are handled on @loop. */
 int producer_ids_new(struct zk *z, struct loop *loop, int32_t broker_id, struct producer_ids **ret)
         must_check;
+/* From now on no block starts below znode_producer_id_floor() of the time that @clock_ms returns. */
+void producer_ids_follow_clock(struct producer_ids *p, int64_t (*clock_ms)(void));
 /* [any thread] Requests that still wait are answered with -ECANCELED, on @loop, afterwards. */
 struct producer_ids *producer_ids_free(struct producer_ids *p);
 DEFINE_FREEP(struct producer_ids, producer_ids_free)

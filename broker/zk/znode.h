@@ -177,6 +177,13 @@ struct znode_producer_ids {
         int32_t broker_id;
         int64_t first, last; /* both inclusive */
 };
+/* A restored counter would issue IDs again, and a new producer's batches would then pass for retries and be
+ * dropped. A cluster claims far less than one block per millisecond, so the time is a counter that no restore
+ * sets back. The result stays below 2^53, which JSON readers need. */
+static inline int64_t znode_producer_id_floor(int64_t real_ms)
+{
+        return real_ms * 1000;
+}
 size_t znode_producer_ids_encode(const struct znode_producer_ids *p, char out[ZNODE_STATE_SIZE]);
 int znode_producer_ids_decode(const char *s, size_t len, struct znode_producer_ids *ret) must_check;
 

@@ -147,6 +147,38 @@ static void a_restarted_broker_takes_a_new_block_in_kafkas_format(void **state)
         client_free(c);
 }
 
+static _Atomic int64_t fake_now_ms;
+
+static int64_t fake_clock_ms(void)
+{
+        return fake_now_ms;
+}
+
+static void no_id_returns_when_the_counter_or_the_clock_goes_back(void **state)
+{
+        static const struct {
+                int64_t now_ms, first_id;
+                bool restored;
+        } starts[] = {{50, 50000, false}, {10, 51000, false}, {60, 60000, true}};
+        struct client *c = client_in("/clock");
+        struct producer_ids *p;
+
+        (void)state;
+        assert_int_equal(do_create(c, "/latest_producer_id_block", NULL, false), 0);
+        for (int i = 0; i < 3; i++) {
+                fake_now_ms = starts[i].now_ms;
+                if (starts[i].restored)
+                        assert_int_equal(do_set(c, "/latest_producer_id_block", "", -1), 0);
+                assert_int_equal(producer_ids_new(c->z, c->loop, 5, &p), 0);
+                producer_ids_follow_clock(p, fake_clock_ms);
+                assert_int_equal(producer_ids_next(p, on_id, NULL), 0);
+                await(i + 1);
+                assert_int_equal(ids.got[i], starts[i].first_id);
+                producer_ids_free(p);
+        }
+        client_free(c);
+}
+
 static void an_unreadable_or_exhausted_block_is_an_error_for_everybody_who_waits(void **state)
 {
         struct client *c = client_in("/bad");
@@ -195,6 +227,7 @@ static void freeing_it_answers_who_waits(void **state)
 int main(int argc, char **argv)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup(no_id_returns_when_the_counter_or_the_clock_goes_back, reset),
                 cmocka_unit_test_setup(two_brokers_never_hand_out_the_same_id, reset),
                 cmocka_unit_test_setup(what_is_left_of_a_block_can_be_given_away_as_a_whole, reset),
                 cmocka_unit_test_setup(a_restarted_broker_takes_a_new_block_in_kafkas_format, reset),
