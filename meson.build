@@ -68,6 +68,7 @@ subdir('broker/http')
 subdir('broker/client')
 subdir('broker/zk')
 subdir('broker/security')
+subdir('broker/backup')
 subdir('broker/controller/model')
 subdir('broker/log')
 if with_broker

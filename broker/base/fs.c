@@ -88,9 +88,9 @@ static int sync_parent(const char *path)
         return fs_sync_dir(dir);
 }
 
-static int write_synced(const char *path, const void *data, size_t len)
+static int write_synced(const char *path, mode_t mode, const void *data, size_t len)
 {
-        cleanup_with(closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0644);
+        cleanup_with(closep) int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, mode);
         int r;
 
         if (fd < 0)
@@ -103,7 +103,7 @@ static int write_synced(const char *path, const void *data, size_t len)
         return close(TAKE_FD(fd)) < 0 ? -errno : 0; /* NFS and quotas report here */
 }
 
-int fs_write_atomic(const char *path, const void *data, size_t len)
+static int write_atomic(const char *path, mode_t mode, const void *data, size_t len)
 {
         cleanup_with(freep) char *tmp = NULL;
         int r;
@@ -112,7 +112,7 @@ int fs_write_atomic(const char *path, const void *data, size_t len)
                 tmp = NULL; /* undefined after a failure */
                 return -ENOMEM;
         }
-        r = write_synced(tmp, data, len);
+        r = write_synced(tmp, mode, data, len);
         if (r == 0 && rename(tmp, path) < 0)
                 r = -errno;
         if (r < 0) {
@@ -120,6 +120,16 @@ int fs_write_atomic(const char *path, const void *data, size_t len)
                 return r;
         }
         return sync_parent(path);
+}
+
+int fs_write_atomic(const char *path, const void *data, size_t len)
+{
+        return write_atomic(path, 0644, data, len);
+}
+
+int fs_write_private(const char *path, const void *data, size_t len)
+{
+        return write_atomic(path, 0600, data, len);
 }
 
 int fs_read_file(const char *path, size_t max_bytes, struct buf *out)

@@ -9,6 +9,8 @@
 /* Write @path.tmp, fsync, rename over @path, fsync the directory: readers see the old or the new bytes,
  * after a crash too. -errno. */
 int fs_write_atomic(const char *path, const void *data, size_t len) must_check;
+/* The same for a file that only its owner may read. */
+int fs_write_private(const char *path, const void *data, size_t len) must_check;
 /* Read at most @max_bytes (-EFBIG past it) into @out (initialised by the caller, appended to). */
 int fs_read_file(const char *path, size_t max_bytes, struct buf *out) must_check;
 int fs_mkdir_p(const char *path, unsigned mode) must_check;

@@ -123,6 +123,16 @@ int32_t meta_properties_broker_id(const char *dir)
         return read_meta(path, &meta) == 0 ? meta.broker_id : -1;
 }
 
+void meta_properties_cluster_id(const char *dir, char ret[256])
+{
+        struct meta meta = {0};
+        char path[PATH_MAX];
+
+        (void)snprintf(path, sizeof(path), "%s/" META_FILE, dir);
+        (void)read_meta(path, &meta); /* it leaves `meta` unchanged if it fails */
+        memcpy(ret, meta.cluster_id, sizeof(meta.cluster_id));
+}
+
 int manager_write_meta(const struct log_manager *m, const struct managed_dir *d)
 {
         cleanup_with(buf_donep) struct buf text = {0};

@@ -2,6 +2,7 @@
  * it over. A log without data is nobody's, so the file comes with the first append (as Kafka's does). It is
  * not synced: when a power loss takes it, the controller tells the id again. */
 #include "log/partition_log_internal.h"
+#include "log/log_survey.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -36,6 +37,11 @@ static int read_topic_id(const char *path, struct uuid *ret)
         if (end)
                 *end = '\0';
         return uuid_parse(at, ret) < 0 ? -EBADMSG : 0;
+}
+
+int log_survey_topic_id(const char *path, struct uuid *ret)
+{
+        return read_topic_id(path, ret);
 }
 
 int log_read_topic_id(struct partition_log *l)

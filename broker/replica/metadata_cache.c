@@ -356,6 +356,17 @@ static int put_partition(struct cached_topic *t, const struct update_metadata_re
         return 0;
 }
 
+static void note_progress(struct metadata_cache *m, const struct cached_partition *old,
+                          const struct update_metadata_request_partition_state *s)
+{
+        bool same = old && old->n_replicas == s->replicas.n;
+
+        for (int32_t i = 0; same && i < s->replicas.n; i++)
+                same = old->ids[i] == s->replicas.items[i];
+        m->progress.assignments_version += !same;
+        m->progress.highest_leader_epoch = MAX(m->progress.highest_leader_epoch, s->leader_epoch);
+}
+
 static int apply_partition(struct metadata_cache *m, struct wire_str name, const struct uuid *id,
                            const struct update_metadata_request_partition_state *s)
 {
@@ -367,6 +378,7 @@ static int apply_partition(struct metadata_cache *m, struct wire_str name, const
 
         if (name.len < 1 || s->partition_index < 0)
                 return 0; /* nothing a client could ask for */
+        note_progress(m, t ? metadata_find_partition(t, s->partition_index) : NULL, s);
         m->topics_version += !t || s->leader == LEADER_DELETED || !uuid_equal(id, &t->id) ||
                              !metadata_find_partition(t, s->partition_index);
         if (s->leader == LEADER_DELETED) {
@@ -436,6 +448,16 @@ void metadata_cache_expect_topics(struct metadata_cache *m)
         pthread_rwlock_wrlock(&m->lock);
         m->expects_topics = true;
         pthread_rwlock_unlock(&m->lock);
+}
+
+struct metadata_progress metadata_cache_progress(struct metadata_cache *m)
+{
+        struct metadata_progress progress;
+
+        pthread_rwlock_rdlock(&m->lock);
+        progress = m->progress;
+        pthread_rwlock_unlock(&m->lock);
+        return progress;
 }
 
 uint64_t metadata_cache_topics_version(struct metadata_cache *m)

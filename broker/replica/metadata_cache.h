@@ -118,6 +118,11 @@ void metadata_cache_each(struct metadata_cache *m,
 
 /* Changes whenever a topic or partition appears or disappears. */
 uint64_t metadata_cache_topics_version(struct metadata_cache *m);
+struct metadata_progress {
+        uint64_t assignments_version; /* rises when a partition is new, or its replicas change */
+        int32_t highest_leader_epoch;
+};
+struct metadata_progress metadata_cache_progress(struct metadata_cache *m);
 /* Like metadata_cache_each(), for topics. Stops at and returns a negative result of @fn. */
 int metadata_cache_each_topic(struct metadata_cache *m,
                               int (*fn)(struct wire_str name, const struct uuid *id, int32_t n_partitions,

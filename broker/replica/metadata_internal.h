@@ -39,6 +39,7 @@ struct metadata_cache {
         _Atomic int64_t drain_began_ms; /* read without the lock */
         struct buf endpoints;           /* struct cached_endpoint, of all listeners */
         uint64_t topics_version;
+        struct metadata_progress progress;
         struct map *topics;    /* name -> struct cached_topic */
         struct map *topic_ids; /* uuid -> struct cached_topic */
 };

@@ -37,8 +37,7 @@ static int on_check(struct loop *l, void *userdata)
         if (connected && p->was_connected) {
                 slog_error("zookeeper-restored",
                            "ZooKeeper accepts new sessions but rejects this broker's: it was probably "
-                           "restored from a backup. Verify its topics and assignments, then restart the "
-                           "cluster: stop all brokers before starting any",
+                           "restored from a backup. Stop all brokers, and run stepdown recover-metadata",
                            SL_STR("zookeeper", p->o.connect));
                 metric_set(&restored, 1);
                 stop(p);

@@ -173,10 +173,12 @@ static void internal_changed(void *userdata, enum internal_topic topic, int32_t 
 static void metadata_changed(void *userdata)
 {
         struct server *s = userdata;
+        const struct metadata_progress progress = metadata_cache_progress(s->metadata);
 
         for (int i = 0; i < N_INTERNAL_TOPICS; i++)
                 coordinator_topic_on_metadata(s->coordinator_topics[i]);
         internal_hosts_notify(s->coordinators[INTERNAL_OFFSETS], -1);
+        keeper_note_states(s->keeper, progress.assignments_version, progress.highest_leader_epoch);
 }
 
 static void on_disks_lost(void *userdata)

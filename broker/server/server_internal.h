@@ -5,6 +5,7 @@
 
 #include "admin/admin.h"
 #include "api/api.h"
+#include "backup/keeper.h"
 #include "base/slog.h"
 #include "group/coordinator.h"
 #include "health/monitor.h"
@@ -88,6 +89,9 @@ struct server {
         struct coordinator_topic *coordinator_topics[N_INTERNAL_TOPICS];
         struct zk *zk;
         struct restore_probe *restore_probe;
+        struct backup loaded_backup; /* until the keeper takes it */
+        struct keeper *keeper;
+        int64_t checked_session; /* of its latest check */
         struct topic_configs *topic_configs;
         struct broker_configs *broker_configs;
         struct broker_dynamic dynamic;      /* in force */
@@ -145,7 +149,7 @@ struct server {
         /* the end (takedown.c) */
         size_t step;
         struct loop_task step_task;
-        bool deregistering;
+        bool deregistering, deregistered;
         struct loop_timer *deregister_timer;
         struct zk_offsets_job *last_zk_offsets; /* the end of their queue, or NULL; control loop */
 };
@@ -173,6 +177,7 @@ void server_free_health(struct server *s);          /* after the ZooKeeper clien
 
 /* session.c */
 int server_init_session(struct server *s) must_check;
+struct keeper_options server_keeper_options(struct server *s);
 void server_connect(struct server *s);
 void server_on_settings_read(struct server *s, bool session_ended);
 void server_on_zk_event(enum zk_event e, void *userdata);

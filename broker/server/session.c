@@ -110,6 +110,7 @@ static void on_registered(const struct zk_registration_result *res, void *userda
         replica_manager_set_broker_epoch(s->replicas, res->broker_epoch);
         api_control_resume(s->api); /* requests for an older epoch are now told from those for this one */
         topic_configs_on_session(s->topic_configs);
+        keeper_resume(s->keeper);
         producer_ids_reserve(s->producer_ids);
         dir_report_on_session(s->dir_report);
         clock_checker_on_session(s->clock_checker);
@@ -228,9 +229,11 @@ static bool cluster_id_fits(struct server *s, const char *id)
         (void)snprintf(what, sizeof(what),
                        "the log directories belong to cluster %s, but ZooKeeper at %s %s%s: fix "
                        "zookeeper.connect, or "
-                       "give this broker empty log.dirs",
+                       "%s",
                        ours, s->config->zookeeper_connect,
-                       id[0] ? "belongs to cluster " : "has no cluster ID yet", id);
+                       id[0] ? "belongs to cluster " : "has no cluster ID yet", id,
+                       id[0] ? "give this broker empty log.dirs"
+                             : "run stepdown recover-metadata if ZooKeeper has lost its data");
         server_fail(s, what, -EINVAL);
         return false;
 }
@@ -275,9 +278,63 @@ static void on_cluster_id(const struct zk_result *res, void *userdata)
         }
         if (!cluster_id_fits(s, id))
                 return;
+        s->registering = keeper_check(s->keeper) == 0;
+        s->checked_session = zk_session_id(s->zk);
+        if (!s->registering)
+                loop_timer_arm(s->retry_timer, RETRY_MS, 0);
+}
+
+static void on_zookeeper_unusable(const char *why, void *userdata)
+{
+        struct server *s = userdata;
+
+        if (s->state < SERVER_STOPPING)
+                server_fail(s, why, -ESTALE);
+}
+
+static void on_zookeeper_checked(const struct keeper_result *result, void *userdata)
+{
+        struct server *s = userdata;
+
+        if (s->state >= SERVER_STOPPING || !s->registering || s->checked_session != zk_session_id(s->zk))
+                return;
+        s->registering = false;
+        if (result->finding == KEEPER_UNUSABLE || result->error == -EPERM) {
+                server_fail(s, result->error ? ACCESS_DENIED : result->why.text, result->error ?: -ESTALE);
+                return;
+        }
+        if (result->finding == KEEPER_UNKNOWN) {
+                loop_timer_arm(s->retry_timer, RETRY_MS, 0);
+                return;
+        }
+        if (result->finding == KEEPER_RESTORED) {
+                slog_warning("zookeeper-restore-accepted",
+                             "ZooKeeper has gone back in time, but has the same topics and settings; the "
+                             "controller will compare the replicas instead of trusting their ISRs");
+                log_manager_distrust_all(s->logs);
+        }
         /* Dynamic defaults must hold before the first replica or election. */
         s->registering = s->awaits_settings = true;
         broker_configs_changed(s->broker_configs, NULL);
+}
+
+static const char *backup_dir(size_t i, void *userdata)
+{
+        const struct server *s = userdata;
+        const char *dir = log_manager_dir(s->logs, i);
+
+        return dir && log_manager_dir_failed(s->logs, i) ? "" : dir;
+}
+
+struct keeper_options server_keeper_options(struct server *s)
+{
+        return (struct keeper_options){.zk = s->zk,
+                                       .loop = s->control_loop,
+                                       .broker_id = s->config->broker_id,
+                                       .dir = backup_dir,
+                                       .on_checked = on_zookeeper_checked,
+                                       .on_unusable = on_zookeeper_unusable,
+                                       .userdata = s};
 }
 
 static void begin_registration(struct server *s)
@@ -440,6 +497,8 @@ void server_on_zk_event(enum zk_event e, void *userdata)
                 if (s->security)
                         security_store_on_connected(s->security);
                 controller_on_session(s->controller, e);
+                if (atomic_load(&s->broker_epoch) >= 0)
+                        keeper_resume(s->keeper);
                 on_attempt_connected(s);
                 if (s->state < SERVER_HANDING_OVER)
                         begin_registration(s);
@@ -465,7 +524,9 @@ static void on_zookeeper_restored(void *userdata)
         struct server *s = userdata;
 
         log_manager_distrust_all(s->logs);
-        server_status(s, "ZooKeeper was restored from a backup: stop all brokers, then start them");
+        server_status(
+                s,
+                "ZooKeeper was restored from a backup: stop all brokers, and run stepdown recover-metadata");
 }
 
 int server_init_session(struct server *s)

@@ -54,10 +54,13 @@ static int load_logs(void *userdata)
                 .broker_id = c->broker_id,
                 .recovery_threads = c->num_recovery_threads,
         };
+        const struct keeper_options keeper = server_keeper_options(s);
         int r;
 
         server_log_defaults(c, &o.defaults);
         r = log_manager_open(&o, NULL, &s->logs, &s->work_error);
+        if (r == 0)
+                keeper_load(&keeper, &s->loaded_backup);
         return r < 0 ? say(&s->work_error, r, "cannot open the log directories", c->log_dirs) : 0;
 }
 
@@ -221,9 +224,12 @@ static int start_controller(struct server *s)
 
 static int start_helpers(struct server *s)
 {
+        const struct keeper_options keeper = server_keeper_options(s);
         int r;
 
         r = server_start_configs(s);
+        if (r == 0)
+                r = keeper_new(&keeper, &s->loaded_backup, &s->keeper);
         if (r == 0)
                 r = security_store_new(s->zk,
                                        &(struct security_options){is_set(s->config->authorizer),

@@ -21,9 +21,9 @@ static void on_deregistered(int r, void *userdata)
 {
         struct server *s = userdata;
 
-        (void)r; /* the end of the session deletes it, too */
         if (!s->deregistering)
                 return;
+        s->deregistered = r == 0; /* otherwise the end of the session deletes it */
         s->deregistering = false;
         loop_timer_disarm(s->deregister_timer);
         next_step(s);
@@ -32,7 +32,7 @@ static void on_deregistered(int r, void *userdata)
 static int on_deregister_timeout(struct loop *l, void *userdata)
 {
         (void)l;
-        on_deregistered(0, userdata);
+        on_deregistered(-ETIMEDOUT, userdata);
         return 0;
 }
 
@@ -112,6 +112,7 @@ static void stop_serving(struct server *s)
         stop_coordinators(s);
         if (s->security)
                 security_store_stop(s->security);
+        keeper_stop(s->keeper, s->deregistered);
         s->link = controller_link_free(s->link);
         s->admin_link = controller_link_free(s->admin_link);
         s->producer_ids = producer_ids_free(s->producer_ids);
@@ -130,6 +131,8 @@ static void free_modules(struct server *s)
 {
         server_free_health(s);
         s->security = security_store_free(s->security);
+        s->keeper = keeper_free(s->keeper);
+        backup_done(&s->loaded_backup);
         s->controller = controller_free(s->controller);
         for (int i = 0; i < s->n_net_loops; i++)
                 s->net_loops[i] = loop_free(s->net_loops[i]);

@@ -243,6 +243,8 @@ static void on_read(const struct zk_result *res, void *userdata)
                 v->len = res->data_len;
                 v->version = res->stat.version;
                 v->created_ms = res->stat.ctime_ms;
+                v->changed_ms = res->stat.mtime_ms;
+                v->n_children = res->stat.num_children;
                 if (!copy)
                         v->r = -ENOMEM;
         }
@@ -320,6 +322,14 @@ int zk_admin_children(struct zk_admin *z, const char *path, struct arena *a, cha
 static void on_done(const struct zk_result *res, void *userdata)
 {
         call_end_one(userdata, res->r);
+}
+
+int zk_admin_sync(struct zk_admin *z)
+{
+        struct call c = {.z = z, .open = 1};
+        int r = z->attached && !zk_is_connected(z->zk) ? -ENOTCONN : zk_sync(z->zk, z->loop, on_done, &c);
+
+        return explain(z, "read", "/", r == 0 ? call_wait(&c) : r);
 }
 
 static int create_absolute(struct zk_admin *z, const char *full, const char *data)

@@ -1,0 +1,53 @@
+/* Keeps a broker's backup of the metadata current, and checks ZooKeeper against it.
+ *
+ * It has a thread of its own, and each log directory has another, so a hung disk delays neither the other
+ * directories nor a registration. Call everything on the control loop, unless stated. */
+#pragma once
+
+#include "backup/backup_store.h"
+#include "base/reason.h"
+
+struct keeper;
+
+enum keeper_finding {
+        KEEPER_CURRENT,
+        KEEPER_RESTORED, /* ZooKeeper went back, but has the same topics and settings; its ISRs prove nothing
+                          */
+        KEEPER_UNUSABLE, /* `why` */
+        KEEPER_UNKNOWN,  /* `error`: ZooKeeper could not be read */
+};
+
+struct keeper_result {
+        enum keeper_finding finding;
+        int error;
+        struct reason why;
+};
+
+/* Copied. The callbacks run on @loop. */
+struct keeper_options {
+        struct zk *zk;
+        struct loop *loop;
+        int32_t broker_id;
+        /* The @i-th log directory: NULL behind the last, "" if it has failed. Any thread. */
+        const char *(*dir)(size_t i, void *userdata);
+        void (*on_checked)(const struct keeper_result *result, void *userdata);
+        void (*on_unusable)(const char *why, void *userdata); /* while the broker is registered */
+        void *userdata;
+};
+
+/* Reads the directories' backups, and leaves the newest in *@ret, which starts zeroed. Blocks; any thread. */
+void keeper_load(const struct keeper_options *o, struct backup *ret);
+/* Takes the content of @last. */
+int keeper_new(const struct keeper_options *o, struct backup *last, struct keeper **ret) must_check;
+/* Before the ZooKeeper client is freed. No callback follows. Accepts NULL. It @flushes a backup that is due,
+ * so pass true only if ZooKeeper has just responded. */
+void keeper_stop(struct keeper *k, bool flushes);
+/* After the client is freed, in a later task of the loop. */
+struct keeper *keeper_free(struct keeper *k);
+
+/* Call it before each registration. It suspends the backups. Only the latest check reports. -ENOMEM. */
+int keeper_check(struct keeper *k) must_check;
+/* The broker has registered, or has reconnected in the same session. */
+void keeper_resume(struct keeper *k);
+/* The controller has sent partition states. */
+void keeper_note_states(struct keeper *k, uint64_t assignments_version, int32_t highest_leader_epoch);
