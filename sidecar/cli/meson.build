@@ -64,6 +64,9 @@ cli_lib = static_library('cli', files(
         'records/record_print.c',
         'records/records_core.c',
         'records/topic_link.c',
+        'recover/cmd_recover.c',
+        'recover/disks.c',
+        'recover/recover_core.c',
         'roll/cmd_roll.c',
         'roll/kube_api.c',
         'roll/kube_exec.c',
@@ -106,7 +109,7 @@ cli_lib = static_library('cli', files(
         'verbs.c',
     ), include_directories: inc,
     c_args: install_paths,
-    dependencies: [sidecar_dep, client_dep, log_dep, security_dep, zk_dep, wire_dep, base_dep, json_dep, curl_dep, yaml_dep, gnutls_dep])
+    dependencies: [sidecar_dep, backup_dep, client_dep, log_dep, security_dep, zk_dep, wire_dep, base_dep, json_dep, curl_dep, yaml_dep, gnutls_dep])
 cli_dep = declare_dependency(link_with: cli_lib, include_directories: inc,
     dependencies: [sidecar_dep, zk_dep, wire_dep, base_dep, json_dep])
 

@@ -23,6 +23,7 @@ const struct cli_verb *const cli_verbs[] = {
         &cli_verb_acls,
         &cli_verb_reassign,
         &cli_verb_decommission,
+        &cli_verb_recover_metadata,
         &cli_verb_state_changes,
         &cli_verb_cluster,
         &cli_verb_dev,

@@ -13,6 +13,7 @@ extern const struct cli_verb cli_verb_demote;
 extern const struct cli_verb cli_verb_shutdown_broker;
 extern const struct cli_verb cli_verb_preferred_election;
 extern const struct cli_verb cli_verb_unclean_election;
+extern const struct cli_verb cli_verb_recover_metadata;
 extern const struct cli_verb cli_verb_topics;
 extern const struct cli_verb cli_verb_partitions;
 extern const struct cli_verb cli_verb_produce;

@@ -1,0 +1,88 @@
+#include "cli/recover/disks.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "backup/backup_store.h"
+#include "log/meta_properties.h"
+#include "zk/znode.h"
+
+struct scan {
+        struct disks *disks;
+        int32_t broker;
+};
+
+void disks_done(struct disks *d)
+{
+        buf_done(&d->brokers);
+        buf_done(&d->replicas);
+        buf_done(&d->marks);
+        backup_done(&d->newest);
+}
+
+static int on_log(const struct surveyed_log *log, void *userdata)
+{
+        const struct scan *s = userdata;
+        const struct found_replica found = {s->broker, *log};
+
+        /* The checkpoint has no checksum, and a damaged one must not use up the epochs. */
+        if (log->leader_epoch < ZNODE_MAX_EPOCH / 2)
+                s->disks->newest.leader_epoch = MAX(s->disks->newest.leader_epoch, log->leader_epoch);
+        return buf_append(&s->disks->replicas, &found, sizeof(found));
+}
+
+static void merge_backup(struct disks *d, int32_t broker, struct backup *b)
+{
+        struct backup *n = &d->newest;
+
+        n->controller_epoch = b->controller_epoch = MAX(n->controller_epoch, b->controller_epoch);
+        n->leader_epoch = b->leader_epoch = MAX(n->leader_epoch, b->leader_epoch);
+        n->producer_id = b->producer_id = MAX(n->producer_id, b->producer_id);
+        if (n->znodes && b->read_ms <= n->read_ms)
+                return;
+        backup_done(n);
+        *n = *b;
+        b->znodes = NULL;
+        d->newest_broker = broker;
+}
+
+int disks_add(struct disks *d, const char *dir, struct reason *why)
+{
+        struct scan scan = {d, meta_properties_broker_id(dir)};
+        cleanup_with(backup_done) struct backup b = {0};
+        char cluster_id[sizeof(d->cluster_id)];
+        int r = log_survey(dir, on_log, &scan);
+
+        if (r < 0)
+                return reason_set(why, "cannot read %s: %s", dir, strerror(-r));
+        meta_properties_cluster_id(dir, cluster_id);
+        if (scan.broker < 0 || !cluster_id[0])
+                return reason_set(why,
+                                  "%s has no meta.properties with a broker ID and a cluster ID: name each "
+                                  "entry of log.dirs as an argument of its own",
+                                  dir);
+        if (d->cluster_id[0] && strcmp(d->cluster_id, cluster_id) != 0)
+                return reason_set(why,
+                                  "%s belongs to cluster %s, but the directories before it to %s: name those "
+                                  "of one cluster",
+                                  dir, cluster_id, d->cluster_id);
+        memcpy(d->cluster_id, cluster_id, sizeof(cluster_id));
+        r = backup_load(dir, &b);
+        if (buf_append(&d->brokers, &scan.broker, sizeof(scan.broker)) < 0 ||
+            buf_append(&d->marks, &(struct disk_marks){b.serial, b.recovery_id}, sizeof(struct disk_marks)) <
+                    0)
+                return reason_set(why, "out of memory");
+        if (r == -ENOENT || r == -EBADMSG) {
+                reason_format(why, "%s/" BACKUP_FILE " is %s", dir, r == -ENOENT ? "missing" : "damaged");
+                return 1;
+        }
+        if (r == -EPROTONOSUPPORT)
+                return reason_set(
+                        why, "a later version of Stepdown wrote %s/" BACKUP_FILE ": upgrade this command",
+                        dir);
+        if (r < 0)
+                return reason_set(why, "cannot read %s/" BACKUP_FILE ": %s%s", dir, strerror(-r),
+                                  r == -EACCES ? "; run the command as the broker's user" : "");
+        merge_backup(d, scan.broker, &b);
+        return 0;
+}
