@@ -89,6 +89,16 @@ static void drop_closed(struct kpool *p)
         }
 }
 
+void kpool_close_idle(struct kpool *p)
+{
+        list_for_each_safe (it, tmp, &p->connections) {
+                struct connection *c = list_entry(it, struct connection, node);
+
+                if (!c->abandoned)
+                        connection_free(c);
+        }
+}
+
 static void drop_all(struct kpool *p)
 {
         list_for_each_safe (it, tmp, &p->connections)

@@ -36,6 +36,8 @@ void kpool_run_and_watch(struct kpool *p, struct kpool_call *call, int64_t timeo
 /* What became of the last such request with the address and API of @call: -EINPROGRESS while it is pending,
  * then once 0 for a response or -ECONNRESET for a lost connection, and otherwise -ENOENT. */
 int kpool_collect(struct kpool *p, const struct kpool_call *call) must_check;
+/* Closes the connections that kpool_collect() does not need. */
+void kpool_close_idle(struct kpool *p);
 /* The size of all responses so far. */
 int64_t kpool_received_bytes(const struct kpool *p);
 /* Returns 0, or -ECANCELED if interrupted. */

@@ -9,6 +9,8 @@
 
 #define QUORUM_POLL_MS               100
 #define DOWNLOAD_WAIT_MS             1500 /* for the download of another driver in this process */
+#define VERDICT_WAIT_MS              500
+#define CONNECTIONS_KEPT             100
 #define DOWNLOAD_POLL_MS             10
 #define KEY_CONFLUENT_REPLICA_STATUS 10000
 
@@ -122,11 +124,11 @@ static struct download describe_download(const struct kafka *k, int64_t received
         return d;
 }
 
-/* The other download may be waiting for a frozen broker, so a verdict does not wait for it at all. */
+/* The other download may be waiting for a frozen broker, so a verdict waits for it only briefly. */
 static void begin_download(struct kafka *k, enum view_need need)
 {
-        int64_t until_ms = clock_mono_ms() + DOWNLOAD_WAIT_MS;
-        bool insists = need == VIEW_FRESH;
+        int64_t until_ms = clock_mono_ms() + (need == VIEW_FRESH ? VERDICT_WAIT_MS : DOWNLOAD_WAIT_MS);
+        bool insists = need == VIEW_FRESH && !shared_view_is_large();
 
         while (!shared_download_begin(insists))
                 insists = kpool_pause(k->pool, DOWNLOAD_POLL_MS) < 0 || clock_mono_ms() >= until_ms;
@@ -250,6 +252,9 @@ static int download_view(struct kafka *k, int32_t subject, enum view_need need)
                         new->responded[new->n_responded++] = v->nodes[i].id;
         new->download = describe_download(k, received);
         shared_view_publish(new);
+        /* Each sidecar would keep several connections to every broker, and use them once a minute. */
+        if (need == VIEW_RELAXED && v->n_nodes > CONNECTIONS_KEPT)
+                kpool_close_idle(k->pool);
         k->round->step.view_age = from_any ? VIEW_RELAXED : VIEW_FRESH;
         return 0;
 }
