@@ -264,8 +264,10 @@ static void judge_order(const struct sidecar_config *c, const struct doctor_host
                         const char *what, struct findings *f)
 {
         const char *other = json_get_text(process, "unit");
-        struct reason fix;
+        struct reason fix, target;
 
+        reason_format(&target, UNIT_OUTLAST "%.*s.target",
+                      (int)(strlen(other) - strlen(strrchr(other, '.') ?: "")), other);
         if (unit_lists(h->unit, "After", other))
                 return;
         if (!other[0] && json_get_flag(process, "contained") &&
@@ -274,6 +276,8 @@ static void judge_order(const struct sidecar_config *c, const struct doctor_host
         if (!other[0])
                 reason_format(&fix, "run it in a system service, and add After= with that service to %s",
                               c->broker_unit);
+        else if (unit_lists(h->unit, "After", target.text))
+                reason_format(&fix, "systemctl start %.300s", target.text);
         else if (unit_lists(h->unit, "Before", other))
                 reason_format(&fix, "order %s after %s instead of before it", c->broker_unit, other);
         else if (c->broker_kind == BROKER_KAFKA)

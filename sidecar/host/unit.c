@@ -130,6 +130,21 @@ static int read_files(json_t *unit)
         return r < 0 || json_object_set(unit, "Files", files) < 0 ? -ENOMEM : 0;
 }
 
+/* A target that cannot be read adds nothing, so the doctor reports the order as missing. */
+static void add_outlasting_services(json_t *unit)
+{
+        json_t *after = json_object_get(unit, "After");
+
+        for (size_t i = 0, n = json_array_size(after); i < n; i++) {
+                const char *name = json_string_value(json_array_get(after, i));
+                json_auto_t *target = json_object();
+
+                if (strncmp(name, UNIT_OUTLAST, strlen(UNIT_OUTLAST)) == 0 &&
+                    read_properties(name, target) >= 0 && unit_is_active(target))
+                        (void)json_array_extend(after, json_object_get(target, "After"));
+        }
+}
+
 int unit_load(const char *name, json_t **ret, struct reason *why)
 {
         json_auto_t *unit = json_object();
@@ -157,6 +172,7 @@ int unit_load(const char *name, json_t **ret, struct reason *why)
                               json_get_text(unit, "LoadState"));
                 return -ENOENT;
         }
+        add_outlasting_services(unit);
         *ret = TAKE_PTR(unit);
         return 0;
 }

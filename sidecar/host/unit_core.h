@@ -10,6 +10,8 @@
 /* The generator writes this one, which systemd reads next, if UNIT_DROP_IN has the key UNIT_FOLLOWS_EDITS. */
 #define UNIT_CURRENT_DROP_IN "stepdown.current.conf"
 #define UNIT_FOLLOWS_EDITS   "X-StepdownFollowsEdits"
+/* While UNIT_OUTLAST "NAME.target" is active, a shutdown stops the units after it before NAME.service. */
+#define UNIT_OUTLAST "stepdown-outlast@"
 /* In UNIT_DROP_IN of a dedicated controller, for sidecars that may not read its files. */
 #define UNIT_IS_CONTROLLER "X-StepdownController"
 #define UNIT_CLUSTER       "X-StepdownCluster"

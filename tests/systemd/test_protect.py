@@ -349,15 +349,18 @@ class SecondNode(OneHost):
         self.assertTrue(self.order_fails(f"{AS_BROKER} stepdown doctor"), "the sidecar knows it without root")
         self.protect("kafka")
         self.assertFalse(self.order_fails())
+        self.sh("systemctl stop stepdown-outlast@second.target")
+        self.assertTrue(self.order_fails())
 
     def test_a_local_controller_can_be_restarted_while_the_brokers_stop_waits(self):
         self.start_both("controller", "M")
         self.protect("kafka")
         before = self.sh("systemctl show -P MainPID second")
         self.begin_stop()
-        self.sh("timeout 60 systemctl restart --job-mode=ignore-dependencies second")
+        self.sh("timeout 60 systemctl restart second")
         self.assertNotIn(self.sh("systemctl show -P MainPID second"), ("0", before))
         self.assertEqual(self.show("SubState"), "stop")
+        self.assert_shutdown_keeps("second.service")
 
     def test_a_controller_is_not_paired_with_another_clusters_broker(self):
         self.start_both("controller", "A")

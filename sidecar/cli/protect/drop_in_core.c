@@ -10,7 +10,6 @@
 #define SUFFIX     ".service"
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.@-"
 #define HEADER     "# Written by `stepdown protect`; `stepdown protect --remove` deletes it.\n"
-#define OUTLAST    "stepdown-outlast@"
 #define STEM_MAX   64 /* keeps the socket's path within sun_path */
 
 #define FORMAT(member, ...) (void)snprintf((member), sizeof(member), __VA_ARGS__)
@@ -79,11 +78,15 @@ static int compare_names(const void *a, const void *b)
         return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Writes a line for the unit of each node that @applies to. They are sorted, because the order of the
- * processes changes with every restart. */
-static int write_nodes(const struct drop_in_source *from,
-                       bool (*applies)(const json_t *own, const json_t *other), const char *prefix,
-                       const char *suffix, struct buf *out)
+static bool must_outlast(const json_t *own, const json_t *other)
+{
+        return json_has_text(other, "kind", "zookeeper") || host_needs_controller(own, other) ||
+               host_cluster_stops_later(own, other);
+}
+
+/* Writes a line for the target of each node that must outlast the hook in a reboot. They are sorted, because
+ * the order of the processes changes with every restart. */
+static int write_targets(const struct drop_in_source *from, const char *key, struct buf *out)
 {
         cleanup_with(freep) const char **names = calloc(json_array_size(from->processes) + 1, sizeof(*names));
         size_t n = 0;
@@ -94,19 +97,14 @@ static int write_nodes(const struct drop_in_source *from,
         for (size_t i = 0; i < json_array_size(from->processes); i++) {
                 const json_t *other = json_array_get(from->processes, i);
 
-                if (applies(from->node, other) && may_order_after(from, json_get_text(other, "unit")))
+                if (must_outlast(from->node, other) && may_order_after(from, json_get_text(other, "unit")))
                         names[n++] = json_get_text(other, "unit");
         }
         qsort(names, n, sizeof(*names), compare_names);
         for (size_t i = 0; i < n; i++)
-                r |= buf_printf(out, "%s%.*s%s\n", prefix, (int)stem_length(names[i]), names[i], suffix);
+                r |= buf_printf(out, "%s" UNIT_OUTLAST "%.*s.target\n", key, (int)stem_length(names[i]),
+                                names[i]);
         return r;
-}
-
-static bool is_zookeeper(const json_t *own, const json_t *other)
-{
-        (void)own;
-        return json_has_text(other, "kind", "zookeeper");
 }
 
 /* There is no order against the sidecar: it would deadlock a stop during which the sidecar crashes. */
@@ -117,10 +115,8 @@ static int write_order(const struct drop_in_source *from, struct buf *out)
                            "remote-fs.target dbus.service\n",
                            from->names->sidecar);
 
-        /* systemd stops units in the reverse of this order, so these outlive the hook in a reboot. */
-        r |= write_nodes(from, host_needs_controller, "After=", SUFFIX, out);
-        r |= write_nodes(from, is_zookeeper, "After=", SUFFIX, out);
-        r |= write_nodes(from, host_cluster_stops_later, "After=" OUTLAST, ".target", out);
+        /* A direct order would also keep a crashed controller from restarting while the stop waits for it. */
+        r |= write_targets(from, "After=", out);
         return r;
 }
 
@@ -185,7 +181,7 @@ int drop_in_for_sidecar(const char *user, const char *group, const struct drop_i
                 r |= buf_printf(out, "SupplementaryGroups=%s\n",
                                 json_string_value(json_array_get(groups, i)));
         /* Only an active target orders a shutdown. The sidecar starts it, because Kafka is not restarted. */
-        r |= write_nodes(from, host_cluster_stops_later, "[Unit]\nWants=" OUTLAST, ".target", out);
+        r |= write_targets(from, "[Unit]\nWants=", out);
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
 }
 

@@ -126,6 +126,9 @@ static void examine_node(struct exam *e, struct finding *f)
                          "node %" PRId32
                          " has an offline log directory, so stops of its peers may wait in vain",
                          id);
+        else if (e->node && node_is_broker(e->node) && !e->node->registered)
+                conclude(f, WARNING, "repeat the check; if it stays unregistered, see its log",
+                         "node %" PRId32 " votes, but is not registered as a broker", id);
         else if (e->node)
                 conclude(f, OK, "", "node %" PRId32 " is online", id);
         else if (view_node(v, id) && view_node(v, id)->voter)

@@ -286,7 +286,8 @@ static void the_drop_in_takes_nothing_from_the_unit(void **state)
 static void a_reboot_stops_the_broker_before_the_quorum(void **state)
 {
         (void)state;
-        assert_contains(drop_in("{}"), "\nAfter=c.service\nAfter=z.service\n\n");
+        assert_contains(drop_in("{}"),
+                        "\nAfter=stepdown-outlast@c.target\nAfter=stepdown-outlast@z.target\n\n");
         assert_null(strstr(drop_in("{'Before': ['z.service']}"), "z.service"));
 }
 
