@@ -95,6 +95,12 @@ class LargeCluster(unittest.TestCase):
         fleet.run(4, "drain", "--clear-stale")
         self.assertEqual(fleet.begin_stop(1).wait(120), 0)
 
+    def test_a_query_outlives_the_broker_that_it_reads_from(self):
+        fleet, kafka = self.fleet(4, 1, 12)
+        kafka.exits_at_download = True
+        self.assertEqual(json.loads(fleet.run(1, "cluster", "--json").stdout)["partitions"], 12)
+        self.assertEqual(len(kafka.exited), 1)
+
     def test_a_distrusted_broker_is_not_reported_as_dead(self):
         fleet, _kafka = self.fleet(4, 1, 12, tls=True, distrusted=[4])
         _, evict = fleet.gate()

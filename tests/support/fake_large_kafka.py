@@ -48,6 +48,7 @@ class FakeLargeKafka:
         self.assignments, self.configs, self.encoded, self.records = {}, {}, {}, []
         self.logs = collections.defaultdict(dict)  # broker -> topic -> its part of a DescribeLogDirs response
         self.lagging, self.hung_disks, self.rejects_writes = set(), set(), False
+        self.exited, self.exits_at_download = set(), False
         self.requests, self.downloads, self.largest_batch = collections.Counter(), 0, 0
         for topic in range(topics):
             serials = range(topic * partitions_per_topic, (topic + 1) * partitions_per_topic)
@@ -123,6 +124,10 @@ class FakeLargeKafka:
         frame.tags()
         request = kafka_schema.decode(schema, "request", frame, version)
         self.requests[name] += 1
+        if self.exits_at_download and name == "Metadata" and request["Topics"] is None:
+            self.exited, self.exits_at_download = {broker}, False
+        if broker in self.exited:
+            raise ConnectionResetError
         if name == "DescribeLogDirs" and broker in self.hung_disks:
             await asyncio.Future()
         if name == "DescribeConfigs" and self.zookeeper_read_s:

@@ -231,6 +231,22 @@ static int reuse_view(struct kafka *k, int32_t subject, enum view_need need)
         return r == -E2BIG ? reject_size(k) : r;
 }
 
+static int download_once(struct kafka *k, int32_t subject, bool from_any, struct snapshot *s)
+{
+        struct kafka_view *v = &k->round->view;
+        const struct kafka_node *from;
+        int r = load_nodes(k, subject);
+
+        if (r < 0)
+                return r;
+        from = from_any ? choose_source(k, subject) : k->round->via;
+        shared_view_publish(NULL);
+        r = load_metadata(k, from, s, v);
+        if (r == -ECONNREFUSED || r == -ECONNRESET)
+                v->nodes[from - v->nodes].responds = false;
+        return r;
+}
+
 static int download_view(struct kafka *k, int32_t subject, enum view_need need)
 {
         int64_t received = kpool_received_bytes(k->pool);
@@ -239,12 +255,11 @@ static int download_view(struct kafka *k, int32_t subject, enum view_need need)
         /* In ZooKeeper mode a verdict needs the controller's view, but that broker cannot serve every
          * sidecar. */
         bool from_any = need == VIEW_RELAXED && shared_view_is_large();
-        int r = new ? load_nodes(k, subject) : -ENOMEM;
+        int r = new ? download_once(k, subject, from_any, &new->snapshot) : -ENOMEM;
 
-        if (r < 0)
-                return r;
-        shared_view_publish(NULL);
-        r = load_metadata(k, from_any ? choose_source(k, subject) : k->round->via, &new->snapshot, v);
+        /* During a rolling restart, the chosen broker can exit just after it has responded. */
+        if (r == -ECONNREFUSED || r == -ECONNRESET)
+                r = download_once(k, subject, from_any, &new->snapshot);
         if (r < 0)
                 return r;
         for (int32_t i = 0; i < v->n_nodes; i++)
