@@ -109,6 +109,8 @@ void api_control_resume(struct api *a);
 
 /* Until when (clock_mono_ms()) a stopping broker should stay for clients that have not left it yet. */
 int64_t api_linger_until_ms(struct api *a);
+/* Whether a quota still pauses a producer with acks=0, whose connection may hold records. [any thread] */
+bool api_has_unread_writes(struct api *a);
 
 /* on_request of the net servers (struct net_ops). @userdata: struct api. */
 void api_on_request(struct net_request *r, void *userdata);

@@ -4,6 +4,7 @@
 
 #include "api/forward_core.h"
 #include "api/relay.h"
+#include "api/session.h"
 #include "base/clock.h"
 #include "controller/controller.h"
 #include "group/call.h"
@@ -32,7 +33,8 @@ static struct client_activity activity_of(struct api *a)
                                         .transfer_ms = replica_manager_transfer_ms(a->env.replicas),
                                         .produced_ms = atomic_load(&a->produced_ms),
                                         .heartbeat_ms = atomic_load(&a->heartbeat_ms),
-                                        .stray_ms = atomic_load(&a->stray_ms)};
+                                        .stray_ms = atomic_load(&a->stray_ms),
+                                        .paused_until_ms = atomic_load(&a->paused_until_ms)};
 }
 
 int64_t api_linger_until_ms(struct api *a)
@@ -40,6 +42,11 @@ int64_t api_linger_until_ms(struct api *a)
         const struct client_activity activity = activity_of(a);
 
         return forward_linger_until_ms(&activity);
+}
+
+bool api_has_unread_writes(struct api *a)
+{
+        return atomic_load(&a->paused_until_ms) > clock_mono_ms();
 }
 
 /* Rarely a store, so that network threads do not contend for the cache line. */
@@ -72,6 +79,20 @@ static bool insists(struct api_request *r, struct wire_str name, int32_t partiti
 }
 
 /* --- Produce --- */
+
+bool forward_empties_connection(const struct api_request *r)
+{
+        return r->silent && atomic_load(&r->session->forwarded_silent) && may_forward(r);
+}
+
+static void note_pause(const struct api_request *r)
+{
+        int64_t old_ms = atomic_load(&r->api->paused_until_ms);
+
+        while (old_ms < r->throttled_until_ms &&
+               !atomic_compare_exchange_weak(&r->api->paused_until_ms, &old_ms, r->throttled_until_ms))
+                continue;
+}
 
 struct forwarded_produce {
         struct api_request *request;
@@ -137,6 +158,7 @@ static bool wants_batch(struct api_request *r, struct wire_str topic,
 
         if (r->silent) {
                 note(&r->api->stray_ms, r);
+                atomic_store(&r->session->forwarded_silent, true);
                 return true; /* its producer would never learn that the batch was dropped */
         }
         /* An idempotent producer must see every error, or its next batch could overtake this one. */
@@ -184,6 +206,8 @@ bool forward_produce(struct api_request *r, struct replica_response *res,
         if (!r->silent && r->header.api_version >= PRODUCE_HINT_VERSION)
                 return false;
         note(&r->api->produced_ms, r);
+        if (r->silent)
+                note_pause(r);
         if (!res->failed || !req || req->transactional_id.len > 0 || !may_forward(r))
                 return false;
         f = arena_alloc(&r->arena, 1, sizeof(*f));

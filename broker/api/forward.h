@@ -14,6 +14,10 @@ bool forward_produce(struct api_request *r, struct replica_response *res,
                      void (*done)(struct api_request *r, struct replica_response *res));
 bool forward_group_call(struct api_request *r, struct group_call *c); /* responds by itself */
 
+/* Whether @r has acks=0 and follows one that was forwarded. The rest of its connection must be read before
+ * the forwarding ends, so no quota may pause it. */
+bool forward_empties_connection(const struct api_request *r);
+
 /* Sends an admin request on to the controller, at any time, and responds with whatever that says. false: this
  * broker is the controller or knows of none, or the request was forwarded to it. */
 bool forward_to_controller(struct api_request *r);

@@ -10,11 +10,12 @@
 #include <stdint.h>
 
 struct client_activity {
-        int64_t window_ms;    /* leader.forwarding.ms */
-        int64_t transfer_ms;  /* the latest leadership transfer from this broker */
-        int64_t produced_ms;  /* the latest Produce whose response cannot name a new leader */
-        int64_t heartbeat_ms; /* the latest Heartbeat of a classic group that it coordinated */
-        int64_t stray_ms;     /* the latest request that was, or could soon be, forwarded */
+        int64_t window_ms;       /* leader.forwarding.ms */
+        int64_t transfer_ms;     /* the latest leadership transfer from this broker */
+        int64_t produced_ms;     /* the latest Produce whose response cannot name a new leader */
+        int64_t heartbeat_ms;    /* the latest Heartbeat of a classic group that it coordinated */
+        int64_t stray_ms;        /* the latest request that was, or could soon be, forwarded */
+        int64_t paused_until_ms; /* when the last quota pause of a producer with acks=0 ends */
 };
 
 bool forward_window_is_open(const struct client_activity *a, int64_t now_ms);

@@ -85,9 +85,9 @@ struct api {
         struct slog_gate refusals, freed, slow, failed_logins, denials, throttles, dir_moves, deferrals,
                 too_early;
         struct strays strays;    /* [any thread] */
-        struct strays insisting; /* [any thread] forward.c, as are the next four */
+        struct strays insisting; /* [any thread] forward.c, as are the next five */
         struct relay *relay;
-        _Atomic int64_t produced_ms, heartbeat_ms, stray_ms;
+        _Atomic int64_t produced_ms, heartbeat_ms, stray_ms, paused_until_ms;
         struct drain_wait *drain_wait;
         pthread_mutex_t lock;
         struct auto_create auto_create; /* lock */

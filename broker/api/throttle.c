@@ -1,5 +1,6 @@
 #include "api/throttle.h"
 
+#include "api/forward.h"
 #include "api/guards.h"
 #include "api/relay.h"
 #include "api/session.h"
@@ -67,7 +68,7 @@ static bool produce_is_exempt(struct api_request *r)
 
 void throttle_produce(struct api_request *r)
 {
-        if (any_quota(r) && !produce_is_exempt(r))
+        if (any_quota(r) && !produce_is_exempt(r) && !forward_empties_connection(r))
                 pause_client(r, charge(r, QUOTA_PRODUCE, r->net->frame.len).throttle_ms);
 }
 

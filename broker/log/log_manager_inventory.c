@@ -136,6 +136,14 @@ int manager_write_inventory(const struct log_manager *m, const struct managed_di
         return r < 0 ? r : fs_write_atomic(path, text.data, text.len);
 }
 
+bool log_manager_has_unverified(const struct log_manager *m)
+{
+        map_for_each (struct managed_log, l, m->logs)
+                if (l->continuity.epochs == 0)
+                        return true;
+        return false;
+}
+
 void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch)
 {
         size_t cursor = 0;

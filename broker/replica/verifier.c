@@ -30,7 +30,7 @@ struct verifier {
         size_t first, n_done;         /* the partition in hand is items[(first + n_done) % n] */
         int64_t offset, end_offset;   /* what remains of it; end_offset -1: not begun */
         int64_t segment_end;          /* the segment that ends there has been checked as a file */
-        int64_t pass_began_ms;
+        int64_t pass_began_ms, first_pass_ms;
         size_t next_spot;
 };
 
@@ -102,7 +102,7 @@ static bool continue_partition(struct verifier *v, struct partition *p)
 static int on_pass(struct loop *l, void *userdata)
 {
         struct verifier *v = userdata;
-        int64_t now_ms = loop_now_ms(l);
+        int64_t now_ms = loop_now_ms(l), next_ms;
 
         if (!v->pass.items && replica_snapshot(v->m, &v->pass) == 0) {
                 /* Each pass begins elsewhere, or a broker that restarts often would never reach some logs. */
@@ -122,8 +122,10 @@ static int on_pass(struct loop *l, void *userdata)
         }
         metric_add(&passes, v->pass.items != NULL);
         replica_snapshot_free(&v->pass);
-        loop_timer_arm(v->pass_timer,
-                       MAX(v->pass_began_ms + v->m->damage.verify_interval_ms - now_ms, debt_ms(v) + 1), 0);
+        /* A pass right after a crash reads only up to the high watermarks that the checkpoint had. */
+        next_ms = now_ms < v->first_pass_ms ? v->first_pass_ms
+                                            : v->pass_began_ms + v->m->damage.verify_interval_ms;
+        loop_timer_arm(v->pass_timer, MAX(next_ms - now_ms, debt_ms(v) + 1), 0);
         return 0;
 }
 
@@ -183,7 +185,14 @@ int verifier_new(struct replica_manager *m, struct loop *loop, struct verifier *
 
 void verifier_start(struct verifier *v)
 {
-        loop_timer_arm(v->pass_timer, MIN(FIRST_PASS_MS, v->m->damage.verify_interval_ms), 0);
+        int64_t delay_ms = MIN(FIRST_PASS_MS, v->m->damage.verify_interval_ms);
+
+        /* Recovery has read only the newest segments, and a drain may soon rely on all of them. */
+        if (log_manager_has_unverified(v->m->logs)) {
+                v->first_pass_ms = clock_mono_ms() + delay_ms;
+                delay_ms = 0;
+        }
+        loop_timer_arm(v->pass_timer, delay_ms, 0);
         loop_timer_arm(v->spot_timer, SPOT_INTERVAL_MS, SPOT_INTERVAL_MS);
 }
 

@@ -100,6 +100,11 @@ static void linger(struct server *s, int64_t at_least_ms)
         int64_t wait_ms = MAX(api_linger_until_ms(s->api) - clock_mono_ms(), at_least_ms);
 
         if (wait_ms <= 0) {
+                if (api_has_unread_writes(s->api))
+                        slog_warning(
+                                "handover-unread-writes",
+                                "stopping while a quota pauses a producer with acks=0; the records in its "
+                                "connection are lost. Raise the quota or leader.forwarding.ms");
                 server_take_down(s);
                 return;
         }

@@ -112,6 +112,19 @@ class FoundAtStartOrByReads(DamageCase):
                 self.assertEqual(self.read(topic), RECORDS, topic)
                 self.wait_repaired(topic, before[topic])
 
+    def test_old_segments_are_verified_immediately_after_a_crash(self):
+        self.fill("crashed")
+        victim = self.cluster[3]
+        before, path = self.stored(victim, "crashed"), segments(victim, "crashed")[1]
+        self.assertEqual(victim.stop(), 0)  # moves the recovery point behind the segment
+        victim.start()
+        victim.kill(missed=True)
+        flip(path, FLIPS["value"])
+        victim.start()
+        c.wait_for("it notices before its regular pass",
+                   lambda: self.events(victim, "log-damaged", dir=str(path.parent)), 40)
+        self.wait_repaired("crashed", before)
+
     def test_a_new_follower_reveals_corruption_on_the_leader(self):
         leader, follower = self.cluster[1], self.cluster[3]
         for name in FLIPS:

@@ -178,6 +178,24 @@ class StoppingCoordinator(Case):
         c.wait_for("it has stopped", lambda: not old.running())
 
 
+class OverQuota(Case):
+    config = Forwarding.config
+
+    def test_a_stop_forwards_the_records_that_wait_in_a_paused_connection(self):
+        r = self.cluster.client("configs", "alter", "--client-defaults", "--add-config", "producer_byte_rate=500",
+                                "--bootstrap", self.cluster.bootstrap)
+        self.assertEqual(r.returncode, 0, r.stderr)
+        c.wait_for("the quota applies", lambda: self.produce(k.batch([bytes(1000)]))
+                   and self.cluster[1].metric("stepdown_quota_throttle_seconds_count"))
+        expected = self.link.offset(self.topic, -1)[2] + 50
+        for _ in range(50):  # 100 s at the quota's rate
+            self.send_without_acks(bytes(1000))
+        self.assertEqual(self.cluster[1].stop(), 0)
+        with Link(self.cluster[2], 60) as link:
+            c.wait_for("all have arrived", lambda: link.offset(self.topic, -1)[2] == expected)
+        self.assertNotIn("handover-unread-writes", self.cluster[1].log)
+
+
 class Disabled(Case):
     config = {**PATIENT, "leader.forwarding.ms": 0}
 

@@ -6,6 +6,7 @@ import time
 import unittest
 
 import cluster as c
+import kafka_wire as k
 from harness import ClusterCase
 from quota_link import RECORDS, QuotaLink, is_throttled
 from secure_cluster import SecureCluster
@@ -117,6 +118,25 @@ class Users(ClusterCase):
             self.assertGreater(time.monotonic() - began, 2)
         self.assertEqual(cl.client("configs", "alter", "--user=alice", "--delete-config=SCRAM-SHA-512").returncode, 1)
         cl.must("topics", "list", "--command-config", cl.properties(cl.login("alice", "SCRAM-SHA-512")))
+
+
+class StopDuringPause(ClusterCase):
+    brokers, sidecars = 2, False
+    config = {**ClusterCase.config, "leader.forwarding.ms": 100}
+
+    def test_a_pause_that_outlasts_the_forwarding_is_reported(self):
+        broker, pauses = self.cluster[1], "stepdown_quota_throttle_seconds_count"
+        self.place("paused", [[1, 2]], min_isr=1)
+        r = self.cluster.client("configs", "alter", "--client-defaults", "--add-config", "producer_byte_rate=1",
+                                "--bootstrap", self.cluster.bootstrap)
+        self.assertEqual(r.returncode, 0, r.stderr)
+        c.wait_for("the quota applies", lambda: is_throttled(broker, "app", "paused"))
+        before = broker.metric(pauses)
+        with QuotaLink(broker, "app") as link:
+            link.send(0, 7, k.produce_body(7, [("paused", [(0, RECORDS)])], acks=0))
+            c.wait_for("the producer is paused", lambda: broker.metric(pauses) > before)
+            self.assertEqual(broker.stop(), 0)
+        self.assertIn("handover-unread-writes", broker.log)
 
 
 if __name__ == "__main__":

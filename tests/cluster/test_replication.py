@@ -174,6 +174,26 @@ class Replication(ClusterCase):
         self.undo(1)
         self.cluster.wait_in_sync()
 
+    def test_a_cancellation_keeps_the_replica_that_the_minimum_isr_needs(self):
+        self.place("needed", [[1, 2]], min_isr=2)
+        self.place("control", [[1, 2]], min_isr=1)
+        self.drain(4)  # so that it joins no ISR, and the moves stay in progress
+        self.addCleanup(self.undo, 4)
+        self.wait_drained(4)
+        self.cluster[2].kill(missed=True)
+        self.cluster.wait_brokers(3)
+        for topic in ("needed", "control"):
+            plan = self.plan(topic, {0: [1, 3, 4]})
+            self.ok("reassign", "--manual-assignment-json-file", plan, "--execute", "--additional")
+            c.wait_for("the new replica is in sync", lambda t=topic: 3 in self.cluster.partitions(t)[0]["isr"])
+            self.ok("reassign", "--manual-assignment-json-file", plan, "--cancel")
+        c.wait_for("the later cancellation is complete", lambda: self.replicas("control") == {0: [1, 2]})
+        self.assertEqual(sorted(self.cluster.partitions("needed")[0]["isr"]), [1, 3])
+        self.cluster[2].start()
+        self.wait_replicas("needed", {0: [1, 2]})
+        for topic in ("needed", "control"):
+            self.ok("topics", "delete", topic)
+
     def test_a_move_towards_a_broker_that_drains_waits_and_can_be_cancelled(self):
         self.place("waits", [[1, 2]])
         self.drain(4)

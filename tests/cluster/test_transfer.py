@@ -156,6 +156,22 @@ class LaggingSuccessor(DrainCase):
         self.wait_until_move_waits(times=2)
         self.assert_handed_over()
 
+    def test_a_damaged_leader_waits_and_then_reports_the_records_at_risk(self):
+        self.create()
+        with Link(self.cluster[LEADER], 60) as link:
+            self.assertEqual(link.produce(self.topic, k.batch())["error"], 0)
+            self.fault.write_text(f"hang:/{self.topic}-0/")
+            self.assertEqual(link.produce(self.topic, k.batch(), acks=1)["error"], 0)
+        (segment,) = (self.cluster[LEADER].dir / "data" / f"{self.topic}-0").glob("*.log")
+        with segment.open("r+b") as f:
+            f.write(bytes(61))  # the first batch's header
+        with Link(self.cluster[LEADER], 60) as link:
+            link.fetch(self.topic, 0)
+        line = f"Forced leadership of partition [{self.topic},0]"
+        c.wait_for("the move is reported",
+                   lambda: any(line in (b.dir / "data" / "state-change.log").read_text() for b in self.cluster.brokers))
+        self.assertEqual(self.leader(), SUCCESSOR)
+
     def test_a_move_forced_by_the_deadline_reports_the_records_at_risk(self):
         self.create()
         self.write_ahead_of_successor()

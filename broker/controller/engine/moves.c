@@ -14,7 +14,7 @@ static bool is_planned(const struct ctx_broker *leader, enum election_kind kind)
 {
         /* A leader that has reported itself hung or isolated cannot take part. */
         return (kind == ELECTION_DRAIN || kind == ELECTION_REASSIGN || kind == ELECTION_PREFERRED ||
-                kind == ELECTION_DEMOTED) &&
+                kind == ELECTION_DEMOTED || kind == ELECTION_SICK) &&
                leader->sender && !ctx_broker_is_unresponsive(leader);
 }
 
@@ -77,6 +77,7 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
                 return MOVE_WRITE;
         }
         f.supported = sender_may_transfer(leader->sender);
+        f.sick = to->kind == ELECTION_SICK;
         f.silent_since_ms = sender_waits_since_ms(leader->sender);
         if (leader->drain)
                 c->events->drain_limits(c, leader, &f);

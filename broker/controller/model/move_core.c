@@ -21,6 +21,9 @@ static bool must_force(const struct move *m, const struct move_facts *f)
         /* If the process ends first, the same records are lost and the partition goes offline too. */
         if (f->signalled && f->now_ms - m->since_ms >= PATIENCE_MS)
                 return true;
+        /* The records that the successor lacks may be the damaged ones, which it can never fetch. */
+        if (f->sick && f->now_ms - m->since_ms >= PATIENCE_MS)
+                return true;
         /* Even a late drain gives a healthy successor its chance, which takes milliseconds. */
         return f->deadline_ms > 0 && f->now_ms >= f->deadline_ms - DEADLINE_MARGIN_MS &&
                f->now_ms - m->since_ms >= SLOW_MS;

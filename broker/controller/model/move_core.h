@@ -31,6 +31,7 @@ struct move_facts {
         int64_t silent_since_ms; /* of the leader's oldest unanswered request; 0: it has none */
         int64_t deadline_ms;     /* of the drain that wants the move; 0: none */
         bool signalled;          /* the leader has received SIGTERM */
+        bool sick;               /* the leader is replaced because its log is damaged or its disk is full */
         int64_t now_ms;
 };
 

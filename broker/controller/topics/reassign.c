@@ -8,8 +8,8 @@
  *   over      --> the topic's znode names the target alone
  *
  * A cancellation is a reassignment to the origin, which does not wait for replicas that were out of sync
- * before. A draining broker gets into no ISR, so a reassignment towards it waits (D7); deletion of the topic
- * ends it. */
+ * before, unless min.insync.replicas needs them. A draining broker gets into no ISR, so a reassignment
+ * towards it waits (D7); deletion of the topic ends it. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -131,11 +131,35 @@ static bool target_in_sync(const struct ctx_partition *p)
         return true;
 }
 
+/* Whether the replicas that stay can do without those that are to be deleted. */
+static bool removal_is_safe(const struct ctx_partition *p)
+{
+        int32_t n_target = 0, n_reliable = 0;
+        bool deletes_complete_copy = false;
+
+        for (uint16_t i = 0; i < p->n_slots; i++) {
+                const struct ctx_slot *s = &p->slots[i];
+                bool in_isr = ctx_in_isr(p, s->broker_id);
+                bool serves = s->broker->alive && !s->dir_offline && !s->bounced && !ctx_slot_is_sick(s);
+                /* The stop of a draining broker may have been allowed because of a replica that leaves. */
+                bool stops = s->broker->drain || s->broker->stopping;
+
+                if (s->removing) {
+                        deletes_complete_copy |= (in_isr || s->eligible) && !s->damaged;
+                } else {
+                        n_target++;
+                        n_reliable += in_isr && serves && !stops;
+                }
+        }
+        /* A target that is smaller than min.insync.replicas is the operator's explicit choice. */
+        return !deletes_complete_copy || n_reliable >= MIN(p->topic->min_isr, n_target);
+}
+
 static bool ready(const struct controller *c, const struct ctx_partition *p)
 {
         struct ctx_assigned now[ASSIGNMENT_MAX];
 
-        return p->has_state && ctx_partition_online(&c->ctx, p) && target_can_lead(p) &&
+        return p->has_state && ctx_partition_online(&c->ctx, p) && target_can_lead(p) && removal_is_safe(p) &&
                (target_in_sync(p) || assignment_is_cancellation(now, assignment_of(p, now)));
 }
 

@@ -135,6 +135,19 @@ static void a_leader_that_has_stepped_down_leaves_the_risk_unknown(void **state)
         assert_int_equal(decide_at(&m, 1), MOVE_FORCE);
 }
 
+static void a_sick_leader_waits_four_seconds_for_its_successor(void **state)
+{
+        struct move m = reported(false, 7);
+        struct move_facts f = facts_at(3999);
+
+        (void)state;
+        f.sick = true;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        f.now_ms++;
+        assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
+        assert_int_equal(m.missing, 7);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -147,6 +160,7 @@ int main(void)
                 cmocka_unit_test(after_sigterm_a_move_waits_four_seconds_for_all_successors_together),
                 cmocka_unit_test(a_leader_that_does_not_respond_leaves_the_risk_unknown),
                 cmocka_unit_test(a_leader_that_has_stepped_down_leaves_the_risk_unknown),
+                cmocka_unit_test(a_sick_leader_waits_four_seconds_for_its_successor),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
