@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/slog.h"
+#include "log/log_producers.h"
 #include "log/produced_core.h"
 #include "wire/txn_marker.h"
 
@@ -156,9 +157,10 @@ static int write_group(struct partition_log *l, struct group *g, int64_t now_ms)
             atomic_load_explicit(&l->end_offset, memory_order_relaxed))
                 atomic_store_explicit(&l->unsynced_since_ms, now_ms, memory_order_relaxed);
         for (size_t i = 0; i < g->n; i++) {
-                r = log_producers_note(l, &g->metas[i], now_ms);
+                r = log_producers_note_in(&l->producers, &g->metas[i], now_ms);
                 assert(r == 0); /* reserved above */
         }
+        producer_state_charge(l->producers, log_producer_budget()); /* earlier, it could undo a reservation */
         atomic_store_explicit(&l->end_offset, g->metas[g->n - 1].last_offset + 1, memory_order_release);
         g->data += g->len;
         g->len = g->n = 0;

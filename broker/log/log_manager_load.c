@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/parse.h"
 #include "base/slog.h"
+#include "log/log_producers.h"
 #include "log/log_dir.h"
 #include "log/partition_log_internal.h"
 
@@ -255,6 +256,7 @@ static int load_all(struct log_manager *m, int threads, char **ret_error)
                 return -ENOMEM;
         while (map_next(m->logs, &cursor, NULL, NULL, &l))
                 logs[ld.n++] = l;
+        atomic_store(&log_producer_budget()->n_logs, (int64_t)ld.n);
         load_with_threads(&ld, threads);
         r = atomic_load(&ld.error);
         if (r == 0) {

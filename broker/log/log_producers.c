@@ -18,9 +18,22 @@
 #include "base/slog.h"
 #include "log/checkpoint.h"
 #include "log/log_dir.h"
+#include "log/log_producers.h"
 #include "wire/record_batch.h"
 
 #define SNAPSHOT_MAX (256u << 20)
+
+static struct producer_budget budget;
+
+struct producer_budget *log_producer_budget(void)
+{
+        return &budget;
+}
+
+size_t partition_log_evict_producers(struct partition_log *l, size_t keep, int64_t idle_since_ms)
+{
+        return l->producers ? producer_state_evict(l->producers, keep, idle_since_ms) : 0;
+}
 
 int log_producers_note_in(struct producer_state **producers, const struct batch_meta *b, int64_t now_ms)
 {
@@ -56,7 +69,10 @@ int log_producers_note_in(struct producer_state **producers, const struct batch_
 
 int log_producers_note(struct partition_log *l, const struct batch_meta *b, int64_t now_ms)
 {
-        return log_producers_note_in(&l->producers, b, now_ms);
+        int r = log_producers_note_in(&l->producers, b, now_ms);
+
+        producer_state_charge(l->producers, &budget);
+        return r;
 }
 
 int log_producers_reserve(struct partition_log *l, const struct batch_meta *b)
@@ -158,6 +174,7 @@ static int load_snapshot(struct partition_log *l, int64_t offset)
         l->producers = producer_state_free(l->producers);
         if (producer_state_count(s) > 0)
                 l->producers = TAKE_PTR(s);
+        producer_state_charge(l->producers, &budget);
         l->snapshot_offset = offset;
         return 0;
 }

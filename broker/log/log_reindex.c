@@ -6,6 +6,7 @@
 
 #include "log/log_damage.h"
 #include "log/log_damage_internal.h"
+#include "log/log_producers.h"
 #include "log/segment_verify.h"
 
 #define STEP_BYTES   (INT64_C(4) << 20)
@@ -148,6 +149,8 @@ static void finish(struct log_reindex *x)
         if (x->complete) {
                 write_snapshot(x, atomic_load(&l->end_offset));
                 exchange_producers(x);
+                x->producers = producer_state_free(x->producers);
+                producer_state_charge(l->producers, log_producer_budget());
                 log_producers_sweep(l);
         }
         for (size_t i = 0; i < l->segments.n; i++) {

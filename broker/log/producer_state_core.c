@@ -6,6 +6,7 @@
 
 #include "base/list.h"
 #include "base/map.h"
+#include "log/producer_budget_core.h"
 #include "wire/crc32c.h"
 
 #define SNAPSHOT_VERSION 1
@@ -16,7 +17,7 @@
 
 struct producer {
         int64_t id, last_append_ms, txn_first_offset, marker_offset;
-        struct list txn_node;
+        struct list txn_node, age_node;
         int32_t coordinator_epoch;
         int16_t epoch; /* -1: none seen, as after producer_state_reserve() */
         uint8_t n;
@@ -24,9 +25,23 @@ struct producer {
 };
 
 struct producer_state {
-        struct map *by_id;  /* struct producer, owned */
-        struct list in_txn; /* those with an open transaction, the oldest first */
+        struct map *by_id;              /* struct producer, owned */
+        struct list in_txn;             /* those with an open transaction, the oldest first */
+        struct list by_age;             /* all, the least recent first */
+        size_t n_peak;                  /* the most that by_id has held */
+        struct producer_budget *budget; /* NULL: a temporary copy */
+        int64_t n_charged;
 };
+
+static void refund(struct producer_state *s)
+{
+        int64_t n_removed = s->n_charged - (int64_t)map_count(s->by_id);
+
+        if (!s->budget || n_removed <= 0)
+                return;
+        atomic_fetch_sub(&s->budget->n_entries, n_removed);
+        s->n_charged -= n_removed;
+}
 
 struct producer_state *producer_state_new(void)
 {
@@ -35,6 +50,7 @@ struct producer_state *producer_state_new(void)
         if (!s)
                 return NULL;
         list_init(&s->in_txn);
+        list_init(&s->by_age);
         s->by_id = map_new();
         if (!s->by_id) {
                 free(s);
@@ -51,6 +67,8 @@ void producer_state_clear(struct producer_state *s)
         while (map_next(s->by_id, &cursor, NULL, NULL, &p))
                 free(p);
         map_clear(s->by_id);
+        refund(s);
+        list_init(&s->by_age);
         list_init(&s->in_txn);
 }
 
@@ -139,6 +157,8 @@ static int producer_get(struct producer_state *s, int64_t producer_id, struct pr
         int r;
 
         if (p) {
+                list_remove(&p->age_node);
+                list_push_back(&s->by_age, &p->age_node);
                 *ret = TAKE_PTR(p);
                 return 0;
         }
@@ -151,6 +171,8 @@ static int producer_get(struct producer_state *s, int64_t producer_id, struct pr
         r = map_put_int(s->by_id, producer_id, p);
         if (r < 0)
                 return r;
+        list_push_back(&s->by_age, &p->age_node);
+        s->n_peak = MAX(s->n_peak, map_count(s->by_id));
         *ret = TAKE_PTR(p);
         return 0;
 }
@@ -170,49 +192,70 @@ static void begin_epoch(struct producer *p, int16_t epoch)
         p->n = 0;
 }
 
-static int compare_times(const void *a, const void *b)
+static void forget(struct producer_state *s, struct producer *p)
 {
-        int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-        return (x > y) - (x < y);
+        list_remove(&p->age_node);
+        free(map_remove_int(s->by_id, p->id));
 }
 
-/* The time up to which a tenth of the producers were silent, or INT64_MIN when there is no memory to find
- * out: then the next update tries again. */
-static int64_t silent_until(const struct producer_state *s)
+/* A map never shrinks, so each partition would keep the memory of its busiest moment. */
+static void release_memory(struct producer_state *s)
 {
-        size_t n = map_count(s->by_id), i = 0, cursor = 0;
-        cleanup_with(freep) int64_t *times = calloc(n + 1, sizeof(*times));
-        void *p;
+        cleanup_with(map_freep) struct map *smaller = NULL;
 
-        if (!times)
-                return INT64_MIN;
-        while (map_next(s->by_id, &cursor, NULL, NULL, &p))
-                times[i++] = ((struct producer *)p)->last_append_ms;
-        qsort(times, n, sizeof(*times), compare_times);
-        return times[n / 10];
+        refund(s);
+        if (map_count(s->by_id) >= s->n_peak / 2)
+                return;
+        smaller = map_new();
+        if (!smaller)
+                return; /* the old map still works */
+        map_for_each (struct producer, p, s->by_id)
+                if (map_put_int(smaller, p->id, p) < 0)
+                        return;
+        map_free(s->by_id);
+        s->by_id = TAKE_PTR(smaller);
+        s->n_peak = map_count(s->by_id);
 }
 
-/* Not @keep, and none that is reserved: an append is going on with it. */
-static void forget_some(struct producer_state *s, const struct producer *keep)
+size_t producer_state_evict(struct producer_state *s, size_t keep, int64_t idle_since_ms)
 {
-        size_t cursor = 0, left = map_count(s->by_id) / 10;
-        int64_t until_ms = silent_until(s);
-        void *value;
+        struct list *node = s->by_age.next;
+        size_t n = 0;
 
-        while (left > 0 && map_next(s->by_id, &cursor, NULL, NULL, &value)) {
-                struct producer *p = value;
+        for (size_t left = map_count(s->by_id); left > keep; left--) {
+                struct producer *p = list_entry(node, struct producer, age_node);
+                bool reserved = p->epoch < 0;
 
-                if (p == keep || p->epoch < 0 || p->txn_first_offset >= 0 || p->last_append_ms > until_ms)
+                node = node->next;
+                /* The last stable offset depends on every open transaction. */
+                if (reserved || p->txn_first_offset >= 0)
                         continue;
-                (void)map_remove_int(s->by_id, p->id); /* it is @p */
-                free(p);
-                left--;
+                if (p->last_append_ms > idle_since_ms)
+                        break;
+                forget(s, p);
+                n++;
         }
+        if (s->budget)
+                atomic_fetch_add(&s->budget->n_evicted, (int64_t)n);
+        release_memory(s);
+        return n;
 }
 
-int producer_state_update(struct producer_state *s, int64_t producer_id, int16_t epoch,
-                          const struct producer_batch *b)
+void producer_state_charge(struct producer_state *s, struct producer_budget *budget)
+{
+        int64_t n_added = s ? (int64_t)map_count(s->by_id) - s->n_charged : 0;
+
+        if (n_added == 0)
+                return;
+        s->budget = budget;
+        s->n_charged += n_added;
+        atomic_fetch_add(&budget->n_entries, n_added);
+        (void)producer_state_evict(s, (size_t)producer_budget_allowance(budget, s->n_charged, n_added),
+                                   INT64_MAX);
+}
+
+static int add_batch(struct producer_state *s, int64_t producer_id, int16_t epoch,
+                     const struct producer_batch *b)
 {
         struct producer *p;
         int r = producer_get(s, producer_id, &p);
@@ -226,9 +269,17 @@ int producer_state_update(struct producer_state *s, int64_t producer_id, int16_t
         }
         p->batches[p->n++] = *b;
         p->last_append_ms = b->timestamp_ms;
-        if (map_count(s->by_id) > PRODUCERS_MAX)
-                forget_some(s, p);
         return 0;
+}
+
+int producer_state_update(struct producer_state *s, int64_t producer_id, int16_t epoch,
+                          const struct producer_batch *b)
+{
+        int r = add_batch(s, producer_id, epoch, b);
+
+        if (map_count(s->by_id) > PRODUCERS_MAX)
+                (void)producer_state_evict(s, PRODUCERS_MAX, INT64_MAX);
+        return r;
 }
 
 int producer_state_marker(struct producer_state *s, int64_t producer_id, int16_t epoch, int64_t now_ms)
@@ -292,10 +343,10 @@ size_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t m
 
                 if (p->txn_first_offset >= 0 || now_ms - p->last_append_ms <= max_age_ms)
                         continue;
-                (void)map_remove_int(s->by_id, p->id); /* it is @p */
-                free(p);
+                forget(s, p);
                 n++;
         }
+        release_memory(s);
         return n;
 }
 
@@ -424,7 +475,7 @@ static int decode_entry(struct producer_state *s, const uint8_t *at)
         b.first_sequence = b.last_sequence >= b.offset_delta
                                    ? b.last_sequence - b.offset_delta
                                    : INT32_MAX - (b.offset_delta - b.last_sequence - 1);
-        return producer_state_update(s, id, epoch, &b);
+        return add_batch(s, id, epoch, &b);
 }
 
 static void decode_txn(struct producer_state *s, const uint8_t *entry)
@@ -436,6 +487,38 @@ static void decode_txn(struct producer_state *s, const uint8_t *entry)
         first_offset = take64(&at);
         if (first_offset >= 0)
                 producer_state_begin_txn(s, id, first_offset);
+}
+
+/* A replay gives all its batches the same time, so the offset decides between equal times. */
+static int compare_ages(const void *a, const void *b)
+{
+        const struct producer *p = *(struct producer *const *)a, *q = *(struct producer *const *)b;
+        int64_t x = p->last_append_ms, y = q->last_append_ms;
+
+        if (x == y) {
+                x = p->n > 0 ? p->batches[p->n - 1].last_offset : -1;
+                y = q->n > 0 ? q->batches[q->n - 1].last_offset : -1;
+        }
+        return (x > y) - (x < y);
+}
+
+/* The entries of a snapshot are in no order. */
+static int sort_by_age(struct producer_state *s)
+{
+        cleanup_with(freep) struct producer **all =
+                calloc(map_count(s->by_id) + 1, sizeof(struct producer *));
+        size_t n = 0;
+
+        if (!all)
+                return -ENOMEM;
+        map_for_each (struct producer, p, s->by_id)
+                all[n++] = p;
+        qsort(all, n, sizeof(struct producer *), compare_ages);
+        for (size_t i = 0; i < n; i++) {
+                list_remove(&all[i]->age_node);
+                list_push_back(&s->by_age, &all[i]->age_node);
+        }
+        return 0;
 }
 
 int producer_state_decode(struct producer_state *s, const uint8_t *data, size_t len)
@@ -458,7 +541,10 @@ int producer_state_decode(struct producer_state *s, const uint8_t *data, size_t 
                 if (r == 0)
                         decode_txn(s, at);
         }
+        if (r == 0)
+                r = sort_by_age(s);
         if (r < 0)
                 producer_state_clear(s);
+        (void)producer_state_evict(s, PRODUCERS_MAX, INT64_MAX);
         return r;
 }

@@ -13,9 +13,7 @@
 
 #define PRODUCER_BATCHES 5 /* as many as clients may have in flight with idempotence */
 
-/* A batch of a hundred bytes with a producer id of its own costs three hundred for a day. Past so many the
- * tenth that was longest silent is forgotten, as after the expiration: who sends again within minutes is not
- * among them unless there are as many others that do. */
+/* Per partition, which bounds the size of a snapshot. Beyond it the least recent producer is evicted. */
 #define PRODUCERS_MAX 10000
 
 struct producer_batch {
@@ -23,6 +21,7 @@ struct producer_batch {
         int64_t last_offset, timestamp_ms; /* the broker's clock at the append */
 };
 
+struct producer_budget;
 struct producer_state;
 
 struct producer_state *producer_state_new(void); /* NULL: out of memory */
@@ -74,6 +73,12 @@ void producer_state_end_txn(struct producer_state *s, int64_t producer_id, int32
 int64_t producer_state_oldest_txn(const struct producer_state *s, int64_t except_id);
 /* Forget producers whose last append is older than @max_age_ms. Returns how many. */
 size_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t max_age_ms);
+/* Forgets the producers that are not among the @keep most recent, have no open transaction, and have not
+ * appended after @idle_since_ms. Returns how many. */
+size_t producer_state_evict(struct producer_state *s, size_t keep, int64_t idle_since_ms);
+/* Charges the producers added since the last call to @budget, and evicts as many as it requires. @budget is
+ * the same in every call, and outlives @s. @s may be NULL. */
+void producer_state_charge(struct producer_state *s, struct producer_budget *budget);
 
 /* A snapshot, Kafka's version 1, big-endian:
  *   version i16, CRC-32C u32 of what follows, count i32, then an entry

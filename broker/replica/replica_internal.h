@@ -132,6 +132,11 @@ void replica_remove(struct replica_manager *m, struct partition *p);
 void replica_set_endpoint(struct replica_manager *m, int32_t id, struct wire_str host, int32_t port);
 bool replica_endpoint_of(struct replica_manager *m, int32_t id, struct replica_endpoint *ret);
 
+/* --- replica_producers.c --- */
+/* Evicts producers until their budget has room again, and updates its metrics. [housekeeping thread] */
+void replica_trim_producers(struct replica_manager *m);
+void replica_producers_register_metrics(void);
+
 /* --- replica_txn.c --- */
 /* The longest time for which these calls have seen a led partition's last stable offset stay in one place
  * below its high watermark. [housekeeping thread] */

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "log/log_producers.h"
 #include "base/throttled_list.h"
 #include "wire/error.h"
 
@@ -168,6 +169,7 @@ int replica_add(struct replica_manager *m, const char *topic, int32_t index, str
         k = replica_key(topic, strlen(topic), index);
         pthread_rwlock_wrlock(&m->map_lock);
         r = map_put(m->partitions, k.bytes, k.len, p);
+        atomic_store(&log_producer_budget()->n_logs, (int64_t)map_count(m->partitions));
         pthread_rwlock_unlock(&m->map_lock);
         if (r < 0)
                 return r;

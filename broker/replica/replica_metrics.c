@@ -121,6 +121,7 @@ void replica_metrics_take(struct replica_manager *m)
         replica_manager_get_counts(m, &n);
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
                 metric_set(&x->counts[i], *(const int32_t *)((const char *)&n + rows[i].member));
+        replica_trim_producers(m);
         metric_set(&stalled, replica_stalled_ms(m, clock_mono_ms()) / 1000);
         for (size_t i = 0; i < x->n_dirs; i++)
                 take_dir(&x->dirs[i], log_manager_dir_failed(m->logs, i));
@@ -169,6 +170,7 @@ int replica_metrics_new(const struct log_manager *logs, struct replica_metrics *
                 metrics_register(&x->counts[i]);
         }
         metrics_register(&stalled);
+        replica_producers_register_metrics();
         *ret = TAKE_PTR(x);
         return 0;
 }

@@ -1,13 +1,26 @@
-/* DescribeProducers: the idempotent producers that a replica, leader or follower, remembers. */
+/* The idempotent producers that replicas remember: DescribeProducers, and trimming them to their budget. */
 #include "replica/replica_internal.h"
 
 #include <errno.h>
 
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "log/log_producers.h"
 #include "log/producer_state_core.h"
 #include "wire/describe_producers.h"
 
 /* A request may name a partition any number of times. */
 #define RESPONSE_PRODUCERS_MAX 1000000
+/* By default, librdkafka retries a batch for five minutes and the Java client for two. */
+#define IDLE_MS (INT64_C(5) * 60 * 1000)
+
+METRIC_GAUGE(entries, "stepdown_producer_entries",
+             "Producers that local replicas remember, once per replica");
+METRIC_GAUGE(entry_limit, "stepdown_producer_entry_limit", "The budget for stepdown_producer_entries");
+METRIC_COUNTER(evictions, "stepdown_producer_evictions_total",
+               "Producer entries that a limit removed before they expired");
+METRIC_COUNTER(idle_evictions, "stepdown_producer_idle_evictions_total",
+               "Those of the evictions whose producer is known to have been idle for five minutes");
 
 static void add_producer(const struct producer_summary *p, void *userdata)
 {
@@ -87,4 +100,50 @@ int replica_manager_describe_producers(struct replica_manager *m,
                 }
         }
         return 0;
+}
+
+/* Lowers a common limit step by step, so the replicas with the most producers are trimmed first. */
+static int64_t trim(const struct replica_snapshot *s, int64_t idle_since_ms)
+{
+        const struct producer_budget *budget = log_producer_budget();
+        int64_t keep = PRODUCERS_MAX, share = producer_budget_share(budget), n = 0;
+
+        while (keep > share && producer_budget_needs_trim(budget)) {
+                keep = MAX(keep * 3 / 4, share);
+                for (size_t i = 0; i < s->n && producer_budget_needs_trim(budget); i++) {
+                        struct partition *p = s->items[i];
+
+                        pthread_mutex_lock(&p->lock);
+                        if (p->log)
+                                n += (int64_t)partition_log_evict_producers(p->log, (size_t)keep,
+                                                                            idle_since_ms);
+                        pthread_mutex_unlock(&p->lock);
+                }
+        }
+        return n;
+}
+
+void replica_trim_producers(struct replica_manager *m)
+{
+        struct producer_budget *budget = log_producer_budget();
+        struct replica_snapshot s;
+
+        if (producer_budget_needs_trim(budget) && replica_snapshot(m, &s) == 0) {
+                atomic_store(&budget->n_logs, (int64_t)s.n);
+                /* An idle producer has no batch left to retry, so forgetting it cannot cause a duplicate. */
+                metric_add(&idle_evictions, trim(&s, clock_real_ms() - IDLE_MS));
+                (void)trim(&s, INT64_MAX);
+                replica_snapshot_free(&s);
+        }
+        metric_set(&entries, atomic_load(&budget->n_entries));
+        metric_set(&entry_limit, budget->max_entries);
+        metric_set(&evictions, atomic_load(&budget->n_evicted));
+}
+
+void replica_producers_register_metrics(void)
+{
+        metrics_register(&entries);
+        metrics_register(&entry_limit);
+        metrics_register(&evictions);
+        metrics_register(&idle_evictions);
 }

@@ -9,6 +9,7 @@
 #include "base/fs.h"
 #include "base/processors.h"
 #include "base/slog.h"
+#include "log/log_producers.h"
 #include "server/descriptors.h"
 #include "server/dynamic_config.h"
 
@@ -58,6 +59,7 @@ static int load_logs(void *userdata)
         int r;
 
         server_log_defaults(c, &o.defaults);
+        log_producer_budget()->max_entries = producer_budget_for_memory(c->memory_limit_bytes);
         r = log_manager_open(&o, NULL, &s->logs, &s->work_error);
         if (r == 0)
                 keeper_load(&keeper, &s->loaded_backup);

@@ -11,6 +11,7 @@ import kafka_wire as k
 from group_link import serving_coordinator
 from harness import PATIENT, ClusterCase, connect
 from kafka_link import Link
+from producer_churn import Churn
 from txn_link import TRANSACTIONAL, Producer, only_error, topic_list
 
 PRODUCE, LIST_OFFSETS, METADATA, OFFSET_COMMIT, OFFSET_FETCH, API_VERSIONS = 0, 2, 3, 8, 9, 18
@@ -179,6 +180,23 @@ class Memory(OneBroker):
         self.assertEqual(only_error(r), 0)
         self.link.ask(OFFSET_FETCH, 2, k.string("g") + topic_list(t, [k.i32(0)] * 1000))
         self.assert_rejected(OFFSET_FETCH, 2, k.string("g") + topic_list(t, [k.i32(0)] * 5000))
+
+
+class ProducerBudget(ClusterCase):
+    brokers, sidecars = 1, False
+    config = {**ClusterCase.config, "memory.limit.bytes": 64 << 20}
+
+    def test_churn_stays_within_the_budget_and_an_active_producer_is_remembered(self):
+        broker, entries = self.cluster[1], "stepdown_producer_entries"
+        self.cluster.create_topic("churn", 100, 1)
+        churn, limit = Churn(broker, "churn", 100), broker.metric("stepdown_producer_entry_limit")
+        churn.run(600, partitions_each=100)
+        c.wait_for("the excess is evicted",
+                   lambda: broker.metric("stepdown_producer_evictions_total") >= 60000 - limit * 5 / 8)
+        broker.kill(missed=True)
+        broker.start()
+        self.assertTrue(0 < broker.metric(entries) <= limit < 60000)
+        churn.check_retry()
 
 
 if __name__ == "__main__":

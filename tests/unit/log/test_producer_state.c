@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "log/producer_budget_core.h"
 #include "log/producer_state_core.h"
 
 static struct producer_batch batch(int32_t first, int32_t n, int64_t last_offset, int64_t now)
@@ -211,6 +212,56 @@ static void so_many_producers_are_known_and_the_silent_go_first(void **state)
         assert_int_equal(producer_state_update(s, 999999, 0, &b), 0);
 }
 
+#define FIRST_ID INT64_C(1800000000000000)
+
+static void add_charged(struct producer_state *s, struct producer_budget *budget, int64_t n)
+{
+        for (int64_t i = 0; i < n; i++) {
+                add(s, FIRST_ID + i, 0, 0, 1, i);
+                producer_state_charge(s, budget);
+        }
+}
+
+static void a_log_has_its_share_when_another_has_filled_the_pool(void **state)
+{
+        struct producer_budget budget = {.max_entries = 400, .n_logs = 2};
+        struct producer_state *first = producer_state_new(), *second = producer_state_new();
+
+        (void)state;
+        add_charged(first, &budget, 1000);
+        add_charged(second, &budget, 1000);
+        assert_int_equal(producer_state_count(first), 300);
+        assert_int_equal(producer_state_count(second), 50);
+        assert_int_equal(check(second, FIRST_ID + 950, 0, 0, 1), 1);
+        assert_int_equal(budget.n_evicted, 2000 - 350);
+        assert_true(producer_budget_needs_trim(&budget));
+        assert_int_equal(producer_state_expire(first, 2000, 1), 300);
+        assert_int_equal(budget.n_entries, 50);
+        assert_false(producer_budget_needs_trim(&budget));
+        producer_state_free(first);
+        producer_state_free(second);
+        assert_int_equal(budget.n_entries, 0);
+}
+
+static void eviction_spares_recent_producers_and_open_transactions_after_a_snapshot(void **state)
+{
+        cleanup_with(producer_state_freep) struct producer_state *s = producer_state_new();
+        cleanup_with(buf_donep) struct buf bytes = {0};
+
+        (void)state;
+        for (int64_t id = 0; id < 100; id++)
+                add(s, id, 0, 0, 1, id);
+        producer_state_begin_txn(s, 3, 3);
+        add(s, 50, 0, 1, 1, 100);
+        assert_int_equal(producer_state_encode(s, &bytes), 0);
+        assert_int_equal(producer_state_decode(s, bytes.data, bytes.len), 0);
+        assert_int_equal(producer_state_evict(s, 2, 999), 0);
+        assert_int_equal(producer_state_evict(s, 2, 1000), 97);
+        assert_int_equal(check(s, 50, 0, 1, 1), 1);
+        assert_int_equal(check(s, 99, 0, 0, 1), 1);
+        assert_int_equal(producer_state_oldest_txn(s, -1), 3);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -223,6 +274,8 @@ int main(void)
                 cmocka_unit_test(the_bytes_are_kafkas),
                 cmocka_unit_test(a_snapshot_with_any_byte_changed_or_missing_is_refused),
                 cmocka_unit_test(so_many_producers_are_known_and_the_silent_go_first),
+                cmocka_unit_test(a_log_has_its_share_when_another_has_filled_the_pool),
+                cmocka_unit_test(eviction_spares_recent_producers_and_open_transactions_after_a_snapshot),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
