@@ -48,10 +48,12 @@ static int add_topic(struct markers *all, const struct txn_marker *marker, const
         *to = (struct txn_topic_result){t->name, {results, t->partitions.n}};
         for (int32_t i = 0; i < t->partitions.n; i++) {
                 results[i].partition_index = t->partitions.items[i];
-                m[i] = (struct partition_marker){
-                        .write = {*marker, t->name, t->partitions.items[i], on_written},
-                        .all = all,
-                        .error = &results[i].error_code};
+                m[i] = (struct partition_marker){.write = {.marker = *marker,
+                                                           .topic = t->name,
+                                                           .partition = t->partitions.items[i],
+                                                           .done = on_written},
+                                                 .all = all,
+                                                 .error = &results[i].error_code};
                 list_push_back(&all->writes, &m[i].node);
                 all->unanswered++;
         }

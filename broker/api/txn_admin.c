@@ -53,13 +53,6 @@ void api_handle_describe_transactions(struct api_request *r)
         txn_coordinator_submit(r->api->env.transactions, q);
 }
 
-static int compare_ids(const void *a, const void *b)
-{
-        int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-        return (x > y) - (x < y);
-}
-
 static int compare_names(const void *a, const void *b)
 {
         return wire_str_compare(*(const struct wire_str *)a, *(const struct wire_str *)b);
@@ -71,10 +64,6 @@ static bool passes(const struct list_transactions_request *req, const struct des
         if (req->state_filters.n > 0 &&
             !bsearch(&d->state, req->state_filters.items, (size_t)req->state_filters.n, sizeof(d->state),
                      compare_names))
-                return false;
-        if (req->producer_id_filters.n > 0 &&
-            !bsearch(&d->producer_id, req->producer_id_filters.items, (size_t)req->producer_id_filters.n,
-                     sizeof(d->producer_id), compare_ids))
                 return false;
         return req->duration_filter < 0 || d->start_time_ms < now_ms - req->duration_filter;
 }
@@ -136,6 +125,8 @@ void api_handle_list_transactions(struct api_request *r)
                       compare_names);
         if (req->producer_id_filters.n > 0)
                 qsort(req->producer_id_filters.items, (size_t)req->producer_id_filters.n, sizeof(int64_t),
-                      compare_ids);
+                      txn_compare_producer_ids);
+        q->ops->listed_ids = req->producer_id_filters.items;
+        q->ops->n_listed_ids = req->producer_id_filters.n;
         txn_coordinator_submit(r->api->env.transactions, q);
 }

@@ -227,7 +227,7 @@ void group_coordinator_write_marker(struct group_coordinator *c, struct marker_w
                 return;
         }
         *m = (struct marker_request){
-                .request = {.call = {.key = KEY_WRITE_TXN_MARKERS, .request = &w->marker},
+                .request = {.call = {.key = KEY_WRITE_TXN_MARKERS, .request = w},
                             .done = on_marker_done,
                             .coordinator = c,
                             .task = {.fn = on_marker, .userdata = m},

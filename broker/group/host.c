@@ -51,11 +51,11 @@ void group_host_flush(struct internal_host *h)
 
 static int16_t write_marker(struct internal_host *h, struct group_part *p)
 {
-        const struct txn_marker *m = p->call->request;
-        int16_t error = internal_log_append_marker(h->log, m);
+        const struct marker_write *w = p->call->request;
+        int16_t error = internal_log_append_marker(h->log, w);
 
         if (error == KAFKA_NONE) {
-                pending_end(h->shard, m->producer_id, m->commit);
+                pending_end(h->shard, w->marker.producer_id, w->marker.commit);
                 shard_reply(h->shard, p, KAFKA_NONE);
         }
         return error;

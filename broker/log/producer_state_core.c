@@ -116,6 +116,18 @@ void producer_state_each(const struct producer_state *s,
                         fn(&summary, userdata);
 }
 
+void producer_state_each_open(const struct producer_state *s,
+                              void (*fn)(const struct producer_summary *p, void *userdata), void *userdata)
+{
+        struct producer_summary summary;
+
+        if (!s)
+                return;
+        list_for_each (node, &s->in_txn)
+                if (producer_state_find(s, list_entry(node, struct producer, txn_node)->id, &summary))
+                        fn(&summary, userdata);
+}
+
 int32_t producer_sequence_add(int32_t sequence, int32_t n)
 {
         return sequence > INT32_MAX - n ? n - (INT32_MAX - sequence) - 1 : sequence + n;

@@ -42,6 +42,9 @@ struct producer_summary {
 /* At most producer_state_count() calls, in no order. */
 void producer_state_each(const struct producer_state *s,
                          void (*fn)(const struct producer_summary *p, void *userdata), void *userdata);
+/* The same for those with an open transaction. @s may be NULL. */
+void producer_state_each_open(const struct producer_state *s,
+                              void (*fn)(const struct producer_summary *p, void *userdata), void *userdata);
 
 /* The sequence @n records after @sequence: MAX_INT is followed by 0. */
 int32_t producer_sequence_add(int32_t sequence, int32_t n);

@@ -185,11 +185,19 @@ int16_t internal_log_append(struct internal_log *l, const struct txn_producer *t
         return error;
 }
 
-int16_t internal_log_append_marker(struct internal_log *l, const struct txn_marker *m)
+int16_t internal_log_append_marker(struct internal_log *l, const struct marker_write *w)
 {
         cleanup_with(buf_donep) struct buf batch = {0};
+        int16_t error = KAFKA_NOT_LEADER_OR_FOLLOWER;
 
-        if (txn_marker_build(m, clock_real_ms(), &batch) < 0)
+        /* The caller is the only writer, so the result still holds at the append. */
+        pthread_mutex_lock(&l->partition->lock);
+        if (leads(l))
+                error = partition_marker_error(l->partition, w);
+        pthread_mutex_unlock(&l->partition->lock);
+        if (error != KAFKA_NONE)
+                return error;
+        if (txn_marker_build(&w->marker, clock_real_ms(), &batch) < 0)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
         return append_batch(l, &batch);
 }
@@ -204,5 +212,7 @@ int16_t internal_log_guard_error(struct internal_log *l, const struct txn_produc
         if (leads(l))
                 error = partition_guard_error(l->partition, &b, g);
         pthread_mutex_unlock(&l->partition->lock);
+        if (error == KAFKA_NOT_ENOUGH_REPLICAS)
+                return KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* what clients retry at a coordinator */
         return error == KAFKA_NOT_LEADER_OR_FOLLOWER ? KAFKA_NOT_COORDINATOR : error;
 }

@@ -3,6 +3,7 @@
  * elections, resignations and high watermark moves. One thread uses a handle. */
 #pragma once
 
+#include "replica/marker_write.h"
 #include "replica/txn_guard.h"
 #include "wire/txn_marker.h"
 
@@ -37,7 +38,7 @@ void internal_log_mark_loaded(struct internal_log *l);
  * be NULL. */
 int16_t internal_log_append(struct internal_log *l, const struct txn_producer *transaction,
                             const struct record_spec *records, size_t n) must_check;
-int16_t internal_log_append_marker(struct internal_log *l, const struct txn_marker *m) must_check;
+int16_t internal_log_append_marker(struct internal_log *l, const struct marker_write *w) must_check;
 /* Whether the producer may append now. */
 int16_t internal_log_guard_error(struct internal_log *l, const struct txn_producer *p,
                                  const struct txn_guard *g) must_check;

@@ -9,4 +9,7 @@ struct marker_write {
         int32_t partition;
         /* Once, on any thread, when the marker is replicated or has failed. */
         void (*done)(struct marker_write *w, int16_t error);
+        /* The marker is only for the open transaction that begins at this offset, and fails otherwise. */
+        bool conditional;
+        int64_t txn_first_offset;
 };

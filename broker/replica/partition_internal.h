@@ -30,6 +30,8 @@ int16_t partition_refused_before(struct partition *p, const uint8_t *data, size_
 /* Whether a leader may append a transactional batch of @b's producer. */
 int16_t partition_guard_error(const struct partition *p, const struct record_batch *b,
                               const struct txn_guard *g);
+/* Why @w must not end its producer's open transaction, or KAFKA_NONE. */
+int16_t partition_marker_error(const struct partition *p, const struct marker_write *w);
 /* KIP-320: -1 is not checked. */
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch);
 

@@ -215,6 +215,11 @@ bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic,
                                const struct record_batch *b, struct txn_guard *ret);
 /* Not for internal topics. @w lives until its callback. */
 void replica_manager_write_marker(struct replica_manager *m, struct marker_write *w);
+/* Passes @fn the marker that would abort each open transaction of the led partitions, under the partition's
+ * lock. */
+void replica_manager_each_open_txn(struct replica_manager *m,
+                                   void (*fn)(const struct marker_write *abort_marker, void *userdata),
+                                   void *userdata);
 /* Consumers (replica id < 0) read up to the high watermark or the last stable offset, followers up to the log
  * end. With sessions (KIP-227), see fetch_session.h. */
 void replica_manager_fetch(struct replica_manager *m, const struct fetch_request *req,

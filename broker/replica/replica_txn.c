@@ -39,7 +39,7 @@ bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic,
 int16_t partition_guard_error(const struct partition *p, const struct record_batch *b,
                               const struct txn_guard *g)
 {
-        struct producer_summary known = {.marker_offset = -1, .epoch = -1};
+        struct producer_summary known = {.txn_first_offset = -1, .marker_offset = -1, .epoch = -1};
 
         if (is_open(p, b))
                 return KAFKA_NONE;
@@ -50,7 +50,26 @@ int16_t partition_guard_error(const struct partition *p, const struct record_bat
                 return g->error;
         if (g->term != p->term)
                 return KAFKA_NOT_LEADER_OR_FOLLOWER;
+        /* The coordinator has lost a transaction of an earlier epoch, and this one's commit would publish its
+         * records. The producer retries until it is aborted (txn/orphans.h). */
+        if (known.txn_first_offset >= 0)
+                return KAFKA_NOT_ENOUGH_REPLICAS;
         return known.marker_offset >= g->end_offset ? KAFKA_INVALID_TXN_STATE : KAFKA_NONE;
+}
+
+int16_t partition_marker_error(const struct partition *p, const struct marker_write *w)
+{
+        struct producer_summary known = {.txn_first_offset = -1};
+
+        (void)producer_state_find(partition_log_producers(p->log), w->marker.producer_id, &known);
+        /* That transaction has ended meanwhile, and the producer's next one may be open. */
+        if (w->conditional && known.txn_first_offset != w->txn_first_offset)
+                return KAFKA_INVALID_TXN_STATE;
+        /* A commit has the epoch of its records, so these belong to a lost transaction. The coordinator
+         * retries until that is aborted. */
+        if (w->marker.commit && known.txn_first_offset >= 0 && known.epoch < w->marker.producer_epoch)
+                return KAFKA_NOT_ENOUGH_REPLICAS;
+        return KAFKA_NONE;
 }
 
 struct marker_op {
@@ -101,6 +120,8 @@ static void append_marker(struct replica_manager *m, struct marker_op *op, struc
         pthread_mutex_lock(&p->lock);
         op->append.term = p->term;
         op->append.error = partition_write_error(p, lease, -1);
+        if (op->append.error == KAFKA_NONE)
+                op->append.error = partition_marker_error(p, op->write);
         if (op->append.error == KAFKA_NONE) {
                 p->leader.may_commit = lease;
                 partition_append_locked(p, partition_log_append_coordinator, batch->data, batch->len,
@@ -134,6 +155,49 @@ void replica_manager_write_marker(struct replica_manager *m, struct marker_write
         op->wait.key = &op->p->produce_key;
         append_marker(m, op, &batch);
         purgatory_try_or_wait(m->produce, &op->base, &op->wait, 1, MARKER_TIMEOUT_MS);
+}
+
+struct open_txn_walk {
+        const struct partition *p;
+        void (*fn)(const struct marker_write *abort_marker, void *userdata);
+        void *userdata;
+};
+
+static void on_open_txn(const struct producer_summary *producer, void *userdata)
+{
+        const struct open_txn_walk *walk = userdata;
+        const struct marker_write w = {
+                .marker = {.producer_id = producer->id,
+                           .producer_epoch = producer->epoch,
+                           .coordinator_epoch = MAX(producer->coordinator_epoch, 0)},
+                .topic = wire_str(walk->p->topic),
+                .partition = walk->p->index,
+                .conditional = true,
+                .txn_first_offset = producer->txn_first_offset,
+        };
+
+        walk->fn(&w, walk->userdata);
+}
+
+void replica_manager_each_open_txn(struct replica_manager *m,
+                                   void (*fn)(const struct marker_write *abort_marker, void *userdata),
+                                   void *userdata)
+{
+        struct replica_snapshot s;
+
+        if (replica_snapshot(m, &s) < 0)
+                return;
+        for (size_t i = 0; i < s.n; i++) {
+                struct partition *p = s.items[i];
+
+                pthread_mutex_lock(&p->lock);
+                /* In a damaged log, the marker may be among the records that a repair brings back. */
+                if (p->role == REPLICA_LEADER && !atomic_load(&p->damaged))
+                        producer_state_each_open(partition_log_producers(p->log), on_open_txn,
+                                                 &(struct open_txn_walk){p, fn, userdata});
+                pthread_mutex_unlock(&p->lock);
+        }
+        replica_snapshot_free(&s);
 }
 
 static int64_t stalled_ms(struct partition *p, int64_t now_ms)

@@ -33,6 +33,7 @@ struct coordinator_topic {
         atomic_bool want_posted;
         struct loop_task want_task;
         bool wanted, needs_compaction;
+        enum { SYNC_SETTLED, SYNC_WANTED, SYNC_READING } sync;
         int64_t next_growth_ms;
 
         struct uuid id; /* of the topic whose partition count the coordinator has */
@@ -89,12 +90,14 @@ static void create(struct coordinator_topic *t)
                 /* The rest is for __transaction_state only. */
                 {wire_str("unclean.leader.election.enable"), wire_str("false")},
                 {wire_str("min.insync.replicas"), min_isr_for(t, factor)},
+                {wire_str("flush.messages"), wire_str("1")},
         };
+        int32_t n_configs = (int32_t)ARRAY_SIZE(configs) - (t->sync == SYNC_SETTLED);
         struct create_topics_request_topic topic = {
                 .name = wire_str(t->name),
                 .num_partitions = t->config->num_partitions,
                 .replication_factor = (int16_t)factor,
-                .configs = {configs, t->which == INTERNAL_OFFSETS ? 3 : ARRAY_SIZE(configs)},
+                .configs = {configs, t->which == INTERNAL_OFFSETS ? 3 : n_configs},
         };
 
         *partition_count(t) = PARTITIONS_UNKNOWN;
@@ -201,6 +204,43 @@ static void enable_compaction(struct coordinator_topic *t)
         alter_configs(t, configs, ARRAY_SIZE(configs));
 }
 
+static void on_sync_setting(const struct zk_result *res, void *userdata)
+{
+        cleanup_with(znode_config_done) struct znode_config z = {0};
+        struct incremental_alter_configs_request_config setting = {.name = wire_str("flush.messages"),
+                                                                   .value = wire_str("1")};
+        struct coordinator_topic *t = userdata;
+
+        t->sync = SYNC_WANTED;
+        if (t->server->state >= SERVER_STOPPING)
+                return;
+        retry_later(t);
+        if (res->r < 0 && res->r != -ENOENT)
+                return;
+        if (res->r == 0 && res->data && znode_config_decode(res->data, res->data_len, &z) < 0)
+                return;
+        for (size_t i = 0; i < z.n; i++)
+                if (wire_str_equal(setting.name, z.entries[i].key)) {
+                        t->sync = SYNC_SETTLED; /* any other value is the operator's choice */
+                        return;
+                }
+        slog_notice("txn-state-synced",
+                    "setting flush.messages=1 on the transaction state, because another topic has it",
+                    SL_STR("topic", t->name));
+        alter_configs(t, &setting, 1);
+}
+
+/* From ZooKeeper, because a broker knows only the settings of the topics that it hosts. */
+static void read_sync_setting(struct coordinator_topic *t)
+{
+        char path[ZNODE_PATH_SIZE];
+
+        znode_path_topic_config(t->name, path);
+        if (zk_get(t->server->zk, t->server->control_loop, path, NULL, on_sync_setting, t) == 0)
+                t->sync = SYNC_READING;
+        retry_later(t);
+}
+
 /* Rotating by partition spreads the new replicas, and the preferred leaders. */
 static void choose_replicas(const struct metadata_response *m, const struct metadata_response_partition *p,
                             int32_t *ids, int32_t factor)
@@ -282,6 +322,8 @@ static int on_timer(struct loop *l, void *userdata)
                 ask_versions(t, &m);
         if (exists(t) && t->needs_compaction)
                 enable_compaction(t);
+        if (exists(t) && t->sync == SYNC_WANTED)
+                read_sync_setting(t);
         if (exists(t) && m.controller_id == s->config->broker_id)
                 add_replicas(t, &m, &a);
         return 0;
@@ -323,6 +365,14 @@ void coordinator_topic_adjust_config(struct coordinator_topic *t, struct log_con
                     "its state",
                     SL_STR("topic", t->name));
         retry_later(t);
+}
+
+void coordinator_topic_want_synced(struct coordinator_topic *t)
+{
+        if (t->sync != SYNC_SETTLED)
+                return;
+        t->sync = SYNC_WANTED;
+        loop_timer_arm(t->timer, 0, 0);
 }
 
 int coordinator_topic_new(struct server *s, enum internal_topic which, struct coordinator_topic **ret)

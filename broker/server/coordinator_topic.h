@@ -18,3 +18,5 @@ void coordinator_topic_want(struct coordinator_topic *t); /* [any thread] a clie
 void coordinator_topic_on_metadata(struct coordinator_topic *t);
 /* Overrides the settings that would lose state or reject a coordinator's record. */
 void coordinator_topic_adjust_config(struct coordinator_topic *t, struct log_config *c);
+/* Sets flush.messages=1 on the topic as soon as it exists, unless it has a value of its own. */
+void coordinator_topic_want_synced(struct coordinator_topic *t);

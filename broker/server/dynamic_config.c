@@ -33,6 +33,9 @@ static void on_topic_config(const char *topic, const struct topic_config *c, voi
 
         if (internal < N_INTERNAL_TOPICS)
                 coordinator_topic_adjust_config(s->coordinator_topics[internal], &log);
+        /* Records that survive a power cut need the outcome of their transaction to survive it too. */
+        if (internal != INTERNAL_TRANSACTIONS && log.flush_messages <= 1)
+                coordinator_topic_want_synced(s->coordinator_topics[INTERNAL_TRANSACTIONS]);
         if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
                 slog_warning("topic-config-lost",
                              "not enough memory for a topic's configuration; using the defaults",

@@ -85,6 +85,7 @@ struct server {
         struct group_coordinator *groups;
         struct group_lag *group_lag;
         struct txn_coordinator *transactions;
+        struct txn_orphans *orphans;
         struct internal_hosts *coordinators[N_INTERNAL_TOPICS];
         struct coordinator_topic *coordinator_topics[N_INTERNAL_TOPICS];
         struct zk *zk;

@@ -12,6 +12,7 @@
 #include "log/log_producers.h"
 #include "server/descriptors.h"
 #include "server/dynamic_config.h"
+#include "txn/orphans.h"
 
 static int say(char **ret_error, int r, const char *what, const char *about)
 {
@@ -160,6 +161,29 @@ static int start_groups(struct server *s)
         return r;
 }
 
+static void write_marker(struct marker_write *w, void *userdata)
+{
+        struct server *s = userdata;
+
+        if (internal_topic_find(w->topic) == INTERNAL_OFFSETS)
+                group_coordinator_write_marker(s->groups, w);
+        else
+                replica_manager_write_marker(s->replicas, w);
+}
+
+static int watch_orphans(struct server *s)
+{
+        const struct txn_orphans_options o = {
+                .verifier = txn_coordinator_verifier(s->transactions),
+                .replicas = s->replicas,
+                .max_timeout_ms = s->config->transactions.max_timeout_ms,
+                .write_marker = write_marker,
+                .userdata = s,
+        };
+
+        return txn_orphans_new(&o, &s->orphans);
+}
+
 static int start_transactions(struct server *s)
 {
         int r = loop_new("transactions", &s->txn_loop);
@@ -172,6 +196,8 @@ static int start_transactions(struct server *s)
                 r = coordinator_topic_new(s, INTERNAL_TRANSACTIONS,
                                           &s->coordinator_topics[INTERNAL_TRANSACTIONS]);
         }
+        if (r == 0)
+                r = watch_orphans(s);
         if (r == 0)
                 r = loop_thread_start(s->txn_loop);
         s->txn_loop_running = r == 0;

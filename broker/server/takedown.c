@@ -10,6 +10,7 @@
 #include <systemd/sd-daemon.h>
 
 #include "base/slog.h"
+#include "txn/orphans.h"
 
 #define DEREGISTER_TIMEOUT_MS 1000
 
@@ -88,6 +89,7 @@ static void stop_coordinators(struct server *s)
 {
         if (s->txn_loop_running)
                 end_thread(s->txn_loop);
+        s->orphans = txn_orphans_free(s->orphans);
         s->transactions = txn_coordinator_free(s->transactions);
         s->txn_loop = loop_free(s->txn_loop);
         if (s->group_loop_running)

@@ -230,7 +230,10 @@ static int16_t list_all(struct txn_coordinator *c, struct txn_op *op)
 {
         if (internal_hosts_count_loading(&c->hosts) > 0)
                 return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-        op->described = arena_alloc(op->arena, (size_t)c->env.n_ids + 1, sizeof(*op->described));
+        map_for_each (struct internal_host, h, c->hosts.by_partition)
+                txn_shard_list(h->shard, op);
+        op->described = arena_alloc(op->arena, (size_t)op->n_described + 1, sizeof(*op->described));
+        op->n_described = 0;
         if (!op->described)
                 return KAFKA_COORDINATOR_NOT_AVAILABLE;
         map_for_each (struct internal_host, h, c->hosts.by_partition)

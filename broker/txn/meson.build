@@ -2,6 +2,8 @@ txn_lib = static_library('txn', files(
         'coordinator.c',
         'links.c',
         'markers.c',
+        'orphan_core.c',
+        'orphans.c',
         'partitions_core.c',
         'requests_core.c',
         'shard_core.c',

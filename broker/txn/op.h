@@ -26,6 +26,8 @@ struct txn_op {
         int32_t timeout_ms;           /* TXN_INIT */
         bool commit;                  /* TXN_END */
         struct txn_partition_list partitions;
+        const int64_t *listed_ids; /* TXN_LIST: only these producer IDs, ascending; none: all */
+        int32_t n_listed_ids;
         struct arena *arena; /* for the results */
 
         int16_t error; /* an operation that is submitted with an error is skipped */
@@ -35,6 +37,8 @@ struct txn_op {
         struct host_wait wait;
         struct txn_request *request;
 };
+
+int txn_compare_producer_ids(const void *a, const void *b); /* for qsort() */
 
 /* Whether DescribeTransactions and ListTransactions know a state by that name. */
 bool txn_state_name_is_known(struct wire_str name);

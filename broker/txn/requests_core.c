@@ -170,9 +170,24 @@ static int16_t handle_describe(const struct txn *t, struct txn_op *op)
         return r < 0 ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
 }
 
+int txn_compare_producer_ids(const void *a, const void *b)
+{
+        int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+        return (x > y) - (x < y);
+}
+
 void txn_shard_list(const struct txn_shard *s, struct txn_op *op)
 {
         map_for_each (struct txn, t, s->by_id) {
+                if (op->n_listed_ids > 0 &&
+                    !bsearch(&t->producer.id, op->listed_ids, (size_t)op->n_listed_ids, sizeof(int64_t),
+                             txn_compare_producer_ids))
+                        continue;
+                if (!op->described) {
+                        op->n_described++;
+                        continue;
+                }
                 op->described[op->n_described] = summary_of(t);
                 if (copy_name(op->arena, &op->described[op->n_described++].transactional_id) < 0)
                         op->error = KAFKA_COORDINATOR_NOT_AVAILABLE;

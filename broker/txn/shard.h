@@ -78,7 +78,7 @@ void txn_shard_activate(struct txn_shard *s);
 
 /* @op appears in `replies` after this or a later event. */
 void txn_shard_handle(struct txn_shard *s, struct txn_op *op);
-/* Appends to op->described, which has room for env->n_ids. */
+/* Appends to op->described. While that is NULL, only counts in op->n_described. */
 void txn_shard_list(const struct txn_shard *s, struct txn_op *op);
 /* All markers of @t are replicated. */
 void txn_complete(struct txn *t);

@@ -131,6 +131,13 @@ void txn_verify(struct txn_verifier *verifier, struct txn_verification *v)
         loop_post_task(verifier->links.loop, &v->task);
 }
 
+void txn_verify_now(struct txn_verifier *verifier, struct txn_verification *v)
+{
+        v->verifier = verifier;
+        v->timer = NULL;
+        start(v);
+}
+
 void txn_verifier_done(struct txn_verifier *verifier)
 {
         txn_links_done(&verifier->links);

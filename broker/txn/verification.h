@@ -31,5 +31,7 @@ struct txn_verification {
 };
 
 void txn_verify(struct txn_verifier *verifier, struct txn_verification *v); /* [any thread] */
+/* The same without posting to the loop. Not from a callback of the verifier's links. */
+void txn_verify_now(struct txn_verifier *verifier, struct txn_verification *v);
 /* Ends all verifications. None may still be posted to the loop. */
 void txn_verifier_done(struct txn_verifier *verifier);

@@ -1,6 +1,7 @@
 """Transactions in a cluster: their contract, and what moves, crashes and compaction do to them."""
 
 import json
+import shutil
 import unittest
 from unittest import mock
 
@@ -11,6 +12,7 @@ from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from tcp_proxy import SILENT, Proxy
 from txn_contract import TransactionContract
+from zk_client import ZooKeeperClient
 
 
 class TransactionCase(ClusterCase):
@@ -210,6 +212,48 @@ class OneBroker(TransactionCase):
         self.assertEqual(producer.end(False), 0)
         t.wait_committed(self.cluster, topic, [b"a", b"c"])
         c.wait_for("the ID has expired", lambda: t.Producer(self.cluster, "second").init() == 0)
+
+
+class LostState(TransactionCase):
+    brokers = 1
+    config = {**TransactionCase.config, "transaction.state.log.num.partitions": 1}
+
+    def test_a_synced_topic_makes_the_state_topic_synced(self):
+        def settings():
+            with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+                return json.loads(zk.get(f"/config/topics/{t.STATE_TOPIC}"))["config"]
+
+        self.producer()
+        self.assertNotIn("flush.messages", settings())
+        self.new_topic(flush_messages=1)
+        c.wait_for("the state topic is synced", lambda: settings().get("flush.messages") == "1")
+
+    def test_transactions_that_the_coordinator_has_lost_are_aborted_and_others_stay_open(self):
+        topic, broker, group = self.new_topic(5), self.cluster[1], self.id()
+        state, saved = broker.dir / "data" / f"{t.STATE_TOPIC}-0", self.dir / "saved"
+        live, silent, writes, commits = (self.producer(name) for name in "abcd")
+        self.assertEqual(live.send(topic, b"live"), 0)
+        broker.stop()
+        shutil.copytree(state, saved)
+        broker.start()
+        for partition, producer in enumerate((silent, writes, commits, self.producer("unlisted")), 1):
+            self.assertEqual(producer.send(topic, b"lost", partition), 0)
+        self.assertEqual([silent.add_group(group), silent.commit_offset(group, topic, 3)], [0, 0])
+        broker.kill(missed=True)
+        shutil.rmtree(state)
+        saved.rename(state)
+        with (broker.dir / "broker.yaml").open("a") as f:
+            f.write("transaction.max.timeout.ms: 25000\n")
+        broker.start()
+
+        self.assertEqual([commits.init(25000), commits.add(topic, 3), commits.end(True)], [0, 0, 0])
+        self.assertEqual([writes.init(25000), writes.send(topic, b"later", 2), writes.end(True)], [0, 0, 0])
+        for partition, expected in enumerate(([], [b"later"], [], []), 1):
+            t.wait_committed(self.cluster, topic, expected, partition)
+        c.wait_for("the offset is discarded", lambda: t.stable_offset(self.cluster, group, topic) == (0, -1))
+        c.wait_for("each is counted", lambda: broker.metric("stepdown_transactions_orphaned_total") == 5)
+        self.assertEqual(live.end(True), 0)
+        t.wait_committed(self.cluster, topic, [b"live"])
 
 
 if __name__ == "__main__":
