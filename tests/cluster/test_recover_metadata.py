@@ -1,9 +1,11 @@
 """ZooKeeper loses its data or is restored, and stepdown recover-metadata rebuilds it from the brokers' disks."""
 
 import json
+import os
 import shutil
 import signal
 import stat
+from unittest import mock
 
 import cluster as c
 from group_link import GroupLink, serving_coordinator
@@ -137,6 +139,27 @@ class DataDeleted(LossCase):
         self.assertEqual(self.znode("/kafka-acl/Topic/*")["acls"][0]["permissionType"], "Deny")
         self.start_stopped()
         self.assert_complete()
+
+
+class OpenZnodes(LossCase):
+    def test_the_preview_warns_of_users_and_acls_that_no_password_would_protect(self):
+        rules = {"/kafka-acl/Topic/t": ACL, "/config/users/a": {"version": 1, "config": {}}}
+        with self.zk() as zk:
+            for path, data in rules.items():
+                zk.make(path, json.dumps(data).encode())
+        self.new_topic()
+        self.await_backups(lambda znodes: rules.keys() <= znodes.keys())
+        self.stop_all()
+        self.lose_zookeeper()
+        (self.dir / "digest").write_text("kafka:secret\n")
+        with mock.patch.dict(os.environ, STEPDOWN_ZOOKEEPER_DIGEST_FILE=str(self.dir / "digest")):
+            self.assertEqual(self.recover()["notices"], [])
+        for path in rules:
+            with self.zk() as zk:
+                zk.make(path, b"{}")  # only the other one remains to be created
+            self.assertIn("Any ZooKeeper client can read", str(self.recover()["notices"]), path)
+            with self.zk() as zk:
+                zk.delete(path)
 
 
 class Restored(LossCase):

@@ -11,6 +11,7 @@
 #include "cli/common/verbs.h"
 #include "cli/kafka/cluster.h"
 #include "cli/recover/disks.h"
+#include "zk/zk_auth.h"
 
 #define VERB    "recover-metadata"
 #define POLL_US 200000
@@ -153,7 +154,8 @@ static int make_plan(struct recovery *r)
                                          .brokers = (const void *)r->disks.brokers.data,
                                          .n_brokers = (int32_t)(r->disks.brokers.len / sizeof(int32_t)),
                                          .replicas = (void *)r->disks.replicas.data,
-                                         .n_replicas = r->disks.replicas.len / sizeof(struct found_replica)};
+                                         .n_replicas = r->disks.replicas.len / sizeof(struct found_replica),
+                                         .protects_znodes = zk_auth_digest()[0] != '\0'};
         const char *path;
         json_t *data;
 

@@ -59,7 +59,8 @@ int disks_add(struct disks *d, const char *dir, struct reason *why)
         if (scan.broker < 0 || !cluster_id[0])
                 return reason_set(why,
                                   "%s has no meta.properties with a broker ID and a cluster ID: name each "
-                                  "entry of log.dirs as an argument of its own",
+                                  "entry of log.dirs as an argument of its own, and leave out one that has "
+                                  "lost this file",
                                   dir);
         if (d->cluster_id[0] && strcmp(d->cluster_id, cluster_id) != 0)
                 return reason_set(why,

@@ -122,6 +122,26 @@ static void do_without_backup(struct planner *p)
         deny_all(p);
 }
 
+/* The backups do not record the znodes' own ACLs, so only the operator knows whether this opens access. */
+static void note_open_znodes(struct planner *p)
+{
+        bool creates_access_rules = false;
+        const char *path;
+        json_t *data;
+
+        json_object_foreach(p->plan->znodes, path, data)
+        {
+                bool is_user = strncmp(path, ZNODE_USERS "/", strlen(ZNODE_USERS "/")) == 0;
+                bool is_new = !json_object_get(p->in->present, path);
+
+                creates_access_rules |= is_new && (is_user || backup_kind_of(path) == BACKUP_ACL);
+        }
+        if (creates_access_rules && !p->in->protects_znodes)
+                notice(p,
+                       "Any ZooKeeper client can read and change the users and ACLs that are created. If the "
+                       "brokers use zookeeper.set.acl, set STEPDOWN_ZOOKEEPER_DIGEST_FILE before --execute.");
+}
+
 /* --- assignments --- */
 
 static void decode_topic(struct planner *p, const char *path, struct znode_topic *ret)
@@ -339,5 +359,6 @@ int recover_plan_make(const struct recover_input *in, struct recover_plan *ret)
                 apply_disks(&p, in->replicas + first, end - first);
         }
         for_each_topic(&p, ensure_settings);
+        note_open_znodes(&p);
         return p.failed ? -ENOMEM : 0;
 }

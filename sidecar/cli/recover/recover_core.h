@@ -21,6 +21,7 @@ struct recover_input {
         int32_t n_brokers;
         struct found_replica *replicas; /* the plan sorts them */
         size_t n_replicas;
+        bool protects_znodes; /* the command has a ZooKeeper password, and creates znodes with ACLs */
 };
 
 struct recover_plan {
