@@ -42,18 +42,26 @@ static bool needs_local_id(const struct kafka *k)
                 op == DRIVER_EXAMINE);
 }
 
+static void end_round(struct kafka *k)
+{
+        const struct kafka_round *round = TAKE_PTR(k->round);
+        bool delayed_downloads = round && round->delays_downloads;
+
+        (void)shared_view_unref(round ? round->source : NULL);
+        arena_done(&k->arena);
+        if (delayed_downloads)
+                shared_download_end();
+}
+
 static int run_rounds(struct kafka *k, int64_t began_ms)
 {
         int r = -EAGAIN;
 
         for (int i = 0; r == -EAGAIN && i < ATTEMPTS; i++) {
                 r = kafka_begin_round(k, began_ms);
-                if (r == 0) {
+                if (r == 0)
                         r = attempt(k);
-                        (void)shared_view_unref(k->round->source);
-                }
-                k->round = NULL;
-                arena_done(&k->arena);
+                end_round(k);
         }
         return r;
 }

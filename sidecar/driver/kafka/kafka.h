@@ -29,8 +29,9 @@ struct kafka_round {
         const struct kafka_node *via;      /* the broker that supplied the view */
         const struct kafka_node *slot_leader;
         const struct list_partition_reassignments_response *reassignments;
-        bool local_responds; /* the first bootstrap server, which is on this host, has sent the metadata */
-        bool store_responds; /* kafka_probe_store() has succeeded */
+        bool delays_downloads; /* the round ends with shared_download_end() */
+        bool local_responds;   /* the first bootstrap server, which is on this host, has sent the metadata */
+        bool store_responds;   /* kafka_probe_store() has succeeded */
         struct reason slot_trouble;
         struct kafka_failure {
                 int error;

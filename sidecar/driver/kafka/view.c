@@ -282,13 +282,17 @@ int kafka_load_view(struct kafka *k, int32_t subject)
         int r = 0;
 
         assert(!round->source);
-        round->source = shared_view_find(round->view.cluster_id, need);
+        /* A long query would keep the old view in memory while another driver downloads the next. */
+        round->delays_downloads = k->request->background;
+        if (!round->delays_downloads)
+                round->source = shared_view_find(round->view.cluster_id, need);
         if (!round->source) {
                 begin_download(k, need);
                 round->source = shared_view_find(round->view.cluster_id, need);
                 downloads = !round->source;
                 r = downloads ? download_view(k, subject, need) : 0;
-                shared_download_end();
+                if (!round->delays_downloads)
+                        shared_download_end();
         }
         if (!downloads)
                 r = reuse_view(k, subject, need);
