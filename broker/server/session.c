@@ -228,12 +228,10 @@ static bool cluster_id_fits(struct server *s, const char *id)
                 return true;
         (void)snprintf(what, sizeof(what),
                        "the log directories belong to cluster %s, but ZooKeeper at %s %s%s: fix "
-                       "zookeeper.connect, or "
-                       "%s",
+                       "zookeeper.connect. If ZooKeeper has lost its data, keep the log directories, and "
+                       "run stepdown recover-metadata",
                        ours, s->config->zookeeper_connect,
-                       id[0] ? "belongs to cluster " : "has no cluster ID yet", id,
-                       id[0] ? "give this broker empty log.dirs"
-                             : "run stepdown recover-metadata if ZooKeeper has lost its data");
+                       id[0] ? "belongs to cluster " : "has no cluster ID yet", id);
         server_fail(s, what, -EINVAL);
         return false;
 }

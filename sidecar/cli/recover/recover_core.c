@@ -257,7 +257,8 @@ static bool add_found_replicas(struct planner *p, struct znode_topic *t, const s
                 if (is_foreign || f->log.partition >= PARTITIONS_MAX) {
                         notice(p,
                                "Directory %s-%" PRId32 " of broker %" PRId32
-                               " does not belong to the present topic of that name, and is not used.",
+                               " does not belong to the present topic of that name, and "
+                               "can keep its partition offline. Move it out of log.dirs.",
                                f->log.topic, f->log.partition, f->broker);
                         continue;
                 }
