@@ -50,6 +50,8 @@ struct fake_kafka {
 
 struct fake_client {
         int32_t node;
+        int32_t packed[FAKE_PARTITIONS]
+                      [sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS + FAKE_REPLICAS];
         int64_t skew_ms; /* of its wall clock */
         struct step_client memory;
         struct driver_request request;
@@ -63,8 +65,6 @@ struct fake_client {
         struct arena arena;
         struct kafka_topic topics[FAKE_PARTITIONS];
         struct kafka_partition partitions[FAKE_PARTITIONS];
-        int32_t packed[FAKE_PARTITIONS]
-                      [sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS + FAKE_REPLICAS];
         struct replica_order saved[FAKE_ORDERS];
 };
 
