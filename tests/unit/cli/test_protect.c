@@ -289,6 +289,7 @@ static void a_reboot_stops_the_broker_before_the_quorum(void **state)
         assert_contains(drop_in("{}"),
                         "\nAfter=stepdown-outlast@c.target\nAfter=stepdown-outlast@z.target\n\n");
         assert_null(strstr(drop_in("{'Before': ['z.service']}"), "z.service"));
+        assert_null(strstr(drop_in("{'Before': ['z.service']}"), "@z.target"));
 }
 
 static void other_clusters_stop_in_the_order_of_their_ids(void **state)
