@@ -5,6 +5,7 @@
 
 #include "api/guards.h"
 #include "base/clock.h"
+#include "base/compare.h"
 #include "group/regex.h"
 #include "wire/list_transactions.h"
 
@@ -125,7 +126,7 @@ void api_handle_list_transactions(struct api_request *r)
                       compare_names);
         if (req->producer_id_filters.n > 0)
                 qsort(req->producer_id_filters.items, (size_t)req->producer_id_filters.n, sizeof(int64_t),
-                      txn_compare_producer_ids);
+                      compare_int64);
         q->ops->listed_ids = req->producer_id_filters.items;
         q->ops->n_listed_ids = req->producer_id_filters.n;
         txn_coordinator_submit(r->api->env.transactions, q);

@@ -141,10 +141,13 @@ enum backup_standing backup_judge(const struct backup *b, const struct backup_ma
 /* An operator who has corrected a znode by hand may have formatted it differently. */
 static bool means_the_same(const json_t *a, const json_t *b)
 {
-        json_auto_t *x = json_loads(json_string_value(a) ?: "", 0, NULL);
-        json_auto_t *y = json_loads(json_string_value(b) ?: "", 0, NULL);
+        json_auto_t *x = NULL, *y = NULL;
 
-        return json_equal(a, b) || json_equal(x, y);
+        if (json_equal(a, b))
+                return true;
+        x = json_loads(json_string_value(a) ?: "", 0, NULL);
+        y = json_loads(json_string_value(b) ?: "", 0, NULL);
+        return json_equal(x, y);
 }
 
 const char *backup_find_loss(const struct backup *b, json_t *present)

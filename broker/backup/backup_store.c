@@ -50,13 +50,9 @@ static int read_batch(struct zk_admin *z, const char *parent, char **names, size
         int r;
 
         for (size_t i = 0; i < n; i++) {
-                size_t size = strlen(parent) + strlen(names[i]) + 2;
-                char *path = arena_alloc(&a, 1, size);
-
-                if (!path)
+                paths[i] = arena_join_path(&a, parent, names[i]);
+                if (!paths[i])
                         return -ENOMEM;
-                (void)snprintf(path, size, "%s/%s", parent, names[i]);
-                paths[i] = path;
         }
         r = zk_admin_get_all(z, paths, n, &a, values);
         r = r == -EPERM ? 0 : r;

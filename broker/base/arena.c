@@ -86,3 +86,12 @@ char *arena_strndup(struct arena *a, const char *s, size_t n)
                 memcpy(p, s, n);
         return p; /* the last byte is zero already */
 }
+
+char *arena_join_path(struct arena *a, const char *parent, const char *name)
+{
+        char *path = arena_alloc(a, strlen(parent) + strlen(name) + 2, 1);
+
+        if (path)
+                stpcpy(stpcpy(stpcpy(path, parent), "/"), name);
+        return path;
+}

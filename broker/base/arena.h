@@ -22,3 +22,4 @@ static inline void arena_donep(struct arena *a)
 /* Zeroed, 16-byte aligned; NULL on out of memory or past the limit. n * size is checked for overflow. */
 void *arena_alloc(struct arena *a, size_t n, size_t size) must_check;
 char *arena_strndup(struct arena *a, const char *s, size_t n) must_check;
+char *arena_join_path(struct arena *a, const char *parent, const char *name) must_check; /* parent/name */

@@ -7,6 +7,7 @@
 
 #include "log/checkpoint.h"
 #include "log/log_manager_internal.h"
+#include "log/partition_log_internal.h"
 
 /* -ENOTDIR for a file. The missing rights to read one must not pass for a log without records. */
 static int describe(const char *dir, const char *name, struct surveyed_log *log)
@@ -15,10 +16,10 @@ static int describe(const char *dir, const char *name, struct surveyed_log *log)
         char path[PATH_MAX];
         int r;
 
-        (void)snprintf(path, sizeof(path), "%s/%s/leader-epoch-checkpoint", dir, name);
+        (void)snprintf(path, sizeof(path), "%s/%s/" EPOCH_CHECKPOINT, dir, name);
         log->leader_epoch = checkpoint_read_epochs(path, &epochs) == 0 ? epoch_cache_latest(&epochs) : -1;
-        (void)snprintf(path, sizeof(path), "%s/%s/partition.metadata", dir, name);
-        r = log_survey_topic_id(path, &log->topic_id);
+        (void)snprintf(path, sizeof(path), "%s/%s/" PARTITION_METADATA, dir, name);
+        r = log_read_topic_id_file(path, &log->topic_id);
         return r == -ENOENT || r == -EBADMSG ? 0 : r;
 }
 

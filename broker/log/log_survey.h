@@ -14,5 +14,3 @@ struct surveyed_log {
 /* A negative result of @fn ends the survey. -errno if @dir cannot be listed. */
 int log_survey(const char *dir, int (*fn)(const struct surveyed_log *log, void *userdata), void *userdata)
         must_check;
-/* From a partition.metadata file. -EBADMSG, or the disk's error. */
-int log_survey_topic_id(const char *path, struct uuid *ret) must_check;

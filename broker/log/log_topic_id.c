@@ -2,7 +2,6 @@
  * it over. A log without data is nobody's, so the file comes with the first append (as Kafka's does). It is
  * not synced: when a power loss takes it, the controller tells the id again. */
 #include "log/partition_log_internal.h"
-#include "log/log_survey.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -16,7 +15,7 @@
 
 #define FILE_MAX 4096
 
-static int read_topic_id(const char *path, struct uuid *ret)
+int log_read_topic_id_file(const char *path, struct uuid *ret)
 {
         static const char head[] = "version: 0\n", key[] = "topic_id: ";
         cleanup_with(buf_donep) struct buf text = {0};
@@ -39,18 +38,13 @@ static int read_topic_id(const char *path, struct uuid *ret)
         return uuid_parse(at, ret) < 0 ? -EBADMSG : 0;
 }
 
-int log_survey_topic_id(const char *path, struct uuid *ret)
-{
-        return read_topic_id(path, ret);
-}
-
 int log_read_topic_id(struct partition_log *l)
 {
         char path[PATH_MAX];
         int r = log_path(l, PARTITION_METADATA, path);
 
         if (r == 0)
-                r = read_topic_id(path, &l->topic_id);
+                r = log_read_topic_id_file(path, &l->topic_id);
         if (r == -EBADMSG)
                 slog_warning("partition-metadata-dropped",
                              "partition.metadata is corrupt; the controller will resend the topic ID",

@@ -188,7 +188,8 @@ int log_unlink_all(struct partition_log *l) must_check;
 
 /* log_topic_id.c */
 int log_forget_topic_id(struct partition_log *l) must_check;
-int log_read_topic_id(struct partition_log *l) must_check; /* 0 also when there is none */
+int log_read_topic_id(struct partition_log *l) must_check;                 /* 0 also when there is none */
+int log_read_topic_id_file(const char *path, struct uuid *ret) must_check; /* -EBADMSG: corrupt */
 int log_write_topic_id(struct partition_log *l) must_check;
 
 /* log_recovery.c: fill in segments, offsets, epochs and producers from the directory. */

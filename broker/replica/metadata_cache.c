@@ -374,13 +374,14 @@ static int apply_partition(struct metadata_cache *m, struct wire_str name, const
         /* A topic that was deleted and one made since under its name: what is said of one is not of the
          * other. */
         bool another = t && !uuid_is_zero(id) && !uuid_is_zero(&t->id) && !uuid_equal(id, &t->id);
+        const struct cached_partition *old;
         int r;
 
         if (name.len < 1 || s->partition_index < 0)
                 return 0; /* nothing a client could ask for */
-        note_progress(m, t ? metadata_find_partition(t, s->partition_index) : NULL, s);
-        m->topics_version += !t || s->leader == LEADER_DELETED || !uuid_equal(id, &t->id) ||
-                             !metadata_find_partition(t, s->partition_index);
+        old = t ? metadata_find_partition(t, s->partition_index) : NULL;
+        note_progress(m, old, s);
+        m->topics_version += !old || s->leader == LEADER_DELETED || !uuid_equal(id, &t->id);
         if (s->leader == LEADER_DELETED) {
                 if (t && !another)
                         remove_partition(m, t, s->partition_index);

@@ -21,12 +21,9 @@ int records_read(struct zk_admin *z, const char *parent, struct arena *a, struct
         if (!paths || !ret->values)
                 return -ENOMEM;
         for (size_t i = 0; i < ret->n; i++) {
-                size_t size = strlen(parent) + strlen(ret->names[i]) + 2;
-
-                paths[i] = arena_alloc(a, size, 1);
+                paths[i] = arena_join_path(a, parent, ret->names[i]);
                 if (!paths[i])
                         return -ENOMEM;
-                (void)snprintf(paths[i], size, "%s/%s", parent, ret->names[i]);
         }
         return zk_admin_get_all(z, (const char *const *)paths, ret->n, a, ret->values);
 }

@@ -219,11 +219,10 @@ static void on_sync_setting(const struct zk_result *res, void *userdata)
                 return;
         if (res->r == 0 && res->data && znode_config_decode(res->data, res->data_len, &z) < 0)
                 return;
-        for (size_t i = 0; i < z.n; i++)
-                if (wire_str_equal(setting.name, z.entries[i].key)) {
-                        t->sync = SYNC_SETTLED; /* any other value is the operator's choice */
-                        return;
-                }
+        if (znode_config_get(&z, "flush.messages")) {
+                t->sync = SYNC_SETTLED; /* any other value is the operator's choice */
+                return;
+        }
         slog_notice("txn-state-synced",
                     "setting flush.messages=1 on the transaction state, because another topic has it",
                     SL_STR("topic", t->name));

@@ -1,11 +1,11 @@
 /* Bring the modules up, bottom first: logs, replicas, controller, listeners, ZooKeeper. */
-#include "base/clock.h"
 #include "server/server_internal.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/fs.h"
 #include "base/processors.h"
 #include "base/slog.h"

@@ -38,8 +38,6 @@ struct txn_op {
         struct txn_request *request;
 };
 
-int txn_compare_producer_ids(const void *a, const void *b); /* for qsort() */
-
 /* Whether DescribeTransactions and ListTransactions know a state by that name. */
 bool txn_state_name_is_known(struct wire_str name);
 

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <errno.h>
 
+#include "base/compare.h"
 #include "base/slog.h"
 #include "wire/error.h"
 
@@ -170,19 +171,12 @@ static int16_t handle_describe(const struct txn *t, struct txn_op *op)
         return r < 0 ? KAFKA_COORDINATOR_NOT_AVAILABLE : KAFKA_NONE;
 }
 
-int txn_compare_producer_ids(const void *a, const void *b)
-{
-        int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
-
-        return (x > y) - (x < y);
-}
-
 void txn_shard_list(const struct txn_shard *s, struct txn_op *op)
 {
         map_for_each (struct txn, t, s->by_id) {
                 if (op->n_listed_ids > 0 &&
                     !bsearch(&t->producer.id, op->listed_ids, (size_t)op->n_listed_ids, sizeof(int64_t),
-                             txn_compare_producer_ids))
+                             compare_int64))
                         continue;
                 if (!op->described) {
                         op->n_described++;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/compare.h"
 #include "base/json_get.h"
 #include "controller/model/stop_check_core.h"
 #include "wire/internal_topics.h"
@@ -336,7 +337,7 @@ static int compare_replicas(const void *a, const void *b)
 {
         const struct found_replica *x = a, *y = b;
 
-        return strcmp(x->log.topic, y->log.topic) ?: (x->broker > y->broker) - (x->broker < y->broker);
+        return strcmp(x->log.topic, y->log.topic) ?: compare_int32(&x->broker, &y->broker);
 }
 
 int recover_plan_make(const struct recover_input *in, struct recover_plan *ret)
