@@ -7,6 +7,7 @@
 
 #include "base/process_metrics.h"
 #include "base/slog.h"
+#include "drain/unused_keys.h"
 #include "kube/gate.h"
 #include "kube/taint_watch.h"
 #include "platform.h"
@@ -165,6 +166,7 @@ int main(int argc, char **argv)
                 config_print_problems("stepdown-sidecar", error);
                 return 78; /* EX_CONFIG */
         }
+        unused_keys_warn(&config);
         if (o.check) {
                 printf("configuration is valid\n");
                 return 0;

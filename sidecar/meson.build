@@ -23,6 +23,7 @@ sidecar_lib = static_library('sidecar', files(
         'drain/main_process.c',
         'drain/notify.c',
         'drain/sidecar_config.c',
+        'drain/unused_keys.c',
         'drain/terms_core.c',
         'drain/upkeep.c',
         'drain_metrics.c',

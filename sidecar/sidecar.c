@@ -19,6 +19,7 @@
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
 #include "drain/upkeep.h"
+#include "drain/unused_keys.h"
 #include "kube/gate.h"
 #include "kube/k8s_events.h"
 #include "drain/notify.h"
@@ -452,6 +453,7 @@ static int take_new_config(struct sidecar *s, char **ret_error)
         if (r < 0)
                 return r;
         warn_of_fixed_keys(&old, &fresh);
+        unused_keys_warn(&fresh);
         fresh.broker_kind = old.broker_kind; /* the drivers are open */
         *s->config = fresh;
         fresh = old;

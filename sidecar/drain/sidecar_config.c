@@ -221,6 +221,7 @@ const struct config_row sidecar_config_rows[] = {
          .help = "File where `stepdown drain` writes the stop record."},
 };
 const size_t sidecar_config_n_rows = ARRAY_SIZE(sidecar_config_rows);
+_Static_assert(ARRAY_SIZE(sidecar_config_rows) <= SIDECAR_KEYS_MAX, "raise SIDECAR_KEYS_MAX");
 
 static int check_endpoints(const struct sidecar_config *c, char **ret_error)
 {
@@ -392,8 +393,7 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
                         char **ret_error)
 {
         const struct config_sources from = {path, SIDECAR_ENV_PREFIX, overrides, NULL};
-        bool given[ARRAY_SIZE(sidecar_config_rows)] = {0};
-        struct config_outcome outcome = {.given = given};
+        struct config_outcome outcome = {.given = c->given};
         int r;
 
         if (ret_error)
@@ -403,8 +403,8 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
         if (!c->filled)
                 return r;
         for (size_t i = 0; i < sidecar_config_n_rows; i++) {
-                c->deadline_is_set |= given[i] && sidecar_config_rows[i].offset == AT(drain_deadline_ms);
-                c->stop_timeout_is_set |= given[i] && sidecar_config_rows[i].offset == AT(stop_timeout_ms);
+                c->deadline_is_set |= c->given[i] && sidecar_config_rows[i].offset == AT(drain_deadline_ms);
+                c->stop_timeout_is_set |= c->given[i] && sidecar_config_rows[i].offset == AT(stop_timeout_ms);
         }
         r = first_error(r, take_id(c, ret_error));
         r = first_error(r, take_grace_period(c, ret_error));

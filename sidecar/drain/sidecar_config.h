@@ -12,6 +12,7 @@
 #define SIDECAR_ENDPOINT_DEFAULT  "http://127.0.0.1:9644"
 #define SIDECAR_BOOTSTRAP_DEFAULT "localhost:9092"
 #define SIDECAR_BROKER_UNIT       "stepdown-broker.service"
+#define SIDECAR_KEYS_MAX          96
 #define SIDECAR_ENV_PREFIX        "STEPDOWN_SIDECAR_"
 
 enum stop_mode { STOP_MODE_CLEAR, STOP_MODE_DRAIN };
@@ -53,6 +54,7 @@ struct sidecar_config {
         int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
         char *token; /* read from admin_token_file by sidecar_config_load(), or NULL */
         bool filled; /* every member has a value, even if sidecar_config_load() reported problems */
+        bool given[SIDECAR_KEYS_MAX]; /* by row: set in the file, the environment or an override */
 };
 
 /* Whether the process is the stand-alone gate, which has no broker of its own. */
