@@ -19,6 +19,7 @@
 #include "base/parse.h"
 #include "base/properties.h"
 #include "base/slog.h"
+#include "base/text.h"
 
 #define LINE_FORM      "write lines of the form 'key: value', with a space after the colon"
 #define FILE_MAX_BYTES ((size_t)1024 * 1024) /* a thousand times what there is to say */
@@ -690,6 +691,7 @@ void config_print_help(const struct config_row *rows, size_t n_rows)
                         printf(", required");
                 else
                         printf(", default %s", *row->default_text ? row->default_text : "empty");
-                printf("%s)\n    %s\n", row->reloadable ? ", reloadable" : "", row->help ? row->help : "");
+                printf("%s)\n    ", row->reloadable ? ", reloadable" : "");
+                text_print_wrapped(stdout, 4, 4, row->help ? row->help : "");
         }
 }

@@ -5,6 +5,8 @@
 
 #include "base/util.h"
 
+#define WRAP_COLUMNS 80
+
 static bool is_utf8(const char *text)
 {
         cleanup_with(json_decrefp) json_t *o = json_string(text); /* refuses anything else */
@@ -48,4 +50,45 @@ void text_print_lines(FILE *to, const char *indent, const char *text)
 size_t text_bom_length(const char *text, size_t len)
 {
         return len >= 3 && strncmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
+}
+
+int text_columns(const char *text, size_t len)
+{
+        int n = 0;
+
+        for (size_t i = 0; i < len; i++)
+                n += ((unsigned char)text[i] & 0xc0) != 0x80;
+        return n;
+}
+
+/* A synopsis's "[--option VALUE]" counts as one word if it fits in @room. */
+static size_t word_length(const char *text, int room)
+{
+        size_t len = text[0] == '[' ? strcspn(text, "]\n") : 0;
+
+        len += strcspn(text + len, " \n");
+        return text_columns(text, len) <= room ? len : strcspn(text, " \n");
+}
+
+void text_print_wrapped(FILE *to, int column, int indent, const char *text)
+{
+        bool first = true;
+
+        for (text += strspn(text, " \n"); *text; text += strspn(text, " \n")) {
+                size_t len = word_length(text, WRAP_COLUMNS - (first ? column : indent));
+                int width = text_columns(text, len);
+
+                if (!first && column + 1 + width > WRAP_COLUMNS) {
+                        (void)fprintf(to, "\n%*s", indent, "");
+                        column = indent;
+                } else if (!first) {
+                        (void)fputc(' ', to);
+                        column++;
+                }
+                (void)fwrite(text, 1, len, to);
+                column += width;
+                text += len;
+                first = false;
+        }
+        (void)fputc('\n', to);
 }

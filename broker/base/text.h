@@ -9,6 +9,12 @@ void text_copy(char *out, size_t size, const char *text);
 /* Prints each line of @text in that form, after @indent and with a newline. */
 void text_print_lines(FILE *to, const char *indent, const char *text);
 
+/* The columns that the first @len bytes of UTF-8 @text fill, at one per character. */
+int text_columns(const char *text, size_t len);
+/* Prints the words of the trusted @text in lines of at most 80 columns, and a newline. The cursor is at
+ * @column, and further lines start at @indent. A word that is too long gets a line of its own. */
+void text_print_wrapped(FILE *to, int column, int indent, const char *text);
+
 /* The length of the UTF-8 byte order mark that starts @text, or 0. Reads at most @len bytes, and none past a
  * NUL. */
 size_t text_bom_length(const char *text, size_t len);

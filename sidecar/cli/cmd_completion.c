@@ -111,6 +111,7 @@ const struct cli_verb cli_verb_completion = {
         .synopsis = "bash",
         .summary = "print a shell completion script",
         .details = "To use it in the current shell: source <(stepdown completion bash)",
+        .examples = "stepdown completion bash > /etc/bash_completion.d/stepdown",
         .exits = exits,
         .run = run,
         .actions = "bash",

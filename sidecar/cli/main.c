@@ -4,17 +4,27 @@
 #include <string.h>
 
 #include "base/slog.h"
+#include "base/text.h"
 #include "cli/common/json_out.h"
 #include "cli/common/verbs.h"
 
 static void print_help(FILE *to)
 {
+        const struct cli_section *next = cli_tasks;
+
         (void)fprintf(to, "usage: stepdown SUBCOMMAND [OPTIONS]\n"
                           "       stepdown SUBCOMMAND --help\n"
-                          "       stepdown --version\n\n"
-                          "subcommands:\n");
-        for (size_t i = 0; i < cli_n_verbs; i++)
-                (void)fprintf(to, "  %-19s %s\n", cli_verbs[i]->name, cli_verbs[i]->summary);
+                          "       stepdown --version\n");
+        for (size_t i = 0; i < cli_n_verbs; i++) {
+                int column;
+
+                cli_print_heading(&next, cli_verbs[i]->name, to);
+                column = fprintf(to, "  %-19s ", cli_verbs[i]->name);
+                text_print_wrapped(to, column, column, cli_verbs[i]->summary);
+        }
+        (void)fprintf(to, "\nexamples:\n"
+                          "  stepdown check 2 --bootstrap-server kafka1:9092   # can broker 2 stop now?\n"
+                          "  stepdown protect --dry-run                        # on a Kafka host, as root\n");
         (void)fprintf(to, "\nexit status:\n");
         for (const struct cli_exit_meaning *e = cli_exits; e->name; e++)
                 (void)fprintf(to, "  %3d  %s\n", e->status, e->help);

@@ -1,6 +1,7 @@
 cli_lib = static_library('cli', files(
         'cmd_completion.c',
         'common/admin_ask.c',
+        'common/help.c',
         'common/json_out.c',
         'common/kafka_form_core.c',
         'common/kafka_user.c',

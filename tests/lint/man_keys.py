@@ -24,7 +24,8 @@ def roff(text):
 
 def reference(output):
     lines, found = [], 0
-    for line in output.splitlines():
+    unwrapped = re.sub(r"(?m)^    .*(\n    .*)+", lambda m: m[0].replace("\n    ", " "), output)
+    for line in unwrapped.splitlines():
         key = KEY.match(line)
         if key:
             found += 1

@@ -64,6 +64,12 @@ struct cli_exit_row {
 };
 extern const struct cli_exit_row cli_common_exits[]; /* success, failure, usage and unavailable */
 
+/* A heading in --help, above the option or subcommand named @first. A table of sections is in the order of
+ * the rows that it divides, and ends with {0}. */
+struct cli_section {
+        const char *first, *title;
+};
+
 struct cli_verb {
         const char *name;
         const char *synopsis; /* what follows the name, e.g. "list|create TOPIC [OPTIONS]" */
@@ -74,8 +80,10 @@ struct cli_verb {
         const struct cli_exit_row *exits; /* ends with a row whose help is NULL; may be NULL */
         /* @argv[0] is the verb's name. Returns the exit status. */
         int (*run)(const struct cli_verb *self, int argc, char **argv);
-        const char *actions; /* "list|create": what the first argument may be; NULL: anything or nothing */
-        bool json_lines;     /* --json prints an object a line, not one document */
+        const char *actions;  /* "list|create": what the first argument may be; NULL: anything or nothing */
+        bool json_lines;      /* --json prints an object a line, not one document */
+        const char *examples; /* lines of shell, at most 78 columns each */
+        const struct cli_section *sections; /* of the options, or NULL */
 };
 
 /* Fill @target from @argv by the verb's rows. Positional arguments are moved to the front of @argv (from
@@ -96,6 +104,11 @@ bool cli_take_broker(const struct cli_verb *verb, int n, char **argv, int32_t *b
         must_check;
 /* Does the command line ask for JSON, whatever else is wrong with it? Changes nothing in @argv. */
 bool cli_wants_json(const struct cli_verb *verb, int argc, char **argv);
+/* The option that the subcommand's argument stands for, or NULL. */
+const struct cli_option *cli_object_option(const struct cli_verb *verb);
+/* If the section *@next starts at the row @name, prints its heading and advances *@next, which may be NULL.
+ */
+void cli_print_heading(const struct cli_section **next, const char *name, FILE *to);
 void cli_print_verb_help(const struct cli_verb *verb, FILE *to);
 /* One line, "stepdown VERB: SENTENCE; see stepdown VERB --help", on stderr. Returns CLI_USAGE. */
 int cli_usage(const struct cli_verb *verb, const char *sentence, ...) printf_like(2, 3);

@@ -1,4 +1,4 @@
-/* Parsing and printing of a verb's option table. */
+/* Parsing of a verb's option table. */
 #include "cli/common/cli.h"
 
 #include <errno.h>
@@ -9,8 +9,6 @@
 
 #include "base/parse.h"
 #include "base/text.h"
-
-#define HELP_COLUMN 26
 
 const struct cli_exit_meaning cli_exits[] = {
         {CLI_OK, "ok", "done"},
@@ -53,7 +51,7 @@ static const struct cli_option *find_option(const struct cli_verb *verb, const c
 
 /* For these subcommands, an argument stands for the option that names their object: `drain 2` is
  * `drain --broker 2`. The others that have an object read the argument themselves. */
-static const struct cli_option *object_option(const struct cli_verb *verb)
+const struct cli_option *cli_object_option(const struct cli_verb *verb)
 {
         static const char *const objects[][2] = {
                 {"configs", "topic"},       {"consume", "topic"},
@@ -217,7 +215,7 @@ static int take_object(const struct cli_verb *verb, const struct cli_option *obj
 
 int cli_parse(const struct cli_verb *verb, int argc, char **argv, void *target, int *ret_n_args)
 {
-        const struct cli_option *object = object_option(verb);
+        const struct cli_option *object = cli_object_option(verb);
         bool options_end = false;
         int n = 0;
 
@@ -306,45 +304,4 @@ bool cli_wants_json(const struct cli_verb *verb, int argc, char **argv)
                 i += takes_next(verb, o, argc, argv, i);
         }
         return wants;
-}
-
-/* Columns of UTF-8 text: every byte but the continuation ones. */
-static int columns(const char *s)
-{
-        int n = 0;
-
-        for (; *s; s++)
-                n += ((unsigned char)*s & 0xc0) != 0x80;
-        return n;
-}
-
-static void print_option(FILE *to, const char *name, const char *arg, const char *help)
-{
-        int used = 4 + columns(name) + (arg ? 1 + columns(arg) : 0);
-
-        (void)fprintf(to, "  --%s%s%s", name, arg ? " " : "", arg ? arg : "");
-        if (used >= HELP_COLUMN)
-                (void)fprintf(to, "\n%*s%s\n", HELP_COLUMN, "", help);
-        else
-                (void)fprintf(to, "%*s%s\n", HELP_COLUMN - used, "", help);
-}
-
-void cli_print_verb_help(const struct cli_verb *verb, FILE *to)
-{
-        const struct cli_option *object = object_option(verb);
-
-        (void)fprintf(to, "usage: stepdown %s %s\n\n%s\n", verb->name, verb->synopsis, verb->summary);
-        if (verb->details)
-                (void)fprintf(to, "\n%s\n", verb->details);
-        if (object)
-                (void)fprintf(to, "\nThe %s can be given as an argument or with --%s.\n", object->name,
-                              object->name);
-        (void)fprintf(to, "\noptions:\n");
-        for (size_t i = 0; i < verb->n_options; i++)
-                if (verb->options[i].help)
-                        print_option(to, verb->options[i].name, verb->options[i].arg, verb->options[i].help);
-        print_option(to, "help", NULL, "print this help");
-        for (const struct cli_exit_row *e = verb->exits; e && e->help; e++)
-                (void)fprintf(to, "%s  %3d  %s\n", e == verb->exits ? "\nexit status:\n" : "", e->status,
-                              e->help[0] ? e->help : cli_exit_find(e->status)->help);
 }

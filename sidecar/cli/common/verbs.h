@@ -5,6 +5,7 @@
 
 extern const struct cli_verb *const cli_verbs[];
 extern const size_t cli_n_verbs;
+extern const struct cli_section cli_tasks[]; /* divides cli_verbs */
 
 extern const struct cli_verb cli_verb_protect;
 extern const struct cli_verb cli_verb_doctor;

@@ -135,6 +135,8 @@ const struct cli_verb cli_verb_dev = {
         .details = "up starts ZooKeeper, the brokers and their sidecars on 127.0.0.1 and returns when they\n"
                    "serve. env prints their addresses for eval. restart restarts one broker. down stops\n"
                    "the cluster and keeps its data.",
+        .examples = "stepdown dev up --dir /tmp/cluster\n"
+                    "stepdown dev down --dir /tmp/cluster",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

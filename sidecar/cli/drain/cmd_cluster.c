@@ -190,6 +190,7 @@ const struct cli_verb cli_verb_cluster = {
         .summary = "show the brokers, the controller and partition health",
         .details = "Queries the active controller through any broker's admin listener, or Apache Kafka\n"
                    "through any of its brokers.",
+        .examples = "stepdown cluster --watch --bootstrap-server kafka1:9092",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

@@ -127,6 +127,8 @@ const struct cli_verb cli_verb_demote = {
         .details = "The broker leads only what no other replica can. It stays in its ISRs, holds no drain "
                    "slot,\n"
                    "and remains demoted across restarts. It need not respond.",
+        .examples = "stepdown demote 2 --for 2h --reason 'slow disk'\n"
+                    "stepdown demote 2 --undo",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

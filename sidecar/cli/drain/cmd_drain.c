@@ -47,8 +47,6 @@ static const struct cli_option options[] = {
          "drain timeout, e.g. 25min (default: drain.deadline)", 0, 0},
         {"status", CLI_FLAG, AT(status), NULL, "print the drain status; change nothing", 0, 0},
         {"undo", CLI_FLAG, AT(undo), NULL, "undo the drain: the broker may lead again", 0, 0},
-        {"clear-stale", CLI_FLAG, AT(clear_stale), NULL,
-         "for ExecStartPost=: undo a drain left over from the previous broker process", 0, 0},
         {"reason", CLI_STRING, AT(reason), "TEXT", "reason to store in the drain record", 0, 0},
         {"force", CLI_FLAG, AT(force), NULL,
          "take the drain slot, undoing its holder's drain, and skip the safety wait; requires --reason", 0,
@@ -57,9 +55,6 @@ static const struct cli_option options[] = {
          "the whole cluster is shutting down: move no leaders and do not wait for other brokers", 0, 0},
         {"restart", CLI_FLAG, AT(restart), NULL,
          "the broker will start again: never count this drain toward a cluster shutdown", 0, 0},
-        {"before-stop", CLI_FLAG, AT(before_stop), NULL,
-         "SIGTERM follows, so Apache Kafka needs only clearance (see stop.mode); implied under ExecStop=", 0,
-         0},
         {"json", CLI_FLAG, AT(json), NULL, "print the status as JSON", 0, 0},
         {"config", CLI_STRING, AT(target.config), "FILE",
          "configuration file with the endpoints, token and deadline (default " SIDECAR_CONFIG_DEFAULT ")", 0,
@@ -70,10 +65,21 @@ static const struct cli_option options[] = {
          "admin listeners, http://host:port,… (default: $STEPDOWN_ENDPOINTS, then the configuration's)", 0,
          0},
         KAFKA_TARGET_OPTIONS(AT(target)),
+        {"before-stop", CLI_FLAG, AT(before_stop), NULL,
+         "SIGTERM follows, so Apache Kafka needs only clearance (see stop.mode); implied under ExecStop=", 0,
+         0},
+        {"clear-stale", CLI_FLAG, AT(clear_stale), NULL,
+         "for ExecStartPost=: undo a drain left over from the previous broker process", 0, 0},
         {"result-file", CLI_STRING, AT(result_file), "FILE",
          "with --wait: write the stop record to this file (default under ExecStop=: result.file)", 0, 0},
         {"record-exit", CLI_FLAG, AT(record_exit), NULL,
          "for ExecStopPost=: add the service's result to the record", 0, 0},
+};
+
+static const struct cli_section sections[] = {
+        {"config", "cluster selection"},
+        {"before-stop", "for stop hooks and unit files"},
+        {0},
 };
 
 static const struct cli_exit_row exits[] = {
@@ -532,8 +538,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_drain = {
         .name = "drain",
-        .synopsis = "[--wait] [--deadline TIME] [--broker N] [--status | --undo | --clear-stale | "
-                    "--record-exit] [OPTIONS]",
+        .synopsis = "[BROKER] [--wait] [--deadline TIME] [--status | --undo] [OPTIONS]",
         .summary = "transfer a broker's partition leadership to in-sync replicas for a graceful shutdown",
         .details = "Starts a drain, or joins the one in progress. The sidecar runs the drain; if it does not "
                    "respond,\n"
@@ -542,6 +547,10 @@ const struct cli_verb cli_verb_drain = {
                    "status, extends the stop timeout while the drain makes progress, and exits immediately "
                    "on SIGTERM\n"
                    "or when the main process exits.",
+        .examples = "stepdown drain 2 --wait --reason 'new disk'  # before maintenance\n"
+                    "stepdown drain 2 --undo                      # let it lead again\n"
+                    "stepdown drain --status                      # why does this stop wait?",
+        .sections = sections,
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -106,6 +106,7 @@ const struct cli_verb cli_verb_drains = {
         .details = "Newest first. Queries the active controller through any broker's admin listener, or "
                    "Apache Kafka\n"
                    "through any of its brokers.",
+        .examples = "stepdown drains --broker 2",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

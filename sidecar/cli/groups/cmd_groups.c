@@ -248,6 +248,8 @@ const struct cli_verb cli_verb_groups = {
         .summary = "show consumer groups and their lag, reset offsets, delete groups",
         .details = "reset-offsets is a dry run without --execute. Resetting and deleting need a group "
                    "without members.",
+        .examples = "stepdown groups describe billing\n"
+                    "stepdown groups reset-offsets billing --topic orders --to-earliest --execute",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

@@ -359,6 +359,7 @@ const struct cli_verb cli_verb_doctor = {
                    "sidecar container. In the stand-alone gate's pod, it checks the whole cluster and prints "
                    "each\n"
                    "pod's node ID.",
+        .examples = "stepdown doctor kafka.service",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -281,6 +281,8 @@ const struct cli_verb cli_verb_protect = {
                    "verifies them with `stepdown doctor`. It does not restart Kafka, and can be repeated. "
                    "Settings from\n"
                    "options are kept by later runs.",
+        .examples = "stepdown protect --dry-run      # show the changes\n"
+                    "stepdown protect kafka.service  # make them",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -213,6 +213,8 @@ const struct cli_verb cli_verb_decommission = {
         .details =
                 "Waits until the replicas have moved, then removes the throttle. The broker may be offline.\n"
                 "After an interruption, run the same command to resume.",
+        .examples = "stepdown decommission 4 --dry-run            # preview\n"
+                    "stepdown decommission 4 --throttle 50000000  # move at 50 MB/s",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -14,7 +14,7 @@
 
 static const struct cli_option options[] = {
         {"manual-assignment-json-file", CLI_STRING, AT(manual_file), "FILE",
-         "new replicas, as {\"partitions\":[{\"topic\":\"t\",\"partition\":0,\"replicas\":[1,2]}]}", 0, 0},
+         "new replicas, as {\"partitions\":[{\"topic\":\"t\", \"partition\":0, \"replicas\":[1,2]}]}", 0, 0},
         {"reassignment-json-file", CLI_STRING, AT(manual_file), "FILE", "the same, under Kafka's name", 0, 0},
         {"topics-to-move-json-file", CLI_STRING, AT(topics_file), "FILE",
          "topics to spread over --broker-list, as {\"topics\":[{\"topic\":\"t\"}]}", 0, 0},
@@ -169,14 +169,16 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 
 const struct cli_verb cli_verb_reassign = {
         .name = "reassign",
-        .synopsis =
-                "--manual-assignment-json-file FILE | --topics-to-move-json-file FILE --broker-list 0,1,2\n"
-                "       [--execute | --verify | --cancel] [OPTIONS]\n"
-                "       stepdown reassign --list [OPTIONS]",
+        .synopsis = "[PLAN] [--execute | --verify | --cancel | --list] [OPTIONS]",
         .summary = "reassign partition replicas to other brokers",
-        .details = "Without --execute, prints the assignment and the amount of data to copy, and changes "
+        .details = "PLAN is --reassignment-json-file FILE, or --topics-to-move-json-file FILE with "
+                   "--broker-list.\n"
+                   "Without --execute, prints the assignment and the amount of data to copy, and changes "
                    "nothing.\n"
                    "With --execute, starts the reassignment and returns; check its progress with --verify.",
+        .examples = "stepdown reassign --reassignment-json-file plan.json  # preview\n"
+                    "stepdown reassign --reassignment-json-file plan.json --execute\n"
+                    "stepdown reassign --reassignment-json-file plan.json --verify",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

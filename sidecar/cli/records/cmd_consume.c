@@ -268,6 +268,7 @@ const struct cli_verb cli_verb_consume = {
                 "Prints one value per line, from the start of each partition to its current end. It joins "
                 "no\n"
                 "group and commits no offset. --json prints one object per record, with its key and headers.",
+        .examples = "stepdown consume orders --last 10 --follow",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

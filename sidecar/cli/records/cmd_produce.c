@@ -308,6 +308,7 @@ const struct cli_verb cli_verb_produce = {
         .synopsis = "TOPIC [--key-separator TEXT] [--partition P] [OPTIONS]",
         .summary = "write the lines of standard input to a topic",
         .details = "Each line becomes one record, written idempotently with acks=all. The topic must exist.",
+        .examples = "stepdown produce orders --key-separator : < orders.txt",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

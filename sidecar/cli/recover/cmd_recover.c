@@ -340,6 +340,7 @@ const struct cli_verb cli_verb_recover_metadata = {
                 "Run it when ZooKeeper has lost its data or was restored from a backup, while all brokers "
                 "are\n"
                 "stopped. Name every broker's log directories, or copies of them without the segment files.",
+        .examples = "stepdown recover-metadata --zookeeper zk1:2181 logs1 logs2 logs3  # preview",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

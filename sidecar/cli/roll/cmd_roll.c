@@ -34,6 +34,10 @@ static const struct cli_option options[] = {
         {"status", CLI_FLAG, AT(status), NULL, "print the progress of the last rolling restart", 0, 0},
         {"brokers", CLI_STRING, AT(brokers), "ID,…",
          "restart only these brokers (default: all registered brokers)", 0, 0},
+        {"reason", CLI_STRING, AT(reason), "TEXT", "reason to store in each drain record", 0, 0},
+        {"state", CLI_STRING, AT(state), "FILE", "state file (default ~/.local/state/stepdown/roll.json)", 0,
+         0},
+        {"json", CLI_FLAG, AT(json), NULL, "print one JSON object per line", 0, 0},
         {"hosts", CLI_STRING, AT(hosts), "FILE",
          "file of \"ID HOST\" lines (default: the brokers' registered hosts)", 0, 0},
         {"host-command", CLI_STRING, AT(host_command), "TEMPLATE",
@@ -100,15 +104,16 @@ static const struct cli_option options[] = {
          "consumer groups to wait for (default: those that keep up before the roll; '': none)", 0, 0},
         {"probe-topic", CLI_STRING, AT(probe_topic), "NAME",
          "topic that the probe writes to (default " PROBE_TOPIC ", which it creates and deletes)", 0, 0},
-        {"reason", CLI_STRING, AT(reason), "TEXT", "reason to store in each drain record", 0, 0},
-        {"state", CLI_STRING, AT(state), "FILE", "state file (default ~/.local/state/stepdown/roll.json)", 0,
-         0},
         {"config", CLI_STRING, AT(target.config), "FILE",
          "configuration file with the endpoints and token (default " SIDECAR_CONFIG_DEFAULT ")", 0, 0},
         {"endpoints", CLI_STRING, AT(target.endpoints), "URL,…",
          "admin listeners (default: $STEPDOWN_ENDPOINTS)", 0, 0},
         KAFKA_TARGET_OPTIONS(AT(target)),
-        {"json", CLI_FLAG, AT(json), NULL, "print one JSON object per line", 0, 0},
+};
+
+static const struct cli_section sections[] = {
+        {"hosts", "on hosts"},     {"statefulset", "on Kubernetes"}, {"max-unavailable", "pace and safety"},
+        {"probe", "client probe"}, {"config", "cluster selection"},  {0},
 };
 
 static const char *const not_kept[] = {"dry-run", "resume", "abort",    "status",
@@ -461,6 +466,10 @@ const struct cli_verb cli_verb_roll = {
                    "persists, the command starts the brokers that it stopped and exits. Ctrl-C stops it "
                    "gracefully.\n"
                    "Use --resume after any interruption.",
+        .examples = "stepdown roll --dry-run                       # print the plan\n"
+                    "stepdown roll --between 'apt-get -y upgrade'  # upgrade each host\n"
+                    "stepdown roll --statefulset stepdown          # on Kubernetes",
+        .sections = sections,
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -203,6 +203,7 @@ const struct cli_verb cli_verb_acls = {
         .summary = "manage access control lists",
         .details = "Prints the ACLs that it lists, adds or removes. For list and remove the options are "
                    "filters.",
+        .examples = "stepdown acls add --principal User:alice --operation Read --topic orders",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

@@ -208,6 +208,7 @@ const struct cli_verb cli_verb_users = {
         .synopsis = "list|set|delete [USER] [OPTIONS]",
         .summary = "manage SCRAM users",
         .details = "Use --zookeeper to create the first users, before any broker runs.",
+        .examples = "stepdown users set alice --password-file alice.txt",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = cli_common_exits,

@@ -298,6 +298,8 @@ const struct cli_verb cli_verb_configs = {
                    "--entity-name and --entity-default.\n"
                    "The quotas producer_byte_rate and consumer_byte_rate are in bytes per second on each "
                    "broker.",
+        .examples = "stepdown configs alter orders --add-config retention.ms=86400000\n"
+                    "stepdown configs describe --broker 2 --all",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

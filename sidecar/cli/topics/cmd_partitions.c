@@ -280,6 +280,7 @@ const struct cli_verb cli_verb_partitions = {
         .details = "Use only for topics without keyed records: adding partitions changes the "
                    "key-to-partition mapping.\n"
                    "The new partitions have the replication factor of partition 0.",
+        .examples = "stepdown partitions add orders --total 24",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = topic_report_exits,

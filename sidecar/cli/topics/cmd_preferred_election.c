@@ -256,6 +256,7 @@ const struct cli_verb cli_verb_preferred_election = {
         .synopsis = "[--path-to-json-file FILE | --topic TOPIC [--partition P]] [OPTIONS]",
         .summary = "move leadership back to each partition's preferred replica",
         .details = "A replica that is not in sync does not become leader; retry when it is.",
+        .examples = "stepdown preferred-election --topic orders",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

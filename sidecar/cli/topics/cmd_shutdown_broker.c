@@ -244,6 +244,7 @@ const struct cli_verb cli_verb_shutdown_broker = {
                    "\"incomplete\". The\n"
                    "broker process keeps running. `stepdown drain --wait` does the same and waits for "
                    "completion.",
+        .examples = "stepdown shutdown-broker --broker 2 --num-retries 3",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -271,6 +271,7 @@ const struct cli_verb cli_verb_state_changes = {
         .details = "Prints only lines with a timestamp and a [topic,partition]. A timestamp may be "
                    "abbreviated:\n\"2026-11-30 14:05\" includes that whole minute. Each file must be in time "
                    "order.",
+        .examples = "stepdown state-changes --logs broker1.log,broker2.log --topic orders",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

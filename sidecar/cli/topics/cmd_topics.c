@@ -391,6 +391,8 @@ const struct cli_verb cli_verb_topics = {
                 "list prints one line per partition: topic, partition, leader, replicas, in-sync replicas.\n"
                 "describe adds the start offset, the end offset and the size of the leader's log.\n"
                 "create also accepts the old names --partition and --replica.",
+        .examples = "stepdown topics create orders --partitions 12 --replication-factor 3\n"
+                    "stepdown topics list --under-replicated-partitions",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = topic_report_exits,

@@ -122,6 +122,7 @@ const struct cli_verb cli_verb_unclean_election = {
         .summary = "elect leaders for offline partitions, accepting data loss",
         .details = "Elects the online replica with the most complete log. Records that only offline brokers "
                    "hold are\nlost. Partitions that have a leader are not changed.",
+        .examples = "stepdown unclean-election --topic orders --partition 3",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,

@@ -6,6 +6,7 @@ Usage: test_reference_cli.py STEPDOWN MANUAL_PAGE [unittest options]
 """
 
 import re
+import shlex
 import subprocess
 import sys
 import unittest
@@ -38,8 +39,12 @@ OLD_TOOLS = {
 
 def table(text):
     """The exit statuses that a help text ends with, and what it says of them."""
-    rows = text.partition("\nexit status:\n")[2].splitlines()
+    rows = text.partition("\nexit status:\n")[2].replace("\n       ", " ").splitlines()
     return {int(row.split()[0]): row.split(None, 1)[1] for row in rows}
+
+
+def section(text, title):
+    return text.partition(f"\n{title}:\n")[2].partition("\n\n")[0]
 
 
 def plain(roff):
@@ -71,7 +76,7 @@ class Reference(ToolCase):
     def setUp(self):
         super().setUp()
         self.help = self.run_tool("--help").out
-        self.verbs = re.findall(r"^  ([a-z-]+) ", self.help.partition("\nsubcommands:\n")[2].partition("\n\n")[0], re.MULTILINE)
+        self.verbs = re.findall(r"^  ([a-z-]+) ", self.help.partition("\nexamples:\n")[0], re.MULTILINE)
         self.assertGreater(len(self.verbs), 10)
 
     def each_verb(self, check):
@@ -89,6 +94,35 @@ class Reference(ToolCase):
             f"section {verb.upper()} of the manual page, and stepdown {verb} --help"))
         listed = [plain(tag).split()[0] for tag, _ in self.manual.tags("DESCRIPTION")]
         self.assertEqual(listed, self.verbs)
+
+    def test_help_fits_a_terminal(self):
+        def check(_verb, text, _options):
+            self.assertEqual([line for line in text.splitlines() if len(line) > 80], [])
+
+        check(None, self.help, None)
+        self.each_verb(check)
+
+    def test_every_subcommand_has_examples_whose_options_parse(self):
+        def check(verb, text, _):
+            examples = section(text, "examples").splitlines()
+            self.assertTrue(examples)
+            for example in examples:
+                words = shlex.split(example, comments=True)
+                self.assertEqual(words[:2], ["stepdown", verb])
+                self.expect(self.run_tool(*words[1:], "--help"), OK, err="")
+
+        self.each_verb(check)
+
+    def test_subcommands_are_grouped_as_in_the_manual_page(self):
+        tasks = re.findall(r"(?m)^\.SS (.*)\n\.TP\n(.*)", self.manual.sections["DESCRIPTION"])
+        self.assertGreater(len(tasks), 3)
+        for title, first in tasks:
+            self.assertEqual(section(self.help, title.lower()).split()[:1], [plain(first)])
+
+    def test_options_are_grouped_and_the_hooks_stand_apart(self):
+        hooks = section(self.run_tool("drain", "--help").out, "for stop hooks and unit files")
+        self.assertEqual(re.findall(r"(?m)^  --(\S+)", hooks), ["before-stop", "clear-stale", "result-file", "record-exit"])
+        self.assertIn("--bootstrap-server", section(self.run_tool("roll", "--help").out, "cluster selection"))
 
     def test_common_options_are_described(self):
         common = self.manual.options("COMMON OPTIONS")
