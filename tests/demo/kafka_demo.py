@@ -19,6 +19,7 @@ from harness import Load
 from host_cluster import HOSTS, run
 from kafka_hosts import KafkaHosts
 from stock_kafka import IsrWatch, in_parallel
+from timeline import Recording, draw
 
 STARTED = time.monotonic()
 MIN_ISR = 2
@@ -29,7 +30,7 @@ def note(text):
 
 
 def restart_all(cluster, topic, rate):
-    """Returns the load's totals and the smallest ISR that a broker reported."""
+    """Returns the load's totals, the smallest ISR that a broker reported, and a recording of the restarts."""
     def restart(i):
         cluster.restart(i)
         record = cluster.result(i)
@@ -39,15 +40,16 @@ def restart_all(cluster, topic, rate):
     with Load(cluster, topic, rate=rate, delivery_timeout="10min") as load, IsrWatch(cluster.nodes) as watch:
         load.wait_acked(3 * rate)
         load.reset_gaps()
-        in_parallel(restart, cluster.ids)
-        cluster.wait_in_sync()
-        # An outage can end an idempotent producer with a fatal error, which its totals report.
-        goal = load.acked() + rate
-        c.wait_for("writes resume", lambda: load.acked() >= goal or load.process.poll() is not None, 120)
-        return load.finish() | {"min_isr": watch.smallest}
+        with Recording(cluster.nodes, load) as recording:
+            in_parallel(restart, cluster.ids)
+            cluster.wait_in_sync()
+            # An outage can end an idempotent producer with a fatal error, which its totals report.
+            goal = load.acked() + rate
+            c.wait_for("writes resume", lambda: load.acked() >= goal or load.process.poll() is not None, 120)
+        return load.finish() | {"min_isr": watch.smallest, "recording": recording}
 
 
-def demonstrate(cluster, rate):
+def demonstrate(cluster, rate, timeline):
     note("starting three Apache Kafka 4.4 nodes in systemd containers")
     cluster.up()
     note("without the sidecar: systemctl restart kafka on all hosts at once")
@@ -68,6 +70,9 @@ def demonstrate(cluster, rate):
         print(f"Without the sidecar, the producer also failed to deliver {before['failed']} messages.")
     print(f"\ndemo: acked={after['acked']} lost={after['lost']} cleared={cleared} min_isr={after['min_isr']} "
           f"max_gap_ms={after['max_gap_ms']:.0f} unprotected_max_gap_ms={before['max_gap_ms']:.0f}")
+    if timeline:
+        waits = {i: cluster.result(i)["seconds"] for i in cluster.ids}
+        timeline.write_text(draw(before["recording"], after["recording"], waits), encoding="utf-8")
     intact = not after["lost"] and not after["failed"] and not after["out_of_order"]
     return 0 if intact and serial and cleared == len(cluster.ids) and after["min_isr"] >= MIN_ISR else 1
 
@@ -77,6 +82,7 @@ def main():
                                 formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--kafka", action="store_true", help=argparse.SUPPRESS)
     p.add_argument("--rate", type=int, default=500, help="messages per second (default %(default)s)")
+    p.add_argument("--timeline", type=Path, metavar="FILE", help="draw both runs in this SVG file")
     p.add_argument("--build", help=argparse.SUPPRESS)
     options = p.parse_args()
     if why := run(HOSTS, "check", check=False).stdout.strip():
@@ -86,7 +92,7 @@ def main():
     directory = Path(tempfile.mkdtemp(prefix="stepdown-demo-"))
     cluster = KafkaHosts(directory, c.find_build(options.build))
     try:
-        return demonstrate(cluster, options.rate)
+        return demonstrate(cluster, options.rate, options.timeline)
     except (c.ClusterError, subprocess.SubprocessError) as e:
         print(f"demo: failed: {e}")
         return 1
