@@ -48,6 +48,8 @@ def unknown_words(program, arguments):
         command.append(arguments.split()[0])
         if not re.search(rf"(?m)(^ +|[{{,]){command[1]}[ ,}}]", help_text(program)):
             return {command[1]}
+    if program == "./demo" and "--kafka" in arguments.split():
+        command.append("--kafka")
     return set(FLAG.findall(arguments)) - set(FLAG.findall(help_text(*command)))
 
 

@@ -92,7 +92,7 @@ const struct cli_verb cli_verb_broker = {
         .summary = "show whether a broker is registered and in sync, and what it leads",
         .details = "Queries the active controller through any broker's admin listener, or Apache Kafka\n"
                    "through any of its brokers.",
-        .examples = "stepdown broker 2 --json",
+        .examples = "stepdown broker 2 --forecast",
         .options = options,
         .n_options = ARRAY_SIZE(options),
         .exits = exits,
