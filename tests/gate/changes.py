@@ -62,7 +62,8 @@ COVERAGE = {
     "broker/api/*":
         unit("api/* fuzz/api_request") + cluster("authorization basics configs groups protocol transactions"),
     "broker/config/*":
-        ["docs", *unit("broker/* fuzz/config"), *cluster("duration_units dynamic_defaults server_properties unused_keys")],
+        ["docs", *unit("broker/* fuzz/config"),
+         *cluster("duration_units dynamic_defaults server_properties unused_keys")],
     "broker/server/* broker/main.c":
         unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
     "sidecar/driver/kafka/*": ["kafka", "sim", *unit("sidecar/kafka_* sidecar/slot_record fuzz/kafka_driver")],
