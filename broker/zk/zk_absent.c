@@ -13,6 +13,11 @@ int zk_auth_configure(const char *digest_file, bool set_acl, struct reason *why)
         return 0;
 }
 
+const char *zk_auth_digest(void)
+{
+        return "";
+}
+
 int zk_admin_open(const char *connect, int64_t timeout_ms, struct zk_admin **ret,
                   char error[ZK_ADMIN_TEXT_SIZE])
 {
