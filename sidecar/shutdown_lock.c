@@ -7,6 +7,7 @@
 #include <string.h>
 #include <systemd/sd-bus.h>
 
+#include "base/systemd_jobs.h"
 #include "base/clock.h"
 #include "base/slog.h"
 
@@ -31,7 +32,7 @@ struct shutdown_lock {
 static void disconnect(struct shutdown_lock *l)
 {
         l->source = loop_fd_remove(l->source);
-        l->bus = sd_bus_close_unref(l->bus);
+        systemd_closep(&l->bus);
         closep(&l->lock_fd);
         l->lock_fd = -1;
 }

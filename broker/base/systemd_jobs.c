@@ -13,7 +13,7 @@
 #define SYSTEMD      "org.freedesktop.systemd1"
 #define SYSTEMD_PATH "/org/freedesktop/systemd1"
 
-int systemd_prepare_call(sd_bus *bus, int64_t deadline_us)
+static int await_handshake(sd_bus *bus, int64_t deadline_us)
 {
         for (;;) {
                 int64_t left_us = deadline_us - clock_mono_us();
@@ -22,13 +22,35 @@ int systemd_prepare_call(sd_bus *bus, int64_t deadline_us)
                 if (left_us <= 0)
                         return -ETIMEDOUT;
                 if (sd_bus_is_ready(bus) > 0)
-                        return sd_bus_set_method_call_timeout(bus, (uint64_t)left_us);
+                        return 0;
                 r = sd_bus_process(bus, NULL);
                 if (r == 0)
                         r = sd_bus_wait(bus, (uint64_t)left_us);
                 if (r < 0 && r != -EINTR)
                         return r;
         }
+}
+
+int systemd_call(sd_bus *bus, const struct systemd_method *method, int64_t deadline_us, sd_bus_message **ret)
+{
+        cleanup_with(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+        int r = await_handshake(bus, deadline_us);
+
+        if (r >= 0)
+                r = sd_bus_message_new_method_call(bus, &m, SYSTEMD, method->path, method->interface,
+                                                   method->name);
+        for (size_t i = 0; r >= 0 && i < ARRAY_SIZE(method->arguments) && method->arguments[i]; i++)
+                r = sd_bus_message_append(m, "s", method->arguments[i]);
+        if (r < 0)
+                return r;
+        /* A timeout of 0 would mean the default. */
+        return sd_bus_call(bus, m, (uint64_t)MAX(deadline_us - clock_mono_us(), 1), NULL, ret);
+}
+
+void systemd_closep(sd_bus **bus)
+{
+        sd_bus_close(*bus);
+        *bus = sd_bus_unref(*bus);
 }
 
 static bool job_restarts(const char *unit, const char *type, const char *own_unit)
@@ -45,24 +67,22 @@ static bool job_restarts(const char *unit, const char *type, const char *own_uni
 
 static int read_jobs(struct systemd_jobs *ret)
 {
-        cleanup_with(sd_bus_close_unrefp) sd_bus *bus = NULL;
-        cleanup_with(sd_bus_message_unrefp) sd_bus_message *jobs = NULL;
-        cleanup_with(freep) char *own_unit = NULL;
+        /* Not sd_pid_get_unit(): it reads /proc/1, which ProtectProc= hides. */
+        static const struct systemd_method get_id = {
+                SYSTEMD_PATH "/unit/self", "org.freedesktop.DBus.Properties", "Get", {SYSTEMD ".Unit", "Id"}};
+        static const struct systemd_method list_jobs = {SYSTEMD_PATH, SYSTEMD ".Manager", "ListJobs", {NULL}};
+        cleanup_with(systemd_closep) sd_bus *bus = NULL;
+        cleanup_with(sd_bus_message_unrefp) sd_bus_message *id = NULL, *jobs = NULL;
         int64_t deadline_us = clock_mono_us() + TIMEOUT_US;
-        const char *unit, *type;
+        const char *own_unit = "", *unit, *type;
         int r = sd_bus_open_system(&bus);
 
         if (r >= 0)
-                r = systemd_prepare_call(bus, deadline_us);
-        /* Not sd_pid_get_unit(): it reads /proc/1, which ProtectProc= hides. */
+                r = systemd_call(bus, &get_id, deadline_us, &id);
         if (r >= 0)
-                r = sd_bus_get_property_string(bus, SYSTEMD, SYSTEMD_PATH "/unit/self", SYSTEMD ".Unit", "Id",
-                                               NULL, &own_unit);
+                r = sd_bus_message_read(id, "v", "s", &own_unit);
         if (r >= 0)
-                r = systemd_prepare_call(bus, deadline_us);
-        if (r >= 0)
-                r = sd_bus_call_method(bus, SYSTEMD, SYSTEMD_PATH, SYSTEMD ".Manager", "ListJobs", NULL,
-                                       &jobs, "");
+                r = systemd_call(bus, &list_jobs, deadline_us, &jobs);
         if (r >= 0)
                 r = sd_bus_message_enter_container(jobs, 'a', "(usssoo)");
         if (r < 0)

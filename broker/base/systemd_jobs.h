@@ -15,8 +15,18 @@ struct systemd_jobs {
 struct systemd_jobs systemd_pending_jobs(void);
 
 struct sd_bus;
+struct sd_bus_message;
 
-/* Completes the handshake and limits the next call to the time left until @deadline_us, on the monotonic
- * clock. sd-bus would wait 90 s for the handshake, and during a shutdown the bus socket can outlive its
- * daemon. -errno. */
-int systemd_prepare_call(struct sd_bus *bus, int64_t deadline_us);
+struct systemd_method {
+        const char *path, *interface, *name;
+        const char *arguments[2]; /* NULL if unused */
+};
+
+/* Calls a method of systemd, and hands the response to the caller. The handshake and the call end by
+ * @deadline_us, on the monotonic clock. sd-bus would wait 90 s for the handshake, and during a shutdown the
+ * bus socket can outlive its daemon. -errno. */
+int systemd_call(struct sd_bus *bus, const struct systemd_method *method, int64_t deadline_us,
+                 struct sd_bus_message **ret);
+
+/* Closes the connection without flushing it, which could block, and sets *bus to NULL. */
+void systemd_closep(struct sd_bus **bus);

@@ -1,11 +1,15 @@
 #include "drain/notify.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
-#define BARRIER_US UINT64_C(1000000)
+#include "base/util.h"
+
+#define BARRIER_MS 1000
 
 /* Results are ignored throughout: without systemd there is nobody to tell, and nothing depends on it. */
 
@@ -35,7 +39,16 @@ void notify_drain(const struct drain_status *s)
                 notify_extend();
 }
 
+/* sd_notify_barrier() needs systemd 246. Older versions also close a descriptor that they do not store. */
 void notify_barrier(void)
 {
-        (void)sd_notify_barrier(0, BARRIER_US);
+        int ends[2], sent;
+
+        if (pipe2(ends, O_CLOEXEC) < 0)
+                return;
+        sent = sd_pid_notify_with_fds(0, 0, "BARRIER=1", &ends[1], 1);
+        closep(&ends[1]);
+        if (sent > 0)
+                (void)poll(&(struct pollfd){.fd = ends[0]}, 1, BARRIER_MS);
+        closep(&ends[0]);
 }

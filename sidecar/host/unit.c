@@ -13,7 +13,6 @@
 #include "host/unit_core.h"
 #include "host/unit_files.h"
 
-#define SYSTEMD    "org.freedesktop.systemd1"
 #define TIMEOUT_US 5000000
 
 static json_t *read_strings(sd_bus_message *m)
@@ -100,18 +99,16 @@ static int read_property(sd_bus_message *m, json_t *unit)
 
 static int read_properties(const char *name, json_t *unit)
 {
-        cleanup_with(sd_bus_close_unrefp) sd_bus *bus = NULL;
+        cleanup_with(systemd_closep) sd_bus *bus = NULL;
         cleanup_with(sd_bus_message_unrefp) sd_bus_message *m = NULL;
         cleanup_with(freep) char *path = NULL;
         int r = sd_bus_path_encode("/org/freedesktop/systemd1/unit", name, &path);
+        const struct systemd_method get_all = {path, "org.freedesktop.DBus.Properties", "GetAll", {""}};
 
         if (r >= 0)
                 r = sd_bus_open_system(&bus);
         if (r >= 0)
-                r = systemd_prepare_call(bus, clock_mono_us() + TIMEOUT_US);
-        if (r >= 0)
-                r = sd_bus_call_method(bus, SYSTEMD, path, "org.freedesktop.DBus.Properties", "GetAll", NULL,
-                                       &m, "s", "");
+                r = systemd_call(bus, &get_all, clock_mono_us() + TIMEOUT_US, &m);
         if (r >= 0)
                 r = sd_bus_message_enter_container(m, 'a', "{sv}");
         while (r >= 0 && (r = sd_bus_message_enter_container(m, 'e', "sv")) > 0)
