@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -76,7 +77,7 @@ class KafkaPods(unittest.TestCase):
             os.chown(cls.dir / f"data/kafka-{i}", 1000, 1000)
         (overlay / "kafka.yaml").write_text("\n---\n".join(map(json.dumps, kafka_manifests(cls.dir / "data"))))
         script = "".join(commands("An existing StatefulSet"))
-        script = script.replace("registry.example.com", "localhost").replace("0.2.0", "test")
+        script = re.sub(r"newTag: [\d.]+", "newTag: test", script.replace("registry.example.com", "localhost"))
         env = {"PATH": f"{cls.plane.bin}:{os.environ['PATH']}", "KUBECONFIG": str(cls.plane.dir / "admin.conf")}
         cls.plane.run("sh", "-ec", f"cd {overlay}\n{script}", env=os.environ | env)
 
