@@ -206,6 +206,12 @@ static int run_protect(const struct options *o, json_t *given)
             plan_begin(json_get_text(host.unit, "Id"), &plan, &why) < 0 ||
             plan_protect(&plan, &host, given, &why) < 0)
                 return fail(CLI_FAILED, &why);
+        /* The command also runs from an unpacked tarball, but a unit with a missing hook would not wait. */
+        if (!o->dry_run && access(STEPDOWN_LIBEXECDIR "/stepdown/execstop", X_OK) < 0)
+                return fail(
+                        CLI_FAILED,
+                        &(struct reason){"the stop hook is not installed in " STEPDOWN_LIBEXECDIR
+                                         "/stepdown; install Stepdown first (docs/operating/install.md)"});
         if (is_stopping(host.unit, &why) && !only_renews_login(&plan, &host))
                 return fail(CLI_INCOMPLETE, &why);
         text_copy(path, sizeof(path), json_get_text(host.own.command, "properties"));
