@@ -34,12 +34,20 @@ if (get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize'
     add_project_arguments('-D_FORTIFY_SOURCE=2', language: 'c')
 endif
 
+if not cc.has_header_symbol('unistd.h', 'close_range', args: '-D_GNU_SOURCE')
+    configure_file(output: 'errno_names.h', capture: true, command: ['sh', '-c',
+        '''echo | "$@" -include errno.h -dM -E - | awk -v q='"' '/^#define E[A-Z0-9]+ [0-9]/ { print "{" $2 ", " q $2 q "}," }' ''',
+        'sh', cc.cmd_array()])
+    add_project_arguments('-idirafter', meson.project_build_root(),
+        '-include', meson.project_source_root() / 'broker/base/old_glibc.h', language: 'c')
+endif
+
 inc = include_directories('broker', 'sidecar')
 
 threads_dep = dependency('threads')
 yaml_dep = dependency('yaml-0.1')
 json_dep = dependency('jansson', version: '>= 2.14')
-systemd_dep = dependency('libsystemd')
+systemd_dep = dependency('libsystemd', version: '>= 239')
 curl_dep = dependency('libcurl', version: '>= 7.76')
 microhttpd_dep = dependency('libmicrohttpd')
 gnutls_dep = dependency('gnutls')

@@ -6,6 +6,7 @@
 #include <sasl/saslutil.h>
 #include <sys/mman.h>
 
+#include "base/portable.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/parse.h"
@@ -138,6 +139,8 @@ static int use_trust_store(CURL *curl, const struct tls_settings *trust, int *re
 
         if (stores_export_trust(trust, &pem, why) < 0)
                 return -EINVAL;
+        if (portable_ca_file() && curl_easy_setopt(curl, CURLOPT_CAINFO, portable_ca_file()) != CURLE_OK)
+                return reason_set(why, "out of memory");
         if (pem.len == 0)
                 return 0;
         *ret_fd = memfd_create("trust", MFD_CLOEXEC);

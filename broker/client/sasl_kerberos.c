@@ -7,6 +7,7 @@
 #include <pthread.h>
 #include <sasl/sasl.h>
 
+#include "base/portable.h"
 #include "base/text.h"
 
 #define ROUNDS_MAX       5
@@ -62,6 +63,10 @@ static int load_plugin(struct reason *why)
         static sasl_callback_t callbacks[4];
 
         if (callbacks[0].id == SASL_CB_LIST_END) {
+                cleanup_with(freep) char *plugins = portable_sasl_directory();
+
+                if (plugins)
+                        (void)sasl_set_path(SASL_PATH_TYPE_PLUGIN, plugins); /* a failure shows below */
                 callbacks[0] = CALLBACK(SASL_CB_VERIFYFILE, verify_file);
                 callbacks[1] = CALLBACK(SASL_CB_LOG, discard_log);
                 callbacks[2] = CALLBACK(SASL_CB_USER, get_empty_user);

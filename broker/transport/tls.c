@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "base/portable.h"
 #include "transport/peer.h"
 #include "transport/stores.h"
 
@@ -46,6 +47,14 @@ static struct credentials *credentials_unref(struct credentials *k)
 }
 DEFINE_FREEP(struct credentials, credentials_unref)
 
+static int trust_system(gnutls_certificate_credentials_t x509)
+{
+        const char *file = portable_ca_file();
+
+        return file ? gnutls_certificate_set_x509_trust_file(x509, file, GNUTLS_X509_FMT_PEM)
+                    : gnutls_certificate_set_x509_system_trust(x509);
+}
+
 static int load(const struct tls_context *c, gnutls_certificate_credentials_t x509, struct reason *why)
 {
         int r = stores_load_identity(&c->settings, x509, why);
@@ -65,7 +74,7 @@ static int load(const struct tls_context *c, gnutls_certificate_credentials_t x5
         /* With the system's CAs, the holder of any public certificate could log in. */
         if (r == 0 && c->client_auth != GNUTLS_CERT_IGNORE)
                 return reason_set(why, "ssl.client.auth needs ssl.truststore.location");
-        if (r == 0 && !c->server && gnutls_certificate_set_x509_system_trust(x509) <= 0)
+        if (r == 0 && !c->server && trust_system(x509) <= 0)
                 return reason_set(why, "this system has no CA certificates; set ssl.truststore.location");
         return r;
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/portable.h"
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/list.h"
@@ -206,6 +207,8 @@ static int call_setup(struct http_call *call)
         if (c->who[WHO_CA]) {
                 SET(CURLOPT_CAINFO, c->who[WHO_CA]);
                 SET(CURLOPT_CAPATH, NULL); /* these, and not the system's as well */
+        } else if (portable_ca_file()) {
+                SET(CURLOPT_CAINFO, portable_ca_file());
         }
         if (c->insecure) {
                 SET(CURLOPT_SSL_VERIFYPEER, 0L);
