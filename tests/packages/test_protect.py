@@ -62,9 +62,12 @@ def write_script(path, text):
 class PackageHosts(KafkaHosts):
     """Stepdown is not installed; its package lies in /root."""
 
-    def add_programs(self, image):
+    def add_packages(self, image):
         (image / "root").mkdir(parents=True)
         shutil.copy(next(deb for deb in debs.built() if deb.name.startswith("stepdown_")), image / "root")
+
+    def add_programs(self, image):
+        self.add_packages(image)
         write_script(image / "opt/bin/kafka-server-start.sh", START)
         write_script(image / "opt/bin/kafka-server-stop.sh", "#!/bin/sh\nkill $(pgrep -f kafka[.]Kafka)\n")
 

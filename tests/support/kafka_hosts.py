@@ -27,6 +27,7 @@ class Host:
 
 class KafkaHosts(HostsCluster):
     spare_hosts = 0  # they boot, but get no node
+    host_options = ()  # for `hosts up`
 
     def __init__(self, directory, build):
         super().__init__(directory, build, 3)
@@ -36,7 +37,7 @@ class KafkaHosts(HostsCluster):
         image = self.dir / "image"
         self.add_programs(image)
         self.add_kafka(image)
-        self.hosts("up", "--count", len(self.ids) + self.spare_hosts, "--layer", image)
+        self.hosts("up", "--count", len(self.ids) + self.spare_hosts, "--layer", image, *self.host_options)
         self._enter_switch()
         self.start_nodes()
 
