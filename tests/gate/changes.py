@@ -22,7 +22,7 @@ def cluster(names):
 CONTRACT = cluster("driver_contract") + jobs("kafka", "contract")
 
 # Every matching row applies. A file that matches none, such as those of broker/base and tests/support, runs all of
-# ./check. A row should take less than three minutes, apart from the contract.
+# ./check ci. A row should take less than three minutes, apart from the contract.
 COVERAGE = {
     "broker/wire/*": unit("wire/* api/* client/* fuzz/*") + cluster("basics protocol clients groups transactions"),
     "broker/net/* broker/transport/*":
@@ -104,12 +104,14 @@ COVERAGE = {
     "hooks/*": jobs("systemd", "installed stop") + jobs("kubernetes", "pod_life"),
     "units/*": jobs("systemd", "installed shutdown stop"),
     "units/debian/*": jobs("packages", "root"),
+    "units/portable/* units/debian/stepdown.prerm": ["portable"],
+    ".github/*": ["workflow"],
     "manifests/*": ["kubernetes"],
     "manifests/helm/stepdown-gate/* sidecar/kube/*": ["kubernetes-drain"],
     "manifests/helm/* docs/monitoring/*": ["kubernetes-chart"],
     "*.md docs/*": ["docs", "model/test_model"],
     "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),
-    "tests/demo/*": ["end-to-end-rest/systemd-test_demo"],
+    "tests/demo/*": ["demos", "end-to-end-rest/systemd-test_demo"],
     "docs/operating/waiting.md": ["end-to-end-rest/systemd-test_waiting"],
     "sidecar/core/patience* sidecar/drain/terms* sidecar/cli/drain/drain_session*": jobs("systemd", "waiting"),
     "docs/operating/zookeeper.md": ["end-to-end-rest/cluster-test_zookeeper_tls"],
@@ -166,8 +168,6 @@ def select(table, changed):
     for path in changed:
         found = covering(table, path)
         if not found:
-            print(f"check: {path} can affect any test, so all of ./check runs")
-        names += ["lint", *(["clang-tidy"] if path.endswith((".c", ".h")) else []), *(found or ["default"])]
-    if "default" in names:  # it runs the unit tests under ASan
-        names = [name for name in names if not name.startswith("unit/")]
+            print(f"check: {path} can affect any test, so all of ./check ci runs")
+        names += ["lint", *(["clang-tidy"] if path.endswith((".c", ".h")) else []), *(found or ["ci"])]
     return list(dict.fromkeys(names))

@@ -1,6 +1,7 @@
 """Install the test dependencies, build Stepdown and run its tests.
 
-  ./check           what CI runs: lint, unit tests and every end-to-end area, with fixed seeds
+  ./check           one build, the unit tests, and the README's paths end to end
+  ./check ci        also lint, models, sanitizers, upgrades and every end-to-end area, with fixed seeds
   ./check changed   the tests of the files that differ from the upstream branch
   ./check --failed  what failed in the last run
   ./check quick     fast lint, fast unit tests and one cluster
@@ -22,6 +23,7 @@ import shutil
 import subprocess
 import sys
 import time
+from dataclasses import asdict, replace
 
 import changes
 import durations
@@ -34,7 +36,8 @@ from stages import Phase
 
 LOGS = jobs.ROOT / "build/check"
 LAST_RUN = "last-run.json"
-NEED_ALL_PACKAGES = ("build-kubernetes", "build-images", "fetch-clients", "build-packages")
+NEED_ALL_PACKAGES = ("build-kubernetes", "build-images", "fetch-clients", "build-packages", "build-portable",
+                     "fetch-debian")
 
 
 class Run:
@@ -49,6 +52,28 @@ class Run:
         self.complete = set()  # jobs that ran in full and passed
         self.to_repeat = []  # names for stages.select()
         self.began = time.monotonic()
+        self.finished = set()  # STAGE/JOB of what a run that extends this one must not count again
+
+    def save(self):
+        self.logs.mkdir(parents=True, exist_ok=True)
+        (self.logs / LAST_RUN).write_text(json.dumps({
+            "all": not self.reuse, "failed": self.to_repeat, "failures": self.failures,
+            "finished": sorted(self.finished), "results": {name: asdict(r) for name, r in self.results.items()}}))
+
+    def extend_last_run(self, selected):
+        """Takes over the results of the last run, if there is one. Returns what remains of @selected."""
+        path = self.logs / LAST_RUN
+        saved = json.loads(path.read_text()) if path.exists() else {}
+        if "finished" not in saved:
+            return selected
+        self.to_repeat, self.failures, self.finished = saved["failed"], saved["failures"], set(saved["finished"])
+        self.results.update({name: Result(**result) for name, result in saved["results"].items()})
+        remaining = []
+        for stage in selected:
+            left = [job for job in stage.jobs if f"{stage.name}/{job.name}" not in self.finished]
+            if left or stage.name not in self.results:
+                remaining.append(replace(stage, jobs=left))
+        return remaining
 
     def say(self, text):
         minutes, seconds = divmod(int(time.monotonic() - self.began), 60)
@@ -71,8 +96,10 @@ class Run:
 
     def start(self, stage):
         """Returns the jobs to run. A stage that cannot run counts as one failure."""
-        shutil.rmtree(self.logs / stage.name, ignore_errors=True)
-        (self.logs / stage.name).mkdir(parents=True)
+        if stage.name not in self.results:  # otherwise the logs are those of the run that this one extends
+            shutil.rmtree(self.logs / stage.name, ignore_errors=True)
+        (self.logs / stage.name).mkdir(parents=True, exist_ok=True)
+        self.finished |= {f"{stage.name}/{job.name}" for job in stage.jobs if not job.only}
         if broken := [name for name in stage.needs if self.results[name].failed]:
             self.record(stage, Result(failed=[f"not run because {broken[0]} failed"]))
             for job in stage.jobs:
@@ -119,8 +146,7 @@ class Run:
         for phase in Phase:
             if members := [stage for stage in selected if stage.phase is phase]:
                 self.run_phase(phase, members)
-        self.logs.mkdir(parents=True, exist_ok=True)
-        (self.logs / LAST_RUN).write_text(json.dumps({"all": not self.reuse, "failed": self.to_repeat}))
+        self.save()
         self.print_slowest()
         skips = [f"skipped: {name}: {skip}" for name, result in self.results.items() for skip in result.skipped]
         print(*self.reused, *skips, *self.failures, sum(self.results.values(), Result()), sep="\n")
@@ -145,10 +171,11 @@ def shard_number(text):
 
 def make_parser():
     p = argparse.ArgumentParser(prog="./check", description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    p.add_argument("names", nargs="*", metavar="STAGE", help="a stage from --list, STAGE/JOB, quick or changed")
+    p.add_argument("names", nargs="*", metavar="STAGE", help="a stage from --list, STAGE/JOB, quick, ci or changed")
     p.add_argument("--all", action="store_true", help="run everything, with random seeds; takes about three hours")
     p.add_argument("--shard", type=shard_number, metavar="I/N", help="run only the I-th of N parts")
     p.add_argument("--failed", action="store_true", help="repeat what failed in the last run")
+    p.add_argument("--extend", action="store_true", help="skip the jobs of the last run, and count its results")
     p.add_argument("--since", metavar="COMMIT", help="what `changed` compares with (default: the upstream branch)")
     p.add_argument("--list", action="store_true", help="list the stages and the modes that include them")
     p.add_argument("--dry-run", action="store_true", help="print the selected jobs instead of running them")
@@ -165,8 +192,8 @@ def choose(args):
         raise ValueError("--jobs must be at least 1")
     if args.since and "changed" not in args.names:
         raise ValueError("--since applies only to ./check changed")
-    if args.failed and (args.names or args.all or args.shard):
-        raise ValueError("--failed repeats the last run's selection; omit the stages, --all and --shard")
+    if args.failed and (args.names or args.all or args.shard or args.extend):
+        raise ValueError("--failed repeats the last run's selection; omit the stages, --all, --shard and --extend")
     names = [*args.names, "all"] if args.all else args.names or ["default"]
     names, everything = last_run(LOGS) if args.failed else (names, "all" in names)
     table = stages.table(random_seeds=everything)
@@ -181,7 +208,7 @@ def choose(args):
 def list_stages(table):
     for stage in table:
         modes = [mode for mode in stages.MODES if stage.name in [s.name for s in stages.select(table, [mode])]]
-        print(f"{stage.name:<17} {','.join(modes):<18} {stage.title}")
+        print(f"{stage.name:<17} {','.join(modes):<21} {stage.title}")
 
 
 def list_jobs(selected):
@@ -189,6 +216,15 @@ def list_jobs(selected):
         for job in stage.jobs:
             print(f"{stage.name}/{job.name}", *job.only)
     print(f"about {shards.estimate_s(selected) / 60:.0f} minutes on two cores, for whole jobs and empty caches")
+
+
+def package_set(selected):
+    def names(table):
+        return {(stage.name, job.name) for stage in table for job in stage.jobs}
+
+    if any(stage.name in NEED_ALL_PACKAGES for stage in selected):
+        return "all"
+    return "readme" if names(selected) <= names(stages.select(stages.table(), ["default"])) else "check"
 
 
 def main():
@@ -205,13 +241,12 @@ def main():
     if not selected:
         print("check: nothing to run", Result(), sep="\n")
         return 0
-    packages = "all" if any(stage.name in NEED_ALL_PACKAGES for stage in selected) else "check"
-    if subprocess.call([stages.SETUP, "packages", packages], cwd=jobs.ROOT) != 0:
+    if subprocess.call([stages.SETUP, "packages", package_set(selected)], cwd=jobs.ROOT) != 0:
         print("failed: cannot install the Debian packages", Result(failed=["packages"]), sep="\n")
         return 1
     result_cache.prune()
     run = Run(LOGS, args.jobs, not everything, allowed_skips() if os.environ.get("CI") == "true" else None)
-    status = run.run(selected)
+    status = run.run(run.extend_last_run(selected) if args.extend else selected)
     if args.record:
         existing = {f"{stage.name}/{job.name}" for stage in stages.table() for job in stage.jobs}
         durations.record({name: run.durations[name] for name in run.complete}, existing)

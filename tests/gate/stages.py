@@ -26,8 +26,10 @@ class Phase(enum.Enum):
     LONG = "long end-to-end tests"
 
 
-MODES = ("quick", "default", "all")
-DEFAULT, ALL_ONLY, QUICK_ONLY = ("default", "all"), ("all",), ("quick",)
+MODES = ("quick", "default", "ci", "all")
+DEFAULT, CI, ALL_ONLY, QUICK_ONLY = ("default", "ci", "all"), ("ci", "all"), ("all",), ("quick",)
+# The default mode also runs these jobs of larger stages: the README's commands, and `stepdown protect`.
+DEFAULT_JOBS = ("cluster/test_readme", "systemd/test_protect")
 
 
 @dataclass
@@ -57,16 +59,17 @@ BUILD_TYPES = {
     "minsize": "--buildtype=minsize", "O0": "-Doptimization=0", "ndebug": "-Db_ndebug=true",
     "no-zookeeper": "-Dzookeeper=disabled",
 }
-KAFKA_BY_DEFAULT = ("test_contract", "test_large_cluster", "test_restart")
+KAFKA_IN_CI = ("test_contract", "test_large_cluster", "test_restart")
 COMPARISONS = ("test_comparison", "test_comparison_tables")
+OTHER_SYSTEMS = ("test_debian_13", "test_portable", "test_portable_logins")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_drain", "test_real_gate", "test_real_helm", "test_real_kafka", "test_real_restricted",
     "test_roll",
 )
 
-# Tests that only --all runs, in the stage end-to-end-rest, because ./check has no time for them. Each area keeps
-# tests in ./check. An empty list stands for the whole file.
+# Tests that only --all runs, in the stage end-to-end-rest, because CI has no time for them. Each area keeps
+# tests in CI. An empty list stands for the whole file.
 DEFERRED = {
     "cluster/test_controller_faults": [],
     "cluster/test_decommission": ["Interrupted", "OfflineBrokers"],
@@ -111,7 +114,7 @@ DEFERRED = {
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
          "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1,
-         "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3}
+         "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3, "demo": 3}
 
 
 def build(directory, *options, cc="gcc"):
@@ -201,6 +204,9 @@ def build_stages():
         stage("build-fuzz", "the libFuzzer targets", [Job("build", [SETUP, "fuzz", "build-fuzz", "-Dwerror=true"])]),
         stage("build-release", "the released commits, from git", [Job("build", [*prepare, "release"], support)]),
         stage("build-packages", "the Debian packages", [Job("build", ["units/debian/build"], slots=2)]),
+        stage("build-portable", "the portable packages", [Job("build", ["units/portable/build"], slots=2)]),
+        stage("fetch-debian", "roots of Debian 11, 12 and 13",
+              [Job("fetch", [PYTHON, "tests/packages/roots.py"], support)]),
         stage("fetch-kafka", "Apache Kafka's jars", [Job("fetch", [SETUP, "kafka"])]),
         stage("fetch-kafka-4", "the same for Kafka 4.4", [Job("fetch", [SETUP, "kafka", "--4.4"])]),
         stage("fetch-kafka-apps", "the same for Kafka Streams, Connect and MirrorMaker 2",
@@ -228,17 +234,18 @@ def program_stages():
     types = [Job(name, ["sh", "-c", f'nice -n 19 {SETUP} build "$TMPDIR/build" -Dwerror=true {option}'], {"CC": "gcc"},
                  slots=0, timeout_s=3600) for name, option in BUILD_TYPES.items()]
     return [
-        Stage("lint", "formatting, layering and linters", compute, DEFAULT, meson("build", "lint"), lint_needs),
+        Stage("lint", "formatting, layering and linters", compute, CI, meson("build", "lint"), lint_needs),
         Stage("lint-quick", "lint without its slow tests", compute, QUICK_ONLY, meson("build", "lint", "slow"),
               lint_needs),
-        Stage("clang-tidy", "static analysis of the C files", compute, DEFAULT, [tidy]),
-        Stage("model", "the Spin models", compute, DEFAULT, model_jobs(), ()),
-        Stage("sim", "the seeded simulator", compute, DEFAULT, meson("build", "sim")),
-        Stage("sim-asan", "the simulator under ASan", compute, DEFAULT, meson("build-asan", "sim"), asan),
+        Stage("workflow", "actionlint on the GitHub workflow", compute, CI, [Job("lint", [SETUP, "actionlint"])], ()),
+        Stage("clang-tidy", "static analysis of the C files", compute, CI, [tidy]),
+        Stage("model", "the Spin models", compute, CI, model_jobs(), ()),
+        Stage("sim", "the seeded simulator", compute, CI, meson("build", "sim")),
+        Stage("sim-asan", "the simulator under ASan", compute, CI, meson("build-asan", "sim"), asan),
         Stage("sim-tsan", "the simulator under TSan", compute, ALL_ONLY, meson("build-tsan", "sim"), tsan),
-        Stage("unit", "unit tests and fuzz corpora", unit, ALL_ONLY, meson("build", "unit")),
+        Stage("unit", "unit tests and fuzz corpora", unit, DEFAULT, meson("build", "unit")),
         Stage("unit-quick", "unit tests except the slow ones", unit, QUICK_ONLY, meson("build", "unit", "slow")),
-        Stage("unit-asan", "unit tests and fuzz corpora under ASan", unit, DEFAULT, meson("build-asan", "unit"), asan),
+        Stage("unit-asan", "unit tests and fuzz corpora under ASan", unit, CI, meson("build-asan", "unit"), asan),
         Stage("unit-tsan", "unit tests under TSan", Phase.ALONE, ALL_ONLY, meson("build-tsan", "unit"), tsan),
         Stage("coverage", "the lines that the unit tests execute", unit, (), [coverage], ("build-coverage",)),
         Stage("fuzz", "exploratory fuzzing", Phase.LONG, ALL_ONLY, [fuzz], ("build-fuzz",)),
@@ -247,7 +254,7 @@ def program_stages():
 
 
 def end_to_end_stages(seed):
-    def stage(name, title, jobs, *needs, modes=DEFAULT, may_skip=True):
+    def stage(name, title, jobs, *needs, modes=CI, may_skip=True):
         return Stage(name, title, Phase.END_TO_END, modes, jobs, ("build-gcc", *needs), may_skip)
 
     # STEPDOWN_SEED would make this file replay one schedule instead of running all of them.
@@ -270,19 +277,20 @@ def end_to_end_stages(seed):
         stage("soak-short", "the soak's measurements", python("soak", env=seed)),
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               may_skip=False),
-        stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", KAFKA_BY_DEFAULT), "fetch-kafka-4",
+        stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", KAFKA_IN_CI), "fetch-kafka-4",
               may_skip=False),
         stage("comparison", "Kafka's units with and without stepdown protect",
               one_job_per_class(*python("kafka", ["test_comparison"]), ["StandIn"]), "fetch-kafka-4"),
         stage("clients-debian", "consumer groups with Debian's clients",
               python("clients", ["test_debian", "test_published"])),
-        stage("docs", "the links and commands in the docs", python("docs")),
+        stage("docs", "the links and commands in the docs", python("docs"), modes=DEFAULT),
+        stage("demos", "the variants of ./demo", python("demo"), "fetch-kafka-4", modes=DEFAULT),
     ]
 
 
 def defer(stages):
     """Moves the DEFERRED tests of @stages to a stage of their own."""
-    rest = Stage("end-to-end-rest", "the end-to-end tests that ./check has no time for", Phase.END_TO_END, ALL_ONLY, [])
+    rest = Stage("end-to-end-rest", "the end-to-end tests that CI has no time for", Phase.END_TO_END, ALL_ONLY, [])
     for stage in stages:
         kept = []
         for job in stage.jobs:
@@ -339,7 +347,8 @@ def long_stages():
         stage("peers", "every other test with Apache Kafka 3.9",
               slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",
-              slow(python("kafka", without=[*KAFKA_BY_DEFAULT, *COMPARISONS, "test_faults", "test_waiting"])
+              slow(python("kafka", without=[*KAFKA_IN_CI, *COMPARISONS, *OTHER_SYSTEMS, "test_faults",
+                                            "test_waiting"])
                    + kafka_fault_jobs() + kafka_waiting_jobs() + tables),
               "fetch-kafka", "fetch-kafka-4", "fetch-kafka-apps", "build-release", may_skip=False),
         stage("clients", "eight clients and Kafka's tools",
@@ -349,7 +358,14 @@ def long_stages():
         stage("clients-suites", "three clients' own test suites", slow(suites),
               "fetch-clients", may_skip=False, phase=Phase.ALONE),
         stage("packages", "the Debian packages in a minimal root and on hosts with real systemd",
-              python("packages", in_memory=False), "build-packages", may_skip=False, phase=Phase.ALONE),
+              python("packages", without=OTHER_SYSTEMS, in_memory=False), "build-packages", may_skip=False,
+              phase=Phase.ALONE),
+        stage("packages-13", "a build of the Debian packages on Debian 13",
+              python("packages", ["test_debian_13"], in_memory=False), "fetch-debian", may_skip=False,
+              phase=Phase.ALONE),
+        stage("portable", "the portable packages beside Apache Kafka on Debian 11, 12 and 13",
+              python("packages", ["test_portable"], in_memory=False) + python("kafka", ["test_portable_logins"]),
+              "build-portable", "fetch-debian", "fetch-kafka-4", may_skip=False, phase=Phase.ALONE),
         stage("faults-long", "100 random fault schedules",
               [Job(f"run-{i + 1}", faults, in_memory=True) for i in range(4)], phase=Phase.ALONE),
         stage("faults-sick", "50 random schedules with a sick broker",
@@ -386,6 +402,7 @@ def select(stages, names):
     A name is a mode, STAGE, STAGE/JOB or STAGE/JOB:PART. JOB may be a pattern. A part is a class of a Python file, or
     a pattern for the names of meson tests.
     """
+    names = [*names, *DEFAULT_JOBS] if "default" in names else names
     chosen, unknown = [], set(names) - {*MODES, *(stage.name for stage in stages)}
     for stage in stages:
         jobs = []

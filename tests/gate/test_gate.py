@@ -41,25 +41,30 @@ class Selection(unittest.TestCase):
     def test_all_runs_every_test_file(self):
         self.assertEqual(self.files_left_out("all"), set(), "add a stage to stages.py or a test to meson.build")
 
-    def test_the_default_leaves_out_only_deferred_files_and_those_with_heavy_dependencies(self):
+    def test_ci_leaves_out_only_deferred_files_and_those_with_heavy_dependencies(self):
         deferred = {ROOT / f"tests/{file}.py" for file, names in stages.DEFERRED.items() if not names}
-        left_out = {path.parent.name for path in self.files_left_out("default") - deferred}
+        left_out = {path.parent.name for path in self.files_left_out("ci") - deferred}
         self.assertEqual(left_out, {"peers", "kafka", "clients", "packages", "kubernetes"})
-        self.assertIn("tests/clients/test_debian.py", arguments("default"))
-        self.assertIn("tests/peers/test_kafka_peer.py", arguments("default"))
+        self.assertIn("tests/clients/test_debian.py", arguments("ci"))
+        self.assertIn("tests/peers/test_kafka_peer.py", arguments("ci"))
 
-    def test_the_default_runs_every_meson_test(self):
-        words = arguments("default")
+    def test_ci_runs_every_meson_test(self):
+        words = arguments("ci")
         self.assertNotIn("--no-suite=slow", words)
         for test in self.meson_tests:
             self.assertTrue({f"--suite={suite.partition(':')[2]}" for suite in test["suite"]} & words, test["name"])
+
+    def test_the_default_needs_one_build_and_no_git_history(self):
+        self.assertEqual([name for name in selected("default") if name.startswith("build")], ["build-gcc"])
+        self.assertLessEqual({"--suite=unit", "tests/cluster/test_readme.py"}, arguments("default"))
+        self.assertLess(arguments("default"), arguments("ci"))
 
     def test_a_stage_brings_only_the_builds_it_needs(self):
         self.assertEqual(selected("unit-asan"), ["build-asan", "unit-asan"])
         self.assertEqual(selected("quick"),
                          ["build-gcc", "fetch-promtool", "lint-quick", "unit-quick", "cluster-quick"])
 
-    def test_all_runs_what_the_default_leaves_out_of_a_file(self):
+    def test_all_runs_what_ci_leaves_out_of_a_file(self):
         commands = [job.command[2:] for stage in stages.select(stages.table(), ["all"]) for job in stage.jobs]
         for file, names in stages.DEFERRED.items():
             self.assertIn([f"tests/{file}.py", *names], commands)
@@ -193,6 +198,16 @@ class Running(unittest.TestCase):
         (self.dir / "fixed").touch()
         self.assertEqual(self.check(*stages.select(table, last_run(self.dir / "logs")[0])), (0, "3 passed, 0 failed"))
         self.assertEqual(last_run(self.dir / "logs"), ([], False))
+
+    def test_an_extended_run_counts_each_job_once_and_keeps_the_failures(self):
+        build, first = self.stage("b", "mkdir once", Phase.BUILD), self.stage("x", "false", needs=("b",))
+        self.assertEqual(self.check(build, first), (1, "1 passed, 1 failed"))
+        first.jobs.append(Job("second", ["true"]))
+        run = Run(self.dir / "logs", 2)
+        self.assertEqual(run.run(run.extend_last_run([build, first, self.stage("y", "true", needs=("b",))])), 1)
+        self.assertEqual(str(sum(run.results.values(), Result())), "3 passed, 1 failed")
+        self.assertEqual(last_run(self.dir / "logs")[0], ["x/job"])
+        self.assertTrue((self.dir / "logs/x/job.log").exists())
 
     def test_the_ten_slowest_jobs_are_printed(self):
         self.check(*(self.stage(f"x{i}", "true") for i in range(11)))

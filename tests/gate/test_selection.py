@@ -28,8 +28,8 @@ def for_change(*paths):
 
 class Changed(unittest.TestCase):
     def test_every_row_names_files_and_tests_that_exist(self):
-        files = [str(path.relative_to(ROOT)) for top in ROOT.iterdir() if not top.name.startswith(("build", ".git"))
-                 for path in (top, *top.rglob("*"))]
+        files = [str(path.relative_to(ROOT)) for top in ROOT.iterdir() if not top.name.startswith("build")
+                 and top.name != ".git" for path in (top, *top.rglob("*"))]
         build = os.environ.get("STEPDOWN_BUILD", "build")
         for patterns, names in changes.COVERAGE.items():
             stages.select(TABLE, names)
@@ -47,9 +47,9 @@ class Changed(unittest.TestCase):
     def test_a_module_can_bring_a_stage_of_all(self):
         self.assertIn("kafka-all/test_page", jobs_of(for_change("sidecar/monitor/monitor.c")))
 
-    def test_the_contract_runs_by_default_and_for_the_kafka_driver_and_the_gates(self):
+    def test_the_contract_runs_in_ci_and_for_the_kafka_driver_and_the_gates(self):
         self.assertIn("kafka/test_contract", jobs_of(for_change("sidecar/driver/kafka/upkeep.c")))
-        for selected in (stages.select(TABLE, ["default"]), for_change("sidecar/kube/gate.c")):
+        for selected in (stages.select(TABLE, ["ci"]), for_change("sidecar/kube/gate.c")):
             self.assertLessEqual({"cluster/test_driver_contract", "kafka/test_contract"}, set(jobs_of(selected)))
 
     def test_a_test_file_runs_whole(self):
@@ -57,7 +57,7 @@ class Changed(unittest.TestCase):
                          ["lint/lint", "systemd/test_stop", "end-to-end-rest/systemd-test_stop"])
 
     def test_an_unknown_or_shared_file_runs_everything(self):
-        everything = jobs_of(stages.select(TABLE, ["default"]))
+        everything = jobs_of(stages.select(TABLE, ["ci"]))
         for path in ("broker/new/x.c", "broker/base/buf.c", "tests/support/cluster.py", "meson.build"):
             self.assertEqual(jobs_of(for_change("broker/txn/shard.h", path)), everything, path)
 

@@ -1,7 +1,6 @@
-"""Apache Kafka under real systemd with the drop-in: the demo, a roll over the hosts, and a stop of all of them."""
+"""Apache Kafka under real systemd with the drop-in: a roll over the hosts, and a stop of all of them."""
 
 import json
-import os
 import shutil
 import subprocess
 import tempfile
@@ -13,15 +12,6 @@ from host_cluster import HOSTS
 from kafka_hosts import KafkaHosts
 from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch, in_parallel
-
-
-class Demo(unittest.TestCase):
-    def test_the_demo_serializes_the_restarts(self):
-        r = subprocess.run(["/usr/bin/python3", c.ROOT / "tests/demo/kafka_demo.py"], capture_output=True, text=True,
-                           env=os.environ | {"PYTHONPATH": str(c.SUPPORT)}, timeout=1200, check=False)
-        print(r.stdout)
-        self.assertEqual(r.returncode, 0, r.stderr)
-        self.assertIn("lost=0 cleared=3 min_isr=2", r.stdout)
 
 
 class Hosts(unittest.TestCase):

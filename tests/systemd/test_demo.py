@@ -23,9 +23,6 @@ class BadConfig(unittest.TestCase):
         self.assertEqual(r.stdout.count("still serving. Waiting for the drain slot"), 2)
         self.assertRegex(r.stdout, "lost=0 .* drains=3")
 
-    def test_on_hosts(self):
-        self.assert_succeeds()
-
     def test_with_plain_processes(self):
         self.assert_succeeds("--plain")
 

@@ -1,0 +1,59 @@
+name: check
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  check:
+    name: ${{ matrix.shard && format('shard {0}', matrix.shard) || 'ci' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        # A change runs .ci/run, which is 0 here. A nightly or manual run has the shards of ./check --all.
+        shard: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
+          && '[0]' || '[1,2,3,4,5,6,7,8,9,10,11,12]') }}
+    container:
+      image: debian:12
+      # The tests boot systemd and kubelets, and keep their clusters' files in memory.
+      options: --privileged --init --shm-size=8g --volume /tmp
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates git
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the upgrade tests build the released commits
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - if: matrix.shard == 0
+        run: .ci/run
+      # Some of the Kafka clients under test need Go or Node.js.
+      - if: matrix.shard != 0
+        uses: actions/setup-go@v5
+        with:
+          go-version: stable
+          cache: false
+      - if: matrix.shard != 0
+        uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - if: matrix.shard != 0
+        run: ./check --all --shard ${{ matrix.shard }}/12
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ matrix.shard }}
+          path: build/check
