@@ -8,7 +8,19 @@
  *   fleet_judge.c     compares what the hooks report with the world; it calls no rule of the product
  *   fleet_rules.c     removes one rule of the product
  *
- * A request takes no time. test_kafka_driver.c has the races within one. */
+ * Most schedules have fewer than ten brokers, and twenty have 200. Even seeds use Stepdown's controller, and
+ * odd seeds the Kafka driver with a fake Kafka. The judge requires that:
+ *
+ * - no stop that is reported as protected costs a partition's availability or the quorum;
+ * - a cluster shutdown was declared, or requested by all brokers together;
+ * - every wait that can end does, in order and within its limit, and a moving queue never expires;
+ * - under deadline.policy: block, no stop causes harm that waiting could avoid, unless it is forced or every
+ *   running broker was told to stop for good;
+ * - a check predicts the decision that is taken at the same instant.
+ *
+ * A request takes no time. test_kafka_driver.c has the races within one. A draining Stepdown broker stays in
+ * its ISRs until it exits, although the real controller removes it earlier. Causes that concern only
+ * `stepdown check`, the policies for single replicas or Redpanda are not simulated. */
 #pragma once
 
 #include "core/drain_core.h"

@@ -1,4 +1,22 @@
-"""Runs cells of the table on pairs of hosts, and compares the twins. docs/internals/testing.md has the method."""
+"""Runs cells of the table on pairs of hosts, and compares the twins.
+
+The twins must agree on:
+
+- ActiveState, Result, NRestarts, what ExecStopPost= is told, and the status of systemctl;
+- which of the unit's own commands ran, and in which order;
+- which signals the JVM received, whether it shut down cleanly, and whether it was started again;
+- how long a JVM that hangs after SIGTERM lives, to within 60% of the unit's timeout.
+
+If the doctor calls the host protected, the test makes the stop unsafe, and requires that no stop command runs and no
+signal arrives. It then makes the stop safe, and the stop must begin within 25 seconds. Every cell ends with such a
+stop, which shows that the event has left the protection intact. Two events may take longer, because Stepdown cannot
+judge the stop: the restart of a frozen JVM, and a reboot with a secret that the cluster rejects.
+
+With the stand-in, a stop is unsafe while one of three fake voters is off. With Kafka, one of the protected broker's
+peers is always down, so min.insync.replicas decides; the unprotected node is a cluster by itself.
+
+To repeat some cells, set STEPDOWN_CELLS to a regular expression for SHAPE/EVENT, such as ^forking/reload.
+"""
 
 import os
 import re
