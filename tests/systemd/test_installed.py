@@ -107,7 +107,7 @@ class Operations(HostsCase):
             blocks = commands(heading)
             self.assertTrue(blocks, heading)
             for block in blocks:
-                everywhere = block.startswith("id=")
+                everywhere = heading == "Install" or block.startswith("id=")
                 for i in self.cluster.ids if everywhere else [1]:
                     self.run_block(i, block)
                 if everywhere and heading != "Install":
