@@ -10,6 +10,7 @@
 #include "api/throttle.h"
 #include "api/transactions.h"
 #include "base/clock.h"
+#include "log/cache_load.h"
 #include "log/segment.h"
 #include "replica/metadata_cache.h"
 #include "replica/replica_manager.h"
@@ -113,11 +114,20 @@ static void free_response(void *userdata)
         (void)replica_response_free(userdata);
 }
 
+/* A slow client's records may have left the page cache since the fetch found them there. */
+static bool load_if_cold(const struct net_part *rest, void (*resume)(void *), void *conn)
+{
+        struct cache_miss miss;
+
+        return segment_loan_misses(rest->userdata, rest->position, &miss) &&
+               cache_load_start(&miss, resume, conn) == 0;
+}
+
 /* What the encoder has left out, with the files of those that are not in memory. */
 static struct net_parts parts_of(struct replica_response *res, const struct wire_gaps *gaps,
                                  struct net_part *items)
 {
-        const struct segment_loan *loan = res->loans;
+        struct segment_loan *loan = res->loans;
 
         for (size_t i = 0; i < gaps->n; i++) {
                 const struct wire_gap *g = &gaps->items[i];
@@ -126,6 +136,8 @@ static struct net_parts parts_of(struct replica_response *res, const struct wire
                 if (g->data)
                         continue;
                 items[i].fd = loan->fd;
+                items[i].load_if_cold = load_if_cold;
+                items[i].userdata = loan;
                 items[i].position = loan++->position;
         }
         return (struct net_parts){.items = items,
@@ -304,6 +316,15 @@ struct listing {
         struct offset_listing offsets;
 };
 
+static void list_some_offsets(void *userdata);
+
+static void resume_listing(void *userdata)
+{
+        struct listing *l = userdata;
+
+        api_yield(l->request, list_some_offsets, l);
+}
+
 static void list_some_offsets(void *userdata)
 {
         struct listing *l = userdata;
@@ -314,6 +335,11 @@ static void list_some_offsets(void *userdata)
                 return;
         }
         while (replica_manager_list_next_offset(r->api->env.replicas, &l->offsets)) {
+                if (l->offsets.miss.log) {
+                        if (cache_load_start(&l->offsets.miss, resume_listing, l) < 0)
+                                api_abort(r);
+                        return;
+                }
                 if (net_request_should_yield(r->net)) {
                         api_yield(r, list_some_offsets, l);
                         return;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/fs.h"
+#include "log/read_attempt.h"
 #include "wire/crc32c.h"
 #include "wire/txn_marker.h"
 
@@ -103,7 +104,9 @@ static int window_at(struct batch_cursor *c, int64_t position, size_t need, cons
                 int r;
 
                 c->window_len = 0;
-                r = fs_pread_full(c->fd, c->window, n, position);
+                r = c->segment ? segment_require_headers(c->segment, position, (int64_t)n) : 0;
+                if (r == 0)
+                        r = fs_pread_full(c->fd, c->window, n, position);
                 if (r < 0)
                         return r;
                 c->window_position = position;

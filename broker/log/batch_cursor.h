@@ -32,6 +32,7 @@ struct batch_cursor {
         size_t window_size;
         int64_t window_position;
         size_t window_len;
+        struct segment *segment; /* whose file it is, for read attempts; may be NULL */
 };
 
 void batch_cursor_init(struct batch_cursor *c, int fd, int64_t position, int64_t end, uint8_t *window,

@@ -62,6 +62,10 @@ void log_note_damage(struct segment *s, int64_t offset, const char *cause)
 {
         bool is_news = false;
 
+        /* A batch that could not be checked without the disk is not damaged. */
+        if (read_attempt_has_missed())
+                return;
+
         /* The segment's lock keeps its names. A segment that retention or a repair has taken away fails
          * reads, too, and another one may have its name. */
         pthread_mutex_lock(&s->lock);

@@ -8,9 +8,12 @@
 
 #include "base/fs.h"
 #include "base/slog.h"
+#include "log/disk_queue.h"
 #include "log/log_dir.h"
 #include "log/log_manager_internal.h"
 #include "log/partition_log_internal.h"
+
+#define READERS_PER_DIR 4
 
 #define ALL_CHECKPOINTS ((1u << N_CHECKPOINTS) - 1)
 #define SYNC_SINGLY_MAX 32 /* more logs than this are synced with their whole file system */
@@ -19,6 +22,7 @@
 
 static void dir_done(struct managed_dir *d)
 {
+        d->readers = disk_queue_free(d->readers);
         size_t cursor = 0;
         void *saved;
 
@@ -28,6 +32,12 @@ static void dir_done(struct managed_dir *d)
         d->saved = map_free(d->saved);
         closep(&d->lock_fd); /* releases the flock */
         free(d->path);
+}
+
+void log_manager_cancel_io(struct log_manager *m)
+{
+        for (size_t i = 0; i < m->n_dirs; i++)
+                disk_queue_cancel(m->dirs[i].readers);
 }
 
 struct log_manager *log_manager_free(struct log_manager *m)
@@ -63,7 +73,8 @@ static int add_dir(struct log_manager *m, char *path)
         if (!d->path)
                 return -ENOMEM;
         m->n_dirs++;
-        return 0;
+        d->readers = disk_queue_new("disk-read", READERS_PER_DIR);
+        return d->readers ? 0 : -ENOMEM;
 }
 
 /* log.dirs: paths separated by commas, blanks around them ignored. */
@@ -263,7 +274,7 @@ static int create_in(struct log_manager *m, struct managed_dir *d, const char *t
                 r = partition_log_open(path, &m->defaults, 0, false, &l->log);
         if (r < 0)
                 return r;
-        l->log->space = &d->space;
+        managed_log_attach(l);
         pthread_mutex_lock(&m->lock);
         r = map_put_str(m->logs, l->name, l);
         /* The directory may have failed since it was chosen, and its logs have been marked without this one.

@@ -36,6 +36,8 @@ DEFINE_FREEP(struct log_manager, log_manager_free)
 const char *log_manager_dir(const struct log_manager *m, size_t i);
 /* Is it out of service? Any thread. */
 bool log_manager_dir_failed(const struct log_manager *m, size_t i);
+/* Cancels the queued background I/O, and waits until its callbacks have returned. */
+void log_manager_cancel_io(struct log_manager *m);
 /* The free-space flags of the @i-th entry, valid as long as @m. Any thread. */
 struct log_space *log_manager_dir_space(struct log_manager *m, size_t i);
 /* Are all entries out of service? Any thread. */

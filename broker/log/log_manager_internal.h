@@ -33,6 +33,7 @@ struct managed_dir {
         struct map *saved;           /* while loading: struct saved_offsets by "<topic>-<partition>" */
         struct epoch_history history;
         struct log_space space;
+        struct disk_queue *readers;
 };
 
 struct saved_offsets { /* 0: none */
@@ -112,6 +113,8 @@ int manager_fail_running(struct log_manager *m, struct managed_dir *d, int error
 struct managed_log *managed_log_new(struct managed_dir *d, const char *topic, int32_t partition);
 struct managed_log *managed_log_free(struct managed_log *l);
 DEFINE_FREEP(struct managed_log, managed_log_free)
+/* Gives the opened log what all logs of its directory share. */
+void managed_log_attach(struct managed_log *l);
 bool manager_topic_valid(const char *topic);
 /* "<topic>-<partition>" into its parts; false when it is no such name. */
 bool manager_split_name(const char *name, char topic[256], int32_t *ret_partition);

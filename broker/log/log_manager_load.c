@@ -38,6 +38,12 @@ struct managed_log *managed_log_new(struct managed_dir *d, const char *topic, in
         return TAKE_PTR(l);
 }
 
+void managed_log_attach(struct managed_log *l)
+{
+        l->log->space = &l->dir->space;
+        l->log->readers = l->dir->readers;
+}
+
 struct managed_log *managed_log_free(struct managed_log *l)
 {
         if (!l)
@@ -188,7 +194,7 @@ static int load_one(const struct log_manager *m, struct managed_log *l)
                         saved ? saved->at[CHECKPOINT_CLEANER] : 0, l->dir->clean, &l->log);
         if (r < 0)
                 return r;
-        l->log->space = &l->dir->space;
+        managed_log_attach(l);
         if (saved && saved->at[CHECKPOINT_START] > 0 && is_start_credible(l, saved->at[CHECKPOINT_START]))
                 r = partition_log_restore_start(l->log, saved->at[CHECKPOINT_START]);
         if (r < 0)

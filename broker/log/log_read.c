@@ -165,6 +165,10 @@ static int read_segment(struct segment *s, int64_t offset, int64_t next, struct 
                 want = (size_t)b.size; /* KIP-74: progress even when a batch is larger than the limit */
         }
         want = (size_t)MIN((int64_t)MIN(want, (size_t)INT32_MAX), s->size - b.position);
+        /* With the header behind them, which tells where the batches end. */
+        r = segment_require_records(s, b.position, MIN((int64_t)want + SEGMENT_WINDOW, s->size - b.position));
+        if (r < 0)
+                return r;
         if (rd->loan && !damaged && want >= MIN_LOAN_BYTES && lend(s, b.position, want, next, rd) == 0)
                 return 0;
         r = copy(s, b.position, offset, want, rd);  /* which says what is wrong, if anything is */
@@ -225,6 +229,7 @@ int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t 
 {
         struct reading rd = {
                 .bound = bound, .max_bytes = max_bytes, .min_one = min_one, .out = out, .loan = ret_loan};
+        size_t out_len = out->len, aborted_len = aborted ? aborted->len : 0;
         int r;
 
         pthread_rwlock_rdlock(&l->content);
@@ -233,6 +238,14 @@ int partition_log_read_or_lend(struct partition_log *l, int64_t offset, int64_t 
         else
                 r = read_locked(l, offset, &rd);
         pthread_rwlock_unlock(&l->content);
+        if (read_attempt_has_missed()) {
+                out->len = out_len;
+                if (aborted)
+                        aborted->len = aborted_len;
+                if (ret_loan)
+                        segment_loan_done(ret_loan);
+                return -EAGAIN;
+        }
         if (r == 0)
                 *ret_n = rd.n;
         return r;

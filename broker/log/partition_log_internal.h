@@ -31,7 +31,8 @@ struct segment_list {
 struct partition_log {
         atomic_int refs;
         char *dir;
-        struct log_space *space; /* the log manager's; NULL without one */
+        struct log_space *space;    /* the log manager's; NULL without one */
+        struct disk_queue *readers; /* likewise */
         struct log_config config;
         pthread_rwlock_t content;
         pthread_mutex_t naming, lock;
@@ -85,6 +86,12 @@ size_t segment_list_floor(const struct segment_list *l, int64_t offset);
 static inline struct segment *log_active(const struct partition_log *l)
 {
         return l->segments.items[l->segments.n - 1];
+}
+
+/* Every segment points to its log's flag. */
+static inline struct partition_log *log_of_segment(const struct segment *s)
+{
+        return container_of(s->file.gone, struct partition_log, gone);
 }
 
 /* The segment that holds @offset (or the one before the gap it is in), with a reference; *ret_next: base

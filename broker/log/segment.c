@@ -40,7 +40,9 @@ int segment_file_get(struct segment *s, int flags)
 
         if (fd >= 0)
                 return fd;
-        r = segment_own_path(s, SEGMENT_SUFFIX_LOG, path);
+        r = segment_require_file(s, SEGMENT_FILE_LOG);
+        if (r == 0)
+                r = segment_own_path(s, SEGMENT_SUFFIX_LOG, path);
         if (r == 0)
                 r = cached_file_open(&s->file, path, flags);
         if (r != -ENOENT || suffix[0] != '\0')
@@ -74,6 +76,8 @@ int segment_new(const char *dir, const atomic_bool *gone, int64_t base_offset, i
         s->first_timestamp = s->max_timestamp = s->max_timestamp_last_offset = -1;
         s->newest_position = s->newest_base_offset = -1;
         s->verified_max_timestamp = -1;
+        for (int file = 0; size == 0 && file < N_SEGMENT_FILES; file++)
+                atomic_init(&s->warmth.seen_ms[file], clock_mono_ms());
         cached_file_init(&s->file, gone);
         (void)pthread_mutex_init(&s->lock, NULL); /* cannot fail with default attributes */
         sparse_index_init(&s->offsets, OFFSET_INDEX_ENTRY);
@@ -332,6 +336,7 @@ int segment_append(struct segment *s, const void *data, size_t len, struct batch
 
         if (r < 0)
                 return r;
+        segment_note_fresh(s, end);
         pthread_mutex_lock(&s->lock);
         for (size_t i = 0; i < n; i++) {
                 metas[i].position = at;
@@ -368,6 +373,7 @@ int segment_walk_init(struct segment_walk *w, struct segment *s, int64_t positio
                 return fd;
         w->segment = fd < 0 ? NULL : s;
         batch_cursor_init(&w->cursor, fd, position, end, window, window_size);
+        w->cursor.segment = s;
         return 0;
 }
 
@@ -411,18 +417,30 @@ static int locate_from(struct segment *s, int64_t position, int64_t offset, stru
         return r == 0 ? -ENXIO : MIN(r, 0);
 }
 
+int segment_lock_offsets(struct segment *s, int64_t offset, int64_t position)
+{
+        int r;
+
+        pthread_mutex_lock(&s->lock);
+        if (offset_index_has_in_memory(&s->offsets, offset - s->base_offset, position))
+                return 0;
+        pthread_mutex_unlock(&s->lock);
+        r = segment_require_file(s, SEGMENT_FILE_OFFSET_INDEX);
+        pthread_mutex_lock(&s->lock);
+        return r;
+}
+
 /* Where the indexes say to begin; 0 when they say nothing. */
 static int64_t floor_position(struct segment *s, int64_t offset)
 {
         char path[PATH_MAX];
         int32_t position = 0;
         int64_t newest = -1;
-        int r = 0;
+        int r = segment_lock_offsets(s, offset, INT64_MAX);
 
-        pthread_mutex_lock(&s->lock);
         if (s->newest_base_offset >= 0 && offset >= s->newest_base_offset)
                 newest = s->newest_position;
-        else
+        else if (r == 0)
                 r = segment_own_path(s, SEGMENT_SUFFIX_INDEX, path);
         if (newest < 0 && r == 0)
                 r = offset_index_floor(&s->offsets, path, (int32_t)MIN(offset - s->base_offset, INT32_MAX),
@@ -495,8 +513,10 @@ int segment_end_before(struct segment *s, int64_t position, int64_t offset, int6
 
 int segment_read(struct segment *s, int64_t position, size_t n, struct buf *out)
 {
-        int r = buf_reserve(out, n), fd;
+        int r = segment_require_records(s, position, (int64_t)n), fd;
 
+        if (r == 0)
+                r = buf_reserve(out, n);
         if (r < 0)
                 return r;
         fd = segment_file_get(s, 0);
@@ -533,6 +553,8 @@ int segment_floor_timestamp(struct segment *s, int64_t timestamp, int64_t *ret_p
         int32_t offset = -1;
         int r = segment_own_path(s, SEGMENT_SUFFIX_TIMEINDEX, path);
 
+        if (r == 0)
+                r = segment_require_file(s, SEGMENT_FILE_TIME_INDEX);
         if (r < 0)
                 return r;
         *ret_position = 0;
@@ -573,6 +595,8 @@ static int indexed_max_timestamp(struct segment *s, int64_t *ret, int64_t *ret_p
         int32_t offset;
         int r = segment_own_path(s, SEGMENT_SUFFIX_TIMEINDEX, path);
 
+        if (r == 0)
+                r = segment_require_file(s, SEGMENT_FILE_TIME_INDEX);
         if (r < 0)
                 return r;
         pthread_mutex_lock(&s->lock);

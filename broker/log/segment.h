@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "log/batch_cursor.h"
 #include "log/file_cache.h"
+#include "log/read_attempt.h"
 #include "log/sparse_index.h"
 
 #define SEGMENT_SUFFIX_LOG       ".log"
@@ -60,6 +61,7 @@ struct segment {
         _Atomic enum segment_condition condition;
         bool blocks_retention; /* by a timestamp in the future; the partition's lock */
         struct cached_file file;
+        struct segment_warmth warmth;
         struct txn_index txns;
         pthread_mutex_t lock; /* guards what follows; the partition's lock is enough to read it */
         struct sparse_index offsets, times; /* need this lock, except .n: any reader may load them */
@@ -115,6 +117,9 @@ int segment_reset_indexes(struct segment *s) must_check;
 /* The first batch whose last offset is >= @offset. -ENXIO: all are smaller. -EBADMSG: the log is damaged
  * there. -ENOENT: the file is gone. */
 int segment_locate(struct segment *s, int64_t offset, struct batch_meta *ret) must_check;
+/* Takes the segment's lock, also on an error, for a search of its offset index for @offset and @position.
+ * Returns the errors of segment_require_file(). */
+int segment_lock_offsets(struct segment *s, int64_t offset, int64_t position) must_check;
 /* The position of the first index entry that lies behind both @offset and @position; 0: none. */
 int64_t segment_indexed_after(struct segment *s, int64_t offset, int64_t position);
 /* The offset behind the last batch that begins before @position; @offset: one behind which none of them ends.
@@ -136,10 +141,13 @@ struct segment_loan {
         int fd;                  /* open until segment_loan_done() */
         int64_t position;
         size_t len;
+        int64_t checked_ms; /* when its bytes were last found in the page cache */
 };
 /* -EBUSY: so many are lent that others may lack descriptors. */
 int segment_lend(struct segment *s, int64_t position, size_t len, struct segment_loan *ret) must_check;
 void segment_loan_done(struct segment_loan *l); /* [any thread] accepts nothing */
+/* Whether sending the rest of @l from @position would wait for the disk. Then the caller owns *ret. */
+bool segment_loan_misses(struct segment_loan *l, int64_t position, struct cache_miss *ret) must_check;
 /* Were bytes cut off that had been lent? Then nothing may be appended in their place. */
 bool segment_is_cut_short(const struct segment *s);
 

@@ -4,11 +4,14 @@
 #include <limits.h>
 #include <string.h>
 
-#include "log/segment.h"
+#include "base/clock.h"
+#include "log/partition_log_internal.h"
 
 /* A descriptor stays open while its file is being sent, maybe for long. So clients that do not read may pin
  * no more than this many, nor more than half of the files that the logs may have open. */
 #define MAX_LENT 256
+
+#define LOAN_TRUST_MS 50
 
 static atomic_int n_lent;
 
@@ -83,8 +86,9 @@ int segment_floor_end(struct segment *s, int64_t from, int64_t limit, int64_t *r
                 *ret = limit; /* which is where an append has ended */
                 return 0;
         }
-        r = segment_own_path(s, SEGMENT_SUFFIX_INDEX, path);
-        pthread_mutex_lock(&s->lock);
+        r = segment_lock_offsets(s, INT64_MAX, limit);
+        if (r == 0)
+                r = segment_own_path(s, SEGMENT_SUFFIX_INDEX, path);
         if (r == 0)
                 r = offset_index_floor_position(&s->offsets, path, (int32_t)MIN(limit, INT32_MAX), &position);
         pthread_mutex_unlock(&s->lock);
@@ -122,15 +126,36 @@ int segment_lend(struct segment *s, int64_t position, size_t len, struct segment
                 return fd;
         }
         note_lent(s, position + (int64_t)len);
-        *ret = (struct segment_loan){.segment = segment_ref(s), .fd = fd, .position = position, .len = len};
+        *ret = (struct segment_loan){.segment = segment_ref(s),
+                                     .fd = fd,
+                                     .position = position,
+                                     .len = len,
+                                     .checked_ms = clock_mono_ms()};
+        (void)partition_log_ref(log_of_segment(s)); /* for segment_loan_misses() */
         return 0;
+}
+
+bool segment_loan_misses(struct segment_loan *l, int64_t position, struct cache_miss *ret)
+{
+        int64_t now_ms = clock_mono_ms();
+
+        if (now_ms - l->checked_ms < LOAN_TRUST_MS)
+                return false;
+        read_attempt_begin();
+        if (segment_require_records(l->segment, position, l->position + (int64_t)l->len - position) == 0)
+                l->checked_ms = now_ms;
+        return read_attempt_end(ret);
 }
 
 void segment_loan_done(struct segment_loan *l)
 {
+        struct partition_log *log;
+
         if (!l->segment)
                 return;
+        log = log_of_segment(l->segment);
         cached_file_put(&l->segment->file);
         (void)atomic_fetch_sub(&n_lent, 1);
         l->segment = segment_unref(l->segment);
+        (void)partition_log_unref(log);
 }

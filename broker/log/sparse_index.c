@@ -256,6 +256,18 @@ static int count_upto(struct sparse_index *x, const char *path, enum column by, 
         return 0;
 }
 
+bool offset_index_has_in_memory(const struct sparse_index *x, int64_t offset, int64_t position)
+{
+        struct entry oldest;
+
+        if (!x->loaded || x->tail_first == 0)
+                return x->loaded;
+        if (x->tail_first == x->n)
+                return false;
+        oldest = entry_decode(x, x->tail);
+        return oldest.offset <= offset && oldest.position <= position;
+}
+
 int offset_index_floor(struct sparse_index *x, const char *path, int32_t offset, int32_t *ret_position)
 {
         struct entry e = {0};

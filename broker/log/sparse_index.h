@@ -48,6 +48,8 @@ int sparse_index_write(struct sparse_index *x, const char *path) must_check;
 void offset_index_append(struct sparse_index *x, const char *path, int32_t offset, int32_t position);
 void time_index_append(struct sparse_index *x, const char *path, int64_t timestamp, int32_t offset);
 
+/* Whether searches for @offset and for @position stay among the entries in memory. */
+bool offset_index_has_in_memory(const struct sparse_index *x, int64_t offset, int64_t position);
 /* Position of the entry with the largest offset <= @offset; 0 when there is none. */
 int offset_index_floor(struct sparse_index *x, const char *path, int32_t offset, int32_t *ret_position)
         must_check;

@@ -139,6 +139,10 @@ static void reader_donep(struct reader *rd)
 
 static int reader_open(struct reader *rd, struct segment *s)
 {
+        int r = s->txns.n > 0 ? segment_require_file(s, SEGMENT_FILE_TXN_INDEX) : 0;
+
+        if (r < 0)
+                return r;
         rd->s = s;
         rd->block = -1;
         pthread_mutex_lock(&s->lock); /* retention may be renaming it */

@@ -140,7 +140,9 @@ static bool conn_is_open_to(const struct net_conn *c)
 
 static int conn_update_events(struct net_conn *c)
 {
-        bool sending = c->n_requests > 0 && list_entry(c->requests.next, struct net_request, node)->collected;
+        bool sending = c->n_requests > 0 &&
+                       list_entry(c->requests.next, struct net_request, node)->collected &&
+                       !atomic_load(&c->awaits_disk);
         uint32_t events = 0;
 
         if (conn_is_open_to(c) && c->stash.len == 0)
@@ -168,7 +170,7 @@ static int conn_update_events(struct net_conn *c)
 void conn_post(struct net_conn *c)
 {
         pthread_mutex_lock(&c->lock);
-        if (!c->posted) {
+        if (!c->closed && !c->posted) {
                 c->posted = true;
                 loop_post_task(c->loop, &conn_ref(c)->task);
         }

@@ -139,6 +139,25 @@ static void conn_sent(struct net_conn *c, size_t n)
         }
 }
 
+static void resume_sending(void *userdata)
+{
+        cleanup_with(conn_unrefp) struct net_conn *c = userdata;
+
+        atomic_store(&c->awaits_disk, false);
+        conn_post(c);
+}
+
+static bool must_await_disk(struct net_conn *c, const struct net_part *file)
+{
+        if (!file->load_if_cold)
+                return false;
+        if (atomic_exchange(&c->awaits_disk, true) || file->load_if_cold(file, resume_sending, conn_ref(c)))
+                return true;
+        atomic_store(&c->awaits_disk, false);
+        (void)conn_unref(c); /* not the last: the pass has one */
+        return false;
+}
+
 /* One call's worth of what is to be sent. 0: nothing is, or nothing can be now. */
 static ssize_t conn_write(struct net_conn *c)
 {
@@ -148,7 +167,7 @@ static ssize_t conn_write(struct net_conn *c)
         ssize_t n;
 
         n_iov = conn_gather(c, iov, FLUSH_IOVS, &file);
-        if (n_iov == 0 && file.len == 0)
+        if (n_iov == 0 && (file.len == 0 || must_await_disk(c, &file)))
                 return 0;
         if (n_iov > 0) /* what precedes a piece of a file goes with it */
                 n = stream_write(c->fd, c->tls, iov, n_iov, file.len > 0 ? MSG_MORE : 0);

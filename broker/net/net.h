@@ -35,6 +35,10 @@ struct net_part {
         const void *data; /* NULL: in a file */
         int fd;
         int64_t position;
+        /* Optional, for a file. true: sending @rest would wait for the disk, and any thread will call
+         * @resume(@conn) once. */
+        bool (*load_if_cold)(const struct net_part *rest, void (*resume)(void *), void *conn);
+        void *userdata;
 };
 struct net_parts {
         struct net_part *items; /* with what they point to, valid until release() */

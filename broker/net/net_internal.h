@@ -159,6 +159,7 @@ struct net_conn {
         struct list requests; /* net_request.node, in order of arrival, until the answer has left */
         int n_requests;
         bool output_ended;           /* see net_request_end_output() */
+        _Atomic bool awaits_disk;    /* the next bytes to send are being loaded */
         _Atomic size_t unsent_bytes; /* memory of responses not yet handed to the kernel */
         _Atomic uint64_t urgent_id;  /* of its latest urgent request */
         _Atomic bool gone;           /* closed; for handlers */

@@ -137,13 +137,8 @@ static void run_offloaded(void *userdata)
                 net_request_abort(o->request);
         else
                 o->fn(o->request, c->server->ops.userdata);
-        pthread_mutex_lock(&c->lock);
         atomic_store(&c->offloaded, false);
-        if (!c->closed && !c->posted) { /* also during a pass, which may have seen it held already */
-                c->posted = true;
-                loop_post_task(c->loop, &conn_ref(c)->task);
-        }
-        pthread_mutex_unlock(&c->lock);
+        conn_post(c); /* also during a pass, which may have seen it held already */
 }
 
 static bool bulk_is_running(struct net_server *s)

@@ -65,7 +65,9 @@ struct fetch_op {
 
         int64_t tell_ms;      /* when a follower is to hear of what has moved without records; 0: nothing */
         int64_t throttled_ms; /* how long what a throttle holds back waits for it; INT64_MAX: nothing does */
-        int16_t error;        /* of the whole request */
+        int64_t disk_deadline_ms; /* of its waits for the disk, with the next one */
+        int n_disk_waits;
+        int16_t error; /* of the whole request */
 };
 
 /* --- replica_fetch.c --- */
@@ -75,6 +77,16 @@ int fetch_op_add(struct fetch_op *op, struct fetch_part *part) must_check; /* -E
 /* Look at it again if it has changed. */
 void fetch_part_refresh(struct fetch_part *part, bool lease);
 bool fetch_lease_valid(const struct replica_manager *m);
+
+/* Whether a later request needs it to end. Adds the parts of its session that have changed. */
+bool fetch_op_gives_way(struct fetch_op *op);
+int fetch_op_list_keys(struct fetch_op *op) must_check; /* fills in its waits; -ENOMEM */
+/* Reads the records and sends the response, unless it may and must await the disk. */
+void fetch_op_finish(struct fetch_op *op, bool may_await_disk);
+
+/* --- fetch_disk_wait.c --- */
+/* Call after fetch_answer(). true: that response is to be discarded, and another thread may own @op. */
+bool fetch_await_disk(struct fetch_op *op);
 
 /* --- fetch_answer.c --- */
 /* NULL: out of memory. Reads the records. */

@@ -170,6 +170,7 @@ int partition_new(const struct partition_env *env, const char *topic, int32_t in
         p->hw = MAX(partition_log_start_offset(log), MIN(hw, partition_log_end_offset(log)));
         atomic_init(&p->refs, 1);
         list_init(&p->isr_node);
+        list_init(&p->loads);
         list_init(&p->flush_node);
         list_init(&p->want_node);
         p->want_leader = p->want_epoch = -1;

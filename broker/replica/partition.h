@@ -87,6 +87,7 @@ struct partition {
         struct leader leader;                      /* valid while role is LEADER */
         struct transfer transfer;                  /* likewise; inactive otherwise */
         int32_t *replicas, n_replicas;
+        struct list loads; /* see partition_load.c */
         int32_t min_isr;
         bool syncs;     /* the topic wants every record synced before it is acknowledged */
         bool caught_up; /* follower: reached the leader's HW since it follows */
@@ -247,6 +248,7 @@ struct partition_fetch_state {
         int64_t stable_offset;
         int64_t bytes;           /* that a read would find */
         bool sealed;             /* they begin in a segment that no longer grows */
+        bool cold;               /* they are being loaded from the disk, and @bytes is only a lower bound */
         int32_t diverging_epoch; /* -1: none */
         int64_t diverging_end_offset;
         bool redirects; /* the consumer is to read from `read_replica` instead */

@@ -1,4 +1,5 @@
 /* A partition's view of the damage in its log: noticing it, and reading with all checks. */
+#include "log/cache_load.h"
 #include "replica/partition_internal.h"
 
 #include <errno.h>
@@ -39,7 +40,14 @@ int partition_check_read(struct partition *p, int32_t leader_epoch, int64_t offs
         return *n > 0 ? 0 : -EBADMSG;
 }
 
-int partition_read_verified(struct partition *p, int64_t *offset, size_t max_bytes, struct buf *out)
+struct verified_read {
+        struct partition *p;
+        int64_t *offset;
+        size_t max_bytes;
+        struct buf *out;
+};
+
+static int read_verified(struct partition *p, int64_t *offset, size_t max_bytes, struct buf *out)
 {
         struct record_batch_iter it;
         struct record_batch b;
@@ -73,6 +81,18 @@ int partition_read_verified(struct partition *p, int64_t *offset, size_t max_byt
         for (it = record_batch_iter(out->data + out->len - n, n); record_batch_iter_next(&it, &b) > 0;)
                 *offset = record_batch_last_offset(&b) + 1;
         return n > 0;
+}
+
+static int attempt_read(void *userdata)
+{
+        const struct verified_read *v = userdata;
+
+        return read_verified(v->p, v->offset, v->max_bytes, v->out);
+}
+
+int partition_read_verified(struct partition *p, int64_t *offset, size_t max_bytes, struct buf *out)
+{
+        return cache_load_for_scan(attempt_read, &(struct verified_read){p, offset, max_bytes, out});
 }
 
 void partition_verify_expired(struct partition *p, int64_t now_real_ms, const atomic_bool *stop)

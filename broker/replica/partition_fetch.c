@@ -121,6 +121,22 @@ static bool is_at_rest(const struct partition *p, const struct partition_fetch *
         return r && r->in_isr && r->leo == f->offset && p->hw == f->offset;
 }
 
+static void count_bytes(struct partition *p, int64_t offset, int64_t bound, struct partition_fetch_state *ret)
+{
+        struct cache_miss miss;
+
+        ret->cold = partition_awaits_disk(p, offset);
+        if (!ret->cold) {
+                read_attempt_begin();
+                ret->bytes = partition_log_bytes_between(p->log, offset, bound);
+                ret->cold = read_attempt_end(&miss);
+                if (ret->cold)
+                        partition_start_load(p, offset, &miss);
+        }
+        if (ret->cold)
+                ret->bytes = 1;
+}
+
 static void check_locked(struct partition *p, const struct partition_fetch *f, bool lease,
                          struct partition_fetch_state *ret)
 {
@@ -164,7 +180,7 @@ static void check_locked(struct partition *p, const struct partition_fetch *f, b
         }
         bound = read_bound(p, f);
         if (f->offset < bound)
-                ret->bytes = partition_log_bytes_between(p->log, f->offset, bound);
+                count_bytes(p, f->offset, bound, ret);
         ret->sealed = ret->bytes > 0 && partition_log_spans_segments(p->log, f->offset, bound);
         ret->at_rest = is_at_rest(p, f, ret);
 }
@@ -296,6 +312,7 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
                           bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
                           struct buf *aborted, struct partition_fetch_state *ret)
 {
+        struct cache_miss miss;
         int64_t bound;
         int32_t leader_epoch;
         bool check, outcomes_unknown;
@@ -304,7 +321,7 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         *ret_n = 0;
         pthread_mutex_lock(&p->lock);
         check_locked(p, f, lease, ret);
-        if (ret->error != KAFKA_NONE || ret->bytes == 0 || (max_bytes == 0 && !min_one)) {
+        if (ret->error != KAFKA_NONE || ret->bytes == 0 || ret->cold || (max_bytes == 0 && !min_one)) {
                 pthread_mutex_unlock(&p->lock);
                 return;
         }
@@ -317,10 +334,18 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         /* Appends may go on while we read below the bound; truncation and deletion wait. */
         pthread_rwlock_rdlock(&p->reading);
         pthread_mutex_unlock(&p->lock);
+        read_attempt_begin();
         r = partition_log_read_or_lend(p->log, f->offset, bound, max_bytes, min_one, out, ret_n,
                                        f->replica_id < 0 && !check ? ret_loan : NULL,
                                        f->read_committed ? aborted : NULL);
         pthread_rwlock_unlock(&p->reading);
+        ret->cold = read_attempt_end(&miss);
+        if (ret->cold) {
+                pthread_mutex_lock(&p->lock);
+                partition_start_load(p, f->offset, &miss);
+                pthread_mutex_unlock(&p->lock);
+                return;
+        }
         if (r == 0 && *ret_n > 0 && check) {
                 pthread_mutex_lock(&p->lock);
                 r = partition_check_read(p, leader_epoch, f->offset, out, ret_n);

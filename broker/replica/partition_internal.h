@@ -1,6 +1,7 @@
 /* Shared by the files that make up a partition; all under its lock unless said otherwise. */
 #pragma once
 
+#include "log/read_attempt.h"
 #include "replica/fresh_copy_core.h"
 #include "replica/partition.h"
 
@@ -34,6 +35,12 @@ int16_t partition_guard_error(const struct partition *p, const struct record_bat
 int16_t partition_marker_error(const struct partition *p, const struct marker_write *w);
 /* KIP-320: -1 is not checked. */
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch);
+
+/* --- partition_load.c --- */
+/* Whether a load for a fetch at @offset is under way. */
+bool partition_awaits_disk(const struct partition *p, int64_t offset);
+/* Takes over what a fetch at @offset has missed. If no load can start, the fetch's next attempt retries. */
+void partition_start_load(struct partition *p, int64_t offset, struct cache_miss *miss);
 
 /* --- partition_fresh_copy.c; the partition has a log --- */
 /* Compaction may purge below this offset and the high watermark. */

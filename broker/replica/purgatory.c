@@ -75,6 +75,11 @@ static void op_ref(struct delayed_op *o)
         atomic_fetch_add_explicit(&o->refs, 1, memory_order_relaxed);
 }
 
+void delayed_op_ref(struct delayed_op *o)
+{
+        op_ref(o);
+}
+
 void delayed_op_unref(struct delayed_op *o)
 {
         if (atomic_fetch_sub_explicit(&o->refs, 1, memory_order_acq_rel) != 1)

@@ -101,6 +101,7 @@ int32_t purgatory_waiting(const struct purgatory *p);
 
 /* Fills in @o and takes one reference for the caller. -errno of the mutex. */
 int delayed_op_init(struct delayed_op *o, const struct delayed_op_ops *ops) must_check;
+void delayed_op_ref(struct delayed_op *o);
 void delayed_op_unref(struct delayed_op *o);
 
 /* Answer @o now if it is satisfied; else make it wait under @waits (their .key is set; memory of the

@@ -59,7 +59,7 @@ static bool held_back(struct fetch_op *op, const struct fetch_part *part)
 /* That could be answered now. */
 static int64_t ready_bytes(struct fetch_op *op, const struct fetch_part *part)
 {
-        return held_back(op, part) ? 0 : capped_bytes(part);
+        return part->state.cold || held_back(op, part) ? 0 : capped_bytes(part);
 }
 
 /* Errors and divergence are answered at once (§4.5 A-F, H): waiting does not make them go away. Nor is there
@@ -70,7 +70,8 @@ static bool must_answer(struct fetch_op *op, const struct fetch_part *part)
         const struct partition_fetch_state *s = &part->state;
 
         return s->error != KAFKA_NONE || s->diverging_epoch >= 0 || s->redirects ||
-               (s->bytes > 0 && (s->bytes >= (int64_t)part->max_bytes || s->sealed) && !held_back(op, part));
+               (s->bytes > 0 && !s->cold && (s->bytes >= (int64_t)part->max_bytes || s->sealed) &&
+                !held_back(op, part));
 }
 
 /* --- waiting --- */
@@ -82,18 +83,34 @@ static bool op_is_abandoned(struct delayed_op *base)
         return op->call.is_abandoned && op->call.is_abandoned(op->call.userdata);
 }
 
-static void op_complete(struct delayed_op *base, bool expired)
+void fetch_op_finish(struct fetch_op *op, bool may_await_disk)
 {
-        struct fetch_op *op = container_of(base, struct fetch_op, base);
-        struct replica_response *r = op_is_abandoned(base) ? NULL : fetch_answer(op);
-        struct fetch_session *s = TAKE_PTR(op->session);
+        struct replica_response *r = op_is_abandoned(&op->base) ? NULL : fetch_answer(op);
+        struct fetch_session *s;
 
-        (void)expired; /* what is there is the answer, also when it is less than asked for */
+        if (r && may_await_disk && fetch_await_disk(op)) {
+                (void)replica_response_free(r);
+                return;
+        }
+        s = TAKE_PTR(op->session);
         if (s)
                 fetch_session_end(s, op, r && op->error == KAFKA_NONE);
         op->call.on_done(r, op->call.userdata);
         if (s)
                 fetch_session_next(s);
+}
+
+static void op_complete(struct delayed_op *base, bool expired)
+{
+        (void)expired; /* what is there is the answer, also when it is less than asked for */
+        fetch_op_finish(container_of(base, struct fetch_op, base), true);
+}
+
+bool fetch_op_gives_way(struct fetch_op *op)
+{
+        if (op->session && fetch_session_more(op))
+                return true;
+        return op->call.is_hurried && op->call.is_hurried(op->call.userdata);
 }
 
 /* With min.bytes of at most one byte a change of one partition decides by itself. */
@@ -130,9 +147,7 @@ static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key 
         bool lease = fetch_lease_valid(op->m);
         int64_t bytes = 0;
 
-        if (op->session && fetch_session_more(op))
-                return true;
-        if (op->call.is_hurried && op->call.is_hurried(op->call.userdata))
+        if (fetch_op_gives_way(op))
                 return true;
         if (!op->session && hint && is_satisfied_by(op, hint, lease))
                 return true;
@@ -400,11 +415,9 @@ void replica_manager_hurry(struct replica_manager *m, uint64_t connection)
 }
 
 /* Of a session one key stands for all partitions. */
-static int wait_for(struct fetch_op *op)
+int fetch_op_list_keys(struct fetch_op *op)
 {
-        int64_t wait_ms = MIN((int64_t)op->max_wait_ms, op->throttled_ms);
-
-        op->waits = arena_alloc(&op->arena, op->n_parts + 2, sizeof(*op->waits));
+        op->waits = arena_alloc(&op->arena, op->session ? 2 : op->n_parts + 1, sizeof(*op->waits));
         if (!op->waits)
                 return -ENOMEM;
         if (op->session)
@@ -415,6 +428,15 @@ static int wait_for(struct fetch_op *op)
         }
         if (op->replica_id < 0 && op->call.is_hurried)
                 op->waits[op->n_waits++].key = connection_key(op->m, op->call.connection);
+        return 0;
+}
+
+static int wait_for(struct fetch_op *op)
+{
+        int64_t wait_ms = MIN((int64_t)op->max_wait_ms, op->throttled_ms);
+
+        if (fetch_op_list_keys(op) < 0)
+                return -ENOMEM;
         if (op->session && op->replica_id >= 0) {
                 bool rests = fetch_session_at_rest(op);
 

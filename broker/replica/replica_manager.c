@@ -1,4 +1,5 @@
 /* Life of the replica manager, the map of partitions, and its timers. */
+#include "log/cache_load.h"
 #include "replica/fetch_session.h"
 
 #include <assert.h>
@@ -432,6 +433,7 @@ int replica_manager_new(const struct replica_options *o, const struct replica_op
         throttle_init(&m->throttles[THROTTLE_FOLLOWER], THROTTLE_FOLLOWER);
         replica_isr_register_metrics();
         stale_register_metrics();
+        cache_load_register_metrics();
         metrics_register(&retention_blocked);
         throttle_register_metrics();
         r = new_parts(m);
@@ -616,6 +618,7 @@ struct replica_manager *replica_manager_free(struct replica_manager *m)
         if (!m)
                 return NULL;
         replica_manager_shutdown(m);
+        log_manager_cancel_io(m->logs); /* loads hold partitions */
         (void)fetchers_free(m->fetchers);
         (void)fetch_sessions_free(m->sessions);
         (void)purgatory_free(m->produce);

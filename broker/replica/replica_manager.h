@@ -13,6 +13,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "log/log_manager.h"
+#include "log/read_attempt.h"
 #include "replica/marker_write.h"
 #include "replica/metadata_cache.h"
 #include "replica/txn_guard.h"
@@ -235,6 +236,7 @@ struct offset_listing {
         const struct list_offsets_request *request;
         int16_t version;
         struct list_offsets_response *response;
+        struct cache_miss miss;   /* of the last step; the caller has it loaded before the next */
         int32_t topic, partition; /* private: the next to look up */
         struct arena *arena;      /* private */
 };

@@ -147,10 +147,16 @@ bool replica_manager_list_next_offset(struct replica_manager *m, struct offset_l
                 return false;
         t = &l->request->topics.items[l->topic];
         to = &l->response->topics.items[l->topic].partitions.items[l->partition];
+        read_attempt_begin();
         if (to->error_code == KAFKA_NONE && l->version == 0)
                 to->error_code = list_old_style(m, t->name, l, &t->partitions.items[l->partition], to);
         else if (to->error_code == KAFKA_NONE)
                 list_one(m, t->name, l->request, l->version, &t->partitions.items[l->partition], to);
+        if (read_attempt_end(&l->miss)) {
+                to->error_code = KAFKA_NONE;
+                to->offset = to->timestamp = to->leader_epoch = -1;
+                return true;
+        }
         /* Clients before v5 do not know the code; both mean: ask again soon. */
         if (l->version < 5 && to->error_code == KAFKA_OFFSET_NOT_AVAILABLE)
                 to->error_code = KAFKA_LEADER_NOT_AVAILABLE;

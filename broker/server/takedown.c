@@ -111,6 +111,8 @@ static void stop_serving(struct server *s)
         if (s->replicas)
                 replica_manager_shutdown(s->replicas);
         close_listeners(s);
+        if (s->logs)
+                log_manager_cancel_io(s->logs); /* loads hold requests */
         stop_coordinators(s);
         if (s->security)
                 security_store_stop(s->security);

@@ -1,7 +1,9 @@
+#include "log/cache_load.h"
 #include "replica_testing.h"
 
 #include <errno.h>
 #include <ftw.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -509,14 +511,27 @@ void follow(struct node *n, int32_t id, int64_t offset, int32_t epoch)
                     0);
 }
 
+static void post_loaded(void *userdata)
+{
+        (void)sem_post(userdata);
+}
+
 void list_offsets(struct node *n, const struct list_offsets_request *req, int16_t version, struct arena *a,
                   struct list_offsets_response *ret)
 {
         struct offset_listing l = {.request = req, .version = version, .response = ret};
 
         assert_int_equal(offset_listing_begin(&l, a), 0);
-        while (replica_manager_list_next_offset(n->rm, &l))
-                ;
+        while (replica_manager_list_next_offset(n->rm, &l)) {
+                sem_t loaded;
+
+                if (!l.miss.log)
+                        continue;
+                assert_int_equal(sem_init(&loaded, 0, 0), 0);
+                assert_int_equal(cache_load_start(&l.miss, post_loaded, &loaded), 0);
+                while (sem_wait(&loaded) < 0)
+                        continue;
+        }
 }
 
 int64_t list_offset(struct node *n, int64_t timestamp, int32_t replica_id, int16_t *ret_error)

@@ -1,0 +1,198 @@
+/* See cache_load.h. */
+#include "log/cache_load.h"
+
+#include <errno.h>
+
+#include "base/clock.h"
+#include "base/metrics.h"
+#include "log/disk_queue.h"
+#include "log/page_cache.h"
+#include "log/partition_log_internal.h"
+
+#define MIB             (INT64_C(1) << 20)
+#define AHEAD_MIN_BYTES (MIB / 4)
+#define AHEAD_MAX_BYTES (4 * MIB)
+#define KEEP_BEHIND_BYTES                                                                                    \
+        (2 * MIB) /* for another reader close behind, and for responses still being sent                     \
+                   */
+#define SCAN_MIN_BYTES (MIB / 16)
+#define SCAN_MAX_BYTES (64 * MIB)
+#define MAX_SCAN_LOADS 8
+
+METRIC_HISTOGRAM(wait_time, "stepdown_disk_read_wait_seconds",
+                 "Time from a page cache miss until its data is loaded");
+METRIC_GAUGE(waiting, "stepdown_disk_reads_waiting", "Page cache misses that are queued or being loaded");
+
+struct load {
+        struct disk_job job;
+        struct cache_miss miss;
+        int64_t queued_us;
+        void (*done)(void *userdata);
+        void *userdata;
+};
+
+/* Only an I/O error is passed on. Any other may come from a truncation or a rename, which the reader must
+ * judge under the log's locks. */
+static void note_failure(const struct cache_miss *miss, int error)
+{
+        struct segment_warmth *w = &miss->segment->warmth;
+
+        if (error == -EIO) {
+                w->failed_position = miss->position;
+                w->failed_ms = clock_mono_ms();
+        } else {
+                w->unloadable_ms = clock_mono_ms();
+        }
+}
+
+static int load_range(int fd, int64_t position, int64_t len, int64_t ahead)
+{
+        int r;
+
+        page_cache_request(fd, position, len + ahead);
+        r = page_cache_await(fd, position, len);
+        /* Some file systems, such as ZFS, bypass the page cache. Their readers would miss forever. */
+        if (r == 0 && len > 0 && page_cache_resident(fd, position + len - 1, 1) == 0)
+                return -EOPNOTSUPP;
+        return r;
+}
+
+/* A reader misses at least once per two windows. What lies behind a cold range is no log's tail, and must
+ * not displace one. */
+static int load_stream(int fd, const struct cache_miss *miss)
+{
+        int64_t ahead = MIN(MAX(miss->len, AHEAD_MIN_BYTES), AHEAD_MAX_BYTES);
+        int64_t kept = miss->position - KEEP_BEHIND_BYTES;
+
+        page_cache_drop(fd, kept - 2 * (miss->len + ahead), kept);
+        return load_range(fd, miss->position, miss->len, ahead);
+}
+
+/* Without a usable index, every attempt walks the headers from the same start. Doubling keeps the sum of the
+ * walks linear. A very long one may not fit into memory at all. */
+static int load_headers(int fd, const struct cache_miss *miss)
+{
+        struct segment_warmth *w = &miss->segment->warmth;
+        int64_t beyond = miss->position + miss->len - w->scan_end;
+        int64_t len =
+                beyond > 0 && beyond <= 2 * MIB ? MAX(2 * w->scan_bytes, SCAN_MIN_BYTES) : SCAN_MIN_BYTES;
+
+        w->scan_bytes = len > SCAN_MAX_BYTES ? 0 : len;
+        if (len > SCAN_MAX_BYTES)
+                return -E2BIG;
+        len = MAX(MIN(len, miss->segment->size - miss->position), miss->len);
+        w->scan_end = miss->position + len;
+        return load_range(fd, miss->position, len, 0);
+}
+
+static int load_log(const struct cache_miss *miss, bool reads_ahead)
+{
+        int fd = segment_file_get(miss->segment, 0), r;
+
+        if (fd < 0)
+                return fd;
+        if (miss->streams)
+                miss->segment->warmth.scan_bytes = 0;
+        if (!reads_ahead || miss->len == 0)
+                r = load_range(fd, miss->position, miss->len, 0);
+        else
+                r = miss->streams ? load_stream(fd, miss) : load_headers(fd, miss);
+        cached_file_put(&miss->segment->file);
+        return r;
+}
+
+/* An index that cannot be read is the reader's to handle: two of the three are only hints. */
+static void load_index(const struct cache_miss *miss)
+{
+        cleanup_with(closep) int fd = segment_open_file(miss->segment, miss->file);
+
+        if (fd >= 0)
+                (void)load_range(fd, 0, lseek(fd, 0, SEEK_END), 0);
+}
+
+static void load(const struct cache_miss *miss, bool reads_ahead)
+{
+        int r = 0;
+
+        if (miss->file == SEGMENT_FILE_LOG)
+                r = load_log(miss, reads_ahead);
+        else
+                load_index(miss);
+        if (r < 0)
+                note_failure(miss, r);
+        miss->segment->warmth.seen_ms[miss->file] = clock_mono_ms();
+}
+
+static void run_load(struct disk_job *job, bool cancelled)
+{
+        cleanup_with(freep) struct load *l = container_of(job, struct load, job);
+
+        if (!cancelled)
+                load(&l->miss, true);
+        cache_miss_done(&l->miss);
+        metric_observe_us(&wait_time, clock_mono_us() - l->queued_us);
+        metric_add(&waiting, -1);
+        l->done(l->userdata);
+}
+
+int cache_load_start(struct cache_miss *miss, void (*done)(void *userdata), void *userdata)
+{
+        struct load *l = malloc(sizeof(*l));
+        int r = -ENOMEM;
+
+        metric_add(&waiting, 1);
+        if (l) {
+                *l = (struct load){.job.run = run_load,
+                                   .miss = *miss,
+                                   .queued_us = clock_mono_us(),
+                                   .done = done,
+                                   .userdata = userdata};
+                r = disk_queue_submit(miss->log->readers, &l->job);
+        }
+        if (r < 0) {
+                metric_add(&waiting, -1);
+                cache_miss_done(miss);
+                free(l);
+        }
+        return r;
+}
+
+/* The range's last, partial page stays: the scan continues there, and so may an append. */
+static void unload(const struct cache_miss *miss)
+{
+        int fd = miss->streams ? cached_file_get(&miss->segment->file) : -1;
+        int64_t page = getpagesize();
+
+        if (fd < 0)
+                return;
+        page_cache_drop(fd, miss->position / page * page, (miss->position + miss->len) / page * page);
+        cached_file_put(&miss->segment->file);
+}
+
+int cache_load_for_scan(int (*read)(void *userdata), void *userdata)
+{
+        struct cache_miss misses[MAX_SCAN_LOADS];
+        size_t n;
+        int r = 0;
+
+        for (n = 0; n < MAX_SCAN_LOADS; n++) {
+                read_attempt_begin();
+                r = read(userdata);
+                if (!read_attempt_end(&misses[n]))
+                        break;
+                load(&misses[n], false);
+        }
+        if (n == MAX_SCAN_LOADS)
+                r = read(userdata);
+        while (n-- > 0) {
+                unload(&misses[n]);
+                cache_miss_done(&misses[n]);
+        }
+        return r;
+}
+
+void cache_load_register_metrics(void)
+{
+        metrics_register(&wait_time);
+        metrics_register(&waiting);
+}

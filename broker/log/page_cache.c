@@ -1,0 +1,67 @@
+/* See page_cache.h. The query is mincore() on a mapping that is never touched. A read with RWF_NOWAIT would
+ * start I/O on the calling thread, and cachestat() counts pages that are still being read. */
+#include "log/page_cache.h"
+
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/fs.h"
+
+#define QUERY_PAGES   512
+#define REQUEST_BYTES (INT64_C(256) * 1024) /* the kernel shortens a request to the device's largest */
+#define SCRATCH_BYTES (INT64_C(64) * 1024)
+
+/* Of @n pages at the aligned @position, the number before the first that is missing. */
+static size_t count_resident(int fd, int64_t position, size_t n, size_t page_bytes)
+{
+        void *map = mmap(NULL, n * page_bytes, PROT_NONE, MAP_SHARED, fd, position);
+        unsigned char resident[QUERY_PAGES];
+        size_t count = 0;
+
+        if (map == MAP_FAILED)
+                return n;
+        if (mincore(map, n * page_bytes, resident) < 0)
+                count = n;
+        (void)munmap(map, n * page_bytes);
+        while (count < n && resident[count] & 1)
+                count++;
+        return count;
+}
+
+int64_t page_cache_resident(int fd, int64_t position, int64_t len)
+{
+        int64_t page = getpagesize(), end = position + len;
+
+        for (int64_t at = position / page * page; at < end; at += QUERY_PAGES * page) {
+                size_t n = (size_t)MIN((end - at + page - 1) / page, (int64_t)QUERY_PAGES);
+                size_t count = count_resident(fd, at, n, (size_t)page);
+
+                if (count < n)
+                        return MAX(at + (int64_t)count * page - position, INT64_C(0));
+        }
+        return len;
+}
+
+void page_cache_request(int fd, int64_t position, int64_t len)
+{
+        for (int64_t done = 0; done < len; done += REQUEST_BYTES)
+                (void)posix_fadvise(fd, position + done, MIN(len - done, REQUEST_BYTES), POSIX_FADV_WILLNEED);
+}
+
+int page_cache_await(int fd, int64_t position, int64_t len)
+{
+        uint8_t scratch[SCRATCH_BYTES];
+        int r = 0;
+
+        for (int64_t done = 0; r == 0 && done < len; done += SCRATCH_BYTES)
+                r = fs_pread_full(fd, scratch, (size_t)MIN(len - done, SCRATCH_BYTES), position + done);
+        return r;
+}
+
+void page_cache_drop(int fd, int64_t from, int64_t to)
+{
+        from = MAX(from, INT64_C(0));
+        if (from < to)
+                (void)posix_fadvise(fd, from, to - from, POSIX_FADV_DONTNEED);
+}

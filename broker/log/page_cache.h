@@ -1,0 +1,16 @@
+/* Querying and steering the kernel's page cache for a range of a file. Any thread. */
+#pragma once
+
+#include <stdint.h>
+
+#include "base/util.h"
+
+/* How many of the @len bytes at @position precede the first page that a read would wait for. It starts no
+ * I/O. Returns @len if the kernel refuses the query, so that the caller reads as if it had not asked. */
+int64_t page_cache_resident(int fd, int64_t position, int64_t len);
+/* Starts reading the range, and does not wait for it. */
+void page_cache_request(int fd, int64_t position, int64_t len);
+/* Reads the range, and so waits until it is cached. -ENODATA: the file is shorter. -errno. */
+int page_cache_await(int fd, int64_t position, int64_t len) must_check;
+/* Releases the clean pages that lie wholly inside [@from, @to). */
+void page_cache_drop(int fd, int64_t from, int64_t to);

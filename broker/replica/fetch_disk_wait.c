@@ -1,0 +1,97 @@
+/* A fetch whose only records are still on the disk waits for them, even beyond its max_wait_ms. Kafka returns
+ * records that exist however long the read takes, and a client may take an empty response for the log's end.
+ * The wait ends as soon as any partition has something to return. */
+#include "base/clock.h"
+#include "replica/fetch_op.h"
+
+#define CONSUMER_WAIT_MS 10000 /* below the clients' request timeouts */
+#define FOLLOWER_WAIT_MS 50    /* its responses also carry high watermarks, and it always asks again */
+#define MAX_WAITS        32
+
+struct disk_wait {
+        struct delayed_op base;
+        struct fetch_op *op; /* a reference */
+        bool gives_way;
+};
+
+static bool has_result(const struct fetch_part *part)
+{
+        const struct partition_fetch_state *s = &part->state;
+
+        return s->error != KAFKA_NONE || s->diverging_epoch >= 0 || s->redirects ||
+               (s->bytes > 0 && !s->cold);
+}
+
+static bool needs_only_disk(const struct fetch_op *op)
+{
+        bool any_cold = false;
+
+        for (size_t i = 0; i < op->n_parts; i++) {
+                if (has_result(op->parts[i]))
+                        return false;
+                any_cold |= op->parts[i]->state.cold;
+        }
+        return any_cold;
+}
+
+static bool is_satisfied(struct delayed_op *base, const struct purgatory_key *hint)
+{
+        struct disk_wait *w = container_of(base, struct disk_wait, base);
+        struct fetch_op *op = w->op;
+        bool lease = fetch_lease_valid(op->m);
+
+        (void)hint;
+        w->gives_way = fetch_op_gives_way(op);
+        for (size_t i = 0; i < op->n_parts; i++)
+                if (op->parts[i]->p)
+                        fetch_part_refresh(op->parts[i], lease);
+        return w->gives_way || !needs_only_disk(op);
+}
+
+/* A read can miss again: first for the index, and then for the records. */
+static void complete(struct delayed_op *base, bool expired)
+{
+        const struct disk_wait *w = container_of(base, struct disk_wait, base);
+
+        fetch_op_finish(w->op, !expired && !w->gives_way);
+}
+
+static bool is_abandoned(struct delayed_op *base)
+{
+        const struct replica_call *call = &container_of(base, struct disk_wait, base)->op->call;
+
+        return call->is_abandoned && call->is_abandoned(call->userdata);
+}
+
+static void wait_free(struct delayed_op *base)
+{
+        struct disk_wait *w = container_of(base, struct disk_wait, base);
+
+        delayed_op_unref(&w->op->base);
+        free(w);
+}
+
+static const struct delayed_op_ops wait_ops = {
+        .is_satisfied = is_satisfied, .complete = complete, .free = wait_free, .is_abandoned = is_abandoned};
+
+bool fetch_await_disk(struct fetch_op *op)
+{
+        cleanup_with(freep) struct disk_wait *w = NULL;
+        int64_t now_ms;
+
+        if (op->error != KAFKA_NONE || !needs_only_disk(op))
+                return false;
+        now_ms = clock_mono_ms();
+        if (op->n_disk_waits++ == 0)
+                op->disk_deadline_ms = now_ms + (op->replica_id >= 0 ? FOLLOWER_WAIT_MS : CONSUMER_WAIT_MS);
+        if (op->n_disk_waits > MAX_WAITS || now_ms >= op->disk_deadline_ms)
+                return false;
+        w = calloc(1, sizeof(*w));
+        if (!w || (!op->waits && fetch_op_list_keys(op) < 0) || delayed_op_init(&w->base, &wait_ops) < 0)
+                return false;
+        delayed_op_ref(&op->base);
+        w->op = op;
+        purgatory_wait(op->m->fetch, &TAKE_PTR(w)->base, op->waits, op->n_waits,
+                       op->disk_deadline_ms - now_ms);
+        return true;
+}
