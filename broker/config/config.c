@@ -401,6 +401,9 @@ static const struct config_row rows[] = {
         {"num.network.threads", CONFIG_INT32, AT(num_network_threads), "0", 0, NUM_NETWORK_THREADS_MAX,
          .help = "Network threads; 0: half the CPUs or the cgroup v2 CPU quota, from 1 to 8. More rarely "
                  "help: one serves a few hundred thousand requests per second."},
+        {"num.replica.fetchers", CONFIG_INT32, AT(num_replica_fetchers), "0", 0, INT32_MAX,
+         .help = "Threads that fetch and append followed partitions, each with its own connections to every "
+                 "leader; 0: half the CPUs, from 1 to 4. At most 64 are started."},
         {"memory.limit.bytes", CONFIG_INT64, AT(memory_limit_bytes), "0", 0, INT64_MAX,
          .help = "Memory that the broker's container or unit grants, at least 64 MiB; 0: unknown. Lowers the "
                  "defaults of the memory budgets to fit, and limits one request to a quarter of it."},

@@ -87,7 +87,8 @@ struct broker_config {
         int32_t num_recovery_threads;
         int32_t message_max_bytes;
 
-        int32_t num_network_threads; /* 0: see network_threads() */
+        int32_t num_replica_fetchers; /* 0: by the number of CPUs */
+        int32_t num_network_threads;  /* 0: see network_threads() */
         int32_t socket_request_max_bytes, max_connections, max_inflight_per_connection;
         int64_t queued_max_request_bytes, queued_max_response_bytes;
         int64_t connections_max_idle_ms, socket_frame_timeout_ms, slow_request_ms;

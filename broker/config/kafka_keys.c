@@ -46,7 +46,7 @@ static const struct key_group groups[] = {
          "listener.name.*.max.connections",
          "2147483647", "Stepdown limits only the total, with max.connections; use a firewall"},
 
-        {"background.threads num.io.threads num.replica.fetchers num.replica.alter.log.dirs.threads "
+        {"background.threads num.io.threads num.replica.alter.log.dirs.threads "
          "group.coordinator.threads log.cleaner.threads log.cleaner.io.buffer.* queued.max.requests "
          "*.purgatory.purge.interval.requests *.load.buffer.size socket.*.buffer.bytes "
          "replica.socket.receive.buffer.bytes socket.listen.backlog.size zookeeper.max.in.flight.requests "

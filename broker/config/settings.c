@@ -232,7 +232,9 @@ static const struct setting ignored_settings[] = {
 
 const struct setting *settings_find_ignored(const char *name, const char **ret_reason)
 {
-        if (kafka_dialect.classify(name, "", ret_reason) != CONFIG_KEY_IGNORED)
+        if (strcmp(name, "num.replica.fetchers") == 0)
+                *ret_reason = "Stepdown reads it only from the configuration file, at the start";
+        else if (kafka_dialect.classify(name, "", ret_reason) != CONFIG_KEY_IGNORED)
                 return NULL;
         for (const struct setting *s = ignored_settings; s < ignored_settings + ARRAY_SIZE(ignored_settings);
              s++) {

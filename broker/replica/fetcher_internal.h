@@ -1,5 +1,5 @@
 /* Shared by fetcher.c (what is fetched from whom), fetcher_lane.c (requests and answers), fetcher_range.c
- * (out of range) and fetcher_throttle.c. Everything belongs to the replication loop's thread, except what
+ * (out of range) and fetcher_throttle.c. Everything belongs to one of fetcher_threads.h, except what
  * fetchers.lock guards. */
 #pragma once
 

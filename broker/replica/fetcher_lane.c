@@ -191,7 +191,7 @@ static struct fetch_entry *find_entry(struct fetch_lane *lane, struct wire_str t
         pthread_rwlock_unlock(&m->map_lock);
         if (!p)
                 return NULL;
-        e = p->fetch;
+        e = fetchers_of(m->fetchers, p) == lane->f->owner ? p->fetch : NULL;
         (void)partition_unref(p); /* the entry has one */
         return e && e->f == lane->f && e->lane == lane->id ? e : NULL;
 }

@@ -105,7 +105,7 @@ struct partition {
         struct list isr_node;   /* replica manager's isr_lock */
         struct list want_node;  /* the fetchers' lock, with the next two: from whom it should fetch */
         int32_t want_leader, want_epoch;
-        struct fetch_entry *fetch;                /* replication thread */
+        struct fetch_entry *fetch;                /* its fetcher thread */
         int64_t stalled_offset, stalled_since_ms; /* housekeeping thread: see replica_stalled_ms() */
         atomic_bool damaged;                      /* its log, as last noticed; written under the lock */
         _Atomic int64_t consumed_offset; /* of the latest consumer fetch that is not yet verified; -1: none */

@@ -282,7 +282,7 @@ static void copy_afresh(struct repairer *r, const char *cause)
                 fail(r, result);
                 return;
         }
-        fetchers_restart(r->m->fetchers, p);
+        fetchers_restart(fetchers_of(r->m->fetchers, p), p);
         p->repair = (struct partition_repair){0};
         succeed(r);
 }

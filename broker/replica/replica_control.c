@@ -217,7 +217,7 @@ static void follow(struct replica_manager *m, struct partition *p, const struct 
         bool wanted = !atomic_load(&m->shutting_down) || ids_contain(a->isr, a->n_isr, m->options.broker_id);
         int32_t leader = wanted ? a->leader : -1;
 
-        fetchers_want(m->fetchers, p, leader, a->leader_epoch);
+        fetchers_want(fetchers_of(m->fetchers, p), p, leader, a->leader_epoch);
 }
 
 static void report_log(struct replica_manager *m, struct partition *p, const struct order *o)
@@ -273,7 +273,7 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
                 return error;
         replica_set_topic_id(m, p, &o->assignment.topic_id);
         if (outcome == PARTITION_LEADS)
-                fetchers_want(m->fetchers, p, -1, o->assignment.leader_epoch);
+                fetchers_want(fetchers_of(m->fetchers, p), p, -1, o->assignment.leader_epoch);
         replica_perform(m, p, &e);
         /* R68: who waited for the old role or epoch gets an answer now, before the next partition's turn. */
         replica_check_waiting(p);
@@ -375,7 +375,7 @@ static int16_t stop_one(struct replica_manager *m, const struct stop *s)
                 stale_refused(STALE_OF_LEADER);
         if (error == KAFKA_FENCED_LEADER_EPOCH || (error != KAFKA_NONE && !s->delete))
                 return error; /* I12: a late request never deletes a newer replica (KAFKA-9539) */
-        fetchers_want(m->fetchers, p, -1, s->leader_epoch);
+        fetchers_want(fetchers_of(m->fetchers, p), p, -1, s->leader_epoch);
         if (s->delete) {
                 replica_remove(m, p);
                 partition_detach_log(p);

@@ -7,7 +7,7 @@
 #include "base/slog.h"
 #include "log/log_compaction.h"
 #include "replica/damage.h"
-#include "replica/fetcher.h"
+#include "replica/fetcher_threads.h"
 #include "replica/partition.h"
 #include "replica/purgatory.h"
 #include "replica/stale.h"
@@ -55,7 +55,7 @@ struct replica_manager {
         struct purgatory *produce, *fetch, *deletions;
         struct purgatory_key
                 connection_keys[128]; /* consumer fetches also wait under that of their connection */
-        struct fetchers *fetchers;
+        struct fetcher_threads *fetchers;
         struct fetch_sessions *sessions;
         struct slog_gate timeouts, appends_failed;
         struct throttle throttles[N_THROTTLE_SIDES];

@@ -354,7 +354,7 @@ static int new_parts(struct replica_manager *m)
         if (r == 0)
                 r = purgatory_new(m->replication, "fetch", &m->fetch);
         if (r == 0)
-                r = fetchers_new(m, m->replication, &m->fetchers);
+                r = fetcher_threads_new(m, m->replication, m->options.num_replica_fetchers, &m->fetchers);
         if (r == 0)
                 r = fetch_sessions_new((size_t)m->options.fetch_session_slots, &m->sessions);
         if (r == 0)
@@ -468,16 +468,15 @@ void replica_manager_cancel_shutdown(struct replica_manager *m)
                 }
                 pthread_mutex_unlock(&p->lock);
                 if (leader >= 0)
-                        fetchers_want(m->fetchers, p, leader, epoch);
+                        fetchers_want(fetchers_of(m->fetchers, p), p, leader, epoch);
         }
         replica_snapshot_free(&s);
 }
 
-static void stop_fetchers(void *userdata)
+static void stop_isr_changes(void *userdata)
 {
         struct replica_manager *m = userdata;
 
-        fetchers_stop(m->fetchers);
         m->isr_tick = loop_timer_remove(m->isr_tick);
         m->isr_retry = loop_timer_remove(m->isr_retry);
         replica_isr_drop(m);
@@ -574,7 +573,8 @@ void replica_manager_shutdown(struct replica_manager *m)
         m->shut_down = true;
         atomic_store(&m->shutting_down, true);
         atomic_store(&m->closed, true);
-        run_on(m->replication, stop_fetchers, m);
+        fetcher_threads_stop(m->fetchers);
+        run_on(m->replication, stop_isr_changes, m);
         step_down_all(m, &n);
         purgatory_close(m->produce);
         purgatory_close(m->deletions);
@@ -619,7 +619,7 @@ struct replica_manager *replica_manager_free(struct replica_manager *m)
                 return NULL;
         replica_manager_shutdown(m);
         log_manager_cancel_io(m->logs); /* loads hold partitions */
-        (void)fetchers_free(m->fetchers);
+        (void)fetcher_threads_free(m->fetchers);
         (void)fetch_sessions_free(m->sessions);
         (void)purgatory_free(m->produce);
         (void)purgatory_free(m->deletions);

@@ -54,7 +54,8 @@ struct replica_options { /* names are Kafka's */
         int32_t largest_batch_bytes; /* that a leader may have: it comes whole, whatever the two above say */
         int64_t replica_fetch_backoff_ms;
         int64_t replica_socket_timeout_ms;
-        int32_t fetch_max_bytes;     /* upper bound of any answer to a Fetch */
+        int32_t fetch_max_bytes; /* upper bound of any answer to a Fetch */
+        int32_t num_replica_fetchers;
         int32_t fetch_session_slots; /* max.incremental.fetch.session.cache.slots */
         int64_t replica_high_watermark_checkpoint_interval_ms;
         int64_t log_retention_check_interval_ms;

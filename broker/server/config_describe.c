@@ -204,6 +204,14 @@ static void describe_ignored(struct item *it, const struct znode_config *z)
         }
 }
 
+static bool is_described_as_ignored(const struct item *it, const char *name)
+{
+        const char *why;
+
+        return (znode_config_get(&it->own, name) || znode_config_get(&it->all, name)) &&
+               settings_find_ignored(name, &why);
+}
+
 static const int8_t row_types[] = {
         [CONFIG_STRING] = SETTING_STRING,     [CONFIG_INT32] = SETTING_INT32,
         [CONFIG_INT64] = SETTING_INT64,       [CONFIG_BOOL] = SETTING_BOOL,
@@ -226,7 +234,7 @@ static int describe_broker(struct item *it)
                 size_t n = 0;
 
                 if (rows[i].type == CONFIG_PREFIXED || !is_asked_for(it, rows[i].key) ||
-                    settings_find(SETTINGS_BROKER, rows[i].key))
+                    settings_find(SETTINGS_BROKER, rows[i].key) || is_described_as_ignored(it, rows[i].key))
                         continue;
                 (void)config_row_text(&rows[i], it->d->s->config, text, sizeof(text));
                 if (!rows[i].default_text || strcmp(rows[i].default_text, text) != 0)

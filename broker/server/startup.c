@@ -128,6 +128,9 @@ static int start_replicas(struct server *s)
         o.largest_batch_bytes = MAX(o.largest_batch_bytes, c->socket_request_max_bytes);
         o.replica_fetch_backoff_ms = c->replica_fetch_backoff_ms;
         o.fetch_session_slots = c->fetch_session_slots;
+        /* Each thread takes a fetch session or two at every leader, so the default stays small. */
+        o.num_replica_fetchers =
+                c->num_replica_fetchers > 0 ? c->num_replica_fetchers : MIN(processors_usable("") / 2, 4);
         o.replica_high_watermark_checkpoint_interval_ms = c->replica_hw_checkpoint_interval_ms;
         o.log_retention_check_interval_ms = c->log_retention_check_interval_ms;
         o.log_flush_offset_checkpoint_interval_ms = c->log_flush_checkpoint_interval_ms;
