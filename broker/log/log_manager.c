@@ -23,6 +23,7 @@
 static void dir_done(struct managed_dir *d)
 {
         d->readers = disk_queue_free(d->readers);
+        d->writer = disk_queue_free(d->writer);
         size_t cursor = 0;
         void *saved;
 
@@ -36,8 +37,10 @@ static void dir_done(struct managed_dir *d)
 
 void log_manager_cancel_io(struct log_manager *m)
 {
-        for (size_t i = 0; i < m->n_dirs; i++)
+        for (size_t i = 0; i < m->n_dirs; i++) {
                 disk_queue_cancel(m->dirs[i].readers);
+                disk_queue_cancel(m->dirs[i].writer);
+        }
 }
 
 struct log_manager *log_manager_free(struct log_manager *m)
@@ -74,7 +77,8 @@ static int add_dir(struct log_manager *m, char *path)
                 return -ENOMEM;
         m->n_dirs++;
         d->readers = disk_queue_new("disk-read", READERS_PER_DIR);
-        return d->readers ? 0 : -ENOMEM;
+        d->writer = disk_queue_new("disk-write", 1);
+        return d->readers && d->writer ? 0 : -ENOMEM;
 }
 
 /* log.dirs: paths separated by commas, blanks around them ignored. */

@@ -42,6 +42,7 @@ void managed_log_attach(struct managed_log *l)
 {
         l->log->space = &l->dir->space;
         l->log->readers = l->dir->readers;
+        l->log->writer = l->dir->writer;
 }
 
 struct managed_log *managed_log_free(struct managed_log *l)

@@ -14,6 +14,7 @@
 #include "log/file_cache.h"
 #include "log/read_attempt.h"
 #include "log/sparse_index.h"
+#include "log/write_behind.h"
 
 #define SEGMENT_SUFFIX_LOG       ".log"
 #define SEGMENT_SUFFIX_INDEX     ".index"
@@ -62,6 +63,7 @@ struct segment {
         bool blocks_retention; /* by a timestamp in the future; the partition's lock */
         struct cached_file file;
         struct segment_warmth warmth;
+        struct write_behind behind;
         struct txn_index txns;
         pthread_mutex_t lock; /* guards what follows; the partition's lock is enough to read it */
         struct sparse_index offsets, times; /* need this lock, except .n: any reader may load them */

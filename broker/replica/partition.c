@@ -1,4 +1,5 @@
 /* Role and leadership of one partition; what a leader does with Produce. See partition.h. */
+#include "log/write_behind.h"
 #include "replica/partition_internal.h"
 
 #include <assert.h>
@@ -503,6 +504,7 @@ void partition_append_locked(struct partition *p, log_append_fn *append, uint8_t
                          partition_log_flush_due(p->log, clock_real_ms());
         if (info.duplicate)
                 return; /* R64: answered when the original is committed */
+        partition_log_write_behind(p->log, false);
         effects->appended = true;
         partition_changed(p);
         leader_on_append(&p->leader, partition_log_end_offset(p->log), clock_mono_ms(), &e);

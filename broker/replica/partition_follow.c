@@ -1,6 +1,7 @@
 /* A partition as follower: where it fetches, and what it does with the leader's answers. Everything is bound
  * to the leader epoch under which the fetch was made: LeaderAndIsr may have changed the role meanwhile
  * (KAFKA-7786). */
+#include "log/write_behind.h"
 #include "replica/partition_internal.h"
 
 #include <errno.h>
@@ -201,6 +202,8 @@ static int append_locked(struct partition *p, const struct partition_answer *a)
          * below them. */
         if (r < 0 && r != -ENOSPC)
                 return r;
+        if (a->records.len > 0)
+                partition_log_write_behind(p->log, !p->env->selects_replicas);
         log = log_state(p);
         p->truncation_refused = false;
         p->leader_hw = a->leader_hw;
