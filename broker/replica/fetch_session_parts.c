@@ -5,8 +5,9 @@
 #include "base/clock.h"
 #include "replica/fetch_session_internal.h"
 
-#define RESTLESS_MS  100
-#define TOLD_NOTHING INT64_MIN
+#define RESTLESS_MS     100
+#define RESTLESS_PER_MS 20 /* they take turns, so that their cost does not grow with the session */
+#define TOLD_NOTHING    INT64_MIN
 
 /* --- places: under the session's lock --- */
 
@@ -29,6 +30,14 @@ static void all_are_due(struct fetch_session *s, enum part_place place)
         list_for_each (it, &s->places[place])
                 list_entry(it, struct session_part, node)->place = PART_DUE;
         list_splice_back(&s->places[PART_DUE], &s->places[place]);
+}
+
+static void some_restless_are_due(struct fetch_session *s, int64_t n)
+{
+        const struct list *restless = &s->places[PART_RESTLESS];
+
+        while (n-- > 0 && !list_empty(restless))
+                put(s, list_entry(restless->next, struct session_part, node), PART_DUE);
 }
 
 /* --- parts and topics: by who is busy, or alone with the session --- */
@@ -284,7 +293,7 @@ int fetch_session_begin(struct fetch_op *op)
         if (!op->early)
                 all_are_due(s, PART_TOLD);
         if (now_ms - s->restless_ms >= RESTLESS_MS) {
-                all_are_due(s, PART_RESTLESS);
+                some_restless_are_due(s, (now_ms - s->restless_ms) * RESTLESS_PER_MS);
                 s->restless_ms = now_ms;
         }
         pthread_mutex_unlock(&s->lock);

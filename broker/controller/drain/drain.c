@@ -77,7 +77,9 @@ static int on_drain_timer(struct loop *l, void *userdata)
 
 int drain_init(struct controller *c)
 {
-        return loop_add_timer(c->loop, on_drain_timer, c, &c->drains->drain_timer);
+        int r = loop_add_timer(c->loop, on_drain_timer, c, &c->drains->drain_timer);
+
+        return r < 0 ? r : loop_add_timer(c->loop, on_drain_timer, c, &c->drains->stall_timer);
 }
 
 void drain_schedule(struct controller *c)
@@ -233,8 +235,8 @@ static void warn_not_removed(struct ctx_partition *p, struct drain_partition *vi
 
 struct step {
         struct drain_totals totals;
-        int32_t stopping;
-        bool leaders_move, stops_wanted, stop_pending, zk_available;
+        int32_t stopping, moving_leaders;
+        bool stops_wanted, stop_pending, zk_available;
 };
 
 static void step_partition(struct controller *c, struct drain *d, size_t i, struct step *st)
@@ -251,7 +253,7 @@ static void step_partition(struct controller *c, struct drain *d, size_t i, stru
         st->totals.single += v.single;
         st->totals.in_isr += v.in_isr;
         st->totals.needed += v.needed;
-        st->leaders_move = st->leaders_move || (v.leads && !v.stuck);
+        st->moving_leaders += v.leads && !v.stuck;
         s->stopping = s->stopping && !p->topic->deleting;
         if (!p->topic->deleting) {
                 st->stop_pending = st->stop_pending || (s->stop_sent && !s->stopped);
@@ -348,6 +350,13 @@ static void drain_step(struct controller *c, struct drain *d)
 {
         struct step st = {.zk_available = zk_lease_valid(c->zk)};
 
+        if (d->state == DRAIN_DRAINING && !drain_scan_is_due(&d->pace, loop_now_ms(c->loop))) {
+                feed(c, d);
+                drain_answer_shutdowns(c, d, false);
+                loop_timer_arm(c->drains->stall_timer, DRAIN_STALL_MS, 0);
+                return;
+        }
+
         for (size_t i = 0; i < d->b->n_hosted; i++)
                 if (!drain_quiet(c, d->b, i))
                         step_partition(c, d, i, &st);
@@ -356,7 +365,9 @@ static void drain_step(struct controller *c, struct drain *d)
                 d->stop_since_ms = 0;
         else if (loop_now_ms(c->loop) - d->stop_since_ms > c->o.stop_replica_timeout_ms)
                 give_up_on_stop(c, d);
-        d->leaders_move = st.leaders_move;
+        d->leaders_move = st.moving_leaders > 0;
+        d->pace = (struct drain_pace){.pending = d->leaders_move ? st.moving_leaders : st.totals.moving,
+                                      .written_ms = loop_now_ms(c->loop)};
         d->needed = st.totals.needed;
         if (st.stops_wanted && d->stop_cursor >= d->b->n_hosted)
                 d->stop_cursor = 0; /* some were passed by, or have to be asked again */
@@ -427,10 +438,13 @@ void drain_on_stopped(struct controller *c, struct ctx_partition *p, struct ctx_
 
 void drain_on_written(struct controller *c, struct ctx_partition *p)
 {
-        (void)c;
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 struct ctx_slot *s = &p->slots[i];
 
+                if (s->broker && s->broker->drain) {
+                        s->broker->drain->pace.written++;
+                        s->broker->drain->pace.written_ms = loop_now_ms(c->loop);
+                }
                 if (s->stopping && s->stopped && s->broker->drain && !ctx_in_isr(p, s->broker_id))
                         set_stopping(s->broker->drain, s, false);
         }

@@ -19,10 +19,11 @@ struct drain {
         int64_t telling_since_ms; /* nothing moves any more, but not all brokers have been told; 0: not so */
         enum stop_gap host_gap;   /* of the last ruling on its whole host */
         bool stop_gave_up;
-        bool overruled;        /* an operator has forced it */
-        bool leaders_move;     /* followers wait: the last step found leaderships that can move */
-        int32_t stopping;      /* replicas with slot.stopping */
-        size_t stop_cursor;    /* hosted[] before it has been asked to stop */
+        bool overruled;     /* an operator has forced it */
+        bool leaders_move;  /* followers wait: the last step found leaderships that can move */
+        int32_t stopping;   /* replicas with slot.stopping */
+        size_t stop_cursor; /* hosted[] before it has been asked to stop */
+        struct drain_pace pace;
         struct list shutdowns; /* ControlledShutdown requests that wait for the pass to end */
 };
 

@@ -41,7 +41,7 @@ struct drains {
         struct slot slot;
         int64_t drain_step_us; /* what the last step took, and when it ended */
         int64_t drain_step_at_us;
-        struct loop_timer *drain_timer;
+        struct loop_timer *drain_timer, *stall_timer;
         struct drain_history *history; /* drain_history.c */
         struct loop_timer *return_timer;
         struct listener_check listeners[ZNODE_SLOT_MAX_HOLDERS];

@@ -1,6 +1,8 @@
 /* Verdicts of a drain; see the header. Pure. */
 #include "controller/model/drain_core.h"
 
+#define SHORT_PHASE_PARTITIONS 500
+
 static const struct {
         const char *name, *help;
 } reasons[N_DRAIN_REASONS] = {
@@ -171,4 +173,13 @@ enum drain_state drain_state_of(const struct drain_totals *t)
         /* The new leaders must have been told before the old one may go: the controller itself may be what
          * stops next, and then only its successor would tell them. */
         return t->told ? DRAIN_DRAINED : DRAIN_DRAINING;
+}
+
+bool drain_scan_is_due(const struct drain_pace *p, int64_t now_ms)
+{
+        bool is_near_end = p->pending <= SHORT_PHASE_PARTITIONS;
+        bool is_half_done = p->written >= p->pending / 2;
+        bool has_stalled = now_ms - p->written_ms >= DRAIN_STALL_MS;
+
+        return is_near_end || is_half_done || has_stalled;
 }

@@ -51,3 +51,13 @@ struct drain_totals {
         bool told;      /* the other brokers have acknowledged the last moves, or took too long */
 };
 enum drain_state drain_state_of(const struct drain_totals *t);
+
+/* A step scans all replicas of the broker. While a long phase is making progress, a scan could only confirm
+ * that, so it waits until half of the phase's remaining writes are done. The scans' sum is then linear. */
+#define DRAIN_STALL_MS 100
+struct drain_pace {
+        int32_t pending;    /* partitions of the current phase that the last scan found moving */
+        int32_t written;    /* since that scan */
+        int64_t written_ms; /* the latest of them, or the scan */
+};
+bool drain_scan_is_due(const struct drain_pace *p, int64_t now_ms);
