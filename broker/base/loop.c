@@ -315,20 +315,11 @@ static void fd_dispatch(struct loop *l, struct loop_fd *s, uint32_t events)
         fd_end(s); /* the memory stays until its owner removes it */
 }
 
-static void drain_wake_fd(struct loop *l)
-{
-        uint64_t n;
-
-        (void)!read(l->wake_fd, &n, sizeof(n)); /* never fails: it is readable and ours alone */
-}
-
 static void run_fds(struct loop *l, const struct epoll_event *events, int n)
 {
         for (int i = 0; i < n; i++) {
                 if (events[i].data.ptr)
                         fd_dispatch(l, events[i].data.ptr, events[i].events);
-                else
-                        drain_wake_fd(l);
         }
 }
 
@@ -355,7 +346,7 @@ static void wake_locked(struct loop *l)
         if (!l->sleeping || current_loop == l) /* who runs the loop looks at the tasks before it sleeps */
                 return;
         l->sleeping = false;
-        (void)!write(l->wake_fd, &one, sizeof(one)); /* a full counter (never in practice) wakes as well */
+        (void)!write(l->wake_fd, &one, sizeof(one)); /* the counter has 64 bits, and never fills */
 }
 
 void loop_post_task(struct loop *l, struct loop_task *t)
@@ -607,7 +598,8 @@ int64_t loop_now_ms(const struct loop *l)
 
 static int loop_open(struct loop *l)
 {
-        struct epoll_event ev = {.events = EPOLLIN, .data.ptr = NULL};
+        /* Every write to an eventfd is an edge, so the counter need never be read. */
+        struct epoll_event ev = {.events = EPOLLIN | EPOLLET, .data.ptr = NULL};
 
         l->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
         if (l->epoll_fd < 0)

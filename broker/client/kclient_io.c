@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "client/kclient_internal.h"
 
-#define READ_BYTES    (64 * 1024) /* a wake-up */
+#define READ_BYTES    (64 * 1024) /* the least that a wake-up has room for */
 #define KEEP_IN_BYTES (1024 * 1024)
 #define SEND_IOVS     16
 
@@ -212,13 +212,15 @@ static int kclient_process(struct kclient *c, struct list *finished)
 
 int kclient_on_readable(struct kclient *c, struct list *finished)
 {
+        size_t room;
         ssize_t n;
         int r;
 
         r = buf_reserve(&c->in, READ_BYTES);
         if (r < 0)
                 return r;
-        n = stream_read(c->fd, c->tls, &(struct iovec){c->in.data + c->in.len, READ_BYTES}, 1);
+        room = MIN(c->in.cap - c->in.len, (size_t)KEEP_IN_BYTES);
+        n = stream_read(c->fd, c->tls, &(struct iovec){c->in.data + c->in.len, room}, 1);
         if (n < 0)
                 return n == -EAGAIN ? 0 : (int)n;
         if (n == 0)

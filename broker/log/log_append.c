@@ -14,6 +14,7 @@
 #include "base/fs.h"
 #include "base/slog.h"
 #include "log/log_producers.h"
+#include "log/newest_batch.h"
 #include "log/produced_core.h"
 #include "wire/txn_marker.h"
 
@@ -23,7 +24,7 @@
 struct group { /* batches that follow one another in memory and go to one segment */
         const uint8_t *data;
         size_t len, n;
-        struct batch_meta metas[GROUP_MAX];
+        struct batch_meta *metas; /* room for GROUP_MAX, or for all that the caller adds */
 };
 
 /* --- rolling --- */
@@ -144,6 +145,7 @@ static int write_group(struct partition_log *l, struct group *g, int64_t now_ms)
                 return 0;
         if (l->space && atomic_load_explicit(&l->space->full, memory_order_relaxed))
                 return -ENOSPC;
+        l->newest_serial = 0;
         r = prepare(l, g);
         if (r == 0 && g->metas[0].marker != MARKER_NONE)
                 r = log_append_marker(l, g->data, g->metas);
@@ -302,9 +304,9 @@ static int append_own(struct partition_log *l, bool of_client, uint8_t *data, si
                                        .max_timestamp = -1,
                                        .append_time_ms = rules.log_append_time ? now_ms : -1};
         cleanup_with(buf_donep) struct buf repacked = {0};
-        struct group g = {0};
+        struct batch_meta meta, stored;
+        struct group g = {.metas = &stored};
         struct record_batch b;
-        struct batch_meta meta;
         int r;
 
         if (atomic_load(&l->failed))
@@ -331,6 +333,7 @@ static int append_own(struct partition_log *l, bool of_client, uint8_t *data, si
                 r = write_group(l, &g, now_ms);
         if (r < 0)
                 return r;
+        log_keep_newest(l, base, data, (size_t)meta.size);
         info_add(&info, &meta);
         *ret = info;
         return 0;
@@ -385,8 +388,8 @@ static int append_empty(struct partition_log *l, int64_t next, int32_t leader_ep
 {
         int64_t end = atomic_load(&l->end_offset);
         cleanup_with(buf_donep) struct buf bytes = {0};
-        struct batch_meta meta;
-        struct group g = {0};
+        struct batch_meta meta, stored;
+        struct group g = {.metas = &stored};
         int r = record_batch_append_empty(end, (int32_t)MIN(next - 1 - end, INT32_MAX), leader_epoch, &bytes);
 
         if (r == 0)
@@ -419,7 +422,8 @@ int partition_log_append_follower(struct partition_log *l, const uint8_t *data, 
 {
         int64_t now_ms = clock_real_ms(), base = atomic_load_explicit(&l->end_offset, memory_order_relaxed);
         struct log_append_info info = {.first_offset = base, .last_offset = base - 1, .max_timestamp = -1};
-        struct group g = {.data = data, .len = 0, .n = 0};
+        struct batch_meta metas[GROUP_MAX];
+        struct group g = {.data = data, .metas = metas};
         bool has_gap = false;
         size_t whole = 0;
         int r;

@@ -58,7 +58,8 @@ struct partition_log {
         struct producer_state *producers; /* NULL: never saw an idempotent producer */
         int64_t snapshot_offset;          /* of the newest producer snapshot on disk; -1: none */
         bool snapshot_unsynced;
-        struct buf ending; /* struct aborted_txn, also for commits: markers above the high watermark */
+        uint64_t newest_serial; /* see log/newest_batch.h; 0: no thread has a copy */
+        struct buf ending;      /* struct aborted_txn, also for commits: markers above the high watermark */
         _Atomic int64_t aborted_end; /* no abort marker lies at or above it */
         struct uuid topic_id;        /* zero: not known. Set once */
         bool topic_id_unwritten;     /* partition.metadata comes with the first data */

@@ -1,5 +1,6 @@
 /* What a partition serves to those who read: consumers up to the high watermark, followers up to the log end.
  */
+#include "log/newest_batch.h"
 #include "replica/partition_internal.h"
 
 #include <errno.h>
@@ -328,6 +329,12 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         bound = read_bound(p, f);
         leader_epoch = p->leader_epoch;
         check = must_check_read(p, f);
+        if (f->replica_id >= 0 && !check)
+                *ret_n = partition_log_copy_newest(p->log, f->offset, max_bytes, out);
+        if (*ret_n > 0) {
+                pthread_mutex_unlock(&p->lock);
+                return;
+        }
         /* Aborted records would pass as committed while their marker or its index entry awaits a repair. */
         outcomes_unknown = f->read_committed && atomic_load(&p->damaged) &&
                            !partition_log_knows_outcomes(p->log, f->offset);
