@@ -8,6 +8,7 @@ executable('trapped_client', 'trapped_client.c', dependencies: [base_dep, rdkafk
 # Cannot be preloaded under a sanitizer, whose own library must come first.
 if get_option('b_sanitize') == 'none'
     shared_library('io_fault', 'io_fault.c')
+    shared_library('fake_cold_disk', 'fake_cold_disk.c')
 endif
 
 test('support/reaper', find_program('/usr/bin/python3'), args: [files('test_reaper.py')], suite: 'unit')

@@ -1,0 +1,76 @@
+/* A fake disk with nothing cached and reads that do not return, for LD_PRELOAD. While the file named by
+ * $COLD_DISK exists, files whose paths match the pattern in it have no resident page, and reading them blocks.
+ * As in Linux, mincore() itself never blocks. With "uncached:" before the pattern, reads succeed and leave
+ * nothing cached, as on ZFS. With "failing:" they return EIO. */
+#undef _FORTIFY_SOURCE
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/sendfile.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define POLL_US 5000
+
+enum mode { WARM, BLOCKING, UNCACHED, FAILING };
+
+static _Thread_local int mapped_fd = -1;
+
+static enum mode mode_of(int fd)
+{
+        char text[256] = "", link[64], path[PATH_MAX] = "";
+        const char *name = getenv("COLD_DISK"), *colon;
+        int control = name ? open(name, O_RDONLY | O_CLOEXEC) : -1;
+
+        if (control < 0)
+                return WARM;
+        (void)!read(control, text, sizeof(text) - 1);
+        (void)close(control);
+        (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
+        colon = strchr(text, ':');
+        if (readlink(link, path, sizeof(path) - 1) < 0 || fnmatch(colon ? colon + 1 : text, path, 0) != 0)
+                return WARM;
+        if (!colon)
+                return BLOCKING;
+        return text[0] == 'u' ? UNCACHED : FAILING;
+}
+
+static int await_disk(int fd)
+{
+        enum mode mode;
+
+        while ((mode = mode_of(fd)) == BLOCKING)
+                (void)usleep(POLL_US);
+        errno = EIO;
+        return mode == FAILING ? -1 : 0;
+}
+
+void *mmap(void *address, size_t len, int protection, int flags, int fd, off_t offset)
+{
+        mapped_fd = fd;
+        return (void *)syscall(SYS_mmap, address, len, protection, flags, fd, offset);
+}
+
+int mincore(void *address, size_t len, unsigned char *resident)
+{
+        if (mode_of(mapped_fd) == WARM)
+                return (int)syscall(SYS_mincore, address, len, resident);
+        memset(resident, 0, len / (size_t)getpagesize());
+        return 0;
+}
+
+ssize_t pread(int fd, void *data, size_t len, off_t offset)
+{
+        return await_disk(fd) < 0 ? -1 : syscall(SYS_pread64, fd, data, len, offset);
+}
+
+ssize_t sendfile(int socket, int fd, off_t *offset, size_t len)
+{
+        return await_disk(fd) < 0 ? -1 : syscall(SYS_sendfile, socket, fd, offset, len);
+}
