@@ -242,9 +242,29 @@ static void every_state_and_reason_has_a_name(void **state)
         }
 }
 
+static void a_long_phase_is_scanned_when_it_halves_or_stalls(void **state)
+{
+        struct drain_pace pace = {.pending = 100000};
+        int64_t judged = 0;
+
+        (void)state;
+        assert_false(drain_scan_is_due(&pace, DRAIN_STALL_MS - 1));
+        assert_true(drain_scan_is_due(&pace, DRAIN_STALL_MS));
+        for (int32_t left = 100000 - 50; left >= 0; left -= 50) {
+                pace.written += 50;
+                if (!drain_scan_is_due(&pace, 0))
+                        continue;
+                judged += left;
+                pace = (struct drain_pace){.pending = left};
+        }
+        assert_int_equal(pace.pending, 0);
+        assert_in_range(judged, 1, 110000);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_long_phase_is_scanned_when_it_halves_or_stalls),
                 cmocka_unit_test(a_led_partition_says_why_it_is_still_led),
                 cmocka_unit_test(nothing_is_handed_over_to_a_broker_that_does_not_answer),
                 cmocka_unit_test(a_single_replica_is_listed_and_not_counted),

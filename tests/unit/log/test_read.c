@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "log/newest_batch.h"
 #include "log/segment.h"
 
 static struct partition_log *log_in_segments(void **state, int32_t segment_bytes, int n, struct made m)
@@ -276,9 +277,31 @@ static void a_log_without_indexes_makes_them_again(void **state)
         assert_int_equal(count_files(tmpdir_path(state, "t-0"), ".timeindex"), n);
 }
 
+static void the_copy_of_the_newest_batch_is_served_only_while_the_log_ends_with_it(void **state)
+{
+        struct partition_log *l = log_of(state, 5, (struct made){0});
+        cleanup_with(buf_donep) struct buf copy = {0}, stored = {0};
+        size_t n;
+
+        assert_int_equal(partition_log_read(l, 4, 5, 1000, true, &stored, &n), 0);
+        assert_int_equal(partition_log_copy_newest(l, 4, n, &copy), n);
+        assert_memory_equal(copy.data, stored.data, n);
+        assert_int_equal(partition_log_copy_newest(l, 4, n - 1, &copy), 0);
+        assert_int_equal(partition_log_copy_newest(l, 3, 1000, &copy), 0);
+
+        assert_int_equal(partition_log_truncate_to(l, 4), 0);
+        assert_int_equal(partition_log_copy_newest(l, 4, 1000, &copy), 0);
+        assert_int_equal(follow_made(l, &(struct made){.base_offset = 4, .epoch = 1}), 0);
+        assert_int_equal(partition_log_copy_newest(l, 4, 1000, &copy), 0);
+        partition_log_free(l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(
+                        the_copy_of_the_newest_batch_is_served_only_while_the_log_ends_with_it, tmpdir_setup,
+                        tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_read_begins_with_the_batch_that_contains_the_offset,
                                                 memdir_setup, tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_read_gives_no_batch_that_reaches_beyond_the_bound,

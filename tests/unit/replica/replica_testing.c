@@ -497,6 +497,8 @@ int32_t fetch_now(struct node *n, const struct ask *a, int64_t *ret_hw)
 
         outcome_init(&o);
         fetch(n, a, &o);
+        if (a->max_wait_ms == 0)
+                outcome_await(&o); /* it can only be waiting for the disk */
         assert_true(outcome_arrived(&o));
         result = fetched(&o)->error_code ? -fetched(&o)->error_code : fetched(&o)->records.len;
         if (ret_hw)
