@@ -53,7 +53,8 @@ struct drain_totals {
 enum drain_state drain_state_of(const struct drain_totals *t);
 
 /* A step scans all replicas of the broker. While a long phase is making progress, a scan could only confirm
- * that, so it waits until half of the phase's remaining writes are done. The scans' sum is then linear. */
+ * that, so it waits until half of the phase's remaining writes are done. The total work is then nearly
+ * linear. */
 #define DRAIN_STALL_MS 100
 struct drain_pace {
         int32_t pending;    /* partitions of the current phase that the last scan found moving */

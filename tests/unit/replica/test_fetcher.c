@@ -71,7 +71,7 @@ static int order_again(struct loop *l, void *userdata)
         cleanup_with(partition_unrefp) struct partition *p = replica_find(n->rm, wire_str(TOPIC), 0);
 
         (void)l;
-        fetchers_want(n->rm->fetchers, p, 1, 1);
+        fetchers_want(fetchers_of(n->rm->fetchers, p), p, 1, 1);
         return 0;
 }
 
@@ -79,10 +79,11 @@ static int order_again(struct loop *l, void *userdata)
 static void try_again_between_orders(void *userdata)
 {
         struct node *n = userdata;
+        cleanup_with(partition_unrefp) struct partition *p = replica_find(n->rm, wire_str(TOPIC), 0);
         struct loop_timer *t;
 
         (void)order_again(NULL, n);
-        loop_timer_arm(n->rm->fetchers->retry, 0, 0);
+        loop_timer_arm(fetchers_of(n->rm->fetchers, p)->retry, 0, 0);
         assert_int_equal(loop_add_timer(n->rm->replication, order_again, n, &t), 0);
         loop_timer_arm(t, 0, 0);
 }
