@@ -48,7 +48,8 @@ class DiskCase(ClusterCase):
         c.wait_for(f"broker 1 serves {topic}", serves)
 
     def begin_fetch(self, *topics, offset=0, limit=MIB, **options):
-        return self.send(1, 12, k.fetch_body(12, [(t, [(0, offset, limit)]) for t in topics], max_bytes=limit, **options))
+        parts = [(t, [(0, offset, limit)]) for t in topics]
+        return self.send(1, 12, k.fetch_body(12, parts, max_bytes=limit, **options))
 
     def end_fetch(self, s):
         return {topic: result for topic, _, result in k.fetch_answer(12, self.receive(s, 1, 12))[1]}
@@ -146,7 +147,8 @@ class BlockedDisk(DiskCase):
             self.await_loads(1)
             self.assert_live_traffic_flows()
             self.fault.unlink()
-        self.assertEqual(len(k.fetch_answer(12, k.Reader(rest.result()[5:], True))[1][0][2]["records"]), 3900 * len(BATCH))
+        (_, _, result), = k.fetch_answer(12, k.Reader(rest.result()[5:], True))[1]
+        self.assertEqual(len(result["records"]), 3900 * len(BATCH))
 
     def test_a_file_system_without_a_page_cache_is_read_directly(self):
         self.fault.write_text("uncached:*/old-0/*")

@@ -1,7 +1,7 @@
 /* A fake disk with nothing cached and reads that do not return, for LD_PRELOAD. While the file named by
- * $COLD_DISK exists, files whose paths match the pattern in it have no resident page, and reading them blocks.
- * As in Linux, mincore() itself never blocks. With "uncached:" before the pattern, reads succeed and leave
- * nothing cached, as on ZFS. With "failing:" they return EIO. */
+ * $COLD_DISK exists, files whose paths match the pattern in it have no resident page, and reading them
+ * blocks. As in Linux, mincore() itself never blocks. With "uncached:" before the pattern, reads succeed and
+ * leave nothing cached, as on ZFS. With "failing:" they return EIO. */
 #undef _FORTIFY_SOURCE
 
 #include <errno.h>

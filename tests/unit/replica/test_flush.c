@@ -323,6 +323,7 @@ static void a_leader_that_cannot_read_its_log_gives_way_if_others_have_it(void *
         assert_int_equal(lai(n, &(struct lai){.leader = 1, .epoch = 5, .isr = (int32_t[]){1}, .n_isr = 1}),
                          KAFKA_NONE);
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);
+        assert_int_equal(produce_now(n, 1), KAFKA_NONE); /* the newest batch alone needs no read */
         disk.unreadable = true;
         assert_int_equal(fetch_now(n, &from_the_beginning, NULL), -KAFKA_STORAGE_ERROR);
         info(n, 0, &i);
