@@ -114,4 +114,5 @@ bool api_has_unread_writes(struct api *a);
 
 /* on_request of the net servers (struct net_ops). @userdata: struct api. */
 void api_on_request(struct net_request *r, void *userdata);
-void api_free_session(void *session); /* their free_session */
+void api_free_session(void *session);              /* their free_session */
+bool api_ends_mute(void *session, void *userdata); /* their ends_mute */

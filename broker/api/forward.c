@@ -82,13 +82,29 @@ static bool insists(struct api_request *r, struct wire_str name, int32_t partiti
 
 bool forward_empties_connection(const struct api_request *r)
 {
-        return r->silent && atomic_load(&r->session->forwarded_silent) && may_forward(r);
+        return r->silent && may_forward(r);
+}
+
+bool api_ends_mute(void *session, void *userdata)
+{
+        struct api_session *s = session;
+        struct api *a = userdata;
+        const struct client_activity activity = activity_of(a);
+        int64_t now_ms = clock_mono_ms();
+
+        /* Its unread records would be dropped after the window, and their producer would not notice. */
+        if (!atomic_load(&s->paused_silent) || !forward_window_is_open(&activity, now_ms))
+                return false;
+        atomic_store(&a->paused_until_ms, now_ms); /* all other such pauses end at their next poll */
+        return true;
 }
 
 static void note_pause(const struct api_request *r)
 {
         int64_t old_ms = atomic_load(&r->api->paused_until_ms);
 
+        if (r->throttled_until_ms > 0)
+                atomic_store(&r->session->paused_silent, true);
         while (old_ms < r->throttled_until_ms &&
                !atomic_compare_exchange_weak(&r->api->paused_until_ms, &old_ms, r->throttled_until_ms))
                 continue;
@@ -158,7 +174,6 @@ static bool wants_batch(struct api_request *r, struct wire_str topic,
 
         if (r->silent) {
                 note(&r->api->stray_ms, r);
-                atomic_store(&r->session->forwarded_silent, true);
                 return true; /* its producer would never learn that the batch was dropped */
         }
         /* An idempotent producer must see every error, or its next batch could overtake this one. */

@@ -14,7 +14,7 @@ bool forward_produce(struct api_request *r, struct replica_response *res,
                      void (*done)(struct api_request *r, struct replica_response *res));
 bool forward_group_call(struct api_request *r, struct group_call *c); /* responds by itself */
 
-/* Whether @r has acks=0 and follows one that was forwarded. The rest of its connection must be read before
+/* Whether @r has acks=0 and arrived while the broker forwards. The rest of its connection must be read before
  * the forwarding ends, so no quota may pause it. */
 bool forward_empties_connection(const struct api_request *r);
 

@@ -36,7 +36,8 @@ int64_t forward_linger_until_ms(const struct client_activity *a)
                 return 0;
         if (a->stray_ms > 0)
                 until_ms = MAX(until_ms, a->stray_ms + PRODUCE_PAUSE_MS);
-        /* Its producer has forgotten the records that wait unread in a paused connection. */
+        /* Its producer has forgotten the records that wait unread in a paused connection. The transfer ends
+         * the pause as soon as the connection's thread notices it. */
         if (a->paused_until_ms > 0)
                 until_ms = MAX(until_ms, a->paused_until_ms + PRODUCE_PAUSE_MS);
         return MIN(until_ms, a->transfer_ms + a->window_ms);

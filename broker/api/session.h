@@ -19,7 +19,7 @@ struct api_session {
         const char *problem;            /* why the login has failed */
         int64_t expires_ms;             /* 0: never */
         _Atomic bool fetch_metered;     /* a quota has applied to one of its fetches */
-        atomic_bool forwarded_silent;   /* a Produce with acks=0 was forwarded */
+        atomic_bool paused_silent;      /* a quota has paused a Produce with acks=0 */
         _Atomic int n_silent;           /* Produce requests with acks=0 that have not ended */
         bool produces_in_turn;          /* one of them has outlasted its handler; connection's loop */
         atomic_bool has_produced;       /* it is a producer's connection */

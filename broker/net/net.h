@@ -99,6 +99,8 @@ struct net_ops {
         /* [connection's loop] Beyond max_connections: may the connection stay whose first request @frame is?
          * NULL: nobody is accepted then. */
         bool (*may_exceed_limit)(const struct buf *frame);
+        /* [connection's loop] Polled while a connection is muted: must it be read now? May be NULL. */
+        bool (*ends_mute)(void *session, void *userdata);
         /* [any thread] A connection is admitted; @connections includes it. May be NULL. */
         void (*on_admission)(int connections);
         /* [connection's loop] The handler owns answering @r: one of the three calls below, now or later; or

@@ -94,7 +94,8 @@ static void record(struct server *s, const char *verdict, int32_t left)
         handover_record_end(&s->handover, &e);
 }
 
-/* Each request that shows a client to be still on its way can extend the wait. */
+/* Each request that shows a client to be still on its way can extend the wait, and the end of a quota's
+ * pause can shorten it. */
 static void linger(struct server *s, int64_t at_least_ms)
 {
         int64_t wait_ms = MAX(api_linger_until_ms(s->api) - clock_mono_ms(), at_least_ms);
@@ -104,14 +105,14 @@ static void linger(struct server *s, int64_t at_least_ms)
                         slog_warning(
                                 "handover-unread-writes",
                                 "stopping while a quota pauses a producer with acks=0; the records in its "
-                                "connection are lost. Raise the quota or leader.forwarding.ms");
+                                "connection are lost. Raise the quota, or use acks=1");
                 server_take_down(s);
                 return;
         }
         s->lingering = true;
         (void)sd_notify(
                 0, "EXTEND_TIMEOUT_USEC=15000000\nSTATUS=Waiting for clients to move to the new leaders");
-        loop_timer_arm(s->handover_timer, wait_ms, 0);
+        loop_timer_arm(s->handover_timer, MIN(wait_ms, (int64_t)LINGER_MS), 0);
 }
 
 static void finish_handover(struct server *s, bool complete)

@@ -343,6 +343,7 @@ static int listen_for_clients(struct server *s, const struct descriptor_shares *
         limits.frame_timeout_ms = c->socket_frame_timeout_ms;
         ops = (struct net_ops){.on_request = api_on_request,
                                .free_session = api_free_session,
+                               .ends_mute = api_ends_mute,
                                .may_exceed_limit = api_is_of_broker,
                                .on_admission = descriptors_note_connections,
                                .userdata = s->api};

@@ -188,7 +188,8 @@ class OverQuota(Case):
         c.wait_for("the quota applies", lambda: self.produce(k.batch([bytes(1000)]))
                    and self.cluster[1].metric("stepdown_quota_throttle_seconds_count"))
         expected = self.link.offset(self.topic, -1)[2] + 50
-        for _ in range(50):  # 100 s at the quota's rate
+        self.send_without_acks(bytes(200000))  # its pause outlasts the forwarding
+        for _ in range(49):
             self.send_without_acks(bytes(1000))
         self.assertEqual(self.cluster[1].stop(), 0)
         with Link(self.cluster[2], 60) as link:

@@ -122,7 +122,7 @@ class Users(ClusterCase):
 
 class StopDuringPause(ClusterCase):
     brokers, sidecars = 2, False
-    config = {**ClusterCase.config, "leader.forwarding.ms": 100}
+    config = {**ClusterCase.config, "leader.forwarding.ms": 0}
 
     def test_a_pause_that_outlasts_the_forwarding_is_reported(self):
         broker, pauses = self.cluster[1], "stepdown_quota_throttle_seconds_count"
