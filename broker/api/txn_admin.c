@@ -109,6 +109,11 @@ static void on_listed(struct txn_request *q)
                                 req->state_filters.items[i];
         if (e == 0 && res.error_code == KAFKA_NONE)
                 e = select_listed(r, q->ops, &res);
+        /* A leader aborts a transaction on this evidence, so an ID that an ACL hides must not look absent. */
+        if (req->producer_id_filters.n > 0 && res.transactions.n == q->ops->n_described && api_is_broker(r)) {
+                res.covered.items = q->ops->covered;
+                res.covered.n = q->ops->n_covered;
+        }
         if (e == -EINVAL)
                 res = (struct list_transactions_response){.error_code = KAFKA_INVALID_REGULAR_EXPRESSION};
         api_reply(r, e == -ENOMEM ? NULL : &res);

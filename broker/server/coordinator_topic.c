@@ -83,6 +83,7 @@ static void create(struct coordinator_topic *t)
 {
         int32_t factor = MIN(t->config->replication_factor, t->n_asked);
         struct create_topics_request_config configs[] = {
+                {wire_str("flush.messages"), wire_str("1")}, /* only if it is wanted */
                 {wire_str("cleanup.policy"), wire_str("compact")},
                 {wire_str("compression.type"),
                  wire_str(t->which == INTERNAL_OFFSETS ? "producer" : "uncompressed")},
@@ -90,14 +91,14 @@ static void create(struct coordinator_topic *t)
                 /* The rest is for __transaction_state only. */
                 {wire_str("unclean.leader.election.enable"), wire_str("false")},
                 {wire_str("min.insync.replicas"), min_isr_for(t, factor)},
-                {wire_str("flush.messages"), wire_str("1")},
         };
-        int32_t n_configs = (int32_t)ARRAY_SIZE(configs) - (t->sync == SYNC_SETTLED);
+        int32_t first = t->sync == SYNC_SETTLED;
+        int32_t end = t->which == INTERNAL_OFFSETS ? 4 : (int32_t)ARRAY_SIZE(configs);
         struct create_topics_request_topic topic = {
                 .name = wire_str(t->name),
                 .num_partitions = t->config->num_partitions,
                 .replication_factor = (int16_t)factor,
-                .configs = {configs, t->which == INTERNAL_OFFSETS ? 3 : n_configs},
+                .configs = {configs + first, end - first},
         };
 
         *partition_count(t) = PARTITIONS_UNKNOWN;
@@ -224,7 +225,7 @@ static void on_sync_setting(const struct zk_result *res, void *userdata)
                 return;
         }
         slog_notice("txn-state-synced",
-                    "setting flush.messages=1 on the transaction state, because another topic has it",
+                    "setting flush.messages=1 on a coordinator's topic, because another topic has it",
                     SL_STR("topic", t->name));
         alter_configs(t, &setting, 1);
 }

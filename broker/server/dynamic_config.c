@@ -36,6 +36,9 @@ static void on_topic_config(const char *topic, const struct topic_config *c, voi
         /* Records that survive a power cut need the outcome of their transaction to survive it too. */
         if (internal != INTERNAL_TRANSACTIONS && log.flush_messages <= 1)
                 coordinator_topic_want_synced(s->coordinator_topics[INTERNAL_TRANSACTIONS]);
+        /* The offsets that a transaction commits are part of its outcome. */
+        if (internal == INTERNAL_TRANSACTIONS && log.flush_messages <= 1)
+                coordinator_topic_want_synced(s->coordinator_topics[INTERNAL_OFFSETS]);
         if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
                 slog_warning("topic-config-lost",
                              "not enough memory for a topic's configuration; using the defaults",

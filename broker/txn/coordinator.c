@@ -234,10 +234,14 @@ static int16_t list_all(struct txn_coordinator *c, struct txn_op *op)
                 txn_shard_list(h->shard, op);
         op->described = arena_alloc(op->arena, (size_t)op->n_described + 1, sizeof(*op->described));
         op->n_described = 0;
-        if (!op->described)
+        op->covered = arena_alloc(op->arena, map_count(c->hosts.by_partition) + 1, sizeof(*op->covered));
+        if (!op->described || !op->covered)
                 return KAFKA_COORDINATOR_NOT_AVAILABLE;
-        map_for_each (struct internal_host, h, c->hosts.by_partition)
+        map_for_each (struct internal_host, h, c->hosts.by_partition) {
                 txn_shard_list(h->shard, op);
+                if (internal_log_status(h->log).serves)
+                        op->covered[op->n_covered++] = h->partition;
+        }
         return KAFKA_NONE;
 }
 

@@ -33,6 +33,7 @@ struct txn_op {
         int16_t error; /* an operation that is submitted with an error is skipped */
         struct described_txn *described;
         int32_t n_described;
+        int32_t *covered, n_covered; /* TXN_LIST: the partitions whose shards serve */
 
         struct host_wait wait;
         struct txn_request *request;

@@ -7,8 +7,9 @@
 
 enum orphan_finding {
         ORPHAN_NO_EVIDENCE, /* its coordinator knows it, is ending it, or has not responded */
-        ORPHAN_DISOWNED,    /* the coordinator of its producer has no such transaction */
-        ORPHAN_UNLISTED,    /* every coordinator has responded, and none knows its producer */
+        ORPHAN_DISOWNED, /* the coordinator of its producer has no such transaction, or provably none exists
+                          */
+        ORPHAN_UNLISTED, /* every coordinator has responded, and none has listed its producer */
 };
 
 struct orphan_evidence { /* zeroed at first */

@@ -52,6 +52,7 @@ struct txn_orphans {
         struct open_txn *unnamed[ROUND_MAX];
         int32_t n_unnamed, n_listing;
         bool listing_failed;
+        struct map *covered; /* the partitions of __transaction_state that were listed completely */
 };
 
 struct orphan_abort { /* may outlive everything else here */
@@ -133,12 +134,15 @@ static void take_name(struct txn_orphans *x, const struct listed_txn *listed)
 
 static void release_listing(struct txn_orphans *x)
 {
+        bool is_complete = (int64_t)map_count(x->covered) == atomic_load(x->verifier.n_partitions);
+        enum orphan_finding if_unlisted = is_complete ? ORPHAN_DISOWNED : ORPHAN_UNLISTED;
+
         if (--x->n_listing > 0)
                 return;
         for (int32_t i = 0; i < x->n_unnamed; i++) {
                 bool unlisted = !x->listing_failed && x->unnamed[i]->id.len == 0;
 
-                judge(x->unnamed[i], unlisted ? ORPHAN_UNLISTED : ORPHAN_NO_EVIDENCE);
+                judge(x->unnamed[i], unlisted ? if_unlisted : ORPHAN_NO_EVIDENCE);
         }
 }
 
@@ -151,6 +155,9 @@ static void on_listed(int r, const void *response, struct arena *arena, void *us
         x->listing_failed |= r != 0 || res->error_code != KAFKA_NONE;
         for (int32_t i = 0; r == 0 && i < res->transactions.n; i++)
                 take_name(x, &res->transactions.items[i]);
+        /* If two brokers claim a partition, one of them has been replaced. */
+        for (int32_t i = 0; r == 0 && i < res->covered.n; i++)
+                x->listing_failed |= map_put_int(x->covered, res->covered.items[i], x) < 0;
         release_listing(x);
 }
 
@@ -185,6 +192,7 @@ static void list_unnamed(struct txn_orphans *x)
                 ids[i] = x->unnamed[i]->place.producer_id;
         x->listing_failed = !queried || n_partitions <= 0;
         x->n_listing = 1;
+        map_clear(x->covered);
         for (int32_t i = 0; queried && i < n_partitions; i++)
                 if (list_at(x, i, &req, queried) < 0)
                         x->listing_failed = true;
@@ -271,11 +279,13 @@ int txn_orphans_new(const struct txn_orphans_options *o, struct txn_orphans **re
 
         if (!x)
                 return -ENOMEM;
-        *x = (struct txn_orphans){.o = *o, .verifier = *o->verifier, .by_place = map_new()};
+        *x = (struct txn_orphans){
+                .o = *o, .verifier = *o->verifier, .by_place = map_new(), .covered = map_new()};
         x->verifier.links.by_id = NULL; /* producers' verifications must not queue behind these */
         list_init(&x->verifier.running);
         list_init(&x->queue);
-        r = x->by_place ? loop_add_timer(x->verifier.links.loop, on_timer, x, &x->timer) : -ENOMEM;
+        r = x->by_place && x->covered ? loop_add_timer(x->verifier.links.loop, on_timer, x, &x->timer)
+                                      : -ENOMEM;
         if (r < 0) {
                 txn_orphans_free(x);
                 return r;
@@ -294,6 +304,7 @@ struct txn_orphans *txn_orphans_free(struct txn_orphans *x)
         map_for_each (struct open_txn, t, x->by_place)
                 forget(t);
         map_free(x->by_place);
+        map_free(x->covered);
         loop_timer_remove(x->timer);
         free(x);
         return NULL;

@@ -23,6 +23,7 @@ static const struct wire_field list_transactions_response_fields[] = {
         FIELD(list_transactions_response, error_code, INT16, 0, LAST),
         ARRAY(list_transactions_response, unknown_state_filters, STRING, 0, LAST),
         ARRAY_OF(list_transactions_response, transactions, listed_txn, 0, LAST),
+        ARRAY(list_transactions_response, covered, INT32, 0, LAST, TAG(7300), IGNORABLE),
 };
 const struct wire_message list_transactions_response_wire =
         MESSAGE(list_transactions_response, "ListTransactionsResponse", 66, 0, 2, 0);

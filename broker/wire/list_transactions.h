@@ -21,6 +21,8 @@ struct list_transactions_response {
         int16_t error_code;
         WIRE_ARRAY(struct wire_str) unknown_state_filters;
         WIRE_ARRAY(struct listed_txn) transactions;
+        /* Stepdown only: the partitions of __transaction_state of which no matching ID is omitted. */
+        WIRE_ARRAY(int32_t) covered;
 };
 
 extern const struct wire_message list_transactions_request_wire;

@@ -8,6 +8,7 @@ from unittest import mock
 import cluster as c
 import kafka_wire as k
 import txn_link as t
+from group_link import OFFSETS_TOPIC, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
 from tcp_proxy import SILENT, Proxy
@@ -218,15 +219,17 @@ class LostState(TransactionCase):
     brokers = 1
     config = {**TransactionCase.config, "transaction.state.log.num.partitions": 1}
 
-    def test_a_synced_topic_makes_the_state_topic_synced(self):
-        def settings():
+    def test_a_synced_topic_makes_the_coordinators_topics_synced(self):
+        def settings(topic=t.STATE_TOPIC):
             with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
-                return json.loads(zk.get(f"/config/topics/{t.STATE_TOPIC}"))["config"]
+                return json.loads(zk.get(f"/config/topics/{topic}"))["config"]
 
         self.producer()
-        self.assertNotIn("flush.messages", settings())
+        serving_coordinator(self.cluster, "g")
+        self.assertNotIn("flush.messages", settings() | settings(OFFSETS_TOPIC))
         self.new_topic(flush_messages=1)
         c.wait_for("the state topic is synced", lambda: settings().get("flush.messages") == "1")
+        c.wait_for("the offsets are synced", lambda: settings(OFFSETS_TOPIC).get("flush.messages") == "1")
 
     def test_transactions_that_the_coordinator_has_lost_are_aborted_and_others_stay_open(self):
         topic, broker, group = self.new_topic(5), self.cluster[1], self.id()
@@ -242,8 +245,6 @@ class LostState(TransactionCase):
         broker.kill(missed=True)
         shutil.rmtree(state)
         saved.rename(state)
-        with (broker.dir / "broker.yaml").open("a") as f:
-            f.write("transaction.max.timeout.ms: 25000\n")
         broker.start()
 
         self.assertEqual([commits.init(25000), commits.add(topic, 3), commits.end(True)], [0, 0, 0])
