@@ -21,13 +21,15 @@ struct producer {
         int32_t coordinator_epoch;
         int16_t epoch; /* -1: none seen, as after producer_state_reserve() */
         uint8_t n;
+        bool regular;                                    /* it has written more than one batch */
         struct producer_batch batches[PRODUCER_BATCHES]; /* oldest first */
 };
 
 struct producer_state {
-        struct map *by_id;              /* struct producer, owned */
-        struct list in_txn;             /* those with an open transaction, the oldest first */
-        struct list by_age;             /* all, the least recent first */
+        struct map *by_id;               /* struct producer, owned */
+        struct list in_txn;              /* those with an open transaction, the oldest first */
+        struct list newcomers, regulars; /* each producer is in one, the least recent first */
+        size_t n_regulars;
         size_t n_peak;                  /* the most that by_id has held */
         struct producer_budget *budget; /* NULL: a temporary copy */
         int64_t n_charged;
@@ -50,7 +52,8 @@ struct producer_state *producer_state_new(void)
         if (!s)
                 return NULL;
         list_init(&s->in_txn);
-        list_init(&s->by_age);
+        list_init(&s->newcomers);
+        list_init(&s->regulars);
         s->by_id = map_new();
         if (!s->by_id) {
                 free(s);
@@ -68,7 +71,9 @@ void producer_state_clear(struct producer_state *s)
                 free(p);
         map_clear(s->by_id);
         refund(s);
-        list_init(&s->by_age);
+        list_init(&s->newcomers);
+        list_init(&s->regulars);
+        s->n_regulars = 0;
         list_init(&s->in_txn);
 }
 
@@ -163,14 +168,19 @@ int producer_state_check(const struct producer_state *s, int64_t producer_id, in
         return first_sequence == producer_sequence_add(p->batches[p->n - 1].last_sequence, 1) ? 0 : -EILSEQ;
 }
 
+static void make_most_recent(struct producer_state *s, struct producer *p)
+{
+        list_remove(&p->age_node);
+        list_push_back(p->regular ? &s->regulars : &s->newcomers, &p->age_node);
+}
+
 static int producer_get(struct producer_state *s, int64_t producer_id, struct producer **ret)
 {
         cleanup_with(freep) struct producer *p = map_get_int(s->by_id, producer_id);
         int r;
 
         if (p) {
-                list_remove(&p->age_node);
-                list_push_back(&s->by_age, &p->age_node);
+                make_most_recent(s, p);
                 *ret = TAKE_PTR(p);
                 return 0;
         }
@@ -183,7 +193,7 @@ static int producer_get(struct producer_state *s, int64_t producer_id, struct pr
         r = map_put_int(s->by_id, producer_id, p);
         if (r < 0)
                 return r;
-        list_push_back(&s->by_age, &p->age_node);
+        list_push_back(&s->newcomers, &p->age_node);
         s->n_peak = MAX(s->n_peak, map_count(s->by_id));
         *ret = TAKE_PTR(p);
         return 0;
@@ -207,6 +217,7 @@ static void begin_epoch(struct producer *p, int16_t epoch)
 static void forget(struct producer_state *s, struct producer *p)
 {
         list_remove(&p->age_node);
+        s->n_regulars -= p->regular;
         free(map_remove_int(s->by_id, p->id));
 }
 
@@ -229,16 +240,48 @@ static void release_memory(struct producer_state *s)
         s->n_peak = map_count(s->by_id);
 }
 
+struct eviction_queue {
+        struct list *next;
+        size_t n_left;
+};
+
+static struct producer *first_of(const struct eviction_queue *q)
+{
+        return list_entry(q->next, struct producer, age_node);
+}
+
+static bool regular_goes_first(const struct eviction_queue *regulars, const struct eviction_queue *newcomers,
+                               int64_t idle_since_ms)
+{
+        int64_t regular_ms, newcomer_ms;
+
+        if (regulars->n_left == 0 || newcomers->n_left == 0)
+                return regulars->n_left > 0;
+        regular_ms = first_of(regulars)->last_append_ms;
+        newcomer_ms = first_of(newcomers)->last_append_ms;
+        if (regular_ms > newcomer_ms)
+                return false;
+        /* An idle producer has no batch left to retry. */
+        if (newcomer_ms > idle_since_ms || (uint64_t)newcomer_ms - (uint64_t)regular_ms > PRODUCER_IDLE_MS)
+                return true;
+        /* Every producer begins as a newcomer, so those need room too. */
+        return regulars->n_left > newcomers->n_left;
+}
+
 size_t producer_state_evict(struct producer_state *s, size_t keep, int64_t idle_since_ms)
 {
-        struct list *node = s->by_age.next;
+        struct eviction_queue regulars = {s->regulars.next, s->n_regulars};
+        struct eviction_queue newcomers = {s->newcomers.next, map_count(s->by_id) - s->n_regulars};
         size_t n = 0;
 
-        for (size_t left = map_count(s->by_id); left > keep; left--) {
-                struct producer *p = list_entry(node, struct producer, age_node);
+        while (regulars.n_left + newcomers.n_left > keep) {
+                struct eviction_queue *q =
+                        regular_goes_first(&regulars, &newcomers, idle_since_ms) ? &regulars : &newcomers;
+                struct producer *p = first_of(q);
                 bool reserved = p->epoch < 0;
 
-                node = node->next;
+                q->next = q->next->next;
+                q->n_left--;
                 /* The last stable offset depends on every open transaction. */
                 if (reserved || p->txn_first_offset >= 0)
                         continue;
@@ -278,6 +321,11 @@ static int add_batch(struct producer_state *s, int64_t producer_id, int16_t epoc
         if (p->n == PRODUCER_BATCHES) {
                 memmove(p->batches, p->batches + 1, sizeof(p->batches) - sizeof(p->batches[0]));
                 p->n--;
+        }
+        if (!p->regular && (p->n > 0 || b->first_sequence > 0)) {
+                p->regular = true;
+                s->n_regulars++;
+                make_most_recent(s, p);
         }
         p->batches[p->n++] = *b;
         p->last_append_ms = b->timestamp_ms;
@@ -526,10 +574,8 @@ static int sort_by_age(struct producer_state *s)
         map_for_each (struct producer, p, s->by_id)
                 all[n++] = p;
         qsort(all, n, sizeof(struct producer *), compare_ages);
-        for (size_t i = 0; i < n; i++) {
-                list_remove(&all[i]->age_node);
-                list_push_back(&s->by_age, &all[i]->age_node);
-        }
+        for (size_t i = 0; i < n; i++)
+                make_most_recent(s, all[i]);
         return 0;
 }
 

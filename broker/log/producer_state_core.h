@@ -13,8 +13,10 @@
 
 #define PRODUCER_BATCHES 5 /* as many as clients may have in flight with idempotence */
 
-/* Per partition, which bounds the size of a snapshot. Beyond it the least recent producer is evicted. */
+/* Per partition, which bounds the size of a snapshot. Beyond it a producer is evicted. */
 #define PRODUCERS_MAX 10000
+/* By default, librdkafka retries a batch for five minutes and the Java client for two. */
+#define PRODUCER_IDLE_MS (INT64_C(5) * 60 * 1000)
 
 struct producer_batch {
         int32_t first_sequence, last_sequence, offset_delta;
@@ -76,8 +78,9 @@ void producer_state_end_txn(struct producer_state *s, int64_t producer_id, int32
 int64_t producer_state_oldest_txn(const struct producer_state *s, int64_t except_id);
 /* Forget producers whose last append is older than @max_age_ms. Returns how many. */
 size_t producer_state_expire(struct producer_state *s, int64_t now_ms, int64_t max_age_ms);
-/* Forgets the producers that are not among the @keep most recent, have no open transaction, and have not
- * appended after @idle_since_ms. Returns how many. */
+/* Forgets all but @keep producers, except those that have an open transaction or have appended after
+ * @idle_since_ms. The least recent go first, but producers that have written only once cannot displace the
+ * active ones from their half of @keep. Returns how many. */
 size_t producer_state_evict(struct producer_state *s, size_t keep, int64_t idle_since_ms);
 /* Charges the producers added since the last call to @budget, and evicts as many as it requires. @budget is
  * the same in every call, and outlives @s. @s may be NULL. */

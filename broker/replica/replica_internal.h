@@ -51,7 +51,7 @@ struct replica_manager {
         atomic_bool offline_posted, disks_posted;
         bool all_dirs_failed; /* likewise; told */
         struct loop_timer *isr_tick, *isr_retry, *hw_checkpoint, *retention, *recovery_points, *compaction,
-                *flush_timer, *count;
+                *flush_timer, *count, *producer_trim;
         struct purgatory *produce, *fetch, *deletions;
         struct purgatory_key
                 connection_keys[128]; /* consumer fetches also wait under that of their connection */
@@ -133,8 +133,9 @@ void replica_set_endpoint(struct replica_manager *m, int32_t id, struct wire_str
 bool replica_endpoint_of(struct replica_manager *m, int32_t id, struct replica_endpoint *ret);
 
 /* --- replica_producers.c --- */
-/* Evicts producers until their budget has room again, and updates its metrics. [housekeeping thread] */
-void replica_trim_producers(struct replica_manager *m);
+/* Evicts producers until their budget has room again. [housekeeping thread] */
+int replica_producers_on_timer(struct loop *l, void *userdata);
+void replica_producers_take_metrics(void);
 void replica_producers_register_metrics(void);
 
 /* --- replica_txn.c --- */

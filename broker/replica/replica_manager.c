@@ -287,6 +287,7 @@ static int add_timers(struct replica_manager *m)
                 {m->housekeeping, on_recovery_points, &m->recovery_points,
                  m->options.log_flush_offset_checkpoint_interval_ms, 0},
                 {m->housekeeping, replica_metrics_on_timer, &m->count, COUNT_MS, 0},
+                {m->housekeeping, replica_producers_on_timer, &m->producer_trim, COUNT_MS, 0},
                 {m->flusher, replica_flush_on_timer, &m->flush_timer, 0, 0},
                 {m->cleaner, replica_on_cleaner, &m->compaction, m->options.log_cleaner_backoff_ms, 0},
         };

@@ -121,7 +121,7 @@ void replica_metrics_take(struct replica_manager *m)
         replica_manager_get_counts(m, &n);
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
                 metric_set(&x->counts[i], *(const int32_t *)((const char *)&n + rows[i].member));
-        replica_trim_producers(m);
+        replica_producers_take_metrics();
         metric_set(&stalled, replica_stalled_ms(m, clock_mono_ms()) / 1000);
         for (size_t i = 0; i < x->n_dirs; i++)
                 take_dir(&x->dirs[i], log_manager_dir_failed(m->logs, i));

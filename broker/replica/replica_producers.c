@@ -11,8 +11,6 @@
 
 /* A request may name a partition any number of times. */
 #define RESPONSE_PRODUCERS_MAX 1000000
-/* By default, librdkafka retries a batch for five minutes and the Java client for two. */
-#define IDLE_MS (INT64_C(5) * 60 * 1000)
 
 METRIC_GAUGE(entries, "stepdown_producer_entries",
              "Producers that local replicas remember, once per replica");
@@ -123,18 +121,27 @@ static int64_t trim(const struct replica_snapshot *s, int64_t idle_since_ms)
         return n;
 }
 
-void replica_trim_producers(struct replica_manager *m)
+int replica_producers_on_timer(struct loop *l, void *userdata)
 {
+        struct replica_manager *m = userdata;
         struct producer_budget *budget = log_producer_budget();
         struct replica_snapshot s;
 
+        (void)l;
         if (producer_budget_needs_trim(budget) && replica_snapshot(m, &s) == 0) {
                 atomic_store(&budget->n_logs, (int64_t)s.n);
                 /* An idle producer has no batch left to retry, so forgetting it cannot cause a duplicate. */
-                metric_add(&idle_evictions, trim(&s, clock_real_ms() - IDLE_MS));
+                metric_add(&idle_evictions, trim(&s, clock_real_ms() - PRODUCER_IDLE_MS));
                 (void)trim(&s, INT64_MAX);
                 replica_snapshot_free(&s);
         }
+        return 0;
+}
+
+void replica_producers_take_metrics(void)
+{
+        const struct producer_budget *budget = log_producer_budget();
+
         metric_set(&entries, atomic_load(&budget->n_entries));
         metric_set(&entry_limit, budget->max_entries);
         metric_set(&evictions, atomic_load(&budget->n_evicted));

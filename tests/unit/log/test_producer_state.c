@@ -262,6 +262,29 @@ static void eviction_spares_recent_producers_and_open_transactions_after_a_snaps
         assert_int_equal(producer_state_oldest_txn(s, -1), 3);
 }
 
+static void churn_displaces_a_regular_producer_only_when_that_is_idle(void **state)
+{
+        cleanup_with(producer_state_freep) struct producer_state *s = producer_state_new();
+        cleanup_with(buf_donep) struct buf snapshot = {0};
+        const struct producer_batch late = batch(0, 1, 5000, 1001 + PRODUCER_IDLE_MS);
+
+        (void)state;
+        add(s, 0, 0, 0, 1, 0);
+        add(s, 0, 0, 1, 1, 1);
+        assert_int_equal(producer_state_encode(s, &snapshot), 0);
+        assert_int_equal(producer_state_decode(s, snapshot.data, snapshot.len), 0);
+        for (int64_t id = 2; id < 1000; id++) {
+                add(s, id, 0, 0, 1, id);
+                (void)producer_state_evict(s, 4, INT64_MAX);
+                assert_int_equal(check(s, 0, 0, 1, 1), 1);
+                assert_int_equal(check(s, id, 0, 0, 1), 1);
+        }
+        for (int64_t id = 1000; id < 1004; id++)
+                assert_int_equal(producer_state_update(s, id, 0, &late), 0);
+        assert_int_equal(producer_state_evict(s, 4, INT64_MAX), 4);
+        assert_int_equal(check(s, 0, 0, 1, 1), 0);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -276,6 +299,7 @@ int main(void)
                 cmocka_unit_test(so_many_producers_are_known_and_the_silent_go_first),
                 cmocka_unit_test(a_log_has_its_share_when_another_has_filled_the_pool),
                 cmocka_unit_test(eviction_spares_recent_producers_and_open_transactions_after_a_snapshot),
+                cmocka_unit_test(churn_displaces_a_regular_producer_only_when_that_is_idle),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
