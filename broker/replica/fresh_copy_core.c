@@ -33,6 +33,7 @@ enum copy_verdict copy_decide_repair(const struct copied_log *log, const struct 
         if (copy_may_replace(source))
                 return COPY_AFRESH;
         /* The controller normally takes a damaged replica out of the ISR within a second. If it does not, the
-         * partition needs this log, and the alternative is that its consumers stop here for ever. */
-        return waited_ms < FRESH_COPY_PATIENCE_MS ? COPY_WAIT : COPY_APPEND;
+         * partition needs this log. Patching it can bring back a deleted key or an aborted record on this
+         * replica alone, so that needs the operator's consent. */
+        return log->accepts_loss && waited_ms >= FRESH_COPY_PATIENCE_MS ? COPY_APPEND : COPY_WAIT;
 }

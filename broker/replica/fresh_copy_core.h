@@ -10,12 +10,13 @@
 
 #include "wire/source_report.h"
 
-/* How long a repair waits for a fresh copy before it prefers a readable log. */
+/* How long a repair waits for a fresh copy before it needs an operator. */
 #define FRESH_COPY_PATIENCE_MS INT64_C(30000)
 
 struct copied_log {
         int64_t end_offset, purge_offset, purge_id;
-        bool is_empty; /* it has neither records nor an open transaction */
+        bool is_empty;     /* it has neither records nor an open transaction */
+        bool accepts_loss; /* unclean.leader.election.enable */
 };
 
 enum copy_verdict {

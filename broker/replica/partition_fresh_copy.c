@@ -52,6 +52,7 @@ struct copied_log partition_copied_log(const struct partition *p)
                 .purge_offset = purge.offset,
                 .purge_id = purge.id,
                 .is_empty = partition_log_start_offset(p->log) == end_offset && !has_open_txn,
+                .accepts_loss = p->unclean_enabled,
         };
 }
 

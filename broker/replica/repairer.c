@@ -287,6 +287,17 @@ static void copy_afresh(struct repairer *r, const char *cause)
         succeed(r);
 }
 
+static void report_no_fresh_copy(const struct repairer *r)
+{
+        if (!r->p->repair.no_copy)
+                slog_error("log-needs-fresh-copy",
+                           "a compacted log is damaged, and no sound leader can replace it. Start the other "
+                           "replicas, or set unclean.leader.election.enable on the topic to patch it, which "
+                           "can bring back deleted keys and aborted records",
+                           SL_STR("topic", r->p->topic), SL_INT("partition", r->p->index));
+        r->p->repair.no_copy = true;
+}
+
 static enum copy_verdict judge_source(const struct repairer *r, const struct source_report *source)
 {
         struct partition *p = r->p;
@@ -302,6 +313,8 @@ static enum copy_verdict judge_source(const struct repairer *r, const struct sou
         verdict = copy_decide_repair(&log, source, r->missing.from, now_ms - since_ms);
         if (verdict == COPY_WAIT)
                 p->repair.waiting_since_ms = since_ms;
+        if (verdict == COPY_WAIT && now_ms - since_ms >= FRESH_COPY_PATIENCE_MS)
+                report_no_fresh_copy(r);
         return verdict;
 }
 

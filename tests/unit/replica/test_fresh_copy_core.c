@@ -30,9 +30,11 @@ static void a_repair_below_either_purge_offset_is_the_last_resort(void **state)
         (void)state;
         for (int64_t own = 0; own <= 10; own += 10) {
                 struct source_report source = {.present = true, .sound = true, .purge_offset = 10 - own};
-                const struct copied_log log = {.end_offset = 20, .purge_offset = own};
+                struct copied_log log = {.end_offset = 20, .purge_offset = own};
 
                 assert_int_equal(copy_decide_repair(&log, &source, 10, 0), COPY_APPEND);
+                assert_int_equal(copy_decide_repair(&log, &source, 9, INT64_MAX), COPY_WAIT);
+                log.accepts_loss = true;
                 assert_int_equal(copy_decide_repair(&log, &source, 9, 0), COPY_WAIT);
                 assert_int_equal(copy_decide_repair(&log, &source, 9, FRESH_COPY_PATIENCE_MS), COPY_APPEND);
                 source.replaceable = true;
