@@ -159,9 +159,13 @@ void drain_prolong(struct drain *d, const struct drain_params *p, int64_t now_ms
         d->params.local = before.local || p->local;
         d->params.watched = before.watched || p->watched;
         d->params.overruled = before.overruled || p->overruled;
-        /* The request that ends a block needs time to reach a controller. */
+        /* The request that ends a block needs time to reach a controller, but the operator must not wait for
+         * the whole budget of one that is known to be missing. */
         if (d->params.overruled && !before.overruled) {
-                d->contact_ms = MAX(d->contact_ms, now_ms + d->params.undo_ms - d->params.no_controller_ms);
+                int64_t last_try_ms = now_ms + d->params.undo_ms - d->params.no_controller_ms;
+                bool has_contact = d->failures == 0 && !d->zookeeper_down;
+
+                d->contact_ms = has_contact ? MAX(d->contact_ms, last_try_ms) : last_try_ms;
                 d->ask_anew = true;
         }
 }

@@ -215,6 +215,18 @@ static void the_terms_follow_the_platform_and_what_the_user_has_set(void **state
         assert_terms(block, (struct drain_caller){0}, open);
 }
 
+static void force_soon_ends_a_wait_for_a_controller_that_has_just_begun(void **state)
+{
+        struct drain_params follower = standard;
+
+        (void)state;
+        begin(blocking);
+        assert_true(lasts(no_controller, 2000));
+        follower.overruled = true;
+        drain_prolong(&f.d, &follower, f.now);
+        assert_false(lasts(no_controller, standard.undo_ms + 1));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -228,6 +240,7 @@ int main(void)
                 cmocka_unit_test(a_hung_or_dead_broker_waits_briefly_even_without_a_controller),
                 cmocka_unit_test(a_wrong_address_or_a_remote_timeout_is_not_taken_for_a_hung_broker),
                 cmocka_unit_test(the_terms_follow_the_platform_and_what_the_user_has_set),
+                cmocka_unit_test(force_soon_ends_a_wait_for_a_controller_that_has_just_begun),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
