@@ -58,8 +58,11 @@ int log_manager_get(struct log_manager *m, const char *topic, int32_t partition,
  * still there, refuses everything, and can be deleted once more. */
 int log_manager_delete(struct log_manager *m, const char *topic, int32_t partition) must_check;
 
-/* Whether there is a log that no clean shutdown vouches for. Only before the broker registers. */
+/* Whether there is a log that no clean shutdown vouches for, or the previous process left its verification
+ * unfinished. Only before the broker registers. */
 bool log_manager_has_unverified(const struct log_manager *m);
+/* Whether the verification after a crash is unfinished. A clean shutdown stores it. [any thread] */
+void log_manager_set_verifying(struct log_manager *m, bool verifying);
 /* The broker has registered in @broker_epoch. A clean shutdown stores it with the logs. */
 void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch);
 /* Whether the log still holds everything that it held in the broker epoch @in_sync_epoch (0: unknown). */

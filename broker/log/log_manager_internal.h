@@ -55,6 +55,7 @@ struct doomed_dirs { /* of deleted logs, to be removed at leisure */
 };
 
 struct log_manager {
+        atomic_bool verifying; /* see log_manager_set_verifying() */
         struct log_config defaults;
         int32_t broker_id;
         char *cluster_id; /* never NULL */

@@ -1,7 +1,7 @@
 /* The inventory of a log directory: its contents at the last clean shutdown.
  *
  *   {"version":1,"broker_epochs":[newest,...],"logs":{"<topic>-<partition>":[end
- * offset,bytes,epochs,damaged]}}
+ * offset,bytes,epochs,damaged]},"verifying":false}
  *
  * It is synced before the clean-shutdown marker and counts only together with it. A missing or unreadable
  * inventory is no error: the logs are then unverified, as after a crash. */
@@ -73,6 +73,8 @@ void manager_read_inventory(struct log_manager *m, struct managed_dir *d)
                         &logs) < 0 ||
             version != INVENTORY_VERSION)
                 epochs = logs = NULL; /* it vouches for no log */
+        if (json_is_true(json_object_get(inventory, "verifying")))
+                log_manager_set_verifying(m, true);
         for (size_t i = json_array_size(epochs); i > 0; i--)
                 epoch_history_add(&d->history, json_integer_value(json_array_get(epochs, i - 1)));
         while (map_next(m->logs, &cursor, NULL, NULL, &value)) {
@@ -132,7 +134,7 @@ int manager_write_inventory(const struct log_manager *m, const struct managed_di
         if (r == 0)
                 r = put_logs(m, d, &text);
         if (r == 0)
-                r = buf_append_str(&text, "}}\n");
+                r = buf_printf(&text, "},\"verifying\":%s}\n", atomic_load(&m->verifying) ? "true" : "false");
         return r < 0 ? r : fs_write_atomic(path, text.data, text.len);
 }
 
@@ -141,7 +143,12 @@ bool log_manager_has_unverified(const struct log_manager *m)
         map_for_each (struct managed_log, l, m->logs)
                 if (l->continuity.epochs == 0)
                         return true;
-        return false;
+        return atomic_load(&m->verifying);
+}
+
+void log_manager_set_verifying(struct log_manager *m, bool verifying)
+{
+        atomic_store(&m->verifying, verifying);
 }
 
 void log_manager_add_broker_epoch(struct log_manager *m, int64_t broker_epoch)

@@ -10,7 +10,7 @@ struct replica_manager;
 struct replica_damage_options {
         int64_t verify_bytes_per_s; /* 0: no background verification */
         int64_t verify_interval_ms;
-        /* A replica has become damaged or has been repaired, so the controller must be told. On any thread,
+        /* A replica has become damaged, repaired or verified, so the controller must be told. On any thread,
          * with a partition's lock held: only to post. NULL allowed. */
         void (*changed)(void *userdata);
         void *userdata;

@@ -264,6 +264,8 @@ static int16_t carry_out(struct replica_manager *m, const struct order *o)
                             o->assignment.leader_epoch);
         replica_set_aside_foreign(m, p, &o->assignment);
         error = partition_apply(p, &o->assignment, clock_mono_ms(), &outcome, &old, &e);
+        /* In this order, because the verifier records damage before it clears the other flag. */
+        o->response->unverified = atomic_load(&p->unverified);
         o->response->damaged = atomic_load(&p->damaged);
         if (error == KAFKA_NONE && o->state->report_log)
                 report_log(m, p, o);

@@ -1,6 +1,9 @@
 /* See verifier.h. Two kinds of read share the rate: a pass over all logs, and spot checks of what consumers
  * fetched last. Consumers get their records unchecked, straight from the file, and one that rejects a batch
- * stops there, so its last fetch is the likeliest place for damage. */
+ * stops there, so its last fetch is the likeliest place for damage.
+ *
+ * After a crash every replica is *unverified*, which the controller considers in planned moves. Extra passes
+ * over those replicas run until none is left or the first regular pass is due. */
 #include "replica/verifier.h"
 
 #include <errno.h>
@@ -16,6 +19,8 @@
 #define SEEK_BYTES       (INT64_C(16) * 1024) /* the least that one read counts for */
 #define SPOT_INTERVAL_MS INT64_C(5000)
 #define FIRST_PASS_MS    INT64_C(60000) /* after the start, when the followers have the disk busy */
+#define EXTRA_PASS_MS    INT64_C(200)
+#define REPORT_MS        INT64_C(10000) /* each report costs a LeaderAndIsr for all replicas */
 
 METRIC_COUNTER(verified_bytes, "stepdown_log_verified_bytes_total",
                "Bytes that background verification has read");
@@ -30,7 +35,10 @@ struct verifier {
         size_t first, n_done;         /* the partition in hand is items[(first + n_done) % n] */
         int64_t offset, end_offset;   /* what remains of it; end_offset -1: not begun */
         int64_t segment_end;          /* the segment that ends there has been checked as a file */
-        int64_t pass_began_ms, first_pass_ms;
+        int64_t regular_due_ms, reported_ms;
+        bool is_regular;     /* false: an extra pass */
+        size_t n_postponed;  /* unverified replicas that this pass has skipped */
+        size_t n_unreported; /* replicas verified since reported_ms */
         size_t next_spot;
 };
 
@@ -99,33 +107,95 @@ static bool continue_partition(struct verifier *v, struct partition *p)
         return v->offset < v->end_offset;
 }
 
+/* Reads stop at the high watermark, and the one from the checkpoint may be far behind. */
+static bool knows_high_watermark(struct partition *p)
+{
+        bool knows;
+
+        pthread_mutex_lock(&p->lock);
+        knows = !p->log || p->hw >= partition_log_end_offset(p->log) ||
+                (p->role == REPLICA_FOLLOWER && p->leader_hw >= 0) ||
+                (p->role == REPLICA_LEADER && leader_isr_size(&p->leader) > 1);
+        pthread_mutex_unlock(&p->lock);
+        return knows;
+}
+
+/* Skips the partitions that this pass leaves out. NULL: the pass is complete. */
+static struct partition *partition_in_hand(struct verifier *v)
+{
+        for (; v->n_done < v->pass.n; v->n_done++) {
+                struct partition *p = v->pass.items[(v->first + v->n_done) % v->pass.n];
+                bool unverified = atomic_load(&p->unverified);
+
+                if (v->is_regular || v->end_offset >= 0 || (unverified && knows_high_watermark(p)))
+                        return p;
+                v->n_postponed += unverified;
+        }
+        return NULL;
+}
+
+static void report_verified(struct verifier *v, int64_t now_ms)
+{
+        const struct replica_damage_options *o = &v->m->damage;
+
+        /* Before the registration there is no need: the first LeaderAndIsr response reports it. */
+        if (v->n_unreported > 0 && atomic_load(&v->m->broker_epoch) >= 0 && o->changed)
+                o->changed(o->userdata);
+        v->n_unreported = 0;
+        v->reported_ms = now_ms;
+}
+
+static int begin_pass(struct verifier *v, int64_t now_ms)
+{
+        int r = replica_snapshot(v->m, &v->pass);
+
+        if (r < 0)
+                return r;
+        /* Each pass begins elsewhere, or a broker that restarts often would never reach some logs. */
+        v->first = (size_t)clock_mono_us();
+        v->n_done = v->n_postponed = 0;
+        v->end_offset = -1;
+        v->is_regular = now_ms >= v->regular_due_ms;
+        if (v->is_regular)
+                v->regular_due_ms = now_ms + v->m->damage.verify_interval_ms;
+        return 0;
+}
+
+static void end_pass(struct verifier *v, int64_t now_ms)
+{
+        bool is_complete = v->n_postponed == 0;
+        int64_t pause_ms = is_complete ? v->regular_due_ms - now_ms : EXTRA_PASS_MS;
+
+        replica_snapshot_free(&v->pass);
+        report_verified(v, now_ms);
+        log_manager_set_verifying(v->m->logs, !is_complete);
+        metric_add(&passes, is_complete);
+        loop_timer_arm(v->pass_timer, MAX(pause_ms, debt_ms(v)) + 1, 0);
+}
+
 static int on_pass(struct loop *l, void *userdata)
 {
         struct verifier *v = userdata;
-        int64_t now_ms = loop_now_ms(l), next_ms;
+        int64_t now_ms = loop_now_ms(l);
+        struct partition *p;
 
-        if (!v->pass.items && replica_snapshot(v->m, &v->pass) == 0) {
-                /* Each pass begins elsewhere, or a broker that restarts often would never reach some logs. */
-                v->first = (size_t)clock_mono_us();
-                v->n_done = 0;
-                v->end_offset = -1;
-                v->pass_began_ms = now_ms;
+        if (!v->pass.items && begin_pass(v, now_ms) < 0) {
+                loop_timer_arm(v->pass_timer, EXTRA_PASS_MS, 0);
+                return 0;
         }
-        if (v->n_done < v->pass.n &&
-            !continue_partition(v, v->pass.items[(v->first + v->n_done) % v->pass.n])) {
+        p = partition_in_hand(v);
+        if (!p) {
+                end_pass(v, now_ms);
+                return 0;
+        }
+        if (!continue_partition(v, p)) {
+                v->n_unreported += atomic_exchange(&p->unverified, false);
                 v->n_done++;
                 v->end_offset = -1;
         }
-        if (v->n_done < v->pass.n) {
-                loop_timer_arm(v->pass_timer, debt_ms(v), 0);
-                return 0;
-        }
-        metric_add(&passes, v->pass.items != NULL);
-        replica_snapshot_free(&v->pass);
-        /* A pass right after a crash reads only up to the high watermarks that the checkpoint had. */
-        next_ms = now_ms < v->first_pass_ms ? v->first_pass_ms
-                                            : v->pass_began_ms + v->m->damage.verify_interval_ms;
-        loop_timer_arm(v->pass_timer, MAX(next_ms - now_ms, debt_ms(v) + 1), 0);
+        if (now_ms - v->reported_ms >= REPORT_MS)
+                report_verified(v, now_ms);
+        loop_timer_arm(v->pass_timer, debt_ms(v), 0);
         return 0;
 }
 
@@ -189,7 +259,12 @@ void verifier_start(struct verifier *v)
 
         /* Recovery has read only the newest segments, and a drain may soon rely on all of them. */
         if (log_manager_has_unverified(v->m->logs)) {
-                v->first_pass_ms = clock_mono_ms() + delay_ms;
+                log_manager_set_verifying(v->m->logs, true);
+                pthread_rwlock_rdlock(&v->m->map_lock);
+                map_for_each (struct partition, p, v->m->partitions)
+                        atomic_store(&p->unverified, true);
+                pthread_rwlock_unlock(&v->m->map_lock);
+                v->regular_due_ms = clock_mono_ms() + delay_ms;
                 delay_ms = 0;
         }
         loop_timer_arm(v->pass_timer, delay_ms, 0);

@@ -80,6 +80,7 @@ static const struct wire_field leader_and_isr_response_partition_error_fields[] 
         FIELD(leader_and_isr_response_partition_error, damaged, BOOL, 4, LAST, TAG(7302), IGNORABLE),
         STRUCT(leader_and_isr_response_partition_error, transfer, transfer_report, 4, LAST, TAG(7303),
                IGNORABLE),
+        FIELD(leader_and_isr_response_partition_error, unverified, BOOL, 4, LAST, TAG(7304), IGNORABLE),
 };
 const struct wire_struct leader_and_isr_response_partition_error_wire =
         STRUCT_TABLE(leader_and_isr_response_partition_error);

@@ -16,7 +16,7 @@ import wrong_clock
 from group_link import OFFSETS_TOPIC, GroupLink, serving_coordinator
 from harness import PATIENT, ClusterCase
 from kafka_link import Link
-from secure_cluster import SecureCluster
+from secure_cluster import SecureCluster, reconfigure
 
 RECORDS = [f"{i:0200}" for i in range(400)]
 STORAGE_ERROR = 56
@@ -192,6 +192,34 @@ class FoundAtStartOrByReads(DamageCase):
             self.assertEqual(link.committed("consumed"), (0, 123))
         c.wait_for("its successor is repaired",
                    lambda: any(self.events(b, "log-repaired", topic=OFFSETS_TOPIC) for b in others))
+
+
+class UnverifiedSuccessor(DamageCase):
+    def test_a_drain_prefers_a_verified_replica_and_otherwise_waits(self) -> None:
+        victim, rate = self.cluster[2], "log.verify.bytes.per.second"
+        self.place("choice", [[1, 2, 3]] * 4, 1)
+        self.place("pair", [[1, 2]], 1)
+        for topic, partition in (("pair", "0"), *(("choice", p) for p in "0123")):
+            self.kcat(topic, "-Pp", partition, "-X", "batch.num.messages=10", text="\n".join(RECORDS) + "\n")
+        victim.kill(missed=True)
+        reconfigure(victim, {rate: 1})
+        self.start_stopped()
+        self.assertEqual(victim.stop(), 0)  # a clean restart does not finish the verification
+        self.start_stopped()
+
+        c.wait_for("the drain begins", lambda: self.drain(1, deadline_ms=3600000)[0] < 300)
+        c.wait_for("the others have moved", lambda: not self.leaders(1, "choice"))
+        self.assertEqual(len(self.leaders(3, "choice")), 4)
+        c.wait_for("the wait is logged", lambda: any("transfer-unverified" in b.log for b in self.cluster.brokers))
+        self.assertEqual(len(self.leaders(1, "pair")), 1)
+
+        victim.kill(missed=True)
+        flip(segments(victim, "pair")[1], FLIPS["value"])
+        reconfigure(victim, {rate: 100000})
+        victim.start()
+        self.wait_drained(1)
+        self.cluster[1].kill(missed=True)
+        self.assertEqual(self.read("pair"), RECORDS)
 
 
 class FoundInTheBackground(DamageCase):

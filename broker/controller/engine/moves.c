@@ -65,11 +65,30 @@ static void watch(struct controller *c, struct ctx_partition *p)
         loop_timer_arm(w->move_timer, MAX(w->move_due_ms - loop_now_ms(c->loop), INT64_C(0)), 0);
 }
 
+static bool is_unverified(struct ctx_partition *p, int32_t broker_id)
+{
+        const struct ctx_slot *slot = ctx_slot(p, broker_id);
+
+        return slot && slot->unverified;
+}
+
+static void report_unverified(struct controller *c, const struct ctx_partition *p)
+{
+        int64_t suppressed;
+
+        if (slog_gate_pass(&c->writer.slow_gate, loop_now_ms(c->loop), &suppressed))
+                slog_notice("leader-transfer-unverified",
+                            "a leader change is waiting for the successor to verify its log after a crash",
+                            SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
+                            SL_INT("to", p->move.successor), SL_INT("suppressed", suppressed));
+}
+
 enum move_action moves_admit(struct controller *c, struct ctx_partition *p, const struct election_result *to)
 {
         struct ctx_broker *leader = ctx_broker(&c->ctx, p->leader);
         struct move_facts f = {
                 .successor = to->leader, .leader_epoch = p->leader_epoch, .now_ms = loop_now_ms(c->loop)};
+        bool was_verifying = p->move.state == MOVE_VERIFYING;
         enum move_action action;
 
         if (!leader || !is_planned(leader, to->kind)) {
@@ -78,12 +97,15 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         }
         f.supported = sender_may_transfer(leader->sender);
         f.sick = to->kind == ELECTION_SICK;
+        f.unverified = is_unverified(p, to->leader) && !is_unverified(p, p->leader);
         f.silent_since_ms = sender_waits_since_ms(leader->sender);
         if (leader->drain)
                 c->events->drain_limits(c, leader, &f);
         count(c, &p->move, -1);
         action = move_decide(&p->move, &f);
         count(c, &p->move, +1);
+        if (p->move.state == MOVE_VERIFYING && !was_verifying)
+                report_unverified(c, p);
         if (action == MOVE_POLL)
                 tell_leader(c, p);
         watch(c, p);

@@ -122,7 +122,7 @@ static int fill_lai(const struct ctx_broker *to, struct ctx_partition *p, struct
                 .report_log = p->leader < 0,
                 .in_sync_epoch = s && p->leader < 0 ? s->in_sync_epoch : 0,
                 .unclean_epoch = p->unclean_epoch,
-                .transfers = p->move.state != MOVE_NONE && to->id == p->leader,
+                .transfers = move_is_announced(&p->move) && to->id == p->leader,
                 .successor = to->id == p->leader ? p->move.successor : 0,
         };
         if (p->reassigning && (pick(p, is_kept, a, &kept) < 0 || pick(p, is_added, a, &added) < 0 ||

@@ -330,7 +330,7 @@ static bool settle_role(struct sender *s, struct ctx_partition *p, struct ctx_sl
 static bool has_news(const struct leader_and_isr_response_partition_error *e)
 {
         return e->error_code != KAFKA_NONE || e->log.integrity != LOG_UNREPORTED || e->damaged ||
-               e->transfer.state != TRANSFER_REPORT_NONE;
+               e->unverified || e->transfer.state != TRANSFER_REPORT_NONE;
 }
 
 static bool settle_lai(struct sender *s, const struct leader_and_isr_response *res)
@@ -343,7 +343,7 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                 if (!slot)
                         continue;
                 slot->lai_error = KAFKA_NONE;
-                slot->damage_reported = false;
+                slot->damage_reported = slot->unverified = false;
         }
         for (int32_t i = 0; i < res->topics.n; i++)
                 for (int32_t k = 0; k < res->topics.items[i].partition_errors.n; k++) {
@@ -358,6 +358,7 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                                 continue;
                         slot->lai_error = e->error_code;
                         slot->damage_reported = e->damaged;
+                        slot->unverified = e->unverified;
                         recovery_on_report(s->c, p, slot, e);
                         if (e->transfer.state != TRANSFER_REPORT_NONE)
                                 moves_on_report(s->c, p, s->broker->id, e);

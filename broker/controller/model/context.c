@@ -598,6 +598,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .mute = s->broker->mute,
                         .bounced = s->bounced,
                         .sick = ctx_slot_is_sick(s),
+                        .unverified = s->unverified,
                         .rank = s->broker->rank,
                         .health = s->broker->health.state,
                         .voice = s->broker->voice,

@@ -210,6 +210,9 @@ static bool is_better_successor(const struct election_replica *a, const struct e
 {
         if (a->rank != b->rank)
                 return a->rank < b->rank;
+        /* The leader is about to stop, and may take the only sound copy with it. */
+        if (a->unverified != b->unverified)
+                return b->unverified;
         if (a->slow != b->slow)
                 return b->slow;
         if (a->announced != b->announced)

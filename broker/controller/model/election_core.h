@@ -40,6 +40,7 @@ struct election_replica {
         /* It cannot serve this partition properly. It leads, and is in the ISR, only while no ISR member that
          * is not sick can lead, so a fault that all replicas share changes nothing. */
         bool sick;
+        bool unverified; /* since its broker crashed, so it may have damage that it has not found yet */
         enum leader_rank rank;
         enum health_state health; /* of its broker, which makes it sick only once that has stepped down */
         enum broker_voice voice;  /* nothing is handed over to one that has not been heard */

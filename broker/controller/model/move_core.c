@@ -12,11 +12,52 @@
 /* Producers wait while the successor catches up, so polls begin quickly. */
 #define POLL_MIN_MS INT64_C(2)
 #define POLL_MAX_MS INT64_C(100)
+/* Verifying a large broker takes hours, so a move without a deadline needs a limit of its own. */
+#define VERIFY_MS           30000
+#define VERIFY_SIGNALLED_MS 1000
+
+bool move_is_announced(const struct move *m)
+{
+        return m->state != MOVE_NONE && m->state != MOVE_VERIFYING;
+}
+
+static bool leader_is_silent(const struct move_facts *f)
+{
+        return f->silent_since_ms > 0 && f->now_ms - f->silent_since_ms >= PATIENCE_MS;
+}
+
+static bool awaits_verification(const struct move *m, const struct move_facts *f)
+{
+        int64_t waited_ms = m->state == MOVE_NONE ? 0 : f->now_ms - m->since_ms;
+
+        if (!f->unverified || (move_is_announced(m) && m->successor == f->successor))
+                return false;
+        /* The leader's fault is certain, and the successor's is only possible. */
+        if (f->sick || leader_is_silent(f))
+                return false;
+        if (f->signalled && waited_ms >= VERIFY_SIGNALLED_MS)
+                return false;
+        /* Half of a drain's time remains for the transfer, which loses records if it is forced. */
+        return waited_ms < (f->deadline_ms > 0 ? f->deadline_ms - DEADLINE_MARGIN_MS - f->now_ms : VERIFY_MS);
+}
+
+static enum move_action wait_for_verification(struct move *m, const struct move_facts *f)
+{
+        /* A leader that still expects an earlier successor may be rejecting writes. */
+        bool withdraws = move_is_announced(m);
+
+        *m = (struct move){.state = MOVE_VERIFYING,
+                           .successor = f->successor,
+                           .since_ms = m->state == MOVE_NONE ? f->now_ms : m->since_ms,
+                           .due_ms = f->now_ms + POLL_MAX_MS,
+                           .missing = MOVE_UNKNOWN};
+        return withdraws ? MOVE_POLL : MOVE_WAIT;
+}
 
 static bool must_force(const struct move *m, const struct move_facts *f)
 {
         /* A leader that does not respond serves no client either, and would keep its partitions forever. */
-        if (f->silent_since_ms > 0 && f->now_ms - f->silent_since_ms >= PATIENCE_MS)
+        if (leader_is_silent(f))
                 return true;
         /* If the process ends first, the same records are lost and the partition goes offline too. */
         if (f->signalled && f->now_ms - m->since_ms >= PATIENCE_MS)
@@ -33,9 +74,11 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
 {
         /* A report holds only for the successor and the leader epoch that it was made for. */
         bool announce =
-                m->state == MOVE_NONE || m->successor != f->successor || m->leader_epoch != f->leader_epoch;
+                !move_is_announced(m) || m->successor != f->successor || m->leader_epoch != f->leader_epoch;
         bool poll = announce || (m->state == MOVE_LAGGING && f->now_ms >= m->due_ms);
 
+        if (awaits_verification(m, f))
+                return wait_for_verification(m, f);
         if (!f->supported) {
                 *m = (struct move){0};
                 return MOVE_WRITE;
@@ -43,7 +86,7 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
         if (announce)
                 *m = (struct move){.successor = f->successor,
                                    .leader_epoch = f->leader_epoch,
-                                   .since_ms = m->state == MOVE_NONE ? f->now_ms : m->since_ms,
+                                   .since_ms = move_is_announced(m) ? m->since_ms : f->now_ms,
                                    .missing = MOVE_UNKNOWN};
         if (poll)
                 m->state = MOVE_POLLING;
@@ -60,7 +103,7 @@ bool move_on_report(struct move *m, int32_t successor, int32_t leader_epoch, boo
                     int64_t now_ms)
 {
         /* The leader's promise lasts until we name another successor, so "ready" is never taken back. */
-        if (m->state == MOVE_NONE || m->state == MOVE_READY || m->successor != successor ||
+        if (!move_is_announced(m) || m->state == MOVE_READY || m->successor != successor ||
             m->leader_epoch != leader_epoch)
                 return false;
         assert(now_ms >= m->since_ms);

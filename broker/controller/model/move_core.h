@@ -6,6 +6,8 @@
  *   MOVE_NONE --> MOVE_POLLING <--> MOVE_LAGGING
  *                      '----------> MOVE_READY          any --> MOVE_NONE: written, or no longer wanted
  *
+ * If the successor is unverified since a crash, the move first spends a bounded time in MOVE_VERIFYING.
+ *
  * A move is kept in memory only. A new controller cancels it with its first LeaderAndIsr and begins again. */
 #pragma once
 
@@ -14,15 +16,16 @@
 
 #define MOVE_UNKNOWN ((int64_t)-1)
 
-enum move_state { MOVE_NONE, MOVE_POLLING, MOVE_LAGGING, MOVE_READY };
+enum move_state { MOVE_NONE, MOVE_VERIFYING, MOVE_POLLING, MOVE_LAGGING, MOVE_READY };
 
 struct move {
         enum move_state state;
         int32_t successor;
         int32_t leader_epoch; /* in which it was announced */
-        int64_t since_ms;     /* of the first announcement to this leader, for any successor */
-        int64_t due_ms;       /* when to call move_decide() again */
-        int64_t missing;      /* records that the successor lacked at the last report, or MOVE_UNKNOWN */
+        int64_t since_ms; /* of the first announcement to this leader, for any successor; or of MOVE_VERIFYING
+                           */
+        int64_t due_ms;   /* when to call move_decide() again */
+        int64_t missing;  /* records that the successor lacked at the last report, or MOVE_UNKNOWN */
 };
 
 struct move_facts {
@@ -32,6 +35,7 @@ struct move_facts {
         int64_t deadline_ms;     /* of the drain that wants the move; 0: none */
         bool signalled;          /* the leader has received SIGTERM */
         bool sick;               /* the leader is replaced because its log is damaged or its disk is full */
+        bool unverified;         /* the successor is, since a crash, and the leader is not */
         int64_t now_ms;
 };
 
@@ -47,5 +51,7 @@ enum move_action move_decide(struct move *m, const struct move_facts *f);
 /* The leader's response to a poll. false: it is outdated and was ignored. */
 bool move_on_report(struct move *m, int32_t successor, int32_t leader_epoch, bool ready, int64_t missing,
                     int64_t now_ms);
+/* Whether the leader is to know the successor. */
+bool move_is_announced(const struct move *m);
 /* Whether the successor has lagged for so long that another one should be tried. */
 bool move_is_slow(const struct move *m, int64_t now_ms);

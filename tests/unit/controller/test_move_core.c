@@ -148,6 +148,50 @@ static void a_sick_leader_waits_four_seconds_for_its_successor(void **state)
         assert_int_equal(m.missing, 7);
 }
 
+static void the_wait_for_an_unverified_successor_is_bounded(void **state)
+{
+        const struct {
+                struct move_facts facts;
+                int64_t wait_ms;
+        } cases[] = {
+                {{0}, 30000},
+                {{.deadline_ms = START_MS + 203000}, 100000},
+                {{.deadline_ms = HOUR_MS, .signalled = true}, 1000},
+                {{.sick = true}, 0},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+                struct move_facts f = cases[i].facts;
+                struct move m = {0};
+
+                f.supported = f.unverified = true;
+                for (f.now_ms = START_MS; f.now_ms < START_MS + cases[i].wait_ms; f.now_ms += 100) {
+                        assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
+                        assert_false(move_is_announced(&m));
+                }
+                assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+                f.now_ms += 3999; /* the transfer still has its whole time */
+                assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
+                assert_true(move_is_announced(&m));
+        }
+}
+
+static void a_wait_for_verification_releases_the_leader_from_its_promise(void **state)
+{
+        struct move m = reported(true, 0);
+        struct move_facts f = facts_at(1);
+
+        (void)state;
+        f.successor = 3;
+        f.unverified = true;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        assert_false(move_is_announced(&m));
+        f.unverified = false;
+        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+        assert_true(move_is_announced(&m));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -161,6 +205,8 @@ int main(void)
                 cmocka_unit_test(a_leader_that_does_not_respond_leaves_the_risk_unknown),
                 cmocka_unit_test(a_leader_that_has_stepped_down_leaves_the_risk_unknown),
                 cmocka_unit_test(a_sick_leader_waits_four_seconds_for_its_successor),
+                cmocka_unit_test(the_wait_for_an_unverified_successor_is_bounded),
+                cmocka_unit_test(a_wait_for_verification_releases_the_leader_from_its_promise),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
