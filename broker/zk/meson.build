@@ -6,6 +6,6 @@ if zookeeper_dep.found()
 else
     zk_sources += files('zk_absent.c')
 endif
-zk_lib = static_library('zk', zk_sources, include_directories: inc, dependencies: [base_dep, zookeeper_dep, json_dep, threads_dep])
+zk_lib = static_library('zk', zk_sources, include_directories: inc, dependencies: [base_dep, zookeeper_dep, gnutls_dep, json_dep, threads_dep])
 zk_dep = declare_dependency(link_with: zk_lib, include_directories: inc,
-    dependencies: [base_dep, zookeeper_dep, json_dep, threads_dep])
+    dependencies: [base_dep, zookeeper_dep, gnutls_dep, json_dep, threads_dep])

@@ -1,5 +1,6 @@
 """The ensemble, tunnel and backup of docs/operating/zookeeper.md, from the page's own code blocks."""
 
+import os
 import re
 import shutil
 import socket
@@ -10,7 +11,7 @@ import cluster as c
 from certificates import Authority
 from harness import ClusterCase, Load
 from stock_kafka import JVM
-from zk_client import ZooKeeperClient
+from zk_client import ZooKeeperClient, ZooKeeperError
 
 SERVERS = (1, 2, 3)
 PAGE = (c.ROOT / "docs/operating/zookeeper.md").read_text()
@@ -147,6 +148,53 @@ class Tunnel(ClusterCase):
         cluster.await_ensemble()
         self.start_stopped()
         self.assertEqual(self.count_records("kept"), 100)
+
+
+class RecoveryWithAcls(ClusterCase):
+    sidecars, cluster_class = False, TunnelledCluster
+
+    @classmethod
+    def config(cls, broker: c.Broker) -> dict[str, object]:
+        digest = broker.cluster.dir / "digest"
+        if not digest.exists():
+            digest.write_text("stepdown:secret\n")
+        return {"zookeeper.digest.file": str(digest), "zookeeper.set.acl": True,
+                "zookeeper.connect": f"{broker.cluster.zookeeper}/safe"}
+
+    def command(self, *args: object, status: int = 0, login: bool = True) -> str:
+        env = {"STEPDOWN_ZOOKEEPER_DIGEST_FILE": str(self.cluster.dir / "digest")} if login else {}
+        r = self.cluster.client(*args, "--zookeeper", f"{self.cluster.zookeeper}/safe", env=os.environ | env,
+                                timeout=300)
+        self.assertEqual(r.returncode, status, r.stderr)
+        return r.stdout + r.stderr
+
+    def test_an_ensemble_that_lost_its_data_gets_protected_znodes_again(self) -> None:
+        cluster, dirs = self.cluster, [b.dir / "data" for b in self.cluster.brokers]
+        cluster.create_topic("kept", 2, 3)
+        subprocess.run(["kcat", "-b", cluster.bootstrap, "-Pt", "kept"], input=b"v\n" * 100, check=True)
+        self.command("users", "set", "bob", "--password-file", cluster.dir / "digest")
+        c.wait_for("a backup has the user",
+                   lambda: any("users/bob" in path.read_text() for path in dirs[0].glob(".stepdown_metadata")))
+        for broker in cluster.brokers:
+            broker.kill()
+        for n in SERVERS:
+            cluster.kill(f"zk{n}")
+        for n in SERVERS:
+            shutil.rmtree(cluster.dir / f"zk{n}/version-2")
+            cluster.start_server(n)
+        cluster.await_ensemble()
+
+        self.command("recover-metadata", "--execute", *dirs)
+
+        bare = shutil.copytree(dirs[0], self.dir / "bare", ignore=shutil.ignore_patterns(".stepdown_*"))
+        self.assertIn("DIGEST_FILE", self.command("recover-metadata", "--execute", bare, status=1, login=False))
+        with ZooKeeperClient(cluster.zookeeper.split(",")[0], 60) as zk:
+            self.assertEqual(zk.children("/safe/brokers/topics"), ["kept"])
+            self.assertRaises(ZooKeeperError, zk.get, "/safe/config/users/bob")
+            self.assertRaises(ZooKeeperError, zk.delete, "/safe/config/topics/kept")
+        self.start_stopped()
+        self.assertEqual(self.count_records("kept"), 100)
+        self.assertIn("bob", self.cluster.client("users", "list", "--bootstrap", cluster.bootstrap).stdout)
 
 
 if __name__ == "__main__":

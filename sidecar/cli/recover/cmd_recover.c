@@ -300,6 +300,10 @@ static int recover(struct recovery *r, const struct options *o)
                 print_plan(r);
         if (e == 0 && needed && o->execute)
                 e = execute(r);
+        if (e == -EPERM)
+                return cli_fail(CLI_FAILED, VERB,
+                                "%s; set STEPDOWN_ZOOKEEPER_DIGEST_FILE to the brokers' password file",
+                                zk_admin_error(r->cluster.zk));
         if (e < 0)
                 return e == -EBUSY ? CLI_INCOMPLETE : cluster_fail(&r->cluster, e);
         if (!needed)
