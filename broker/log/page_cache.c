@@ -1,12 +1,17 @@
-/* See page_cache.h. The query is mincore() on a mapping that is never touched. A read with RWF_NOWAIT would
- * start I/O on the calling thread, and cachestat() counts pages that are still being read. */
+/* See page_cache.h. The exact query is mincore() on a mapping that is never touched. A read with RWF_NOWAIT
+ * would start I/O on the calling thread. */
 #include "log/page_cache.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "base/fs.h"
+
+#ifndef SYS_cachestat
+#define SYS_cachestat 451
+#endif
 
 #define QUERY_PAGES   512
 #define REQUEST_BYTES (INT64_C(256) * 1024) /* the kernel shortens a request to the device's largest */
@@ -41,6 +46,17 @@ int64_t page_cache_resident(int fd, int64_t position, int64_t len)
                         return MAX(at + (int64_t)count * page - position, INT64_C(0));
         }
         return len;
+}
+
+bool page_cache_is_populated(int fd, int64_t position, int64_t len)
+{
+        int64_t page = getpagesize(), range[2] = {position, len};
+        struct {
+                int64_t cached, dirty, writeback, evicted, recently_evicted;
+        } pages = {0};
+
+        return syscall(SYS_cachestat, fd, range, &pages, 0) == 0 &&
+               pages.cached == (position + len - 1) / page - position / page + 1;
 }
 
 void page_cache_request(int fd, int64_t position, int64_t len)

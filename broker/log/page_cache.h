@@ -8,6 +8,9 @@
 /* How many of the @len bytes at @position precede the first page that a read would wait for. It starts no
  * I/O. Returns @len if the kernel refuses the query, so that the caller reads as if it had not asked. */
 int64_t page_cache_resident(int fd, int64_t position, int64_t len);
+/* A much cheaper question: whether all pages of the range are cached or being read. false also if the kernel
+ * cannot tell, as before Linux 6.5. */
+bool page_cache_is_populated(int fd, int64_t position, int64_t len);
 /* Starts reading the range, and does not wait for it. */
 void page_cache_request(int fd, int64_t position, int64_t len);
 /* Reads the range, and so waits until it is cached. -ENODATA: the file is shorter. -errno. */

@@ -12,7 +12,8 @@
 #include "log/partition_log_internal.h"
 
 #define PAGE_TRUST_MS     500
-#define NAME_TRUST_MS     30000                /* there is no portable way to ask whether open() would wait */
+#define NAME_TRUST_MS     30000 /* there is no portable way to ask whether open() would wait */
+#define READ_AHEAD_MS     1000
 #define FAILURE_MS        5000                 /* for which the outcome of a failed load holds */
 #define QUERY_EXTRA_BYTES (INT64_C(32) * 1024) /* so that one query covers the next few reads of a walk */
 
@@ -107,6 +108,15 @@ int segment_require_file(struct segment *s, enum segment_file file)
         return 0;
 }
 
+static int64_t cached_bytes(const struct segment *s, int fd, int64_t position, int64_t len)
+{
+        bool may_be_loading = s->warmth.n_loads > 0 || is_within(s->warmth.loaded_ms, READ_AHEAD_MS);
+
+        if (!may_be_loading && page_cache_is_populated(fd, position, len))
+                return len;
+        return page_cache_resident(fd, position, len + QUERY_EXTRA_BYTES);
+}
+
 static int require_range(struct segment *s, int64_t position, int64_t len, bool streams)
 {
         bool is_checked = attempt.checked == s && position >= attempt.from && position + len <= attempt.to;
@@ -123,7 +133,7 @@ static int require_range(struct segment *s, int64_t position, int64_t len, bool 
                 return fd;
         attempt.checked = s;
         attempt.from = position;
-        attempt.to = position + page_cache_resident(fd, position, len + QUERY_EXTRA_BYTES);
+        attempt.to = position + cached_bytes(s, fd, position, len);
         cached_file_put(&s->file);
         if (position + len <= attempt.to)
                 return 0;

@@ -27,8 +27,11 @@ enum segment_file {
 struct segment_warmth { /* what is known about a segment's pages; times are clock_mono_ms(), 0: never */
         _Atomic int64_t
                 seen_ms[N_SEGMENT_FILES]; /* the file's name was cached then, and so was all of an index */
-        _Atomic int64_t fresh_position, fresh_ms;   /* the bytes from there on were written after that time */
-        _Atomic int64_t scan_end, scan_bytes;       /* the last load of batch headers */
+        _Atomic int64_t fresh_position, fresh_ms; /* the bytes from there on were written after that time */
+        _Atomic int64_t scan_end, scan_bytes;     /* the last load of batch headers */
+        _Atomic int64_t replayed_from; /* 1 + the lowest position at which a reader missed records; 0: none */
+        atomic_int n_loads;            /* under way */
+        _Atomic int64_t loaded_ms; /* the last one ended then; what it reads ahead may still be under way */
         _Atomic int64_t unloadable_ms;              /* a load did not help then */
         _Atomic int64_t failed_position, failed_ms; /* a load from there ended with an I/O error then */
 };

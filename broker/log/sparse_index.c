@@ -224,11 +224,30 @@ static int64_t column_of(const struct entry *e, enum column by)
         return by == BY_KEY ? e->key : by == BY_OFFSET ? e->offset : e->position;
 }
 
+#define WINDOW_ENTRIES 256
+
+struct window { /* entries of the file that one search has read together */
+        uint32_t first, n;
+        uint8_t bytes[WINDOW_ENTRIES * TIME_INDEX_ENTRY];
+};
+
+/* Once few entries are left to search, one read takes them all. */
+static void fill_window(const struct sparse_index *x, int fd, uint32_t low, uint32_t high, struct window *w)
+{
+        if (w->n > 0 || fd < 0 || high > x->tail_first || high - low > WINDOW_ENTRIES)
+                return;
+        w->first = low;
+        if (fs_pread_full(fd, w->bytes, (size_t)(high - low) * x->entry_size, (int64_t)low * x->entry_size) ==
+            0)
+                w->n = high - low;
+}
+
 /* Number of entries whose @by is <= @target. */
 static int count_upto(struct sparse_index *x, const char *path, enum column by, int64_t target, uint32_t *ret,
                       struct entry *ret_floor)
 {
         cleanup_with(closep) int fd = -1;
+        struct window w = {0};
         uint32_t low = 0, high;
         int r = sparse_index_load(x, path);
 
@@ -242,7 +261,11 @@ static int count_upto(struct sparse_index *x, const char *path, enum column by, 
                         low < x->tail_first && x->tail_first < high ? x->tail_first : low + (high - low) / 2;
                 struct entry e = {0};
 
-                r = entry_at(x, path, &fd, middle, &e);
+                fill_window(x, fd, low, high, &w);
+                if (w.n > 0)
+                        e = entry_decode(x, w.bytes + (size_t)(middle - w.first) * x->entry_size);
+                else
+                        r = entry_at(x, path, &fd, middle, &e);
                 if (r < 0)
                         return r;
                 if (column_of(&e, by) <= target) {

@@ -4,10 +4,12 @@
  * leave nothing cached, as on ZFS. With "failing:" they return EIO. */
 #undef _FORTIFY_SOURCE
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +18,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define POLL_US 5000
+#define POLL_US   5000
+#define CACHESTAT 451
 
 enum mode { WARM, BLOCKING, UNCACHED, FAILING };
 
@@ -49,6 +52,23 @@ static int await_disk(int fd)
                 (void)usleep(POLL_US);
         errno = EIO;
         return mode == FAILING ? -1 : 0;
+}
+
+/* The C library has no function for cachestat(). Its first result is the number of cached pages. */
+long syscall(long number, ...)
+{
+        long (*real)(long, ...), a[6], r;
+        va_list arguments;
+
+        va_start(arguments, number);
+        for (int i = 0; i < 6; i++)
+                a[i] = va_arg(arguments, long);
+        va_end(arguments);
+        *(void **)&real = dlsym(RTLD_NEXT, "syscall");
+        r = real(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+        if (number == CACHESTAT && r == 0 && mode_of((int)a[0]) != WARM)
+                *(long long *)a[2] = 0;
+        return r;
 }
 
 void *mmap(void *address, size_t len, int protection, int flags, int fd, off_t offset)
