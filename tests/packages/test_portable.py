@@ -134,5 +134,6 @@ class Portable(ProtectCase):
                     self.assertTrue(self.stepdown(i, "doctor")["protected"])
                     self.sh(i, remove)
                     self.assertEqual(self.show(i, "ExecStop"), "")
+                    self.assertEqual(list(self.cluster.root(i).glob("etc/systemd/system-generators/*")), [])
                     self.assertEqual(self.sh(i, "find /usr -name 'stepdown*'; ! pgrep stepdown"), "")
         self.assertEqual(self.processes(), kafka, "Kafka was restarted")

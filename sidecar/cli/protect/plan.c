@@ -297,10 +297,10 @@ static int check_config(const struct plan *p, const struct kafka_report *node, s
         return 0;
 }
 
-/* systemd does not search other prefixes. */
+/* systemd does not search other prefixes. It searches /usr/lib only where /lib is a link to it. */
 static bool systemd_finds_generator(void)
 {
-        return access("/usr/lib/" GENERATOR, X_OK) == 0 || access("/usr/local/lib/" GENERATOR, X_OK) == 0;
+        return access("/lib/" GENERATOR, X_OK) == 0 || access("/usr/local/lib/" GENERATOR, X_OK) == 0;
 }
 
 static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reason *why)
