@@ -119,6 +119,7 @@ class Portable(ProtectCase):
         self.sh(2, "systemctl start kafka")
         c.wait_for("both have restarted", lambda: all(self.show(i, "SubState") == "running" for i in (1, 3)), 300, 1)
         self.assertEqual([cl.result(i)["verdict"] for i in (1, 3)], ["cleared"] * 2)
+        cl.wait_in_sync()  # the last sidecar must release the drain slot before the cleanup removes it
 
     def test_an_upgrade_keeps_the_protection_and_a_removal_restores_the_unit(self) -> None:
         kafka = self.processes()
