@@ -70,9 +70,9 @@ struct leader_and_isr_response_partition_error {
         /* Stepdown's tagged fields, v4+: the requested report, and the leader epoch in which it was taken. */
         struct log_report log;
         int32_t log_leader_epoch;
-        bool damaged;    /* the replica's log lacks records or has corrupt ones, and is being repaired */
-        bool unverified; /* its old segments have not been read since its broker crashed */
+        bool damaged; /* the replica's log lacks records or has corrupt ones, and is being repaired */
         struct transfer_report transfer; /* also of log_leader_epoch */
+        bool unverified;                 /* its old segments have not been read since its broker crashed */
 };
 
 struct leader_and_isr_response_topic {
