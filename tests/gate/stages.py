@@ -51,7 +51,7 @@ SANITIZERS = {
     "TSAN_OPTIONS": f"suppressions={ROOT}/tests/support/tsan.supp:exitcode=66",
 }
 # More network threads than two CPUs get by default, so that the sanitizers see them interact.
-SANITIZED_CLUSTER = {**SANITIZERS, "STEPDOWN_NUM_NETWORK_THREADS": "3"}
+SANITIZED_CLUSTER = {**SANITIZERS, "STEPDOWN_NUM_NETWORK_THREADS": "3", "STEPDOWN_NUM_REPLICA_FETCHERS": "3"}
 # TSan crashes in librdkafka's threads.
 PLAIN_LOADGEN = {"STEPDOWN_LOADGEN": f"{ROOT}/build/tests/support/loadgen"}
 BUILD_TYPES = {
@@ -265,8 +265,8 @@ def end_to_end_stages(seed):
         stage("cluster", "clusters of real processes", cluster),
         stage("cluster-quick", "one cluster with real clients", python("cluster", ["test_basics"]), modes=QUICK_ONLY),
         stage("cluster-asan", "a cluster under ASan",
-              python("cluster", ["test_basics", "test_securing", "test_transactions"], directory="build-asan",
-                     env=SANITIZED_CLUSTER),
+              python("cluster", ["test_basics", "test_securing", "test_transactions", "test_page_cache"],
+                     directory="build-asan", env=SANITIZED_CLUSTER),
               "build-asan"),
         stage("systemd", "hosts with real systemd", python("systemd", env=seed)),
         stage("kubernetes", "the manifests, and pods under a simulated kubelet",
@@ -342,8 +342,8 @@ def long_stages():
     suites = one_job_per_class(*python("clients", ["test_suites"]), ["Librdkafka", "LibrdkafkaConsumerProtocol"])
     return [
         stage("cluster-tsan", "a cluster under TSan",
-              python("cluster", ["test_drain", "test_securing", "test_transactions"], directory="build-tsan",
-                     env=sanitized), "build-tsan"),
+              python("cluster", ["test_drain", "test_securing", "test_transactions", "test_page_cache"],
+                     directory="build-tsan", env=sanitized), "build-tsan"),
         stage("peers", "every other test with Apache Kafka 3.9",
               slow(python("peers", without=["test_kafka_peer"], in_memory=False)), "fetch-kafka"),
         stage("kafka-all", "every other test with Apache Kafka, Streams, Connect and MirrorMaker 2",

@@ -1,0 +1,84 @@
+"""Replays, verification and replication leave the page cache to the logs' tails."""
+
+import time
+import unittest
+from pathlib import Path
+from unittest import mock
+
+import cluster as c
+import page_cache
+from disk_case import BATCH, MIB, TRUST_S, DiskCase
+from harness import PATIENT, Load
+from secure_cluster import reconfigure
+
+
+class RealDisk(DiskCase):
+    brokers = 2
+    config = {**PATIENT, "num.replica.fetchers": 3, "log.verify.bytes.per.second": 0, "log.retention.ms": -1}
+    count = 6000
+
+    @classmethod
+    def setUpClass(cls):
+        with mock.patch("tempfile.tempdir", "/var/tmp"):  # the default may be in memory
+            super().setUpClass()
+
+    def fill(self, topic, replicas):
+        probe = self.dir / "probe"
+        probe.write_bytes(bytes(MIB))
+        page_cache.evict([probe])
+        if page_cache.cached_bytes([probe]) > 0:
+            self.skipTest("this file system cannot evict pages")
+        self.create(topic, replicas)
+        self.produce(topic, count=self.count)
+
+    def files(self, broker_id, topic):
+        return list(self.cluster[broker_id].dir.glob(f"data/{topic}-0/0*"))
+
+    def test_a_replay_leaves_little_in_the_cache(self):
+        self.fill("replayed", [1])
+        page_cache.evict(self.files(1, "replayed"))
+        time.sleep(TRUST_S)
+        self.assertEqual(self.count_records("replayed"), self.count)
+        self.assertLess(page_cache.cached_bytes(self.files(1, "replayed")), 12 * MIB)
+
+    def test_the_verifier_leaves_little_in_the_cache(self):
+        self.fill("verified", [1])
+        broker = self.cluster[1]
+        broker.stop()
+        page_cache.evict(self.files(1, "verified"))
+        config = broker.dir / "broker.yaml"
+        before = config.read_text()
+        reconfigure(broker, {"log.verify.bytes.per.second": 1 << 30, "log.verify.interval.ms": 1000})
+        broker.start()
+        c.wait_for("a pass has ended", lambda: broker.metric("stepdown_log_verify_passes_total") > 0)
+        self.assertGreaterEqual(broker.metric("stepdown_log_verified_bytes_total"), self.count * len(BATCH))
+        broker.stop()
+        cached = page_cache.cached_bytes(self.files(1, "verified"))
+        config.write_text(before)
+        self.start_stopped()
+        self.assertLess(cached, 12 * MIB)
+
+    def test_a_follower_writes_behind_and_keeps_only_its_tail_cached(self):
+        self.fill("followed", [1, 2])
+        c.wait_for("the follower has released its pages",
+                   lambda: page_cache.cached_bytes(self.files(2, "followed")) < 12 * MIB, 20)
+        self.assertEqual(self.cluster[2].log_bytes("followed"), self.count * len(BATCH))
+
+    def test_several_fetcher_threads_catch_up_from_a_cold_disk(self):
+        self.place("spread", [[1, 2]] * 12, 1)
+        with Load(self.cluster, "spread", partitions=12, size=2000) as load:
+            self.cluster[2].stop()
+            load.wait_acked(4000)
+            page_cache.evict(self.cluster[1].dir.glob("data/spread-*/*.log"))
+            self.start_stopped()
+            totals = load.finish()
+        self.assertEqual((totals["lost"], totals["out_of_order"]), (0, 0))
+        self.assertEqual(self.cluster[2].log_bytes("spread"), self.cluster[1].log_bytes("spread"))
+        threads = [t for t in Path(f"/proc/{self.cluster[2].pid()}/task").iterdir()
+                   if (t / "comm").read_text().startswith("replication")]
+        written = [int((t / "io").read_text().split("wchar:")[1].split()[0]) for t in threads]
+        self.assertEqual([n > MIB for n in written], [True] * 3)
+
+
+if __name__ == "__main__":
+    unittest.main()
