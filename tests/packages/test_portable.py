@@ -1,6 +1,8 @@
 """The portable build protects one Apache Kafka cluster over TLS, whose hosts boot Debian 11, 12 and 13."""
 
 import shutil
+import tempfile
+import unittest
 from pathlib import Path
 
 import cluster as c
@@ -19,6 +21,15 @@ TARBALL = """tar -C /usr --strip-components=1 --no-overwrite-dir -xf /srv/{}/*.t
     systemd-sysusers; systemctl daemon-reload"""
 INSTALL = {1: RPM, 2: TARBALL, 3: DEB}
 STOP_TIMEOUT_S = 40
+
+
+class Build(unittest.TestCase):
+    def test_a_directory_that_would_break_the_compiler_flags_is_rejected_first(self) -> None:
+        parent = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for character in " \t\"'\\,:|&$#":
+            result = run(c.ROOT / "units/portable/build", parent / f"a{character}b", check=False)
+            self.assertIn("name a DIR without spaces", result.stderr)
+            self.assertEqual((result.returncode, list(parent.iterdir())), (69, []))
 
 
 class MixedHosts(TlsHosts):
