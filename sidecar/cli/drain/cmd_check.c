@@ -244,6 +244,7 @@ const struct cli_verb cli_verb_check = {
         .details = "Queries the active controller through any broker's admin listener, or Apache Kafka\n"
                    "through any of its brokers. Changes nothing.",
         .examples = "stepdown check 2 --bootstrap-server kafka1:9092\n"
+                    "stepdown check 2 --bootstrap-server k1:9093 --command-config tls.properties\n"
                     "stepdown check --rack eu-west-1a",
         .options = options,
         .n_options = ARRAY_SIZE(options),
