@@ -46,6 +46,7 @@ static int read_setting(const char *line, size_t len, struct config_block *b)
 
 int config_block_split(const char *text, struct config_block *ret)
 {
+        size_t n_before = SIZE_MAX;
         bool inside = false;
         int r;
 
@@ -59,7 +60,10 @@ int config_block_split(const char *text, struct config_block *ret)
                         inside = !inside;
                 else
                         r = inside ? read_setting(text, len, ret) : buf_append(&ret->outside, text, len);
+                if (inside)
+                        n_before = ret->outside.len;
         }
+        ret->n_after = ret->outside.len - MIN(n_before, ret->outside.len);
         /* Without its end, the block would swallow the operator's settings. */
         if (r == 0 && inside)
                 return -EBADMSG;
@@ -86,10 +90,11 @@ static int write_setting(const char *key, const json_t *value, const char *mark,
 
 int config_block_join(const struct config_block *b, const json_t *operators, struct buf *out)
 {
-        bool open_line = b->outside.len > 0 && b->outside.data[b->outside.len - 1] != '\n';
+        size_t n_before = b->outside.len - b->n_after;
+        bool open_line = n_before > 0 && b->outside.data[n_before - 1] != '\n';
         const char *key;
         json_t *value;
-        int r = buf_append(out, b->outside.data, b->outside.len);
+        int r = buf_append(out, b->outside.data, n_before);
 
         r |= buf_printf(out, "%s" BEGIN ", which rewrites this block. Put your own settings outside it.\n",
                         open_line ? "\n" : "");
@@ -99,6 +104,8 @@ int config_block_join(const struct config_block *b, const json_t *operators, str
         json_object_foreach(b->given, key, value) if (!json_object_get(operators, key)) r |=
                 write_setting(key, value, GIVEN, out);
         r |= buf_append_str(out, END "\n");
+        if (b->n_after > 0)
+                r |= buf_append(out, b->outside.data + n_before, b->n_after);
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
 }
 

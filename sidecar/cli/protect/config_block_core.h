@@ -8,6 +8,7 @@
 
 struct config_block {
         struct buf outside; /* the operator's lines */
+        size_t n_after;     /* bytes of them that follow the block */
         json_t *derived;    /* found by an earlier run */
         json_t *given;      /* from the options of this or an earlier run */
 };

@@ -167,8 +167,9 @@ static void the_operators_lines_and_earlier_options_survive(void **state)
         assert_json(b.given, "{'http.listener': ':1'}");
         assert_int_equal(json_object_set_new(b.derived, "http.listener", json_string("replaced")), 0);
         assert_int_equal(config_block_join(&b, operators, &out), 0);
-        assert_string_equal(buf_cstr(&out), "# mine\nbroker.id: 1\n" BEGIN
-                                            "broker.kind: kafka\nhttp.listener: \":1\" # given\n" END);
+        assert_string_equal(buf_cstr(&out),
+                            "# mine\n" BEGIN "broker.kind: kafka\nhttp.listener: \":1\" # given\n" END
+                            "broker.id: 1");
 }
 
 static void a_damaged_block_is_not_rewritten(void **state)
