@@ -485,7 +485,11 @@ static void on_answer(int r, const void *response, struct arena *arena, void *us
         if (r == 0) {
                 error = error_of(s, response);
                 s->since_ms = 0;
-                voice_heard(s->c, s->broker);
+                /* A later process has responded, so the one that the ISRs count on is dead. */
+                if (error == KAFKA_STALE_BROKER_EPOCH)
+                        s->broker->voice = VOICE_SILENT;
+                else
+                        voice_heard(s->c, s->broker);
         }
         if (r < 0 || (error != KAFKA_NONE && !voided(s, error))) {
                 try_again(s, r, error);

@@ -488,6 +488,24 @@ static void a_replica_that_could_not_be_deleted_is_tried_again(void **state)
         wait_until(topic_is_gone, NULL);
 }
 
+static bool has_left_broker_2(void *userdata)
+{
+        (void)userdata;
+        return state_of(c, "t", 0).leader != 2;
+}
+
+/* Broker 3 has crashed and restarted, and the controller has not seen its new registration yet. */
+static void the_response_of_a_later_process_is_no_sign_of_life(void **state)
+{
+        (void)state;
+        assert_int_equal(make_topic(c, "t", 1, 3, (const int32_t[]){2, 3, 1}), KAFKA_NONE);
+        assert_int_equal(make_topic(c, "load", 2, 1, (const int32_t[]){1, 1}), KAFKA_NONE);
+        fake_broker_set_epoch(c->nodes[3].broker, INT64_MAX);
+        drain_start(c, 2, -1, "d", &seen);
+        wait_until(has_left_broker_2, NULL);
+        assert_int_equal(state_of(c, "t", 0).leader, 1);
+}
+
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, zk_faults_teardown)
 
 int main(int argc, char **argv)
@@ -507,6 +525,7 @@ int main(int argc, char **argv)
                 TEST(a_move_ends_though_isrs_change_in_the_meantime),
                 TEST(an_old_replica_that_could_not_be_deleted_is_tried_again),
                 TEST(a_move_to_a_silent_broker_waits_and_stops_nobody),
+                TEST(the_response_of_a_later_process_is_no_sign_of_life),
         };
 
         fixture_use_arguments(argc, argv);
