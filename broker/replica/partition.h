@@ -108,6 +108,7 @@ struct partition {
         struct fetch_entry *fetch;                /* its fetcher thread */
         int64_t stalled_offset, stalled_since_ms; /* housekeeping thread: see replica_stalled_ms() */
         atomic_bool damaged;                      /* its log, as last noticed; written under the lock */
+        atomic_bool repaired;                     /* since the cleaner last began with it */
         atomic_bool unverified;                   /* since a crash; written by the verifier thread */
         _Atomic int64_t consumed_offset; /* of the latest consumer fetch that is not yet verified; -1: none */
         struct partition_repair repair;  /* verifier thread */

@@ -14,6 +14,7 @@ void partition_update_damage(struct partition *p)
 
         if (atomic_exchange(&p->damaged, damaged) == damaged)
                 return;
+        atomic_store(&p->repaired, !damaged);
         if (!damaged && p->log)
                 slog_notice("log-repaired", "a log is no longer damaged", SL_STR("topic", p->topic),
                             SL_INT("partition", p->index));

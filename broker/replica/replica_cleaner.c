@@ -55,12 +55,23 @@ static int swap(struct partition *p, struct log_compaction *c)
         return r;
 }
 
+/* The repair of a small segment can finish before the cleaner gets here. */
+static bool has_had_damage(struct partition *p)
+{
+        bool had;
+
+        pthread_mutex_lock(&p->lock);
+        had = atomic_load(&p->damaged) || atomic_load(&p->repaired);
+        pthread_mutex_unlock(&p->lock);
+        return had;
+}
+
 static void report_failure(struct partition *p, int r)
 {
         if (r == -ESTALE || r == -ECANCELED || r == -ENOENT) /* the log changed, or the broker stops */
                 return;
-        (void)partition_check_log(p);                  /* notices the damage */
-        if (r == -EBADMSG && atomic_load(&p->damaged)) /* compaction resumes after the repair */
+        (void)partition_check_log(p);           /* notices the damage */
+        if (r == -EBADMSG && has_had_damage(p)) /* compaction resumes after the repair */
                 return;
         p->compact_at_ms = clock_mono_ms() + FAILED_PAUSE_MS;
         slog_warning("compaction-failed",
@@ -92,6 +103,7 @@ static void compact(struct replica_manager *m, struct partition *p)
         if (has_unsynced_segment(
                     p)) /* only synced ones are compacted, and the next checkpoint may be far off */
                 replica_flush_now(m, p);
+        atomic_store(&p->repaired, false);
         r = begin(p, (size_t)m->options.log_cleaner_dedupe_buffer_size, &c);
         if (r < 0)
                 report_failure(p, r);
