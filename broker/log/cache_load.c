@@ -64,13 +64,15 @@ static int load_stream(int fd, const struct cache_miss *miss)
         int64_t ahead = MIN(MAX(miss->len, AHEAD_MIN_BYTES), AHEAD_MAX_BYTES);
         int64_t kept = miss->position - KEEP_BEHIND_BYTES;
         struct segment_warmth *w = &miss->segment->warmth;
+        /* Another reader may be about to send those pages. A later load covers the same range again. */
+        bool is_in_use = miss->segment->file.users > w->n_loads;
 
         if (w->replayed_from == 0 || miss->position < w->replayed_from)
                 w->replayed_from = miss->position + 1;
 
         /* A hole in an otherwise cached log makes no replay. */
-        if (page_cache_resident(fd, miss->position + miss->len + ahead, 1) == 0)
-                page_cache_drop(fd, MAX(kept - 2 * (miss->len + ahead), w->replayed_from - 1), kept);
+        if (!is_in_use && page_cache_resident(fd, miss->position + miss->len + ahead, 1) == 0)
+                page_cache_drop(fd, MAX(kept - 4 * (miss->len + ahead), w->replayed_from - 1), kept);
         return load_range(fd, miss->position, miss->len, ahead);
 }
 
@@ -104,8 +106,7 @@ static int load_log(const struct cache_miss *miss, bool reads_ahead)
                 r = load_range(fd, miss->position, miss->len, 0);
         else
                 r = miss->streams ? load_stream(fd, miss) : load_headers(fd, miss);
-        if (reads_ahead)
-                miss->segment->warmth.loaded_ms = clock_mono_ms();
+        miss->segment->warmth.loaded_ms = clock_mono_ms();
         miss->segment->warmth.n_loads--;
         cached_file_put(&miss->segment->file);
         return r;

@@ -13,7 +13,7 @@
 
 #define PAGE_TRUST_MS     500
 #define NAME_TRUST_MS     30000 /* there is no portable way to ask whether open() would wait */
-#define READ_AHEAD_MS     1000
+#define READ_AHEAD_MS     10000
 #define FAILURE_MS        5000                 /* for which the outcome of a failed load holds */
 #define QUERY_EXTRA_BYTES (INT64_C(32) * 1024) /* so that one query covers the next few reads of a walk */
 
@@ -108,11 +108,14 @@ int segment_require_file(struct segment *s, enum segment_file file)
         return 0;
 }
 
+bool segment_is_being_loaded(const struct segment *s)
+{
+        return s->warmth.n_loads > 0 || is_within(s->warmth.loaded_ms, READ_AHEAD_MS);
+}
+
 static int64_t cached_bytes(const struct segment *s, int fd, int64_t position, int64_t len)
 {
-        bool may_be_loading = s->warmth.n_loads > 0 || is_within(s->warmth.loaded_ms, READ_AHEAD_MS);
-
-        if (!may_be_loading && page_cache_is_populated(fd, position, len))
+        if (!segment_is_being_loaded(s) && page_cache_is_populated(fd, position, len))
                 return len;
         return page_cache_resident(fd, position, len + QUERY_EXTRA_BYTES);
 }

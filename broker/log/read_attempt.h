@@ -57,6 +57,8 @@ int segment_require_file(struct segment *s, enum segment_file file) must_check;
 int segment_require_headers(struct segment *s, int64_t position, int64_t len) must_check;
 int segment_require_records(struct segment *s, int64_t position, int64_t len) must_check;
 
+/* Whether loads have been bringing in and releasing its pages lately, so that no earlier check holds. */
+bool segment_is_being_loaded(const struct segment *s);
 /* Call when appending at @position. */
 void segment_note_fresh(struct segment *s, int64_t position);
 /* A descriptor of its own, for reading, or -errno. It may wait for the disk. */

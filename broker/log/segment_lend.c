@@ -139,7 +139,7 @@ bool segment_loan_misses(struct segment_loan *l, int64_t position, struct cache_
 {
         int64_t now_ms = clock_mono_ms();
 
-        if (now_ms - l->checked_ms < LOAN_TRUST_MS)
+        if (now_ms - l->checked_ms < LOAN_TRUST_MS && !segment_is_being_loaded(l->segment))
                 return false;
         read_attempt_begin();
         if (segment_require_records(l->segment, position, l->position + (int64_t)l->len - position) == 0)
