@@ -39,9 +39,9 @@ struct segment_warmth { /* what is known about a segment's pages; times are cloc
 struct cache_miss {
         struct partition_log *log; /* a reference; NULL: there was no miss */
         struct segment *segment;   /* a reference */
+        int64_t position, len;     /* in the log file; an index is loaded whole */
         enum segment_file file;
-        int64_t position, len; /* in the log file; an index is loaded whole */
-        bool streams;          /* the range holds records for a reader that will continue behind them */
+        bool streams; /* the range holds records for a reader that will continue behind them */
 };
 
 void read_attempt_begin(void);

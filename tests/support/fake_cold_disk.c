@@ -57,24 +57,28 @@ static int await_disk(int fd)
 /* The C library has no function for cachestat(). Its first result is the number of cached pages. */
 long syscall(long number, ...)
 {
-        long (*real)(long, ...), a[6], r;
+        long (*real)(long, ...), r;
+        void *a[6];
         va_list arguments;
 
         va_start(arguments, number);
         for (int i = 0; i < 6; i++)
-                a[i] = va_arg(arguments, long);
+                a[i] = va_arg(arguments, void *);
         va_end(arguments);
         *(void **)&real = dlsym(RTLD_NEXT, "syscall");
         r = real(number, a[0], a[1], a[2], a[3], a[4], a[5]);
-        if (number == CACHESTAT && r == 0 && mode_of((int)a[0]) != WARM)
+        if (number == CACHESTAT && r == 0 && mode_of((int)(long)a[0]) != WARM)
                 *(long long *)a[2] = 0;
         return r;
 }
 
 void *mmap(void *address, size_t len, int protection, int flags, int fd, off_t offset)
 {
+        void *(*real)(void *, size_t, int, int, int, off_t);
+
+        *(void **)&real = dlsym(RTLD_NEXT, "mmap64");
         mapped_fd = fd;
-        return (void *)syscall(SYS_mmap, address, len, protection, flags, fd, offset);
+        return real(address, len, protection, flags, fd, offset);
 }
 
 int mincore(void *address, size_t len, unsigned char *resident)
