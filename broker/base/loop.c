@@ -12,13 +12,13 @@
 #include <errno.h>
 #include <limits.h>
 #include <pthread.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "base/thread.h"
 
 #define EVENT_BATCH 64
 #define TASK_BATCH  256
@@ -562,18 +562,10 @@ static void *thread_main(void *userdata)
 
 int loop_thread_start(struct loop *l)
 {
-        sigset_t all, before;
-        int r;
+        int r = thread_start(NULL, thread_main, l, &l->thread);
 
-        /* Signals belong to the main thread's signalfd; a thread inherits the mask of its creator. */
-        sigfillset(&all);
-        r = pthread_sigmask(SIG_SETMASK, &all, &before);
-        if (r != 0)
-                return -r;
-        r = pthread_create(&l->thread, NULL, thread_main, l);
-        (void)pthread_sigmask(SIG_SETMASK, &before, NULL); /* cannot fail: the set came from the call above */
-        if (r != 0)
-                return -r;
+        if (r < 0)
+                return r;
         l->has_thread = true;
         return 0;
 }

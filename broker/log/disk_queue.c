@@ -2,8 +2,8 @@
 #include "log/disk_queue.h"
 
 #include <assert.h>
-#include <pthread.h>
-#include <signal.h>
+
+#include "base/thread.h"
 
 #define STACK_BYTES ((size_t)2 * 1024 * 1024) /* the default of 8 MiB would count against RLIMIT_DATA */
 
@@ -52,18 +52,14 @@ static void *work(void *userdata)
 static int add_thread(struct disk_queue *q)
 {
         pthread_attr_t attributes;
-        sigset_t all, before;
         int r;
 
         (void)pthread_attr_init(&attributes);
         (void)pthread_attr_setstacksize(&attributes, STACK_BYTES);
-        sigfillset(&all);
-        (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* signals belong to the main thread */
-        r = pthread_create(&q->threads[q->n_threads], &attributes, work, q);
-        (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+        r = thread_start(&attributes, work, q, &q->threads[q->n_threads]);
         (void)pthread_attr_destroy(&attributes);
         q->n_threads += r == 0;
-        return -r;
+        return r;
 }
 
 struct disk_queue *disk_queue_new(const char *name, int max_threads)

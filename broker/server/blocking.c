@@ -3,11 +3,11 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <sys/resource.h>
 #include <systemd/sd-daemon.h>
 
 #include "base/clock.h"
+#include "base/thread.h"
 
 #define LOOK_MS      5000
 #define EXTEND_US    30000000 /* six looks: one that comes late on a busy machine ends nothing */
@@ -100,18 +100,10 @@ static void *run(void *userdata)
 
 static int start_thread(struct blocking *b)
 {
-        sigset_t all, before;
-        int r;
+        int r = thread_start(NULL, run, b, &b->thread);
 
-        /* Signals belong to the main thread's signalfd; a thread inherits the mask of its creator. */
-        sigfillset(&all);
-        r = pthread_sigmask(SIG_SETMASK, &all, &before);
-        if (r != 0)
-                return -r;
-        r = pthread_create(&b->thread, NULL, run, b);
-        (void)pthread_sigmask(SIG_SETMASK, &before, NULL); /* cannot fail: the set came from the call above */
-        if (r != 0)
-                return -r;
+        if (r < 0)
+                return r;
         (void)pthread_setname_np(b->thread, "blocking"); /* for people who look; nothing depends on it */
         return 0;
 }
