@@ -18,8 +18,7 @@ static bool has_result(const struct fetch_part *part)
 {
         const struct partition_fetch_state *s = &part->state;
 
-        return s->error != KAFKA_NONE || s->diverging_epoch >= 0 || s->redirects ||
-               (s->bytes > 0 && !s->cold);
+        return fetch_part_needs_reaction(part) || (s->bytes > 0 && !s->cold);
 }
 
 static bool needs_only_disk(const struct fetch_op *op)
@@ -58,9 +57,7 @@ static void complete(struct delayed_op *base, bool expired)
 
 static bool is_abandoned(struct delayed_op *base)
 {
-        const struct replica_call *call = &container_of(base, struct disk_wait, base)->op->call;
-
-        return call->is_abandoned && call->is_abandoned(call->userdata);
+        return fetch_op_is_abandoned(&container_of(base, struct disk_wait, base)->op->base);
 }
 
 static void wait_free(struct delayed_op *base)

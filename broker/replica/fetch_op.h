@@ -29,6 +29,12 @@ struct fetch_part {
         size_t aborted_at, aborted_n; /* in the operation's */
 };
 
+/* An error, a divergence or a redirection, to which the reader must react before it can read on. */
+static inline bool fetch_part_needs_reaction(const struct fetch_part *part)
+{
+        return part->state.error != KAFKA_NONE || part->state.diverging_epoch >= 0 || part->state.redirects;
+}
+
 struct fetch_op {
         struct delayed_op base;
         struct replica_manager *m;
@@ -78,6 +84,7 @@ int fetch_op_add(struct fetch_op *op, struct fetch_part *part) must_check; /* -E
 void fetch_part_refresh(struct fetch_part *part, bool lease);
 bool fetch_lease_valid(const struct replica_manager *m);
 
+bool fetch_op_is_abandoned(struct delayed_op *base);
 /* Whether a later request needs it to end. Adds the parts of its session that have changed. */
 bool fetch_op_gives_way(struct fetch_op *op);
 int fetch_op_list_keys(struct fetch_op *op) must_check; /* fills in its waits; -ENOMEM */

@@ -25,19 +25,12 @@ void session_part_note(struct fetch_session *s, struct session_part *sp)
                 put(s, sp, PART_DUE);
 }
 
-static void all_are_due(struct fetch_session *s, enum part_place place)
+static void make_due(struct fetch_session *s, enum part_place place, int64_t at_most)
 {
-        list_for_each (it, &s->places[place])
-                list_entry(it, struct session_part, node)->place = PART_DUE;
-        list_splice_back(&s->places[PART_DUE], &s->places[place]);
-}
+        const struct list *parts = &s->places[place];
 
-static void some_restless_are_due(struct fetch_session *s, int64_t n)
-{
-        const struct list *restless = &s->places[PART_RESTLESS];
-
-        while (n-- > 0 && !list_empty(restless))
-                put(s, list_entry(restless->next, struct session_part, node), PART_DUE);
+        while (at_most-- > 0 && !list_empty(parts))
+                put(s, list_entry(parts->next, struct session_part, node), PART_DUE);
 }
 
 /* --- parts and topics: by who is busy, or alone with the session --- */
@@ -291,9 +284,9 @@ int fetch_session_begin(struct fetch_op *op)
          * it: to say it again would send the same records twice. He comes back with it. */
         pthread_mutex_lock(&s->lock);
         if (!op->early)
-                all_are_due(s, PART_TOLD);
+                make_due(s, PART_TOLD, INT64_MAX);
         if (now_ms - s->restless_ms >= RESTLESS_MS) {
-                some_restless_are_due(s, (now_ms - s->restless_ms) * RESTLESS_PER_MS);
+                make_due(s, PART_RESTLESS, (now_ms - s->restless_ms) * RESTLESS_PER_MS);
                 s->restless_ms = now_ms;
         }
         pthread_mutex_unlock(&s->lock);
@@ -328,8 +321,7 @@ bool fetch_session_at_rest(const struct fetch_op *op)
 
 static bool says_something(const struct fetch_part *part)
 {
-        return part->state.error != KAFKA_NONE || part->state.diverging_epoch >= 0 || part->state.redirects ||
-               part->read_n > 0;
+        return fetch_part_needs_reaction(part) || part->read_n > 0;
 }
 
 bool fetch_session_has_news(const struct fetch_op *op, const struct fetch_part *part)

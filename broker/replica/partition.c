@@ -1,5 +1,4 @@
 /* Role and leadership of one partition; what a leader does with Produce. See partition.h. */
-#include "log/write_behind.h"
 #include "replica/partition_internal.h"
 
 #include <assert.h>
@@ -9,6 +8,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "log/log_purge.h"
+#include "log/write_behind.h"
 #include "wire/error.h"
 #include "wire/internal_topics.h"
 

@@ -1,10 +1,10 @@
 /* A partition's view of the damage in its log: noticing it, and reading with all checks. */
-#include "log/cache_load.h"
 #include "replica/partition_internal.h"
 
 #include <errno.h>
 
 #include "base/slog.h"
+#include "log/cache_load.h"
 #include "log/log_damage.h"
 #include "wire/record_batch.h"
 

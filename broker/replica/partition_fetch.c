@@ -1,6 +1,5 @@
 /* What a partition serves to those who read: consumers up to the high watermark, followers up to the log end.
  */
-#include "log/newest_batch.h"
 #include "replica/partition_internal.h"
 
 #include <errno.h>
@@ -8,6 +7,7 @@
 #include "base/clock.h"
 #include "log/log_damage.h"
 #include "log/log_purge.h"
+#include "log/newest_batch.h"
 #include "replica/stale.h"
 #include "wire/error.h"
 #include "wire/record_batch.h"

@@ -1,12 +1,12 @@
 /* A partition as follower: where it fetches, and what it does with the leader's answers. Everything is bound
  * to the leader epoch under which the fetch was made: LeaderAndIsr may have changed the role meanwhile
  * (KAFKA-7786). */
-#include "log/write_behind.h"
 #include "replica/partition_internal.h"
 
 #include <errno.h>
 
 #include "base/slog.h"
+#include "log/write_behind.h"
 #include "wire/error.h"
 #include "wire/record_batch.h"
 

@@ -70,14 +70,9 @@ int delayed_op_init(struct delayed_op *o, const struct delayed_op_ops *ops)
         return -pthread_mutex_init(&o->lock, NULL);
 }
 
-static void op_ref(struct delayed_op *o)
-{
-        atomic_fetch_add_explicit(&o->refs, 1, memory_order_relaxed);
-}
-
 void delayed_op_ref(struct delayed_op *o)
 {
-        op_ref(o);
+        atomic_fetch_add_explicit(&o->refs, 1, memory_order_relaxed);
 }
 
 void delayed_op_unref(struct delayed_op *o)
@@ -160,7 +155,7 @@ static struct delayed_op *take_due(struct purgatory *p, int64_t now_ms)
         t = timer_wheel_take_due(&p->wheel, now_ms);
         if (t) {
                 o = container_of(t, struct delayed_op, timer);
-                op_ref(o);
+                delayed_op_ref(o);
         }
         pthread_mutex_unlock(&p->lock);
         return o;
@@ -187,7 +182,7 @@ static size_t look_at(struct purgatory *p, struct list *cursor, struct delayed_o
         at = list_linked(cursor) ? cursor->next : p->patient.next;
         for (; at != &p->patient && n < CHECK_BATCH; at = at->next) {
                 ops[n] = list_entry(at, struct delayed_op, patient_node);
-                op_ref(ops[n++]);
+                delayed_op_ref(ops[n++]);
         }
         list_remove(cursor);
         if (n == CHECK_BATCH)
@@ -377,7 +372,7 @@ void purgatory_wait(struct purgatory *p, struct delayed_op *o, struct delayed_wa
         o->waits = waits;
         o->n_waits = n_waits;
         o->deadline_ms = now_ms + timeout_ms;
-        op_ref(o); /* the purgatory's */
+        delayed_op_ref(o); /* the purgatory's */
         metric_add(&p->waiting, 1);
         /* Winners read o->waits and unhook each; they must find all of them hooked in. The lock keeps them
          * out meanwhile: purgatory_check() takes it before it can win. */
@@ -412,7 +407,7 @@ static size_t collect(struct purgatory_key *k, struct delayed_wait *cursor, stru
 
                 if (!o) /* another checker's cursor */
                         continue;
-                op_ref(o);
+                delayed_op_ref(o);
                 ops[n++] = o;
         }
         list_remove(&cursor->node);

@@ -69,14 +69,14 @@ static bool must_answer(struct fetch_op *op, const struct fetch_part *part)
 {
         const struct partition_fetch_state *s = &part->state;
 
-        return s->error != KAFKA_NONE || s->diverging_epoch >= 0 || s->redirects ||
+        return fetch_part_needs_reaction(part) ||
                (s->bytes > 0 && !s->cold && (s->bytes >= (int64_t)part->max_bytes || s->sealed) &&
                 !held_back(op, part));
 }
 
 /* --- waiting --- */
 
-static bool op_is_abandoned(struct delayed_op *base)
+bool fetch_op_is_abandoned(struct delayed_op *base)
 {
         const struct fetch_op *op = container_of(base, struct fetch_op, base);
 
@@ -85,7 +85,7 @@ static bool op_is_abandoned(struct delayed_op *base)
 
 void fetch_op_finish(struct fetch_op *op, bool may_await_disk)
 {
-        struct replica_response *r = op_is_abandoned(&op->base) ? NULL : fetch_answer(op);
+        struct replica_response *r = fetch_op_is_abandoned(&op->base) ? NULL : fetch_answer(op);
         struct fetch_session *s;
 
         if (r && may_await_disk && fetch_await_disk(op)) {
@@ -187,7 +187,7 @@ static const struct delayed_op_ops fetch_ops = {
         .is_satisfied = op_is_satisfied,
         .complete = op_complete,
         .free = op_free,
-        .is_abandoned = op_is_abandoned,
+        .is_abandoned = fetch_op_is_abandoned,
         .max_waits = MAX_WAITS,
         .max_key_waits = MAX_KEY_WAITS,
 };

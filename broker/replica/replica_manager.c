@@ -1,5 +1,4 @@
 /* Life of the replica manager, the map of partitions, and its timers. */
-#include "log/cache_load.h"
 #include "replica/fetch_session.h"
 
 #include <assert.h>
@@ -7,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "log/cache_load.h"
 #include "replica/repairer.h"
 #include "replica/verifier.h"
 
