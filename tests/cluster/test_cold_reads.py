@@ -101,7 +101,7 @@ class BlockedDisk(DiskCase):
             self.await_loads(1)
             self.assert_live_traffic_flows()
             self.fault.unlink()
-        (_, _, result), = k.fetch_answer(12, k.Reader(rest.result()[5:], True))[1]
+        (_, _, result), = k.fetch_answer(12, k.answer(1, 12, rest.result())[1])[1]
         self.assertEqual(len(result["records"]), 3900 * len(BATCH))
 
     def test_a_file_system_without_a_page_cache_is_read_directly(self):

@@ -18,13 +18,13 @@ class DiskCase(ClusterCase):
         return s
 
     def receive(self, s, key, version):
-        return k.Reader(read_frame(s)[5 if k.is_flexible(key, version) else 4:], k.is_flexible(key, version))
+        return k.answer(key, version, read_frame(s))[1]
 
     def produce(self, topic, batch=BATCH, count=1):
         with connect(self.cluster[1], 60) as s:
             for _ in range(count):
                 s.sendall(k.frame(0, 7, k.produce_body(7, [(topic, [(0, batch)])], timeout_ms=60000)))
-                read_frame(s)
+                self.assertEqual(k.produce_answer(7, self.receive(s, 0, 7))[0][topic, 0][0]["error"], 0)
 
     def create(self, topic, replicas=(1,)):
         self.place(topic, [replicas], 1)
