@@ -193,9 +193,13 @@ static int drop_contradicted_times(struct segment *s, const char *path)
 {
         int32_t offset, largest_at = (int32_t)(s->max_timestamp_last_offset - s->base_offset);
         int64_t last;
+        int r = time_index_last(&s->times, path, &last, &offset);
 
-        if (time_index_last(&s->times, path, &last, &offset) < 0 || last >= s->max_timestamp ||
-            offset < largest_at)
+        /* A file that was cut or zeroed accepts no entry either. The largest timestamp alone is a valid
+         * index. */
+        if ((r == -EBADMSG || r == -ENODATA) && s->max_timestamp >= 0)
+                return sparse_index_reset(&s->times, path);
+        if (r < 0 || last >= s->max_timestamp || offset < largest_at)
                 return 0;
         return sparse_index_truncate(&s->times, path, largest_at);
 }

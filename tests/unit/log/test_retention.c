@@ -66,6 +66,36 @@ static void a_time_index_that_lost_its_end_costs_no_record(void **state)
         }
 }
 
+static void an_index_that_is_damaged_before_its_flush_does_not_fail_the_log(void **state)
+{
+        static const int sizes[] = {0, 7, 12, 15, 240}; /* the last one appends zeros */
+        struct log_config c = small_config();
+
+        c.segment_bytes = 1500;
+        c.retention_ms = 1000;
+        for (size_t i = 0; i < 4 * ARRAY_SIZE(sizes); i++) {
+                const char *suffix = i & 1 ? SEGMENT_SUFFIX_INDEX : SEGMENT_SUFFIX_TIMEINDEX;
+                bool was_searched = i & 2;
+                struct partition_log *l;
+                char name[32], path[4096];
+                int64_t position;
+
+                (void)snprintf(name, sizeof(name), "t-%zu", i);
+                l = open_log(tmpdir_path(state, name), &c, 0, false);
+                append_many(l, 40, (struct made){.value_bytes = 50, .timestamp_ms = 10000}, 1);
+                if (was_searched)
+                        assert_int_equal(segment_floor_timestamp(l->segments.items[0], 10100, &position), 0);
+                assert_int_equal(segment_own_path(l->segments.items[0], suffix, path), 0);
+                assert_int_equal(truncate(path, sizes[i / 4]), 0);
+
+                assert_int_equal(partition_log_flush(l), 0);
+                assert_false(partition_log_failed(l));
+                assert_int_equal(partition_log_retain(l, 11000 + 100, 40), 0);
+                check_readable(l, 1 << 20);
+                partition_log_free(l);
+        }
+}
+
 /* Half of it has rotted, and nobody can tell how old it is. The rest of the log is as good as before. */
 static void a_damaged_segment_does_not_fail_the_log(void **state)
 {
@@ -202,6 +232,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, tmpdir_setup, tmpdir_teardown)
                 T(segments_whose_time_is_over_go),
                 T(a_time_index_that_lost_its_end_costs_no_record),
+                T(an_index_that_is_damaged_before_its_flush_does_not_fail_the_log),
                 T(a_damaged_segment_does_not_fail_the_log),
                 T(a_future_timestamp_is_kept_and_reported),
                 T(nothing_above_the_high_watermark_goes),
