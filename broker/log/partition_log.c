@@ -209,6 +209,12 @@ static int sync_names(struct partition_log *l)
                 r = log_path(l, EPOCH_CHECKPOINT, path);
         if (epochs && r == 0)
                 r = sync_file(path);
+        /* The file was removed. The next append or the close writes it again, and a start before then
+         * rebuilds it from the batches. */
+        if (r == -ENOENT) {
+                l->epochs_unwritten = true;
+                r = 0;
+        }
         if (names && r == 0)
                 r = fs_sync_dir(l->dir);
         if (r < 0 && epochs) /* else somebody may have set it meanwhile */
@@ -670,7 +676,7 @@ int log_sync_closed(struct partition_log *l)
         r = segment_path(l->dir, l->snapshot_offset, LOG_SUFFIX_SNAPSHOT, path);
         if (r == 0)
                 r = sync_file(path);
-        if (r == 0)
+        if (r == 0 || r == -ENOENT) /* without the snapshot, the next start reads more of the log */
                 r = segment_sync_indexes(log_active(l));
         return r < 0 ? r : log_sync_names(l);
 }

@@ -46,13 +46,13 @@ struct partition_log {
         _Atomic int64_t unsynced_since_ms; /* when the first record behind the recovery point came */
         _Atomic int64_t tombstones_ms;     /* when the first of those that a compaction left may go */
         atomic_bool gone;                  /* deleted: another log may have its name */
-        atomic_bool failed;       /* a write or sync failed: no appends until reopened (KAFKA-10778) */
-        atomic_bool dir_dirty;    /* files came or went since the last fsync of the directory */
-        atomic_bool epochs_dirty; /* the epoch checkpoint was replaced since it was synced */
-        atomic_bool cut;          /* it was, and the manager's checkpoints may still say more */
-        bool epochs_unwritten;    /* replacing the epoch checkpoint failed: it is behind the cache */
-        bool epoch_unwritten;     /* it lacks the last entry, of which there is no data yet */
-        atomic_bool rolled;       /* a segment was sealed since the last flush */
+        atomic_bool failed;           /* a write or sync failed: no appends until reopened (KAFKA-10778) */
+        atomic_bool dir_dirty;        /* files came or went since the last fsync of the directory */
+        atomic_bool epochs_dirty;     /* the epoch checkpoint was replaced since it was synced */
+        atomic_bool cut;              /* it was, and the manager's checkpoints may still say more */
+        atomic_bool epochs_unwritten; /* the epoch checkpoint is missing, or behind the cache */
+        bool epoch_unwritten;         /* it lacks the last entry, of which there is no data yet */
+        atomic_bool rolled;           /* a segment was sealed since the last flush */
         struct epoch_cache epochs;
         int64_t stored_epochs_start; /* where the epoch checkpoint began at the load; INT64_MAX: unknown */
         struct producer_state *producers; /* NULL: never saw an idempotent producer */
