@@ -20,7 +20,8 @@ exe = executable('test_follower_sync', 'test_follower_sync.c', 'replica_pair.c',
 test('replica/follower_sync', exe, suite: 'unit', protocol: 'exitcode')
 
 exe = executable('test_flush', 'test_flush.c', dependencies: replica_testing_dep,
-    link_args: ['-Wl,--wrap=fdatasync', '-Wl,--wrap=mkdir', '-Wl,--wrap=pread64', '-Wl,--wrap=pwrite64'])
+    link_args: ['-Wl,--wrap=fdatasync', '-Wl,--wrap=mkdir', '-Wl,--wrap=pread64', '-Wl,--wrap=pwrite64',
+                '-Wl,--wrap=log_compaction_step'])
 test('replica/flush', exe, suite: 'unit', protocol: 'exitcode')
 
 exe = executable('test_replica_isr', 'test_replica_isr.c', dependencies: replica_testing_dep,

@@ -1,5 +1,7 @@
 /* Topics that ask for syncs, on broker 1 of {1, 2, 3}. Linked with --wrap=fdatasync, mkdir, pread64 and
  * pwrite64: a disk that takes its time, has no room, or fails. */
+#include "log/log_compaction.h"
+#include "replica/partition_internal.h"
 #include "replica_testing.h"
 
 #include <errno.h>
@@ -401,14 +403,10 @@ static int64_t size_after_compaction(struct node *n)
         return i.size_bytes;
 }
 
-/* To read all that is before a damaged batch, and to write it, four times a minute, for nothing. */
-static void a_compaction_that_failed_is_not_tried_again_at_once(void **state)
+static void lead_a_compactable_log(struct node *n)
 {
-        struct node *n = *state;
         struct log_config log = n->options.log_defaults;
         const struct replica_topic_config topic = {.log = &log};
-        struct partition *p;
-        int64_t size;
 
         log.segment_bytes = 200;
         assert_int_equal(replica_manager_set_topic_config(n->rm, TOPIC, &topic), 0);
@@ -420,6 +418,47 @@ static void a_compaction_that_failed_is_not_tried_again_at_once(void **state)
         assert_int_equal(log_manager_write_recovery_points(n->logs), 0);
         log.cleanup = CLEANUP_COMPACT;
         assert_int_equal(replica_manager_set_topic_config(n->rm, TOPIC, &topic), 0);
+}
+
+static struct partition *_Atomic repaired_in_step;
+
+int __real_log_compaction_step(struct log_compaction *c);
+int __wrap_log_compaction_step(struct log_compaction *c);
+
+/* A fake of a step that meets damage, whose repair finishes before the step returns. */
+int __wrap_log_compaction_step(struct log_compaction *c)
+{
+        struct partition *p = atomic_exchange(&repaired_in_step, NULL);
+
+        if (!p)
+                return __real_log_compaction_step(c);
+        pthread_mutex_lock(&p->lock);
+        atomic_store(&p->damaged, true);
+        partition_update_damage(p);
+        pthread_mutex_unlock(&p->lock);
+        (void)partition_unref(p);
+        return -EBADMSG;
+}
+
+static void compaction_resumes_after_a_repair_that_finished_first(void **state)
+{
+        struct node *n = *state;
+        int64_t size;
+
+        lead_a_compactable_log(n);
+        repaired_in_step = replica_find(n->rm, wire_str(TOPIC), 0);
+        size = size_after_compaction(n);
+        assert_true(size_after_compaction(n) < size);
+}
+
+/* To read all that is before a damaged batch, and to write it, four times a minute, for nothing. */
+static void a_compaction_that_failed_is_not_tried_again_at_once(void **state)
+{
+        struct node *n = *state;
+        struct partition *p;
+        int64_t size;
+
+        lead_a_compactable_log(n);
         disk.unreadable = true;
         size = size_after_compaction(n);
         disk.unreadable = false;
@@ -447,6 +486,7 @@ int main(void)
                 T(a_replica_on_a_failed_disk_is_not_made_anew_elsewhere),
                 T(an_interval_or_a_number_of_records_is_kept),
                 T(a_compaction_that_failed_is_not_tried_again_at_once),
+                T(compaction_resumes_after_a_repair_that_finished_first),
 #undef T
         };
 
