@@ -2,12 +2,12 @@
 
 #include <errno.h>
 #include <pthread.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/eventfd.h>
 
 #include "base/list.h"
 #include "base/text.h"
+#include "base/thread.h"
 
 struct worker {
         struct driver base;
@@ -298,15 +298,9 @@ void worker_close(struct driver *d)
         free(w);
 }
 
-/* The main thread receives signals through a descriptor, so no other thread may accept them. */
 static int start_thread(struct worker *w)
 {
-        sigset_t all, before;
-
-        sigfillset(&all);
-        pthread_sigmask(SIG_SETMASK, &all, &before);
-        w->started = pthread_create(&w->thread, NULL, work, w) == 0;
-        pthread_sigmask(SIG_SETMASK, &before, NULL);
+        w->started = thread_start(NULL, work, w, &w->thread) == 0;
         return w->started ? 0 : -ENOMEM;
 }
 
