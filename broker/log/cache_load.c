@@ -12,12 +12,11 @@
 #define MIB             (INT64_C(1) << 20)
 #define AHEAD_MIN_BYTES (MIB / 4)
 #define AHEAD_MAX_BYTES (4 * MIB)
-#define KEEP_BEHIND_BYTES                                                                                    \
-        (2 * MIB) /* for another reader close behind, and for responses still being sent                     \
-                   */
-#define SCAN_MIN_BYTES (MIB / 16)
-#define SCAN_MAX_BYTES (64 * MIB)
-#define MAX_SCAN_LOADS 8
+/* For another reader close behind, and for responses that are still being sent. */
+#define KEEP_BEHIND_BYTES (2 * MIB)
+#define SCAN_MIN_BYTES    (MIB / 16)
+#define SCAN_MAX_BYTES    (64 * MIB)
+#define MAX_SCAN_LOADS    8
 
 METRIC_HISTOGRAM(wait_time, "stepdown_disk_read_wait_seconds",
                  "Time from a page cache miss until its data is loaded");
@@ -57,23 +56,38 @@ static int load_range(int fd, int64_t position, int64_t len, int64_t ahead)
         return r;
 }
 
+/* No read stays in flight, so readers can return to the cheaper question about the cache. */
+static int fill_holes(int fd, const struct cache_miss *miss, int64_t ahead)
+{
+        int r = load_range(fd, miss->position, miss->len, ahead);
+
+        if (r == 0) /* an error there concerns the next reader */
+                (void)!page_cache_await(fd, miss->position + miss->len, ahead);
+        return r;
+}
+
 /* A reader misses at least once per two windows. What lies behind a cold range is no log's tail, and must
  * not displace one. */
 static int load_stream(int fd, const struct cache_miss *miss)
 {
         int64_t ahead = MIN(MAX(miss->len, AHEAD_MIN_BYTES), AHEAD_MAX_BYTES);
-        int64_t kept = miss->position - KEEP_BEHIND_BYTES;
+        int64_t kept = miss->position - KEEP_BEHIND_BYTES, beyond = miss->position + miss->len + ahead;
         struct segment_warmth *w = &miss->segment->warmth;
         /* Another reader may be about to send those pages. A later load covers the same range again. */
         bool is_in_use = miss->segment->file.users > w->n_loads;
+        int r;
 
+        /* Holes in an otherwise cached log make no replay. Releasing pages behind them would widen them
+         * with every reader. */
+        if (beyond + MIB > miss->segment->size || !page_cache_is_cold(fd, beyond))
+                return fill_holes(fd, miss, ahead);
         if (w->replayed_from == 0 || miss->position < w->replayed_from)
                 w->replayed_from = miss->position + 1;
-
-        /* A hole in an otherwise cached log makes no replay. */
-        if (!is_in_use && page_cache_resident(fd, miss->position + miss->len + ahead, 1) == 0)
+        if (!is_in_use)
                 page_cache_drop(fd, MAX(kept - 4 * (miss->len + ahead), w->replayed_from - 1), kept);
-        return load_range(fd, miss->position, miss->len, ahead);
+        r = load_range(fd, miss->position, miss->len, ahead);
+        w->loaded_ms = clock_mono_ms();
+        return r;
 }
 
 /* Without a usable index, every attempt walks the headers from the same start. Doubling keeps the sum of the
@@ -106,7 +120,8 @@ static int load_log(const struct cache_miss *miss, bool reads_ahead)
                 r = load_range(fd, miss->position, miss->len, 0);
         else
                 r = miss->streams ? load_stream(fd, miss) : load_headers(fd, miss);
-        miss->segment->warmth.loaded_ms = clock_mono_ms();
+        if (!reads_ahead) /* a scan releases these pages again */
+                miss->segment->warmth.loaded_ms = clock_mono_ms();
         miss->segment->warmth.n_loads--;
         cached_file_put(&miss->segment->file);
         return r;

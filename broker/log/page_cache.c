@@ -14,24 +14,46 @@
 #endif
 
 #define QUERY_PAGES   512
+#define SAMPLE_PAGES  256
 #define REQUEST_BYTES (INT64_C(256) * 1024) /* the kernel shortens a request to the device's largest */
 #define SCRATCH_BYTES (INT64_C(64) * 1024)
+
+static bool query(int fd, int64_t position, size_t len, unsigned char *ret_resident)
+{
+        void *map = mmap(NULL, len, PROT_NONE, MAP_SHARED, fd, position);
+        bool is_known;
+
+        if (map == MAP_FAILED)
+                return false;
+        is_known = mincore(map, len, ret_resident) == 0;
+        (void)munmap(map, len);
+        return is_known;
+}
 
 /* Of @n pages at the aligned @position, the number before the first that is missing. */
 static size_t count_resident(int fd, int64_t position, size_t n, size_t page_bytes)
 {
-        void *map = mmap(NULL, n * page_bytes, PROT_NONE, MAP_SHARED, fd, position);
         unsigned char resident[QUERY_PAGES];
         size_t count = 0;
 
-        if (map == MAP_FAILED)
+        if (!query(fd, position, n * page_bytes, resident))
                 return n;
-        if (mincore(map, n * page_bytes, resident) < 0)
-                count = n;
-        (void)munmap(map, n * page_bytes);
         while (count < n && resident[count] & 1)
                 count++;
         return count;
+}
+
+bool page_cache_is_cold(int fd, int64_t position)
+{
+        unsigned char resident[SAMPLE_PAGES];
+        int64_t page = getpagesize();
+        int count = 0;
+
+        if (!query(fd, position / page * page, SAMPLE_PAGES * (size_t)page, resident))
+                return false;
+        for (size_t i = 0; i < SAMPLE_PAGES; i++)
+                count += resident[i] & 1;
+        return count < SAMPLE_PAGES / 8;
 }
 
 int64_t page_cache_resident(int fd, int64_t position, int64_t len)

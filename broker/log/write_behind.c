@@ -8,9 +8,8 @@
 
 #define STEP_BYTES (INT64_C(2) << 20) /* aligned, so that no append touches a folio that is being written */
 #define TURN_BYTES (4 * STEP_BYTES)
-#define KEEP_BYTES                                                                                           \
-        (INT64_C(4) << 20) /* for the consumers that arrive when this replica becomes the leader             \
-                            */
+/* For the consumers that arrive when this replica becomes the leader. */
+#define KEEP_BYTES (INT64_C(4) << 20)
 
 static int64_t due_bytes(const struct segment *s)
 {
