@@ -126,6 +126,11 @@ class Privileges(OneHost):
             with self.subTest(command):
                 self.assertIn("Permission denied", self.sh(f"! stepdown {command}"))
 
+    def test_a_dry_run_that_cannot_read_kafkas_settings_suggests_root(self):
+        self.start()
+        self.sh(f"chown broker {PROPERTIES}; chmod 600 {PROPERTIES}")
+        self.assertIn("retry as root", self.sh(f"{AS_BROKER.replace('broker', 'other')} stepdown protect --dry-run", 1))
+
     def test_a_configuration_of_kafkas_user_is_read_as_that_user(self):
         self.start()
         self.write("/etc/kafka/sidecar.yaml", "admin.token.file: /etc/root-only\n")

@@ -194,6 +194,16 @@ static int run_remove(const struct options *o)
         return plan_begin(name, &plan, &why) < 0 ? fail(CLI_FAILED, &why) : carry_out(o, &plan, NULL);
 }
 
+static int fail_to_plan(const struct reason *why)
+{
+        struct reason advice;
+
+        if (geteuid() == 0)
+                return fail(CLI_FAILED, why);
+        reason_format(&advice, "%s (retry as root, who can read Kafka's files and processes)", why->text);
+        return fail(CLI_FAILED, &advice);
+}
+
 static int run_protect(const struct options *o, json_t *given)
 {
         cleanup_with(kafka_host_done) struct kafka_host host = {0};
@@ -205,7 +215,7 @@ static int run_protect(const struct options *o, json_t *given)
         if (kafka_host_find(o->unit, o->properties, &host, &why) < 0 ||
             plan_begin(json_get_text(host.unit, "Id"), &plan, &why) < 0 ||
             plan_protect(&plan, &host, given, &why) < 0)
-                return fail(CLI_FAILED, &why);
+                return fail_to_plan(&why);
         /* The command also runs from an unpacked tarball, but a unit with a missing hook would not wait. */
         if (!o->dry_run && access(STEPDOWN_LIBEXECDIR "/stepdown/execstop", X_OK) < 0)
                 return fail(
