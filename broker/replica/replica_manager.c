@@ -22,7 +22,7 @@ void replica_options_default(struct replica_options *ret)
                 .replica_fetch_wait_max_ms = 500,
                 .replica_fetch_min_bytes = 1,
                 .replica_fetch_max_bytes = 1 << 20,
-                .replica_fetch_response_max_bytes = 10 << 20,
+                .replica_fetch_response_max_bytes = 4 << 20,
                 .largest_batch_bytes = 100 << 20,
                 .replica_fetch_backoff_ms = 1000,
                 .replica_socket_timeout_ms = 30000,
