@@ -9,6 +9,8 @@
 
 #define FLUSH_IOVS   64
 #define FLUSH_ROUNDS 16 /* a peer that reads as fast as we write must not hold the loop */
+/* Encryption makes a round several times longer, and a produce with acks=all needs three turns. */
+#define TLS_FLUSH_ROUNDS 3
 
 static void request_drop_frame(struct net_request *r)
 {
@@ -180,7 +182,7 @@ static ssize_t conn_write(struct net_conn *c)
 
 int conn_flush(struct net_conn *c)
 {
-        for (int round = 0; round < FLUSH_ROUNDS; round++) {
+        for (int round = 0; round < (c->tls ? TLS_FLUSH_ROUNDS : FLUSH_ROUNDS); round++) {
                 ssize_t n = conn_skip_silent(c);
 
                 if (n == 0)
