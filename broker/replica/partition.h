@@ -220,6 +220,8 @@ bool partition_flush_due(struct partition *p, int64_t now_real_ms);
 /* Is the replica offline? It goes offline now if its log has failed while nobody used it. True: who waits is
  * to be answered. Also notices damage that a read without this partition's lock has recorded. */
 bool partition_check_log(struct partition *p);
+/* A reference to its log, for work without the lock. NULL: it has none, or is offline. */
+struct partition_log *partition_ref_log(struct partition *p);
 
 /* --- leader: DeleteRecords --- */
 /* Everything before @offset (-1: the high watermark) goes. Returns a Kafka error. *ret_offset: what all

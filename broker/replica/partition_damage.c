@@ -22,6 +22,16 @@ void partition_update_damage(struct partition *p)
                 p->env->damage_changed(p->env->userdata, damaged);
 }
 
+struct partition_log *partition_ref_log(struct partition *p)
+{
+        struct partition_log *log;
+
+        pthread_mutex_lock(&p->lock);
+        log = p->log && p->role != REPLICA_OFFLINE ? partition_log_ref(p->log) : NULL;
+        pthread_mutex_unlock(&p->lock);
+        return log;
+}
+
 int partition_check_read(struct partition *p, int32_t leader_epoch, int64_t offset, struct buf *out,
                          size_t *n)
 {

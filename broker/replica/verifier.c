@@ -68,20 +68,10 @@ static bool verify_chunk(struct verifier *v, struct partition *p, int64_t *offse
 
 /* --- the pass --- */
 
-static struct partition_log *log_of(struct partition *p)
-{
-        struct partition_log *log;
-
-        pthread_mutex_lock(&p->lock);
-        log = p->log && p->role != REPLICA_OFFLINE ? partition_log_ref(p->log) : NULL;
-        pthread_mutex_unlock(&p->lock);
-        return log;
-}
-
 /* false: the partition is done. Records appended meanwhile wait for the next pass. */
 static bool continue_partition(struct verifier *v, struct partition *p)
 {
-        struct partition_log *log = log_of(p);
+        struct partition_log *log = partition_ref_log(p);
         bool checks_file;
         int r = 0;
 
