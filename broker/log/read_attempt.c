@@ -115,7 +115,9 @@ bool segment_is_being_loaded(const struct segment *s)
 
 static int64_t cached_bytes(const struct segment *s, int fd, int64_t position, int64_t len)
 {
-        if (!segment_is_being_loaded(s) && page_cache_is_populated(fd, position, len))
+        /* Pages that are still being read count as populated, and a load may begin during the query. */
+        if (!segment_is_being_loaded(s) && page_cache_is_populated(fd, position, len) &&
+            !segment_is_being_loaded(s))
                 return len;
         return page_cache_resident(fd, position, len + QUERY_EXTRA_BYTES);
 }
