@@ -2,6 +2,8 @@
  * idle connection holds no memory; only a frame that is not complete yet gets a buffer, and that grows with
  * what has arrived. Large bodies are read straight into it. */
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
@@ -229,6 +231,14 @@ static int conn_receive(struct net_conn *c)
         return conn_feed_or_stash(c, c->worker->scratch, (size_t)n - direct);
 }
 
+/* Over TLS, librdkafka writes a request in several records. With Nagle's algorithm, it then sends the rest
+ * only when the first is acknowledged, which the kernel would delay by 40 ms. */
+static void acknowledge_partial_frame(const struct net_conn *c)
+{
+        if (c->tls && c->state == CONN_OPEN && conn_mid_frame(c))
+                (void)setsockopt(c->fd, IPPROTO_TCP, TCP_QUICKACK, &(int){1}, sizeof(int));
+}
+
 int conn_input(struct net_conn *c, bool readable)
 {
         int r;
@@ -241,5 +251,7 @@ int conn_input(struct net_conn *c, bool readable)
         }
         if (c->state != CONN_OPEN || !readable || c->stash.len > 0 || !conn_may_read(c))
                 return 0;
-        return conn_receive(c);
+        r = conn_receive(c);
+        acknowledge_partial_frame(c);
+        return r;
 }
