@@ -17,6 +17,7 @@
 #define SCAN_MIN_BYTES    (MIB / 16)
 #define SCAN_MAX_BYTES    (64 * MIB)
 #define MAX_SCAN_LOADS    8
+#define WANTED_MS         10000
 
 METRIC_HISTOGRAM(wait_time, "stepdown_disk_read_wait_seconds",
                  "Time from a page cache miss until its data is loaded");
@@ -166,6 +167,7 @@ int cache_load_start(struct cache_miss *miss, void (*done)(void *userdata), void
         struct load *l = malloc(sizeof(*l));
         int r = -ENOMEM;
 
+        miss->segment->warmth.wanted_until_ms = clock_mono_ms() + WANTED_MS;
         metric_add(&waiting, 1);
         if (l) {
                 *l = (struct load){.job.run = run_load,
@@ -186,7 +188,9 @@ int cache_load_start(struct cache_miss *miss, void (*done)(void *userdata), void
 /* The range's last, partial page stays: the scan continues there, and so may an append. */
 static void unload(const struct cache_miss *miss)
 {
-        int fd = miss->streams ? cached_file_get(&miss->segment->file) : -1;
+        /* A client may have waited for the same pages, and be sending them now. */
+        bool is_wanted = clock_mono_ms() < miss->segment->warmth.wanted_until_ms;
+        int fd = miss->streams && !is_wanted ? cached_file_get(&miss->segment->file) : -1;
         int64_t page = getpagesize();
 
         if (fd < 0)

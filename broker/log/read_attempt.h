@@ -32,6 +32,7 @@ struct segment_warmth { /* what is known about a segment's pages; times are cloc
         _Atomic int64_t replayed_from; /* 1 + the lowest position at which a reader missed records; 0: none */
         atomic_int n_loads;            /* under way */
         _Atomic int64_t loaded_ms; /* the end of the last one that may have left reads or releases to come */
+        _Atomic int64_t wanted_until_ms;            /* a client is reading cold parts of it until then */
         _Atomic int64_t unloadable_ms;              /* a load did not help then */
         _Atomic int64_t failed_position, failed_ms; /* a load from there ended with an I/O error then */
 };

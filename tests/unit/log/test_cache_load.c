@@ -3,6 +3,7 @@
 
 #include <semaphore.h>
 
+#include "base/clock.h"
 #include "log/cache_load.h"
 #include "log/disk_queue.h"
 #include "log/partition_log_internal.h"
@@ -35,47 +36,91 @@ static void on_loaded(void *userdata)
         (void)sem_post(userdata);
 }
 
-static void miss_every_megabyte(const char *dir)
+static struct partition_log *open_filled(void **state)
 {
         struct log_config c = small_config();
-        struct partition_log *l = open_log(dir, &c, 0, false);
-        sem_t loaded;
+        struct partition_log *l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
 
         released_end = 0;
-        assert_int_equal(sem_init(&loaded, 0, 0), 0);
         append_many(l, 12 * 1024, (struct made){.value_bytes = 1024}, 1);
         l->readers = disk_queue_new("disk-read", 1);
-        for (int64_t at = 0; at < 12 * MIB; at += MIB) {
-                struct cache_miss miss = {.log = partition_log_ref(l),
-                                          .segment = segment_ref(log_active(l)),
-                                          .position = at,
-                                          .len = MIB,
-                                          .streams = true};
+        log_active(l)->warmth.loaded_ms = clock_mono_ms(); /* so that readers ask the fake */
+        return l;
+}
 
-                assert_int_equal(cache_load_start(&miss, on_loaded, &loaded), 0);
-                assert_int_equal(sem_wait(&loaded), 0);
-        }
+static void close_filled(struct partition_log *l)
+{
         l->readers = disk_queue_free(l->readers);
         partition_log_free(l);
+}
+
+static void load_megabyte(struct partition_log *l, int64_t position)
+{
+        struct cache_miss miss = {.log = partition_log_ref(l),
+                                  .segment = segment_ref(log_active(l)),
+                                  .position = position,
+                                  .len = MIB,
+                                  .streams = true};
+        sem_t loaded;
+
+        assert_int_equal(sem_init(&loaded, 0, 0), 0);
+        assert_int_equal(cache_load_start(&miss, on_loaded, &loaded), 0);
+        assert_int_equal(sem_wait(&loaded), 0);
+}
+
+static void miss_every_megabyte(void **state)
+{
+        struct partition_log *l = open_filled(state);
+
+        for (int64_t at = 0; at < 12 * MIB; at += MIB)
+                load_megabyte(l, at);
+        close_filled(l);
 }
 
 static void a_replay_releases_the_pages_behind_it(void **state)
 {
         cached_every = 100;
-        miss_every_megabyte(tmpdir_path(state, "t-0"));
+        miss_every_megabyte(state);
         assert_in_range(released_end, 6 * MIB, 10 * MIB);
 }
 
 static void holes_in_a_cached_log_release_nothing(void **state)
 {
         cached_every = 2;
-        miss_every_megabyte(tmpdir_path(state, "t-0"));
+        miss_every_megabyte(state);
         assert_int_equal(released_end, 0);
+}
+
+static int scan_first_megabyte(void *userdata)
+{
+        int r = segment_require_records(userdata, 0, MIB);
+
+        cached_every = 1;
+        return r;
+}
+
+static void a_scan_releases_nothing_that_a_client_waits_for(void **state)
+{
+        struct partition_log *l = open_filled(state);
+        struct segment *s = log_active(l);
+
+        s->warmth.fresh_ms = 0;
+        for (int has_client = 0; has_client < 2; has_client++) {
+                if (has_client)
+                        load_megabyte(l, 0);
+                released_end = 0;
+                cached_every = 100;
+                assert_int_equal(cache_load_for_scan(scan_first_megabyte, s), 0);
+                assert_int_equal(released_end, has_client ? 0 : MIB);
+        }
+        close_filled(l);
 }
 
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test_setup_teardown(a_scan_releases_nothing_that_a_client_waits_for, memdir_setup,
+                                                tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_replay_releases_the_pages_behind_it, memdir_setup,
                                                 tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(holes_in_a_cached_log_release_nothing, memdir_setup,
