@@ -417,10 +417,19 @@ void drain_on_forced(struct controller *c, int32_t old_leader, int64_t missing)
                 forced->records_at_risk += missing;
 }
 
+static void note_progress(const struct controller *c, const struct ctx_slot *s)
+{
+        if (!s->broker || !s->broker->drain)
+                return;
+        s->broker->drain->pace.written++;
+        s->broker->drain->pace.written_ms = loop_now_ms(c->loop);
+}
+
 void drain_on_stopped(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, int16_t error)
 {
         struct drain *d = s->broker->drain;
 
+        note_progress(c, s);
         if (!d || !s->stop_sent)
                 return;                          /* undone in the meantime */
         d->stop_since_ms = loop_now_ms(c->loop); /* it answers */
@@ -441,10 +450,7 @@ void drain_on_written(struct controller *c, struct ctx_partition *p)
         for (uint16_t i = 0; i < p->n_slots; i++) {
                 struct ctx_slot *s = &p->slots[i];
 
-                if (s->broker && s->broker->drain) {
-                        s->broker->drain->pace.written++;
-                        s->broker->drain->pace.written_ms = loop_now_ms(c->loop);
-                }
+                note_progress(c, s);
                 if (s->stopping && s->stopped && s->broker->drain && !ctx_in_isr(p, s->broker_id))
                         set_stopping(s->broker->drain, s, false);
         }

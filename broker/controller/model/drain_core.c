@@ -177,9 +177,11 @@ enum drain_state drain_state_of(const struct drain_totals *t)
 
 bool drain_scan_is_due(const struct drain_pace *p, int64_t now_ms)
 {
+        /* It may take a scan to start the work, as after the other brokers' signs of life. */
+        bool has_not_begun = p->written == 0;
         bool is_near_end = p->pending <= SHORT_PHASE_PARTITIONS;
         bool is_half_done = p->written >= p->pending / 2;
         bool has_stalled = now_ms - p->written_ms >= DRAIN_STALL_MS;
 
-        return is_near_end || is_half_done || has_stalled;
+        return has_not_begun || is_near_end || is_half_done || has_stalled;
 }

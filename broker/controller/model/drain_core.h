@@ -58,7 +58,7 @@ enum drain_state drain_state_of(const struct drain_totals *t);
 #define DRAIN_STALL_MS 100
 struct drain_pace {
         int32_t pending;    /* partitions of the current phase that the last scan found moving */
-        int32_t written;    /* since that scan */
+        int32_t written;    /* state writes and stopped replicas since that scan */
         int64_t written_ms; /* the latest of them, or the scan */
 };
 bool drain_scan_is_due(const struct drain_pace *p, int64_t now_ms);

@@ -248,6 +248,8 @@ static void a_long_phase_is_scanned_when_it_halves_or_stalls(void **state)
         int64_t judged = 0;
 
         (void)state;
+        assert_true(drain_scan_is_due(&pace, 0));
+        pace.written = 1;
         assert_false(drain_scan_is_due(&pace, DRAIN_STALL_MS - 1));
         assert_true(drain_scan_is_due(&pace, DRAIN_STALL_MS));
         for (int32_t left = 100000 - 50; left >= 0; left -= 50) {
