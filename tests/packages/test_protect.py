@@ -305,7 +305,9 @@ class BrokerAndController(ProtectCase):
                          [("stepdown-sidecar.service", 1), ("stepdown-sidecar@kraft.service", 9)])
         self.assertEqual([self.stepdown(1, "protect", unit, status=status)["changed"]
                           for unit, status in (("kafka", 80), ("kraft", 0))], [False, False])
-        self.assertIn("kraft.service", self.sh(1, "systemctl show -P After kafka").split())
+        target = "stepdown-outlast@kraft.target"
+        self.assertIn(target, self.sh(1, "systemctl show -P After kafka").split())
+        self.assertIn("kraft.service", self.sh(1, f"systemctl show -P After {target}").split())
 
         self.sh(1, "systemctl stop kafka")
         record = self.cluster.result(1)
