@@ -3,6 +3,7 @@ tree = include_directories('..')
 
 # Every test belongs to the suite lint, unit or sim. `./check quick` leaves out those that are also in the suite slow.
 subdir('unit')
+subdir('scenarios')
 subdir('sim')
 subdir('loadgen')
 subdir('support')
