@@ -77,6 +77,7 @@ subdir('broker/client')
 subdir('broker/zk')
 subdir('broker/security')
 subdir('broker/backup')
+subdir('broker/stop')
 subdir('broker/controller/model')
 subdir('broker/log')
 if with_broker

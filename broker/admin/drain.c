@@ -8,7 +8,7 @@
 #include "admin/http.h"
 #include "base/clock.h"
 #include "controller/controller.h"
-#include "controller/model/return_core.h"
+#include "stop/return_core.h"
 #include "controller/model/stop_check_json.h"
 #include "wire/error.h"
 
@@ -150,9 +150,9 @@ static void reply_held(struct http_request *r, const struct drain_status *s)
 
         if (s->holder)
                 slot_holder_text(s->holder, holder);
-        (void)snprintf(message, sizeof(message), "one broker is drained at a time; the slot is %s %s",
-                       s->holder ? "held by" : "reserved for",
-                       s->holder ? holder : "a broker that has waited longer");
+        (void)snprintf(message, sizeof(message), "one broker is drained at a time; %s%s",
+                       s->holder ? "the slot is held by " : "",
+                       s->holder ? holder : stop_cause_text(CAUSE_QUEUED));
         o = json_pack("{s:s, s:s, s:i, s:s, s:I, s:i, s:o}", "error", "slot_held", "message", message,
                       "broker", (int)s->broker_id, "state", drain_state_name(DRAIN_WAITING), "since_ms",
                       (json_int_t)s->since_ms, "leaders_remaining", (int)s->leaders_remaining, "holder",

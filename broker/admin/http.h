@@ -2,7 +2,7 @@
 #pragma once
 
 #include "admin/admin.h"
-#include "controller/model/host_stop_core.h"
+#include "stop/host_stop_core.h"
 #include "http/http_server.h"
 
 struct admin {

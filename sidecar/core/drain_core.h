@@ -34,8 +34,8 @@
 #include <stdint.h>
 
 #include "base/util.h"
-#include "controller/model/queue_core.h"
-#include "controller/model/ruling_core.h"
+#include "stop/queue_core.h"
+#include "stop/ruling_core.h"
 #include "core/progress_core.h"
 
 #define DRAIN_NEVER   INT64_MAX

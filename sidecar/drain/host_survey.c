@@ -184,7 +184,7 @@ static void on_cluster(const struct controller_result *res, void *userdata)
         struct host_survey *s = userdata;
         int r;
 
-        reason_format(&s->failure, "%s", c ? "the cluster has no active controller" : res->message);
+        reason_format(&s->failure, "%s", c ? stop_cause_text(CAUSE_NO_CONTROLLER) : res->message);
         /* Only the active controller lists the dedicated controllers. */
         if (c && c->common.freshness != DOC_NO_CONTROLLER)
                 s->listed_ms = clock_mono_ms();

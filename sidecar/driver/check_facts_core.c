@@ -93,15 +93,6 @@ static void explain_replicas(const struct check_doc *c, struct reason *ret)
 
 void check_explain(const struct check_doc *c, enum stop_cause cause, struct reason *ret)
 {
-        static const char *const texts[N_STOP_CAUSES] = {
-                [CAUSE_NONE] = "",
-                [CAUSE_CLUSTER_SHUTDOWN] = "the whole cluster is shutting down",
-                [CAUSE_NO_CONTROLLER] = "the cluster has no active controller",
-                [CAUSE_SLOT_HELD] = "another node holds the drain slot",
-                [CAUSE_LEADERS_RETURNING] = "leaders are returning to the holder of the drain slot",
-                [CAUSE_QUEUED] = "the drain slot is reserved for a stop that has waited longer",
-        };
-
         for (size_t i = 0; i < c->conditions.n; i++)
                 if (c->conditions.items[i].cause == cause) {
                         reason_format(ret, "%s", c->conditions.items[i].message);
@@ -123,7 +114,7 @@ void check_explain(const struct check_doc *c, enum stop_cause cause, struct reas
                 reason_format(ret, "its drain would take about %" PRId64 " s, longer than --deadline allows",
                               (c->estimate.ms + 999) / 1000);
         else
-                reason_format(ret, "%s", texts[cause] ?: stop_cause_name(cause));
+                reason_format(ret, "%s", stop_cause_text(cause) ?: "");
 }
 
 struct layout_flaw layout_judge(const struct stop_facts *facts)

@@ -5,13 +5,14 @@
  * text is "" and a missing list is empty, unless a member says otherwise. Unknown members are ignored. */
 #pragma once
 
+#include "controller/model/stop_check_core.h"
 #include <jansson.h>
 
 #include "base/arena.h"
 #include "base/catch_up_core.h"
 #include "controller/model/demotion_core.h"
-#include "controller/model/return_core.h"
-#include "controller/model/ruling_json.h"
+#include "stop/return_core.h"
+#include "stop/ruling_json.h"
 #include "core/drain_core.h"
 #include "driver/affected_topics.h"
 #include "driver/driver.h"

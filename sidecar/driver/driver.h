@@ -7,7 +7,7 @@
 #pragma once
 
 #include "base/stop_intent.h"
-#include "controller/model/host_stop_core.h"
+#include "stop/host_stop_core.h"
 #include "io/http_client.h"
 
 #define DRAIN_TEXT_MAX    256 /* bytes of a drain ID, reason or requester, with the NUL */

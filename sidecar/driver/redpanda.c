@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "base/json_get.h"
-#include "controller/model/ruling_json.h"
+#include "stop/ruling_json.h"
 #include "driver/worker.h"
 
 /* An error from a step that has already stored the reply. */
@@ -398,7 +398,7 @@ static int start_drain(struct redpanda *p)
         if (r == 0 && stops_dead_broker(p))
                 return respond_drain(p, "cleared", 0, false);
         if (r == 0 && holder(p) < 0 && p->ruling.decision != RULING_GO)
-                return respond_wait(p, "unsafe", "the cluster is not healthy", p->risk.text);
+                return respond_wait(p, "unsafe", stop_cause_text(CAUSE_CLUSTER_HEALTH), p->risk.text);
         if (r == 0)
                 r = enter_maintenance(p);
         return r < 0 ? r : report_drain(p);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/reason.h"
-#include "controller/model/host_stop_core.h"
+#include "stop/host_stop_core.h"
 #include "host/address.h"
 
 #define ENSEMBLE_MAX 16

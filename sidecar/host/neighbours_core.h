@@ -3,7 +3,7 @@
  * Processes are no evidence, because a sandbox can hide them and a reboot may have stopped them already. */
 #pragma once
 
-#include "controller/model/host_stop_core.h"
+#include "stop/host_stop_core.h"
 #include "host/address.h"
 
 #define NEIGHBOUR_CANDIDATES_MAX 512

@@ -154,9 +154,8 @@ static void refused(const struct gate_heard *h, struct gate_verdict *v)
                                h->broker, r->message);
         } else if (r->slot_held && r->slot && !r->slot->held) {
                 text_copy(v->message, sizeof(v->message),
-                          r->ruling.cause == CAUSE_QUEUED
-                                  ? "the drain slot is reserved for a stop that has waited longer"
-                                  : "the drain slot is not free yet");
+                          r->ruling.cause == CAUSE_QUEUED ? stop_cause_text(CAUSE_QUEUED)
+                                                          : "the drain slot is not free yet");
         } else if (r->slot_held && r->slot && r->slot->broker == h->broker) { /* two have asked at once */
                 (void)snprintf(v->message, sizeof(v->message), "the drain of broker %" PRId32 " has started",
                                h->broker);

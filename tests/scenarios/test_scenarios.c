@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "base/parse.h"
-#include "controller/model/ruling_json.h"
+#include "stop/ruling_json.h"
 #include "drain/terms_core.h"
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */

@@ -1,7 +1,7 @@
 /* A stop hook: feeds the real drain state machine as sidecar/drain/drain_run.c does. */
 #include <stdio.h>
 
-#include "controller/model/ruling_json.h"
+#include "stop/ruling_json.h"
 #include "fleet.h"
 
 static struct drain_params params_of(const struct stop *s)

@@ -7,7 +7,7 @@
  * repeated, and what cannot be kept is said. Controller thread; internal to controller/. */
 #pragma once
 
-#include "controller/model/ruling_json.h"
+#include "stop/ruling_json.h"
 #include "zk/znode_drains.h"
 
 struct controller;

@@ -307,12 +307,6 @@ static struct ruling rule(const struct znode_slot *s, const struct slot_ask *a, 
         return stop_ruling(&facts, (struct stop_policy){.forced = a->forced, .ignores_holders = a->replace});
 }
 
-static bool waits_for_safety(struct ruling r)
-{
-        return r.cause == CAUSE_REPLICAS || r.cause == CAUSE_ZOOKEEPER_QUORUM ||
-               r.cause == CAUSE_HOST_UNKNOWN;
-}
-
 static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, const struct slot_now *now)
 {
         const struct slot_waiter *w = slot_waiter_of(s, a->broker);
@@ -380,7 +374,7 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
         }
         ruling = rule(s, a, now);
         if (!same_life && ruling.decision != RULING_GO) {
-                if (waits_for_safety(ruling))
+                if (!stop_cause_is_slot(ruling.cause))
                         return SLOT_UNSAFE; /* back, or undone, and not yet fit to go again */
                 note_waiter(s, a, now);
                 return SLOT_HELD;
@@ -410,7 +404,7 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
                         evict_all(s, a, now);
                 return grant(s, a, now);
         }
-        if (waits_for_safety(ruling))
+        if (!stop_cause_is_slot(ruling.cause))
                 return SLOT_UNSAFE;
         *ret_holder = s->n_holders > 0 ? s->holders : NULL;
         return SLOT_HELD;

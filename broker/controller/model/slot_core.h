@@ -20,10 +20,10 @@
  * controller makes of a slot that another one has written. */
 #pragma once
 
-#include "controller/model/host_stop_core.h"
-#include "controller/model/queue_core.h"
-#include "controller/model/return_core.h"
-#include "controller/model/ruling_core.h"
+#include "stop/host_stop_core.h"
+#include "stop/queue_core.h"
+#include "stop/return_core.h"
+#include "stop/ruling_core.h"
 #include "zk/znode_slot.h"
 
 #define SLOT_PATIENCE_MS 15000 /* who waits and has not asked for so long has given up */

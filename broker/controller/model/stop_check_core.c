@@ -290,3 +290,38 @@ int32_t stop_check_worth_waiting(const struct stop_check *sum)
                         n += sum->by_wait[gated[i]][w];
         return n;
 }
+
+/* Of the partitions with @risk, and no harder than @limit. */
+static enum stop_wait hardest_cure(const struct stop_check *sum, enum stop_risk risk, enum stop_wait limit)
+{
+        for (enum stop_wait cure = limit; cure > STOP_WAIT_NOTHING; cure--)
+                if (sum->by_wait[risk][cure] > 0)
+                        return cure;
+        return STOP_WAIT_NOTHING;
+}
+
+static enum stop_wait outage_cure(const struct stop_check *sum, enum stop_wait limit)
+{
+        enum stop_wait cure =
+                MAX(hardest_cure(sum, STOP_UNAVAILABLE, limit), hardest_cure(sum, STOP_BELOW_MIN_ISR, limit));
+
+        /* No risk is listed for a replica that has only failed to respond so far. */
+        return cure == STOP_WAIT_NOTHING ? STOP_WAIT_CATCH_UP : cure;
+}
+
+struct stop_facts stop_facts_of_partitions(const struct stop_check *sum)
+{
+        int64_t affected = (int64_t)sum->by_risk[STOP_UNAVAILABLE] + sum->by_risk[STOP_BELOW_MIN_ISR];
+        struct stop_facts f = {0};
+
+        if (sum->gate > 0 || sum->unconfirmed > 0)
+                f.cure[CAUSE_REPLICAS] = outage_cure(sum, STOP_WAIT_OFFLINE);
+        if (sum->doomed > 0)
+                f.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
+        if (affected > (int64_t)sum->gate + sum->doomed)
+                f.cure[CAUSE_OUTAGE] = outage_cure(sum, STOP_WAIT_NEVER);
+        if (sum->by_risk[STOP_SINGLE_REPLICA] > 0)
+                f.cure[CAUSE_SINGLE_REPLICA] = STOP_WAIT_NEVER;
+        f.cure[CAUSE_ONE_COPY] = hardest_cure(sum, STOP_ONE_COPY, STOP_WAIT_NEVER);
+        return f;
+}

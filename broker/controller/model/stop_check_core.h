@@ -7,6 +7,7 @@
 #pragma once
 
 #include "controller/model/election_core.h"
+#include "stop/ruling_core.h"
 
 struct stop_check_partition {
         struct election_input state;
@@ -29,16 +30,6 @@ enum stop_risk {
 const char *stop_risk_name(enum stop_risk r); /* "safe" "one_copy_left" "below_min_isr" … */
 const char *stop_risk_help(enum stop_risk r); /* a sentence for people */
 
-/* What has to happen before this very risk is gone; a lesser one may remain. The likelier, the earlier. */
-enum stop_wait {
-        STOP_WAIT_NOTHING,  /* there is no risk */
-        STOP_WAIT_CATCH_UP, /* replicas that live get in sync: wait */
-        STOP_WAIT_DRAINED,  /* and brokers that drain come back, or their drain is undone: wait */
-        STOP_WAIT_OFFLINE,  /* and replicas that are dead, on a failed disk or on a sick broker return:
-                               somebody has to act */
-        STOP_WAIT_NEVER,    /* there are not enough replicas: RF <= min.insync.replicas, or RF = 1 */
-        N_STOP_WAITS,
-};
 const char *stop_wait_name(enum stop_wait w);
 
 struct stop_verdict {
@@ -86,3 +77,5 @@ enum stop_risk stop_check_worst(const struct stop_check *sum);
  * change that? RF = 1, one copy left and what can never be safe do not count here: waiting for them is in
  * vain. Returns how many partitions. */
 int32_t stop_check_worth_waiting(const struct stop_check *sum);
+/* The causes that concern partitions. It needs only the counts of @sum. */
+struct stop_facts stop_facts_of_partitions(const struct stop_check *sum);

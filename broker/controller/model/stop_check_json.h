@@ -4,7 +4,8 @@
 
 #include <jansson.h>
 
-#include "controller/model/ruling_json.h"
+#include "controller/model/stop_check_core.h"
+#include "stop/ruling_json.h"
 
 json_t *json_of_ids(const int32_t *ids, int32_t n);
 /* Adds to @check what follows from @sum and @facts, including the ruling for a stop with default settings. It

@@ -99,7 +99,7 @@ void print_slot(const struct doc_common *c)
 void print_staleness(const struct doc_common *c, const char *indent)
 {
         if (c->freshness == DOC_NO_CONTROLLER)
-                printf("%sthe cluster has no active controller: this is the last known state\n", indent);
+                printf("%s%s: this is the last known state\n", indent, stop_cause_text(CAUSE_NO_CONTROLLER));
         else if (c->freshness == DOC_NO_ZOOKEEPER)
                 printf("%sthe controller cannot reach ZooKeeper: this is the last known state\n", indent);
 }

@@ -4,7 +4,7 @@
 #include <jansson.h>
 
 #include "cli/roll/roll_core.h"
-#include "controller/model/ruling_core.h"
+#include "stop/ruling_core.h"
 
 struct roll_forecast {
         enum roll_result result; /* ROLL_OK, ROLL_NOT_YET or ROLL_HARM */

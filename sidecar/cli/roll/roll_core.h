@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #include "base/util.h"
-#include "controller/model/return_core.h"
+#include "stop/return_core.h"
 
 #define ROLL_BROKERS_MAX 256
 #define ROLL_UNKNOWN     (-1)

@@ -93,7 +93,7 @@ static bool ends_roll(const char *verdict, const char *result, enum stop_gap gap
         if (result && strcmp(result, "success") != 0 && strcmp(result, "exit-code") != 0)
                 return true;
         /* No later moment would be safer, and such a cluster must still be able to restart. */
-        return gap != GAP_NONE && gap != GAP_TOO_FEW_REPLICAS && gap != GAP_TOO_FEW_VOTERS;
+        return gap != GAP_NONE && !stop_gap_is_inherent(gap);
 }
 
 /* systemd's result and the drain's verdict. "none" is no sign of harm: the broker was drained before. */

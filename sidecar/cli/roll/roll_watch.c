@@ -91,7 +91,7 @@ int roll_parse_life(const json_t *body, int32_t id, int64_t *ret)
 static bool is_usable(struct roll_watch *w, const struct controller_result *r)
 {
         if (json_is_false(json_object_get(r->json, "controller_available")))
-                text_copy(w->trouble, sizeof(w->trouble), "the cluster has no active controller");
+                text_copy(w->trouble, sizeof(w->trouble), stop_cause_text(CAUSE_NO_CONTROLLER));
         else if (!r->doc)
                 text_copy(w->trouble, sizeof(w->trouble), r->message);
         else

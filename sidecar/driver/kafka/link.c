@@ -142,7 +142,7 @@ const struct kafka_node *kafka_controller(struct kafka *k)
 
         if (v->controller_available && to)
                 return to;
-        reason_format(&k->reply->why, "the cluster has no active controller");
+        reason_format(&k->reply->why, "%s", stop_cause_text(CAUSE_NO_CONTROLLER));
         return NULL;
 }
 

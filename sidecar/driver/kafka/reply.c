@@ -105,9 +105,11 @@ static void describe_doomed(const struct step *s, struct reason *ret)
 
 static void describe_slot(const struct kafka_round *round, struct reason *ret)
 {
-        reason_format(ret, "the drain slot is %s: %.700s",
-                      round->step.access == SLOT_UNUSABLE ? "unusable" : "unavailable",
-                      step_knows_slot(&round->step) ? "the cluster has no active controller"
+        bool is_unusable = round->step.access == SLOT_UNUSABLE;
+
+        reason_format(ret, "%s: %.700s",
+                      stop_cause_text(is_unusable ? CAUSE_SLOT_UNUSABLE : CAUSE_SLOT_UNAVAILABLE),
+                      step_knows_slot(&round->step) ? stop_cause_text(CAUSE_NO_CONTROLLER)
                                                     : round->slot_trouble.text);
 }
 
@@ -122,9 +124,6 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
         case CAUSE_SLOT_UNAVAILABLE:
                 describe_slot(k->round, ret);
                 break;
-        case CAUSE_NO_CONTROLLER:
-                reason_format(ret, "no active controller responds, so no leader can move");
-                break;
         case CAUSE_QUORUM:
         case CAUSE_TOO_FEW_VOTERS:
                 describe_quorum(s, ret);
@@ -136,14 +135,8 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                         reason_format(ret, "broker %" PRId32 " is registered at %s:%u but does not respond",
                                       n->id, n->host, n->port);
                 break;
-        case CAUSE_VOTER_BEHIND:
-                reason_format(ret,
-                              "controller %" PRId32
-                              " is behind the active controller, but may still be running",
-                              n->id);
-                break;
         case CAUSE_SETTINGS_UNKNOWN:
-                reason_format(ret, "min.insync.replicas is unknown: %.700s",
+                reason_format(ret, "%s: %.700s", stop_cause_text(cause),
                               k->round->failures[STEP_ASSESS].why.text);
                 break;
         case CAUSE_REPLICAS:
@@ -160,8 +153,10 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                                       ? "brokers in ZooKeeper mode do not report KRaft controllers"
                                       : "this version of Kafka does not report whether its voters are alive");
                 break;
+        case CAUSE_NO_CONTROLLER:
+        case CAUSE_VOTER_BEHIND:
         case CAUSE_CONTROLLER_STOPPED:
-                reason_format(ret, "%s", stop_gap_text(GAP_CONTROLLER_STOPPED));
+                reason_format(ret, "%s", stop_cause_text(cause));
                 break;
         default:
                 break;
@@ -271,14 +266,8 @@ static json_t *state_json(struct kafka *k)
 
 static json_t *wait_json(struct kafka *k)
 {
-        static const char *const slot_messages[N_STOP_CAUSES] = {
-                [CAUSE_QUEUED] = "the slot is reserved for a broker that has waited longer",
-                [CAUSE_SLOT_HELD] = "one broker stops at a time",
-                [CAUSE_SLOT_UNAVAILABLE] = "the drain slot is unavailable",
-                [CAUSE_SHUTDOWN_SPREADS] = "the other brokers are learning of the cluster shutdown",
-        };
         const struct step *s = &k->round->step;
-        bool for_slot = slot_messages[s->reply.ruling.cause] != NULL;
+        bool for_slot = stop_cause_is_slot(s->reply.ruling.cause);
         struct reason cause, slot = {""}, both;
 
         kafka_describe(k, s->reply.ruling.cause, &cause);
@@ -288,7 +277,7 @@ static json_t *wait_json(struct kafka *k)
                       slot.text);
         return json_pack("{s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "error", for_slot ? "slot_held" : "unsafe",
                          "message",
-                         for_slot ? slot_messages[s->reply.ruling.cause]
+                         for_slot ? stop_cause_text(s->reply.ruling.cause)
                                   : "stopping the broker is not safe yet",
                          "cause", text_json(slot.text[0] ? both.text : cause.text), "leaders_remaining",
                          s->remaining, "holder", kafka_holder_json(k, s->broker), "risks",
@@ -358,7 +347,7 @@ int kafka_reply(struct kafka *k)
                 describe_slot(k->round, &k->reply->why);
                 return s->access == SLOT_UNUSABLE ? -EACCES : -EREMOTEIO;
         case REPLY_NO_CONTROLLER:
-                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
+                return kafka_fail(k, -EHOSTDOWN, "%s", stop_cause_text(CAUSE_NO_CONTROLLER));
         case REPLY_UNKNOWN_NODE:
                 return kafka_reject_unknown(k);
         case REPLY_NEEDS_ID:

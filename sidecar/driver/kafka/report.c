@@ -397,7 +397,7 @@ static int try_slot(struct kafka *k)
 static int reject_absent(struct kafka *k, const struct kafka_node *n)
 {
         if (!k->round->view.controller_available)
-                return kafka_fail(k, -EHOSTDOWN, "the cluster has no active controller");
+                return kafka_fail(k, -EHOSTDOWN, "%s", stop_cause_text(CAUSE_NO_CONTROLLER));
         if (n || !k->round->view.migrating)
                 return kafka_reject_unknown(k);
         kafka_describe(k, CAUSE_QUORUM_UNKNOWN, &k->reply->why);

@@ -19,9 +19,9 @@
  *   held, left --(undo, --force of another node, lease expiry)--> released */
 #pragma once
 
-#include "controller/model/queue_core.h"
-#include "controller/model/return_core.h"
-#include "controller/model/ruling_core.h"
+#include "stop/queue_core.h"
+#include "stop/return_core.h"
+#include "stop/ruling_core.h"
 #include "driver/kafka/orders_core.h"
 
 /* How long --force and a cluster shutdown also apply to the stops that follow. */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text.h"
-#include "controller/model/ruling_json.h"
+#include "stop/ruling_json.h"
 #include "driver/kafka/step_internal.h"
 
 #define ANNOUNCE_MS   5000

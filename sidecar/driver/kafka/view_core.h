@@ -3,7 +3,7 @@
  * A view borrows the snapshot and the responses that it was built from. Its own arrays live in an arena. */
 #pragma once
 
-#include "controller/model/host_stop_core.h"
+#include "stop/host_stop_core.h"
 #include "controller/model/stop_check_core.h"
 #include "driver/kafka/snapshot_core.h"
 #include "wire/api_versions.h"

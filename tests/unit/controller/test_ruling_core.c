@@ -5,8 +5,8 @@
 
 #include <cmocka.h>
 
-#include "controller/model/queue_core.h"
-#include "controller/model/ruling_json.h"
+#include "stop/queue_core.h"
+#include "stop/ruling_json.h"
 
 static struct ruling rule(enum stop_cause a, enum stop_cause b, struct stop_policy policy)
 {

@@ -1,4 +1,4 @@
-#include "controller/model/host_stop_core.h"
+#include "stop/host_stop_core.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "controller/model/queue_core.h"
+#include "stop/queue_core.h"
 
 #include <assert.h>
 #include <stdlib.h>

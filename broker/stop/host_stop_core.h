@@ -4,7 +4,7 @@
  * the driver adds it to the facts of the ruling. Zeroed, it describes the stop of a single node. */
 #pragma once
 
-#include "controller/model/ruling_core.h"
+#include "stop/ruling_core.h"
 
 #define HOST_NEIGHBOURS_MAX 15
 #define HOST_QUERY_SIZE     256

@@ -1,4 +1,4 @@
-#include "controller/model/return_core.h"
+#include "stop/return_core.h"
 
 #include <assert.h>
 

@@ -1,4 +1,4 @@
-#include "controller/model/ruling_core.h"
+#include "stop/ruling_core.h"
 
 #include <assert.h>
 
@@ -9,31 +9,6 @@ enum effect {
         REJECTS_LAST, /* waiting cannot end this cause, but it can still end the others */
         DELAYS,
         REJECTS,
-};
-
-static const enum stop_gap gaps[N_STOP_CAUSES] = {
-        [CAUSE_VOTER_BEHIND] = GAP_UNCHECKED,
-        [CAUSE_SLOT_HELD] = GAP_NO_SLOT,
-        [CAUSE_CONTROLLER_STOPPED] = GAP_CONTROLLER_STOPPED,
-        [CAUSE_ZOOKEEPER_STOPPED] = GAP_CONTROLLER_STOPPED,
-        [CAUSE_NO_CONTROLLER] = GAP_UNCHECKED,
-        [CAUSE_SETTINGS_UNKNOWN] = GAP_UNCHECKED,
-        [CAUSE_QUORUM] = GAP_UNSAFE,
-        [CAUSE_BROKER_SILENT] = GAP_UNCHECKED,
-        [CAUSE_REPLICAS] = GAP_UNSAFE,
-        [CAUSE_CLUSTER_HEALTH] = GAP_UNSAFE,
-        [CAUSE_ZOOKEEPER_QUORUM] = GAP_UNSAFE,
-        [CAUSE_SLOT_UNAVAILABLE] = GAP_NO_SLOT,
-        [CAUSE_LEADERS_RETURNING] = GAP_NO_SLOT,
-        [CAUSE_QUEUED] = GAP_NO_SLOT,
-        [CAUSE_HOST_UNKNOWN] = GAP_UNCHECKED,
-        [CAUSE_QUORUM_UNKNOWN] = GAP_QUORUM_UNKNOWN,
-        [CAUSE_TOO_FEW_REPLICAS] = GAP_TOO_FEW_REPLICAS,
-        [CAUSE_SLOT_UNUSABLE] = GAP_NO_SLOT,
-        [CAUSE_TOO_FEW_VOTERS] = GAP_TOO_FEW_VOTERS,
-        [CAUSE_TOO_FEW_ZOOKEEPERS] = GAP_TOO_FEW_VOTERS,
-        [CAUSE_SINGLE_REPLICA] = GAP_SINGLE_REPLICA,
-        [CAUSE_BUDGET] = GAP_NOT_DRAINED,
 };
 
 static bool holds(const struct stop_facts *f, enum stop_cause cause)
@@ -138,7 +113,7 @@ struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy pol
                 enum effect effect = effect_of(cause, facts, policy);
 
                 if (effect != IGNORED)
-                        ruling.gap = MAX(ruling.gap, gaps[cause]);
+                        ruling.gap = MAX(ruling.gap, stop_cause_gap(cause));
                 if (effect > greatest) {
                         greatest = effect;
                         ruling.cause = cause;
@@ -160,41 +135,6 @@ bool stop_is_harmless(const struct stop_facts *facts)
 bool stop_waits_for_slot(const struct stop_facts *facts)
 {
         return holds(facts, CAUSE_SLOT_HELD) || holds(facts, CAUSE_QUEUED);
-}
-
-/* Of the partitions with @risk, and no harder than @limit. */
-static enum stop_wait hardest_cure(const struct stop_check *sum, enum stop_risk risk, enum stop_wait limit)
-{
-        for (enum stop_wait cure = limit; cure > STOP_WAIT_NOTHING; cure--)
-                if (sum->by_wait[risk][cure] > 0)
-                        return cure;
-        return STOP_WAIT_NOTHING;
-}
-
-static enum stop_wait outage_cure(const struct stop_check *sum, enum stop_wait limit)
-{
-        enum stop_wait cure =
-                MAX(hardest_cure(sum, STOP_UNAVAILABLE, limit), hardest_cure(sum, STOP_BELOW_MIN_ISR, limit));
-
-        /* No risk is listed for a replica that has only failed to respond so far. */
-        return cure == STOP_WAIT_NOTHING ? STOP_WAIT_CATCH_UP : cure;
-}
-
-struct stop_facts stop_facts_of_partitions(const struct stop_check *sum)
-{
-        int64_t affected = (int64_t)sum->by_risk[STOP_UNAVAILABLE] + sum->by_risk[STOP_BELOW_MIN_ISR];
-        struct stop_facts f = {0};
-
-        if (sum->gate > 0 || sum->unconfirmed > 0)
-                f.cure[CAUSE_REPLICAS] = outage_cure(sum, STOP_WAIT_OFFLINE);
-        if (sum->doomed > 0)
-                f.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
-        if (affected > (int64_t)sum->gate + sum->doomed)
-                f.cure[CAUSE_OUTAGE] = outage_cure(sum, STOP_WAIT_NEVER);
-        if (sum->by_risk[STOP_SINGLE_REPLICA] > 0)
-                f.cure[CAUSE_SINGLE_REPLICA] = STOP_WAIT_NEVER;
-        f.cure[CAUSE_ONE_COPY] = hardest_cure(sum, STOP_ONE_COPY, STOP_WAIT_NEVER);
-        return f;
 }
 
 bool ruling_may_join(const struct join_facts *f)

@@ -6,55 +6,7 @@
 #pragma once
 
 #include "base/util.h"
-#include "controller/model/stop_check_core.h"
-
-/* Of several causes with the same effect, a ruling names the first. */
-enum stop_cause {
-        CAUSE_NONE,
-        CAUSE_CLUSTER_SHUTDOWN,
-        CAUSE_OFFLINE,
-        CAUSE_SHUTDOWN_SPREADS, /* the other sidecars have yet to read of a cluster shutdown */
-        CAUSE_VOTER_BEHIND,     /* the node looks offline, but may be a running controller */
-        CAUSE_SLOT_HELD,
-        CAUSE_CONTROLLER_STOPPED, /* the only controller has stopped with the broker's host */
-        CAUSE_ZOOKEEPER_STOPPED,  /* the same for a server that ZooKeeper's quorum needs */
-        CAUSE_NO_CONTROLLER,
-        CAUSE_SETTINGS_UNKNOWN,
-        CAUSE_QUORUM,
-        CAUSE_BROKER_SILENT,
-        CAUSE_REPLICAS,       /* partitions would go offline or below min.insync.replicas, unless it waits */
-        CAUSE_CLUSTER_HEALTH, /* the cluster objects for a reason of its own */
-        CAUSE_ZOOKEEPER_QUORUM, /* the ensemble needs the server that stops with the broker's host */
-        CAUSE_SLOT_UNAVAILABLE,
-        CAUSE_LEADERS_RETURNING, /* the slot's holder lacks nothing but its leaders */
-        CAUSE_QUEUED,            /* the slot is free, but it is an earlier waiter's turn */
-        CAUSE_HOST_UNKNOWN,      /* what else stops with the host, or whether ZooKeeper survives that */
-        CAUSE_QUORUM_UNKNOWN,
-        CAUSE_TOO_FEW_REPLICAS, /* replicated partitions that no stop of the broker leaves writable */
-        CAUSE_SLOT_UNUSABLE,
-        CAUSE_TOO_FEW_VOTERS,
-        CAUSE_TOO_FEW_ZOOKEEPERS,
-        CAUSE_SINGLE_REPLICA,
-        CAUSE_BUDGET, /* the drain would take longer than the caller allows */
-        CAUSE_OUTAGE, /* partitions that are as badly off while the broker runs */
-        CAUSE_ONE_COPY,
-        N_STOP_CAUSES
-};
-
-/* The protection that a stop lacks. Of several, a ruling names the last. */
-enum stop_gap {
-        GAP_NONE,
-        GAP_NOT_DRAINED,
-        GAP_SINGLE_REPLICA,
-        GAP_TOO_FEW_VOTERS,
-        GAP_TOO_FEW_REPLICAS,
-        GAP_NO_SLOT,
-        GAP_UNCHECKED,
-        GAP_QUORUM_UNKNOWN,
-        GAP_UNSAFE,
-        GAP_CONTROLLER_STOPPED,
-        N_STOP_GAPS
-};
+#include "stop/causes.h"
 
 struct stop_facts {
         enum stop_wait cure[N_STOP_CAUSES]; /* what ends each cause; STOP_WAIT_NOTHING: it does not hold */
@@ -84,8 +36,6 @@ struct ruling {
 };
 
 struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy policy);
-/* The causes that concern partitions. It needs only the counts of @sum. */
-struct stop_facts stop_facts_of_partitions(const struct stop_check *sum);
 /* The member `safe` of a check: nothing but its turn keeps the broker from stopping. */
 bool stop_is_harmless(const struct stop_facts *facts);
 /* Its member `waits_for_slot`. */

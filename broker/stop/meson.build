@@ -1,0 +1,4 @@
+stop_lib = static_library('stop',
+    files('causes.c', 'host_stop_core.c', 'queue_core.c', 'return_core.c', 'ruling_core.c', 'ruling_json.c'),
+    include_directories: inc, dependencies: [base_dep, json_dep])
+stop_dep = declare_dependency(link_with: stop_lib, dependencies: [base_dep, json_dep])
