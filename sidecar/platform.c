@@ -9,7 +9,7 @@
 int platform_check(const struct sidecar_config *c, char **ret_error)
 {
         json_auto_t *unit = NULL;
-        struct drain_params params;
+        int64_t wanted_ms = wait_deadline_ms(&c->limits, 0);
         struct reason ignored;
         char name[320];
         int64_t limit_ms;
@@ -20,14 +20,13 @@ int platform_check(const struct sidecar_config *c, char **ret_error)
         if (c->broker_unit[0] == '\0' || unit_load(name, &unit, &ignored) < 0)
                 return 0; /* no systemd here, or none that tells */
         limit_ms = json_get_int(unit, "TimeoutStopUSec", INT64_MAX) / 1000;
-        sidecar_config_params(c, 0, &params); /* 0 stands for all that stop.timeout leaves */
         /* Where ExecStop= may speak to systemd it extends the limit itself (L6), up to stop.timeout. */
-        if (!unit_timeout_is_fixed(unit) || params.deadline_ms <= limit_ms)
+        if (!unit_timeout_is_fixed(unit) || wanted_ms <= limit_ms)
                 return 0;
         return config_problem(
                 ret_error,
                 "drain.deadline (%" PRId64 " s) is longer than TimeoutStopSec= of %s (%" PRId64
                 " s): systemd would kill the drain first; set NotifyAccess=exec in the unit, which lets "
                 "the drain extend the timeout, or shorten the deadline",
-                params.deadline_ms / 1000, c->broker_unit, limit_ms / 1000);
+                wanted_ms / 1000, c->broker_unit, limit_ms / 1000);
 }

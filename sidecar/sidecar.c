@@ -69,36 +69,20 @@ static void note_disk(struct sidecar *s, const char *path, int error)
 /* Also when its deadline is another one by the wall clock: it was given more time, or the clock was set. */
 static bool is_written(const struct active_drain *old, const struct active_drain *a)
 {
-        int64_t slack_ms = drain_terms_are_open(a->terms) ? EXTENDED_MS : CLOCK_SET_MS;
+        int64_t slack_ms = drain_terms_are_open(a->request.terms) ? EXTENDED_MS : CLOCK_SET_MS;
+        json_auto_t *was = stop_request_to_json(&old->request), *is = stop_request_to_json(&a->request);
 
-        return memcmp(&old->terms, &a->terms, sizeof(a->terms)) == 0 &&
-               strcmp(old->drain_id, a->drain_id) == 0 && old->epoch == a->epoch &&
-               old->intent == a->intent && llabs(old->deadline_real_ms - a->deadline_real_ms) < slack_ms &&
-               old->replace == a->replace && old->force == a->force && old->cluster_stop == a->cluster_stop &&
-               old->before_stop == a->before_stop;
+        return json_equal(was, is) && llabs(old->deadline_real_ms - a->deadline_real_ms) < slack_ms;
 }
 
 static void save_active(struct sidecar *s, const struct drain_status *st)
 {
-        struct drain_job force = drain_run_force(s->run);
         int64_t now_ms = clock_real_ms();
-        struct active_drain a = {
-                .broker = st->broker,
-                .epoch = st->epoch,
-                .intent = st->intent,
-                .started_real_ms = MIN(st->started_real_ms, now_ms),
-                .deadline_real_ms = now_ms + st->deadline_in_ms,
-                .replace = force.replace,
-                .terms = force.terms,
-                .force = force.force,
-                .cluster_stop = force.cluster_stop,
-                .before_stop = force.before_stop,
-        };
+        struct active_drain a = {*drain_run_request(s->run), st->broker, now_ms + st->deadline_in_ms};
         int r;
 
-        memcpy(a.drain_id, st->drain_id, sizeof(a.drain_id));
-        memcpy(a.reason, st->reason, sizeof(a.reason));
-        memcpy(a.requested_by, st->requested_by, sizeof(a.requested_by));
+        a.request.epoch = st->epoch;
+        a.request.started_real_ms = MIN(st->started_real_ms, now_ms);
         if (is_written(&s->written, &a))
                 return;
         r = active_drain_write(s->active_path, &a);
@@ -114,7 +98,7 @@ static void save_end(struct sidecar *s, const struct drain_status *st)
         r = active_drain_remove(s->active_path);
         if (r < 0)
                 note_disk(s, s->active_path, r);
-        s->written.drain_id[0] = '\0';
+        s->written.request.drain_id[0] = '\0';
 }
 
 /* What is being undone is neither taken up again nor kept by the next sidecar, should this one die meanwhile.
@@ -123,7 +107,7 @@ static void forget_drain(struct sidecar *s)
 {
         note_disk(s, s->active_path, active_drain_remove(s->active_path));
         note_disk(s, s->last_path, active_drain_remove(s->last_path));
-        s->written.drain_id[0] = '\0';
+        s->written.request.drain_id[0] = '\0';
 }
 
 static void end_drain(struct sidecar *s, const struct drain_status *st)
@@ -188,7 +172,8 @@ static void leave(struct sidecar *s)
 /* A wait without a limit must not hold up this unit's stop. Its hook continues without the sidecar. */
 static bool delays_exit(const struct sidecar *s, const struct drain_status *st)
 {
-        bool is_long = drain_terms_are_open(st->terms) && st->elapsed_ms > s->config->drain_deadline_ms;
+        bool is_long =
+                drain_terms_are_open(st->terms) && st->elapsed_ms > wait_deadline_ms(&s->config->limits, 0);
 
         return drain_phase_is_active(st->state) && !st->terms.blocks && !is_long;
 }
@@ -279,29 +264,12 @@ static const char *wrong_broker(struct sidecar *s, const json_t *request)
 
 static json_t *do_drain(struct sidecar *s, const json_t *request)
 {
-        struct drain_job job = {
-                .drain_id = json_get_text(request, "drain_id"),
-                .reason = json_get_text(request, "reason"),
-                .requested_by = json_get_text(request, "requested_by"),
-                .epoch = json_get_int(request, "epoch", DRAIN_UNKNOWN),
-                .deadline_ms = MAX(json_get_int(request, "deadline_ms", 0), INT64_C(0)),
-                .replace = json_get_flag(request, "replace"),
-                .terms = drain_terms_from_json(request),
-                .force = json_get_flag(request, "force"),
-                .cluster_stop = json_get_flag(request, "cluster_shutdown"),
-                .before_stop = json_get_flag(request, "before_stop"),
-                .local_stop = json_get_flag(request, "local_stop"),
-                .main_pid = json_get_int(request, "main_pid", 0),
-                .invocation_id = json_get_text(request, "invocation_id"),
-        };
-        struct host_stop host;
+        struct stop_request job;
+        const char *error = stop_request_from_json(request, &job);
         int r;
 
-        if (stop_intent_parse(json_string_value(json_object_get(request, "intent")), &job.intent) < 0)
-                return error_line("bad_intent");
-        if (host_stop_parse(json_string_value(json_object_get(request, "host")), NULL, NULL, &host) < 0)
-                return error_line("bad_host");
-        job.host = host.scope;
+        if (error)
+                return error_line(error);
         r = drain_run_start(s->run, &job);
         if (r == -EBUSY)
                 return error_line("undoing");
@@ -397,12 +365,12 @@ static void on_request(struct control_peer *p, const json_t *request, void *user
  * done, or joins it, and supplies the intent: logind's signal is the same for reboot and poweroff. */
 static void on_shutdown(bool begins, void *userdata)
 {
-        struct drain_job job = {.reason = "shutdown of the host",
-                                .requested_by = SHUTDOWN_ASKS,
-                                .host = HOST_GOES_DOWN,
-                                .epoch = DRAIN_UNKNOWN,
-                                .before_stop = true,
-                                .intent = STOP_INTENT_UNDECIDED};
+        struct stop_request job = {.reason = "shutdown of the host",
+                                   .requested_by = SHUTDOWN_ASKS,
+                                   .host = HOST_GOES_DOWN,
+                                   .epoch = DRAIN_UNKNOWN,
+                                   .before_stop = true,
+                                   .intent = STOP_INTENT_UNDECIDED};
         struct sidecar *s = userdata;
 
         if (!begins) {
@@ -521,7 +489,6 @@ static void on_signal(int signo, void *userdata)
 static int resume(struct sidecar *s)
 {
         struct active_drain a;
-        struct drain_job job;
         int64_t left_ms;
         int r;
 
@@ -534,32 +501,20 @@ static int resume(struct sidecar *s)
         if (r == 0 && left_ms <= 0)
                 r = -ETIME;
         /* D2: which incarnation was to be drained is not known, and this may be the next one. */
-        if (r == 0 && a.epoch == DRAIN_UNKNOWN)
+        if (r == 0 && a.request.epoch == DRAIN_UNKNOWN)
                 r = -ESTALE;
         if (r < 0) {
                 slog_warning("resume-impossible", "cannot resume the recorded drain",
                              SL_STR("path", s->active_path), SL_ERR(r));
                 return active_drain_remove(s->active_path);
         }
-        job = (struct drain_job){
-                .drain_id = a.drain_id,
-                .reason = a.reason,
-                .requested_by = a.requested_by,
-                .epoch = a.epoch,
-                .intent = a.intent,
-                .terms = a.terms,
-                .deadline_ms = a.terms.elastic ? 0 : left_ms,
-                .started_real_ms = a.started_real_ms,
-                .replace = a.replace,
-                .force = a.force,
-                .cluster_stop = a.cluster_stop,
-                .before_stop = a.before_stop,
-        };
-        slog_notice("drain-resumed", "resuming the previously active drain", SL_STR("drain_id", a.drain_id),
-                    SL_INT("broker", a.broker), SL_INT("left_ms", left_ms));
+        a.request.deadline_ms = a.request.terms.elastic ? 0 : left_ms;
+        slog_notice("drain-resumed", "resuming the previously active drain",
+                    SL_STR("drain_id", a.request.drain_id), SL_INT("broker", a.broker),
+                    SL_INT("left_ms", left_ms));
         if (a.broker >= 0 && (s->config->broker_id < 0 || s->config->id_from_name))
                 drain_run_set_broker(s->run, a.broker);
-        return drain_run_start(s->run, &job);
+        return drain_run_start(s->run, &a.request);
 }
 
 static int make_paths(struct sidecar *s)

@@ -124,6 +124,16 @@ struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy pol
         return ruling;
 }
 
+struct ruling ruling_of_refusal(struct ruling reported, bool for_slot)
+{
+        bool refuses = reported.decision == RULING_WAIT || reported.decision == RULING_REJECT;
+        enum stop_cause cause = for_slot ? CAUSE_SLOT_HELD : CAUSE_REPLICAS;
+
+        if (refuses && stop_cause_is_slot(reported.cause) == for_slot)
+                return reported;
+        return (struct ruling){RULING_WAIT, cause, MAX(reported.gap, stop_cause_gap(cause))};
+}
+
 bool stop_is_harmless(const struct stop_facts *facts)
 {
         const struct stop_policy policy = {

@@ -36,6 +36,9 @@ struct ruling {
 };
 
 struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy policy);
+/* The ruling behind a refusal whose error code says that the stop waits @for_slot, or else until it is safe.
+ * An earlier controller has @reported none, and a later one rules without the request's `replace`. */
+struct ruling ruling_of_refusal(struct ruling reported, bool for_slot);
 /* The member `safe` of a check: nothing but its turn keeps the broker from stopping. */
 bool stop_is_harmless(const struct stop_facts *facts);
 /* Its member `waits_for_slot`. */

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "core/patience_core.h"
+#include "core/wait_core.h"
 
 #define QUEUE_FRONT      8    /* waiters that poll at the full rate */
 #define FAR_BACK_POLL_MS 2000 /* added for the others, which must still notice a cluster shutdown */
@@ -172,6 +172,11 @@ static bool waits(const struct drain *d)
         return drain_phase_is_waiting(d->state);
 }
 
+static enum drain_call first_call(const struct drain *d)
+{
+        return wait_looks_first(d) ? DRAIN_CALL_LOOK : DRAIN_CALL_PUT;
+}
+
 /* A round asks the controller and the broker once each; it is over when both have answered or failed. */
 static void start_round(struct drain *d, struct drain_effects *fx)
 {
@@ -186,28 +191,23 @@ static void start_round(struct drain *d, struct drain_effects *fx)
                 return;
         }
         /* R27: incomplete means wait and ask again. PUT is idempotent (D1), so asking again is free. */
-        if (d->state == DRAIN_REQUESTING || waits(d) || d->ask_anew ||
-            d->controller_state == CONTROLLER_INCOMPLETE)
+        if (d->state == DRAIN_REQUESTING || waits(d))
+                call = first_call(d);
+        else if (d->ask_anew || d->controller_state == CONTROLLER_INCOMPLETE)
                 call = DRAIN_CALL_PUT;
         d->ask_anew = false;
         start_call(d, call, fx);
         ask_broker(d, fx);
 }
 
-/* Policy `abort` undoes at the end of the budget, with the platform's limit near. Whoever asks for it has
- * time to wait for the next controller: until there is one, the broker stays out of duty. */
 static void start_undo(struct drain *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx)
 {
-        int64_t budget_ms = d->params.undo_ms;
-
-        if (why == DRAIN_WHY_UNDONE)
-                budget_ms = MAX(budget_ms, d->params.no_controller_ms);
         drop_calls(d, fx);
         if (d->started_ms == 0 || drain_phase_is_ended(d->state))
                 d->started_ms = now_ms;
         d->why = why;
         d->contact_ms = now_ms;
-        d->deadline_ms = now_ms + budget_ms;
+        wait_start_undo(d, why == DRAIN_WHY_UNDONE, now_ms);
         d->backoff_ms = 0;
         set_state(d, DRAIN_UNDOING);
         start_round(d, fx);
@@ -243,25 +243,12 @@ static void give_up_without_controller(struct drain *d, int64_t now_ms, struct d
                 end(d, DRAIN_NO_CONTROLLER, DRAIN_WHY_NO_CONTROLLER, now_ms, fx);
 }
 
-/* L4: what has one replica is led to the end; whoever chose to wait waits until somebody gives it another
- * one. */
-static bool waits_for_single(const struct drain *d)
-{
-        /* A failed hook would not prevent the stop, so one that blocks waits instead of refusing. */
-        bool wanted =
-                d->params.single == SINGLE_WAIT || (d->params.single == SINGLE_REFUSE && drain_blocks(d));
-        bool otherwise_ready =
-                d->controller_state == CONTROLLER_CLEARED || (d->remaining == 0 && d->leaders == 0);
-
-        return wanted && otherwise_ready && (d->rf1_led > 0 || d->own_single > 0);
-}
-
 /* What the deadline ended: a wait for somebody else, who then is the reason, or the drain itself. */
 static enum drain_why why_too_late(const struct drain *d)
 {
         if (waits(d))
                 return d->why;
-        return waits_for_single(d) ? DRAIN_WHY_SINGLE : DRAIN_WHY_DEADLINE;
+        return wait_withholds_verdict(d) ? wait_why(wait_own_ruling(d).cause) : DRAIN_WHY_DEADLINE;
 }
 
 static bool never_reached(const struct drain *d)
@@ -272,18 +259,15 @@ static bool never_reached(const struct drain *d)
 /* Every budget, on every event. */
 static void check_budgets(struct drain *d, int64_t now_ms, struct drain_effects *fx)
 {
-        bool undoing = d->state == DRAIN_UNDOING;
+        enum wait_end expired = wait_judge(d, now_ms);
 
-        if (now_ms >= drain_limit_ms(d) && undoing)
+        if (expired == WAIT_DEADLINE && d->state == DRAIN_UNDOING)
                 end(d, DRAIN_ABORTED, DRAIN_WHY_UNDO_FAILED, now_ms, fx);
-        else if (now_ms >= drain_limit_ms(d) && never_reached(d))
+        else if (expired == WAIT_NO_CONTROLLER || (expired == WAIT_DEADLINE && never_reached(d)))
                 give_up_without_controller(d, now_ms, fx);
-        else if (now_ms >= drain_limit_ms(d))
+        else if (expired == WAIT_DEADLINE)
                 apply_policy(d, why_too_late(d), now_ms, fx);
-        else if (!undoing && now_ms >= patience_contact_limit_ms(d))
-                give_up_without_controller(d, now_ms, fx);
-        else if (!undoing && d->silent_ms != DRAIN_NEVER &&
-                 now_ms - d->silent_ms >= d->params.broker_silent_ms)
+        else if (expired == WAIT_BROKER_SILENT)
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
 }
 
@@ -344,7 +328,10 @@ static void compare_views(struct drain *d, int64_t now_ms)
 /* Moving the leaders in a hurry does not make the stop safe, so that is no success. */
 static void succeed(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
 {
-        if (d->hurried && !d->params.overruled && d->ruling.gap >= GAP_UNCHECKED)
+        bool ran_out_of_time = d->hurried && !d->params.overruled;
+
+        d->ruling.gap = MAX(d->ruling.gap, wait_own_ruling(d).gap);
+        if (ran_out_of_time && stop_gap_may_be_unsafe(d->ruling.gap))
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
         else
                 end(d, verdict, DRAIN_WHY_NONE, now_ms, fx);
@@ -353,9 +340,9 @@ static void succeed(struct drain *d, enum drain_phase verdict, int64_t now_ms, s
 static void judge_round(struct drain *d, int64_t now_ms, struct drain_effects *fx)
 {
         compare_views(d, now_ms);
-        if (waits_for_single(d))
-                d->why = DRAIN_WHY_SINGLE;
-        if (waits_for_single(d) || !both_views_are_zero(d, now_ms)) {
+        if (wait_withholds_verdict(d))
+                d->why = why_too_late(d);
+        if (wait_withholds_verdict(d) || !both_views_are_zero(d, now_ms)) {
                 if (d->state == DRAIN_CONFIRMING)
                         set_state(d, DRAIN_DRAINING);
         } else if (d->state == DRAIN_DRAINING) {
@@ -388,7 +375,7 @@ static void finish_round(struct drain *d, const struct drain_event *ev, int64_t 
 {
         if (d->state == DRAIN_REQUESTING && d->failures == 0) {
                 /* The broker was asked who it is first, so that the request names its incarnation (D2). */
-                start_call(d, DRAIN_CALL_PUT, fx);
+                start_call(d, first_call(d), fx);
                 return;
         }
         if (d->state == DRAIN_DRAINING || d->state == DRAIN_CONFIRMING)
@@ -403,10 +390,10 @@ static void note_counts(struct drain *d, const struct drain_event *ev, int64_t n
 
         if (d->initial == DRAIN_UNKNOWN) {
                 d->initial = remaining;
-                patience_note_progress(d, now_ms);
+                wait_note_progress(d, now_ms);
         }
         if (d->remaining == DRAIN_UNKNOWN || remaining < d->remaining || ev->controller.moved > d->moved)
-                patience_note_progress(d, now_ms);
+                wait_note_progress(d, now_ms);
         if (d->state == DRAIN_CONFIRMING && remaining != 0)
                 set_state(d, DRAIN_DRAINING);
         d->remaining = d->round_remaining = remaining;
@@ -464,13 +451,6 @@ static bool was_cancelled(const struct drain *d, enum drain_call call, const str
                ev->controller.generation == d->generation;
 }
 
-/* L4: only at the beginning; what has moved by then is not given back for a topic that was created since. */
-static bool refuses_single(const struct drain *d, int32_t led)
-{
-        return d->params.single == SINGLE_REFUSE && d->initial == DRAIN_UNKNOWN && led > 0 &&
-               !drain_blocks(d);
-}
-
 /* A broker epoch also ends when the ZooKeeper session expires. The process then registers again and still has
  * to be drained, so as long as it responds, its own response decides (on_broker_epoch()). */
 static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
@@ -492,8 +472,47 @@ static bool leaders_are_stranded(const struct drain_event *ev)
 {
         bool is_stuck = ev->controller.state == CONTROLLER_INCOMPLETE && ev->controller.remaining > 0;
 
-        return is_stuck && ev->with_neighbours && ev->ruling.decision == RULING_GO &&
-               ev->ruling.gap >= GAP_TOO_FEW_REPLICAS;
+        bool is_accepted = ev->ruling.decision == RULING_GO &&
+                           (ev->ruling.gap == GAP_TOO_FEW_REPLICAS || stop_gap_may_be_unsafe(ev->ruling.gap));
+
+        return is_stuck && ev->with_neighbours && is_accepted;
+}
+
+/* D3: nothing failed; it is somebody else's turn. A fixed deadline goes on meanwhile (L2). */
+static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+{
+        enum drain_phase to = stop_cause_is_slot(d->ruling.cause) ? DRAIN_WAITING : DRAIN_WAITING_SAFE;
+
+        d->contact_ms = now_ms;
+        d->failures = d->tried = 0;
+        d->backoff_ms = 0;
+        d->zookeeper_down = false;
+        if (ev->controller.remaining != DRAIN_UNKNOWN)
+                d->remaining = ev->controller.remaining;
+        d->why = wait_why(d->ruling.cause);
+        if (wait_refuses(d, d->ruling)) {
+                end(d, DRAIN_INCOMPLETE, d->why, now_ms, fx);
+                return;
+        }
+        if (d->state == DRAIN_DRAINING || d->state == DRAIN_CONFIRMING)
+                set_state(d, DRAIN_REQUESTING); /* we had it, and it was taken from us */
+        if (d->state == to)
+                return;
+        set_state(d, to);
+        /* too little time to wait even for the next poll */
+        if (to == DRAIN_WAITING_SAFE && drain_must_force(d, now_ms) &&
+            wait_own_ruling(d).decision == RULING_GO)
+                start_call(d, DRAIN_CALL_PUT, fx);
+}
+
+static void on_look(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
+{
+        d->rf1_led = ev->controller.rf1_led;
+        d->ruling = wait_own_ruling(d);
+        if (d->ruling.decision == RULING_GO)
+                start_call(d, DRAIN_CALL_PUT, fx);
+        else
+                on_wait(d, ev, now_ms, fx);
 }
 
 static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
@@ -513,15 +532,15 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
                 on_epoch_over(d, DRAIN_STALE, now_ms, fx);
         } else if (state == CONTROLLER_CLUSTER_STOP) {
                 end(d, DRAIN_CLUSTER_STOP, DRAIN_WHY_NONE, now_ms, fx);
+        } else if (call == DRAIN_CALL_LOOK) {
+                on_look(d, ev, now_ms, fx);
         } else if (was_cancelled(d, call, ev)) {
                 end(d, DRAIN_ABORTED, DRAIN_WHY_CANCELLED, now_ms, fx);
         } else if (state == CONTROLLER_NONE || state == CONTROLLER_CANCELLED || state == CONTROLLER_WAITING) {
                 request_again(d, call, ev->random, fx);
-        } else if (refuses_single(d, ev->controller.rf1_led)) {
-                start_undo(d, DRAIN_WHY_SINGLE, now_ms, fx);
         } else {
                 note_counts(d, ev, now_ms);
-                if (state == CONTROLLER_CLEARED && !waits_for_single(d)) {
+                if (state == CONTROLLER_CLEARED && !wait_withholds_verdict(d)) {
                         succeed(d, DRAIN_CLEARED, now_ms, fx);
                 } else if (leaders_are_stranded(ev)) {
                         end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
@@ -561,32 +580,6 @@ static void on_refused(struct drain *d, enum drain_call call, uint32_t random, i
         }
 }
 
-/* D3: nothing failed; it is somebody else's turn. A fixed deadline goes on meanwhile (L2). */
-static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
-{
-        enum drain_phase to = ev->slot_held ? DRAIN_WAITING : DRAIN_WAITING_SAFE;
-
-        d->contact_ms = now_ms;
-        d->failures = d->tried = 0;
-        d->backoff_ms = 0;
-        d->zookeeper_down = false;
-        if (ev->controller.remaining != DRAIN_UNKNOWN)
-                d->remaining = ev->controller.remaining;
-        d->why = ev->slot_held ? DRAIN_WHY_SLOT : DRAIN_WHY_UNSAFE;
-        if (!ev->slot_held && d->params.unsafe == DRAIN_UNSAFE_REFUSE && !drain_blocks(d)) {
-                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
-                return;
-        }
-        if (d->state == DRAIN_DRAINING || d->state == DRAIN_CONFIRMING)
-                set_state(d, DRAIN_REQUESTING); /* we had it, and it was taken from us */
-        if (d->state == to)
-                return;
-        set_state(d, to);
-        if (to == DRAIN_WAITING_SAFE &&
-            drain_must_force(d, now_ms)) /* too little time to wait even for the next poll */
-                start_call(d, DRAIN_CALL_PUT, fx);
-}
-
 static void on_refusal(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                        struct drain_effects *fx)
 {
@@ -596,7 +589,7 @@ static void on_refusal(struct drain *d, const struct drain_event *ev, int64_t no
 
         d->call = DRAIN_CALL_NONE;
         d->http_status = ev->http_status;
-        if ((ev->slot_held || ev->unsafe) && d->state != DRAIN_UNDOING) {
+        if (meaning == MEANS_THROTTLED && ev->ruling.decision != RULING_NONE && d->state != DRAIN_UNDOING) {
                 on_wait(d, ev, now_ms, fx);
         } else if (ev->drain_ended && d->state != DRAIN_UNDOING) {
                 end(d, DRAIN_ABORTED, DRAIN_WHY_CANCELLED, now_ms, fx);
@@ -667,8 +660,8 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
         if (d->failures > 0)
                 d->zookeeper_down = ev->broker.zookeeper_down;
         on_broker_epoch(d, ev, now_ms, fx);
-        if (d->state == DRAIN_REQUESTING && refuses_single(d, ev->broker.single))
-                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_SINGLE, now_ms, fx);
+        if (d->state == DRAIN_REQUESTING && wait_own_ruling(d).decision == RULING_REJECT)
+                end(d, DRAIN_INCOMPLETE, wait_why(wait_own_ruling(d).cause), now_ms, fx);
 }
 
 /* A hung or dead broker protects nothing by waiting, and its restart may be what the cluster needs. */
@@ -677,9 +670,9 @@ static void on_broker_failure(struct drain *d, const struct drain_event *ev, int
 {
         d->broker_asked = false;
         d->broker_silent = true;
-        if (!patience_note_broker(d, ev->failure, now_ms))
+        if (!wait_note_broker(d, ev->failure, now_ms))
                 return;
-        if (d->why == DRAIN_WHY_NO_CONTROLLER || d->why == DRAIN_WHY_ZOOKEEPER)
+        if ((d->why == DRAIN_WHY_NO_CONTROLLER && d->failures > 0) || d->why == DRAIN_WHY_ZOOKEEPER)
                 give_up_without_controller(d, now_ms, fx);
         else
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
@@ -693,7 +686,7 @@ static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t n
                 d->far_back = ev->queue.position > QUEUE_FRONT;
         }
         if (progress_note(&d->ahead, &ev->ahead))
-                patience_note_progress(d, now_ms);
+                wait_note_progress(d, now_ms);
 }
 
 static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
@@ -706,7 +699,7 @@ static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_
         d->state = state;
         d->endpoint = endpoint;
         d->started_ms = d->progress_ms = d->contact_ms = now_ms;
-        patience_start(d, now_ms);
+        wait_start(d, now_ms);
         d->epoch = ev->epoch;
         set_state(d, DRAIN_REQUESTING);
         ask_broker(d, fx);
@@ -752,25 +745,13 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
         }
 }
 
-static int64_t earliest_of(const struct drain *d)
-{
-        int64_t t = MIN(d->next_ms, drain_limit_ms(d));
-
-        if (d->state == DRAIN_UNDOING)
-                return t;
-        t = MIN(t, patience_contact_limit_ms(d));
-        if (d->silent_ms != DRAIN_NEVER)
-                t = MIN(t, d->silent_ms + d->params.broker_silent_ms);
-        return t;
-}
-
 void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *ret)
 {
         bool active = drain_phase_is_active(d->state);
 
         *ret = (struct drain_effects){.wake_ms = DRAIN_NEVER, .from = d->state};
         if (active)
-                patience_update(d, now_ms);
+                wait_update(d, now_ms);
         if (ev->type == DRAIN_EV_START && !active)
                 on_start(d, ev, now_ms, ret);
         else if (ev->type == DRAIN_EV_UNDO && d->state != DRAIN_UNDOING)
@@ -783,11 +764,11 @@ void drain_handle(struct drain *d, const struct drain_event *ev, int64_t now_ms,
             d->next_ms == DRAIN_NEVER)
                 finish_round(d, ev, now_ms, ret);
         if (drain_phase_is_active(d->state)) {
-                patience_update(d, now_ms);
+                wait_update(d, now_ms);
                 check_budgets(d, now_ms, ret);
         }
         if (drain_phase_is_active(d->state))
-                ret->wake_ms = earliest_of(d);
+                ret->wake_ms = MIN(d->next_ms, wait_next_ms(d));
         drain_check(d);
 }
 

@@ -36,10 +36,9 @@
 #include "base/util.h"
 #include "stop/queue_core.h"
 #include "stop/ruling_core.h"
-#include "core/progress_core.h"
+#include "core/request_core.h"
 
-#define DRAIN_NEVER   INT64_MAX
-#define DRAIN_UNKNOWN (-1) /* a count nobody has told us; never to be read as 0 */
+#define DRAIN_NEVER INT64_MAX
 
 enum drain_phase {
         DRAIN_IDLE,
@@ -103,20 +102,26 @@ enum controller_drain_state {
         N_CONTROLLER_DRAIN_STATES
 };
 
-enum drain_call { DRAIN_CALL_NONE, DRAIN_CALL_PUT, DRAIN_CALL_GET, DRAIN_CALL_DELETE };
+/* DRAIN_CALL_LOOK reads the broker's state at the controller, and never takes the slot. */
+enum drain_call { DRAIN_CALL_NONE, DRAIN_CALL_PUT, DRAIN_CALL_GET, DRAIN_CALL_DELETE, DRAIN_CALL_LOOK };
 
-/* How long the caller can wait. Zeroed, the deadline is fixed. */
-struct drain_terms {
-        bool elastic;   /* no deadline was set, so it counts from the last progress */
-        bool unlimited; /* the platform can wait without a limit */
-        bool blocks; /* DRAIN_BLOCK applies, which requires `unlimited`; otherwise it means DRAIN_PROCEED */
+enum progress_measure {
+        PROGRESS_POSITION, /* in the queue */
+        PROGRESS_STAGES,   /* that the holder has yet to pass: draining, down, returning */
+        PROGRESS_UNSAFE,   /* partitions that make the stop unsafe */
+        /* Of the broker that the stop waits for. */
+        PROGRESS_LEADERS,
+        PROGRESS_BACKLOG,
+        PROGRESS_SETTLING,
+        N_PROGRESS_MEASURES
 };
 
-/* Whether the wait can outlast any deadline. */
-static inline bool drain_terms_are_open(struct drain_terms t)
-{
-        return t.blocks || (t.elastic && t.unlimited);
-}
+/* One observation, or the best ones so far. 0 stands for what was not observed. */
+struct progress {
+        int64_t turn;    /* identifies the holder's grant */
+        int32_t awaited; /* the ID of the broker that the stop waits for, plus 1 */
+        int64_t left[N_PROGRESS_MEASURES];
+};
 
 /* What a request to the broker itself says about it. */
 enum broker_failure {
@@ -169,8 +174,6 @@ struct drain_event {
         int endpoint; /* controller events: index of the endpoint that answered; -1: the one that was asked */
         int http_status;
         bool zookeeper_down;
-        bool slot_held;       /* a refusal: another broker holds the slot (D3) */
-        bool unsafe;          /* a refusal: not safe yet (D4) */
         bool drain_ended;     /* a refusal: the drain with our id is over */
         bool with_neighbours; /* the ruling covers other nodes, whose host goes down with the broker */
         int64_t epoch;
@@ -254,8 +257,6 @@ void drain_init(struct drain *d, const struct drain_params *params, int n_endpoi
 void drain_set_endpoints(struct drain *d, int n_endpoints);
 /* Whom the next drain asks first: the controller, as far as known. Not while one is active. */
 void drain_prefer_endpoint(struct drain *d, int endpoint);
-/* Who joins with more time than is left gives it to the drain (L2). @params: as for one that begins now. */
-void drain_prolong(struct drain *d, const struct drain_params *params, int64_t now_ms);
 /* A drain is asked for while one is being undone: it comes after the undo, which then does not wait for the
  * next controller any more. DRAIN_EV_TICK is due now. */
 void drain_hurry_undo(struct drain *d, int64_t now_ms);
@@ -275,17 +276,9 @@ const char *drain_why_text(enum drain_why w); /* for people */
 /* The protection that a stop lacks if it follows a drain in @state. @ruled: the gap of the last ruling. */
 enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled);
 
-/* Whether an unsafe stop would wait without a limit, and whether this one does so now. */
-bool drain_blocks(const struct drain *d);
-bool drain_is_blocked(const struct drain *d);
-
-/* D4: is the drain to be asked for although stopping the broker is not safe? By policy, or because the limit
- * is near and the stop goes on at the limit in any case: then leaderships that can move had better move. */
-bool drain_must_force(const struct drain *d, int64_t now_ms);
 bool drain_is_stalled(const struct drain *d, int64_t now_ms);
 /* May the stop timer be extended (L6)? Only while active, the deadline ahead, and a controller with a quorum
  * has answered within its budget. */
 bool drain_may_extend(const struct drain *d, int64_t now_ms);
-int64_t drain_limit_ms(const struct drain *d); /* when the drain ends at the latest, absolute */
 /* Partitions a second since the drain began, in thousandths; 0 when unknown. */
 int64_t drain_rate_milli(const struct drain *d, int64_t now_ms);

@@ -1,15 +1,5 @@
 /* What others want to know of a drain. Pure, and changes nothing. */
-#include "core/patience_core.h"
-
-bool drain_must_force(const struct drain *d, int64_t now_ms)
-{
-        if (d->params.unsafe != DRAIN_UNSAFE_WAIT)
-                return d->params.unsafe == DRAIN_UNSAFE_FORCE;
-        if (drain_blocks(d))
-                return false;
-        return (d->state == DRAIN_WAITING_SAFE || d->needed > 0) && d->params.policy != DRAIN_ABORT &&
-               drain_limit_ms(d) - now_ms <= d->params.force_ms;
-}
+#include "core/wait_core.h"
 
 bool drain_is_stalled(const struct drain *d, int64_t now_ms)
 {
@@ -20,7 +10,7 @@ bool drain_may_extend(const struct drain *d, int64_t now_ms)
 {
         /* Progress without a controller there is none: partitions move because it answers. */
         return drain_phase_is_active(d->state) && (drain_is_blocked(d) || now_ms < drain_limit_ms(d)) &&
-               now_ms < patience_contact_limit_ms(d);
+               now_ms < wait_contact_limit_ms(d);
 }
 
 int64_t drain_rate_milli(const struct drain *d, int64_t now_ms)

@@ -91,7 +91,7 @@ static void survey_host(struct doctor *d)
 
 /* --- the cluster --- */
 
-static void send_request(struct doctor *d, enum driver_op op, const struct drain_ask *ask, query_fn fn)
+static void send_request(struct doctor *d, enum driver_op op, const struct stop_request *ask, query_fn fn)
 {
         const struct driver_request request = {.op = op, .broker = d->findings.broker, .ask = ask};
         const struct query_policy policy = {.rejection_is_final = op == DRIVER_DRAIN_START};
@@ -128,11 +128,11 @@ static void on_examined(const struct controller_result *reply, void *userdata)
 
 /* A broker authorizes a request before it reads the body, and rejects `force` without a reason. So this
  * request tests the token and starts nothing. */
-static const struct drain_ask invalid_ask = {.drain_id = "",
-                                             .reason = "",
-                                             .requested_by = "stepdown doctor",
-                                             .epoch = DRAIN_UNKNOWN,
-                                             .force = true};
+static const struct stop_request invalid_ask = {.drain_id = "",
+                                                .reason = "",
+                                                .requested_by = "stepdown doctor",
+                                                .epoch = DRAIN_UNKNOWN,
+                                                .force = true};
 
 static bool is_authorized(const struct controller_result *reply)
 {

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/json_get.h"
-#include "drain/terms_core.h"
+#include "core/wait_core.h"
 #include "driver/check_facts_core.h"
 #include "host/model_core.h"
 #include "host/unit_core.h"
@@ -169,26 +169,24 @@ static bool drop_in_shortens_timeout(const json_t *unit)
 
 static struct drain_terms hook_terms(const struct sidecar_config *c, const struct doctor_host *h)
 {
-        return drain_terms_of(c, (struct drain_caller){.before_stop = true,
-                                                       .is_exec_stop = h->platform == PLATFORM_SYSTEMD,
-                                                       .has_hard_limit = h->platform == PLATFORM_POD ||
-                                                                         unit_timeout_is_fixed(h->unit)});
+        bool is_bound = h->platform == PLATFORM_POD || unit_timeout_is_fixed(h->unit);
+
+        return wait_terms_of_hook(&c->limits, c->deadline_policy, is_bound ? BOUND_PLATFORM : BOUND_NONE);
 }
 
 static void judge_timeouts(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
 {
         const char *access = json_get_text(h->unit, "NotifyAccess");
-        struct drain_params p;
+        int64_t wanted_ms = wait_deadline_ms(&c->limits, 0);
         struct reason fix;
 
-        sidecar_config_params(c, 0, &p);
         protect_fix(c, &fix);
-        if (unit_timeout_is_fixed(h->unit) && p.deadline_ms > stop_timeout_ms(h->unit))
+        if (unit_timeout_is_fixed(h->unit) && wanted_ms > stop_timeout_ms(h->unit))
                 findings_add(f, "timeouts", FINDING_FAILED, fix.text,
                              "systemd ends the wait after %" PRId64
                              " s, because NotifyAccess=%s keeps the hook from extending it to %" PRId64 " s",
-                             stop_timeout_ms(h->unit) / 1000, access, p.deadline_ms / 1000);
-        else if (unit_timeout_is_fixed(h->unit) && p.policy == DRAIN_BLOCK)
+                             stop_timeout_ms(h->unit) / 1000, access, wanted_ms / 1000);
+        else if (unit_timeout_is_fixed(h->unit) && c->deadline_policy == DRAIN_BLOCK)
                 findings_add(f, "timeouts", FINDING_FAILED, fix.text,
                              "deadline.policy is block, but NotifyAccess=%s keeps the hook from extending "
                              "the unit's timeout",
@@ -207,21 +205,21 @@ static void judge_timeouts(const struct sidecar_config *c, const struct doctor_h
                              "run: systemctl daemon-reload; or set TimeoutStopSec=infinity",
                              "Stepdown's generator has not run or may not notify systemd, so a daemon-reload "
                              "would end a wait");
-        else if (p.unsafe == DRAIN_UNSAFE_FORCE)
+        else if (c->unsafe_policy == DRAIN_UNSAFE_FORCE)
                 findings_add(f, "timeouts", FINDING_FAILED, "set unsafe.policy to wait",
                              "unsafe.policy is force, so an unsafe stop does not wait");
         else if (hook_terms(c, h).blocks)
                 findings_add(f, "timeouts", FINDING_OK, "",
                              "a stop waits until it is safe, except in a reboot");
-        else if (p.deadline_ms <= c->short_deadline_ms)
+        else if (wait_is_short(&c->limits, wanted_ms))
                 findings_add(f, "timeouts", FINDING_WARNING,
                              "raise drain.deadline, and stop.timeout or the pod's grace period",
                              "the deadline of %" PRId64
                              " s is too short to wait for another broker's restart",
-                             p.deadline_ms / 1000);
+                             wanted_ms / 1000);
         else
                 findings_add(f, "timeouts", FINDING_OK, "",
-                             "a stop waits up to %" PRId64 " s until it is safe%s", p.deadline_ms / 1000,
+                             "a stop waits up to %" PRId64 " s until it is safe%s", wanted_ms / 1000,
                              drain_terms_are_open(hook_terms(c, h)) ? ", and longer while the queue moves"
                                                                     : "");
 }
@@ -436,20 +434,18 @@ void doctor_judge_check(const struct check_doc *check, struct findings *f)
 void doctor_judge_queue(const struct sidecar_config *c, const struct doctor_host *h, struct queue_report q,
                         struct findings *f)
 {
-        const struct drain_terms terms = hook_terms(c, h);
-        bool measured = q.turn_ms != QUEUE_UNKNOWN, is_set = c->deadline_is_set || c->stop_timeout_is_set;
+        int64_t limit_ms = wait_queue_limit_ms(&c->limits, c->deadline_policy, hook_terms(c, h));
+        bool measured = q.turn_ms != QUEUE_UNKNOWN;
         struct reason turn = {"no restart has been measured yet"};
-        struct drain_params p;
         int64_t each_ms;
         bool fits;
 
         if (h->unit && c->deadline_policy != DRAIN_BLOCK)
                 findings_add(f, "deadline_policy", FINDING_WARNING, "set deadline.policy: block",
                              "a stop that is still unsafe at its deadline goes ahead");
-        if (!is_set || terms.blocks || q.nodes < 2)
+        if (limit_ms == DRAIN_NEVER || q.nodes < 2)
                 return;
-        sidecar_config_params(c, 0, &p);
-        each_ms = (terms.elastic || p.policy == DRAIN_HOLD ? p.hard_limit_ms : p.deadline_ms) / (q.nodes - 1);
+        each_ms = limit_ms / (q.nodes - 1);
         if (measured)
                 reason_format(&turn, "a restart takes about %" PRId64 " s", q.turn_ms / 1000);
         fits = each_ms >= (measured ? q.turn_ms : PLAUSIBLE_TURN_MS);

@@ -6,13 +6,9 @@
 #include "drain/drain_status.h"
 
 struct active_drain {
-        char drain_id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
+        struct stop_request request; /* without its service, whose hook repeats its request */
         int32_t broker;
-        int64_t epoch;
-        enum stop_intent intent;
-        struct drain_terms terms;
-        int64_t started_real_ms, deadline_real_ms;
-        bool replace, force, cluster_stop, before_stop; /* with what force it was asked for */
+        int64_t deadline_real_ms;
 };
 
 int active_drain_write(const char *path, const struct active_drain *a) must_check; /* atomic; -errno */

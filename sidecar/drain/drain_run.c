@@ -34,20 +34,16 @@ struct drain_run {
         int broker_at;    /* endpoint of the broker itself */
         bool broker_mute; /* it is registered without an admin listener */
 
-        bool replace, cluster_stop, force, before_stop;
+        struct stop_request request;
         bool has_cause;   /* status.message explains the present wait, or what the verdict lacks */
-        bool local_stop;  /* the broker beside this process is being stopped */
         bool assumed;     /* `broker` is a pod's ordinal that the local broker has not confirmed */
         bool identifying; /* this stop waits for the local broker's ID before it requests anything */
-        int64_t main_pid; /* 0: unknown */
-        char invocation_id[INVOCATION_ID_SIZE];
         int64_t started_real_ms, ended_real_ms;
         int64_t before_ms;          /* how long it had gone on when this process took it up */
         int64_t overruled_until_ms; /* the next stop of the service does not block */
         struct drain_status status;
         char broker_message[256]; /* why the broker itself does not answer */
 
-        enum host_scope scope;
         struct host_survey *survey;
         struct host_report host;
         int64_t surveyed_ms; /* 0: never */
@@ -77,15 +73,15 @@ static uint32_t fresh_random(void)
         return n;
 }
 
-static int send_request(struct drain_run *run, enum driver_op op, int endpoint, const struct drain_ask *ask,
-                        query_fn fn, struct query **ret)
+static int send_request(struct drain_run *run, enum driver_op op, int endpoint,
+                        const struct stop_request *ask, query_fn fn, struct query **ret)
 {
         struct driver_request request = {
-                .op = op, .broker = run->broker, .ask = ask, .local_stop = run->local_stop};
+                .op = op, .broker = run->broker, .ask = ask, .local_stop = run->request.local_stop};
 
         if (ask && !ask->renew_only && op != DRIVER_DRAIN_UNDO) {
                 request.host = run->host.stop;
-                request.host.scope = run->scope;
+                request.host.scope = run->request.host;
         }
         if (endpoint != ANY_ENDPOINT)
                 request.endpoint = endpoints_get(&run->client->endpoints, endpoint);
@@ -101,37 +97,36 @@ static int start_survey(struct drain_run *run)
         return run->survey ? host_survey_start(run->survey, run->broker) : -ENOMEM;
 }
 
+/* The request as the driver gets it now. */
+static struct stop_request next_ask(const struct drain_run *run)
+{
+        const struct drain *d = &run->core;
+        struct stop_request ask = run->request;
+        bool by_policy = d->params.unsafe == DRAIN_UNSAFE_FORCE;
+
+        ask.epoch = d->epoch;
+        ask.deadline_ms = drain_limit_ms(d) - clock_mono_ms();
+        ask.replace &= d->state == DRAIN_WAITING;
+        ask.strict = d->params.unsafe == DRAIN_UNSAFE_REFUSE;
+        ask.queues = drain_phase_is_waiting(d->state);
+        if (ask.force || !drain_must_force(d, clock_mono_ms()))
+                return ask;
+        ask.force = true;
+        ask.hurried = !by_policy;
+        /* recorded; nobody gave a reason for this */
+        (void)snprintf(ask.reason, sizeof(ask.reason), "%.150s%s%s", run->request.reason,
+                       run->request.reason[0] ? "; " : "",
+                       by_policy ? "unsafe.policy is force" : "the deadline is near: whatever can move");
+        return ask;
+}
+
 static int start_controller_call(struct drain_run *run, enum drain_call call)
 {
         static const enum driver_op ops[] = {[DRAIN_CALL_PUT] = DRIVER_DRAIN_START,
                                              [DRAIN_CALL_GET] = DRIVER_DRAIN_POLL,
-                                             [DRAIN_CALL_DELETE] = DRIVER_DRAIN_UNDO};
-        bool force = run->force || drain_must_force(&run->core, clock_mono_ms());
-        struct drain_ask ask = {
-                .drain_id = run->status.drain_id,
-                .reason = run->status.reason,
-                .requested_by = run->status.requested_by,
-                .epoch = run->core.epoch,
-                .deadline_ms = drain_limit_ms(&run->core) - clock_mono_ms(),
-                .replace = run->replace && run->core.state == DRAIN_WAITING,
-                .cluster_stop = run->cluster_stop,
-                .force = force,
-                .hurried = force && !run->force && run->core.params.unsafe != DRAIN_UNSAFE_FORCE,
-                .strict = run->core.params.unsafe == DRAIN_UNSAFE_REFUSE,
-                .before_stop = run->before_stop,
-                .intent = run->status.intent,
-                .queues = drain_phase_is_waiting(run->core.state),
-        };
-        char reason[DRAIN_TEXT_MAX];
-
-        if (force && !run->force) { /* recorded; nobody gave a reason for this */
-                (void)snprintf(reason, sizeof(reason), "%.150s%s%s", run->status.reason,
-                               run->status.reason[0] ? "; " : "",
-                               run->core.params.unsafe == DRAIN_UNSAFE_FORCE
-                                       ? "unsafe.policy is force"
-                                       : "the deadline is near: whatever can move");
-                ask.reason = reason;
-        }
+                                             [DRAIN_CALL_DELETE] = DRIVER_DRAIN_UNDO,
+                                             [DRAIN_CALL_LOOK] = DRIVER_DRAIN_POLL};
+        const struct stop_request ask = next_ask(run);
 
         if (run->identifying)
                 return -EAGAIN;
@@ -140,10 +135,11 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
                                "cannot determine the broker ID: set broker.id; %s", run->broker_message);
                 return -EDESTADDRREQ;
         }
-        if (run->scope != HOST_STAYS && call != DRAIN_CALL_DELETE &&
+        if (run->request.host != HOST_STAYS && call != DRAIN_CALL_DELETE &&
             clock_mono_ms() - run->surveyed_ms > SURVEY_MS)
                 return start_survey(run);
-        return send_request(run, ops[call], run->core.endpoint, &ask, on_controller, &run->controller_call);
+        return send_request(run, ops[call], run->core.endpoint, call == DRAIN_CALL_LOOK ? NULL : &ask,
+                            on_controller, &run->controller_call);
 }
 
 static void cancel_calls(struct drain_run *run)
@@ -235,7 +231,7 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
         ev->type = DRAIN_EV_CONTROLLER_ANSWER;
         ev->zookeeper_down = a->zookeeper_down;
         ev->controller.state = a->state;
-        ev->controller.ours = strcmp(a->drain_id, run->status.drain_id) == 0;
+        ev->controller.ours = strcmp(a->drain_id, run->request.drain_id) == 0;
         ev->controller.epoch = a->epoch;
         ev->controller.generation = a->generation;
         ev->controller.remaining = a->remaining;
@@ -243,11 +239,11 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
         ev->controller.rf1_led = a->rf1_led;
         ev->controller.blocked = a->blocked_total;
         /* The core has its own rule for a controller without ZooKeeper. */
-        if (a->ruling.decision == RULING_WAIT && !a->zookeeper_down && !run->force)
+        if (a->ruling.decision == RULING_WAIT && !a->zookeeper_down && !run->request.force)
                 ev->controller.needed = MAX(a->isr_needed, 1);
         /* D1: the drain that is in progress is the one we wait for, whoever began it. */
         if (exists && a->state != CONTROLLER_CANCELLED)
-                text_copy(run->status.drain_id, sizeof(run->status.drain_id), a->drain_id);
+                text_copy(run->request.drain_id, sizeof(run->request.drain_id), a->drain_id);
         run->status.controller = a->controller;
         run->status.slot = a->slot;
         /* A new controller counts from zero, which must not erase what its predecessor forced. */
@@ -288,11 +284,11 @@ static struct progress observe_wait(const struct controller_result *res, const s
 
 static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct drain_event *ev)
 {
-        bool concerns_host = run->scope == HOST_GOES_DOWN || ruling.decision == RULING_WAIT;
+        bool concerns_host = run->request.host == HOST_GOES_DOWN || ruling.decision == RULING_WAIT;
         struct reason text;
 
         run->failed_surveys += ruling.cause == CAUSE_HOST_UNKNOWN;
-        ev->with_neighbours = run->scope == HOST_GOES_DOWN && run->host.stop.n_neighbours > 0;
+        ev->with_neighbours = run->request.host == HOST_GOES_DOWN && run->host.stop.n_neighbours > 0;
         if (concerns_host && host_report_explain(&run->host, run->broker, ruling.cause, &text)) {
                 set_message(run, text.text);
                 run->has_cause = true;
@@ -319,8 +315,6 @@ static void on_controller(const struct controller_result *res, void *userdata)
         } else {
                 ev.type = DRAIN_EV_CONTROLLER_REFUSAL;
                 ev.zookeeper_down = res->zookeeper_down;
-                ev.slot_held = res->slot_held;
-                ev.unsafe = res->unsafe;
                 ev.controller.remaining = res->slot_held || res->unsafe ? res->remaining : DRAIN_UNKNOWN;
                 if (res->unsafe) {
                         run->core.blocked = res->blocked_total;
@@ -367,25 +361,17 @@ static bool acknowledged_zero(const struct drain_run *run)
                run->core.remaining == 0;
 }
 
-static void set_service(struct drain_run *run, const struct drain_job *job)
-{
-        run->main_pid = job->main_pid;
-        run->local_stop = job->local_stop || job->main_pid > 0;
-        text_copy(run->invocation_id, sizeof(run->invocation_id),
-                  job->invocation_id ? job->invocation_id : "");
-}
-
 /* The configuration is of another host when the broker that it names is none of our processes, or when ours
  * says that it is another one. */
 static bool is_wrong_host(const struct drain_run *run, const struct broker_answer *a)
 {
-        enum main_process whose = main_process_is(run->main_pid, a->pid, a->started_real_ms);
+        enum main_process whose = main_process_is(run->request.main_pid, a->pid, a->started_real_ms);
 
         /* Exact where both are known. Process IDs and ages can coincide on identical hosts. */
-        if (run->main_pid > 0 && run->invocation_id[0] && a->invocation_id[0])
-                whose = strcmp(run->invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
-                                                                          : MAIN_PROCESS_OTHER;
-        if (run->local_stop && a->on_this_host)
+        if (run->request.main_pid > 0 && run->request.invocation_id[0] && a->invocation_id[0])
+                whose = strcmp(run->request.invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
+                                                                                  : MAIN_PROCESS_OTHER;
+        if (run->request.local_stop && a->on_this_host)
                 whose = MAIN_PROCESS_OWN;
         return whose == (a->broker == run->broker ? MAIN_PROCESS_OTHER : MAIN_PROCESS_OWN);
 }
@@ -536,8 +522,9 @@ static void on_query_broker(const struct controller_result *res, void *userdata)
 
 static int ask_query(struct drain_run *run)
 {
-        struct drain_ask ask = {.drain_id = run->query_id, .epoch = DRAIN_UNKNOWN, .renew_only = true};
+        struct stop_request ask = stop_request_of_drain(run->query_id ?: "");
 
+        ask.renew_only = true;
         if (run->broker < 0)
                 return send_request(run, DRIVER_OWN_STATUS, 0, NULL, on_query_broker, &run->controller_call);
         return send_request(run, DRIVER_DRAIN_POLL, ANY_ENDPOINT, run->query_id ? &ask : NULL, on_query,
@@ -578,139 +565,106 @@ int drain_run_send(struct drain_run *run, enum driver_op op, query_fn fn, void *
         const struct driver_request request = {.op = op,
                                                .endpoint = endpoints_get(&run->client->endpoints, 0),
                                                .broker = run->broker,
-                                               .local_stop = run->local_stop};
+                                               .local_stop = run->request.local_stop};
 
         return query_send(run->client, &request, fn, userdata, ret);
 }
 
 /* --- verbs --- */
 
-static int name_drain(struct drain_run *run, const struct drain_job *job)
+static int name_drain(struct stop_request *request)
 {
         struct uuid id;
-        int r;
+        int r = request->drain_id[0] ? 0 : uuid_random(&id);
 
-        memset(&run->status, 0, sizeof(run->status));
-        text_copy(run->status.reason, sizeof(run->status.reason), job->reason ? job->reason : "");
-        text_copy(run->status.requested_by, sizeof(run->status.requested_by),
-                  job->requested_by ? job->requested_by : "");
-        if (job->drain_id && job->drain_id[0] != '\0') {
-                text_copy(run->status.drain_id, sizeof(run->status.drain_id), job->drain_id);
-                return 0;
-        }
-        r = uuid_random(&id);
-        if (r == 0)
-                uuid_format(&id, run->status.drain_id);
+        if (r == 0 && !request->drain_id[0])
+                uuid_format(&id, request->drain_id);
         return r;
 }
 
-static void set_params(struct drain_run *run, const struct drain_job *job, struct drain_params *ret)
+/* Adds what this process knows to a caller's request. */
+static struct stop_request complete_request(struct drain_run *run, const struct stop_request *given)
 {
-        sidecar_config_params(run->config, job->deadline_ms, ret);
-        if (run->force)
-                ret->single = SINGLE_IGNORE;
-        ret->terms = job->terms;
-        /* The hook has just read the configuration, which may be newer than this process's. */
-        if (job->terms.blocks)
-                ret->policy = DRAIN_BLOCK;
-        ret->terms.elastic |= job->deadline_ms == 0 && !run->config->deadline_is_set;
-        /* A drain that is taken up again has used part of the platform's time. */
-        if (job->started_real_ms > 0 && !ret->terms.unlimited) {
-                ret->hard_limit_ms = MAX(ret->hard_limit_ms - run->before_ms, INT64_C(1));
-                ret->deadline_ms = MIN(ret->deadline_ms, ret->terms.elastic ? ret->hard_limit_ms : INT64_MAX);
-        }
-        ret->watched = job->main_pid > 0;
-        ret->local = job->local_stop || ret->watched;
-        /* Without a controller, only this process can remember the operator's decision for the stop. */
-        if (job->force || job->cluster_stop)
-                run->overruled_until_ms = clock_mono_ms() + OVERRULE_MS;
-        ret->overruled = job->force || job->cluster_stop;
-        ret->terms.blocks &= clock_mono_ms() >= run->overruled_until_ms;
-        if (run->local_stop)
-                run->overruled_until_ms = 0;
-}
+        struct stop_request r = *given;
 
-static enum host_scope scope_of(const struct drain_run *run, const struct drain_job *job)
-{
-        return driver_has(run->config->broker_kind, DRIVER_JUDGES_HOSTS) ? job->host : HOST_STAYS;
+        wait_complete_terms(&run->config->limits, &r);
+        if (!driver_has(run->config->broker_kind, DRIVER_JUDGES_HOSTS))
+                r.host = HOST_STAYS;
+        /* Without a controller, only this process can remember the operator's decision for the stop. */
+        if (r.force || r.cluster_stop)
+                run->overruled_until_ms = clock_mono_ms() + OVERRULE_MS;
+        r.terms.blocks &= clock_mono_ms() >= run->overruled_until_ms;
+        if (r.local_stop || (run->request.local_stop && drain_phase_is_active(run->core.state)))
+                run->overruled_until_ms = 0;
+        return r;
 }
 
 /* D1: the drain in progress is the one that is asked for; but it may be asked for with more force now, or
  * with more time: who waits for it may have longer than who began it. */
-static int join(struct drain_run *run, const struct drain_job *job)
+static void join(struct drain_run *run, const struct stop_request *next)
 {
+        const struct stop_request before = run->request;
         struct drain_params params;
 
-        if ((job->cluster_stop && !run->cluster_stop) || job->intent > run->status.intent)
-                run->core.ask_anew = true;
-        if (job->replace && job->reason && job->reason[0] != '\0')
-                text_copy(run->status.reason, sizeof(run->status.reason), job->reason);
-        run->replace |= job->replace;
-        run->force |= job->force;
-        /* A drain that an operator has requested moves the leaders, unless it only forces a waiting stop. */
-        run->before_stop &= job->before_stop || job->force;
-        run->status.before_stop |= job->before_stop;
-        run->status.intent = MAX(run->status.intent, job->intent);
-        run->cluster_stop |= job->cluster_stop;
-        if (job->local_stop || job->main_pid > 0)
-                set_service(run, job);
-        set_params(run, job, &params);
-        drain_prolong(&run->core, &params, clock_mono_ms());
-        run->core.params.single = run->force ? SINGLE_IGNORE : run->core.params.single;
+        stop_request_merge(&run->request, next);
+        run->status.before_stop |= next->before_stop;
+        run->core.ask_anew |=
+                run->request.cluster_stop != before.cluster_stop || run->request.intent != before.intent;
+        /* The platform's time counts from the request that has brought its limit. */
+        sidecar_config_params(run->config, next->deadline_ms, &params);
+        wait_apply_request(&run->request, 0, &params);
+        wait_join(&run->core, &params, next->local_stop, clock_mono_ms());
         /* The response in flight could clear the stop of this node alone. */
-        if (scope_of(run, job) > run->scope) {
-                run->scope = job->host;
+        if (run->request.host != before.host) {
                 run->controller_call = query_cancel(run->controller_call);
                 resume_call(run);
         }
-        return 0;
 }
 
-int drain_run_start(struct drain_run *run, const struct drain_job *job)
+static void begin(struct drain_run *run, const struct stop_request *request)
 {
-        struct drain_event ev = {.type = DRAIN_EV_START, .epoch = job->epoch};
+        run->request = *request;
+        run->status = (struct drain_status){.controller = -1, .before_stop = request->before_stop};
+        run->has_cause = false;
+        run->survey = host_survey_free(run->survey);
+        run->host = (struct host_report){0};
+        run->surveyed_ms = run->failed_surveys = 0;
+        run->identifying = request->local_stop && run->assumed;
+        run->ended_real_ms = 0;
+        run->started_real_ms = request->started_real_ms > 0 ? request->started_real_ms : clock_real_ms();
+        run->before_ms =
+                request->started_real_ms > 0 ? MAX(clock_real_ms() - run->started_real_ms, INT64_C(0)) : 0;
+        sidecar_config_params(run->config, request->deadline_ms, &run->core.params);
+        wait_apply_request(request, run->before_ms, &run->core.params);
+        drain_run_refresh(run);
+        feed(run, &(struct drain_event){.type = DRAIN_EV_START, .epoch = request->epoch});
+}
+
+int drain_run_start(struct drain_run *run, const struct stop_request *request)
+{
+        struct stop_request completed;
         int r;
 
         drop_query(run);
-        if (drain_phase_is_active(run->core.state) && run->core.state != DRAIN_UNDOING)
-                return join(run, job);
         if (run->core.state == DRAIN_UNDOING) {
                 drain_hurry_undo(&run->core, clock_mono_ms());
                 feed(run, &(struct drain_event){.type = DRAIN_EV_TICK});
                 return -EBUSY; /* its DELETE is on its way: what was asked for last must not overtake it */
         }
-        r = name_drain(run, job);
-        if (r < 0)
-                return r;
-        run->replace = job->replace;
-        run->force = job->force;
-        run->status.before_stop = run->before_stop = job->before_stop;
-        run->has_cause = false;
-        run->scope = scope_of(run, job);
-        run->survey = host_survey_free(run->survey);
-        run->host = (struct host_report){0};
-        run->surveyed_ms = run->failed_surveys = 0;
-        run->status.intent = job->intent;
-        run->cluster_stop = job->cluster_stop;
-        set_service(run, job);
-        run->identifying = run->local_stop && run->assumed;
-        run->status.controller = -1;
-        run->ended_real_ms = 0;
-        run->started_real_ms = job->started_real_ms > 0 ? job->started_real_ms : clock_real_ms();
-        run->before_ms = MAX(clock_real_ms() - run->started_real_ms, INT64_C(0));
-        set_params(run, job, &run->core.params);
-        drain_run_refresh(run);
-        feed(run, &ev);
-        return 0;
+        completed = complete_request(run, request);
+        if (drain_phase_is_active(run->core.state)) {
+                join(run, &completed);
+                return 0;
+        }
+        r = name_drain(&completed);
+        if (r == 0)
+                begin(run, &completed);
+        return r;
 }
 
-struct drain_job drain_run_force(const struct drain_run *run)
+const struct stop_request *drain_run_request(const struct drain_run *run)
 {
-        return (struct drain_job){.terms = run->core.params.terms,
-                                  .replace = run->replace,
-                                  .force = run->force,
-                                  .cluster_stop = run->cluster_stop,
-                                  .before_stop = run->before_stop};
+        return &run->request;
 }
 
 void drain_run_undo(struct drain_run *run)
@@ -721,7 +675,7 @@ void drain_run_undo(struct drain_run *run)
         if (!drain_phase_is_active(run->core.state))
                 run->before_ms = 0;
         /* Only a service whose hook is still waiting stops after an undo. */
-        run->status.before_stop &= run->local_stop && drain_phase_is_active(run->core.state);
+        run->status.before_stop &= run->request.local_stop && drain_phase_is_active(run->core.state);
         run->overruled_until_ms = 0;
         run->ended_real_ms = 0;
         feed(run, &(struct drain_event){.type = DRAIN_EV_UNDO});
@@ -753,7 +707,7 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker)
 /* The words of the last refusal say more than the reason's own; but they are stale once all is well. */
 static void describe(struct drain_run *run, struct drain_status *s)
 {
-        if (run->has_cause && (s->why == DRAIN_WHY_UNSAFE || s->why == DRAIN_WHY_SLOT))
+        if (run->has_cause && s->ruling.cause != CAUSE_NONE && s->why == wait_why(s->ruling.cause))
                 return;
         if (run->has_cause && s->why == DRAIN_WHY_NONE && run->core.controller_state != CONTROLLER_NONE &&
             (drain_phase_is_active(s->state) || s->state == DRAIN_CLEARED || s->state == DRAIN_DRAINED))
@@ -761,8 +715,10 @@ static void describe(struct drain_run *run, struct drain_status *s)
         if (s->why == DRAIN_WHY_BROKER_SILENT)
                 (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
                                run->broker_message);
-        else if (s->state == DRAIN_DRAINED && s->ruling.gap != GAP_NONE)
+        else if ((s->state == DRAIN_DRAINED || s->state == DRAIN_CLEARED) && s->ruling.gap != GAP_NONE)
                 text_copy(s->message, sizeof(s->message), stop_gap_text(s->ruling.gap));
+        else if (s->why == DRAIN_WHY_SINGLE)
+                text_copy(s->message, sizeof(s->message), drain_why_text(s->why));
         else if (s->why == DRAIN_WHY_NONE || s->state == DRAIN_WAITING || s->state == DRAIN_WAITING_SAFE)
                 s->message[0] = '\0';
         else if (s->message[0] == '\0' ||
@@ -777,6 +733,10 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         int64_t now_ms = clock_mono_ms();
         struct drain_status *s = &run->status;
 
+        memcpy(s->drain_id, run->request.drain_id, sizeof(s->drain_id));
+        memcpy(s->reason, run->request.reason, sizeof(s->reason));
+        memcpy(s->requested_by, run->request.requested_by, sizeof(s->requested_by));
+        s->intent = run->request.intent;
         s->broker = run->broker;
         s->state = d->state;
         s->why = d->why;
@@ -798,7 +758,7 @@ const struct drain_status *drain_run_status(struct drain_run *run)
                 s->elapsed_ms = run->before_ms + (drain_phase_is_ended(d->state) ? d->ended_ms : now_ms) -
                                 d->started_ms;
         s->deadline_in_ms = drain_phase_is_active(d->state) ? drain_limit_ms(d) - now_ms : 0;
-        s->local_stop = run->local_stop;
+        s->local_stop = run->request.local_stop;
         s->ruling = d->ruling;
         s->terms = d->params.terms;
         s->terms.blocks = drain_is_blocked(d) && (d->state != DRAIN_REQUESTING || d->failures > 0);

@@ -15,25 +15,6 @@ struct drain_run;
 /* Something changed; @from: the state before. The run must not be freed inside. */
 typedef void (*drain_run_fn)(struct drain_run *run, enum drain_phase from, void *userdata);
 
-struct drain_job {
-        const char *drain_id; /* NULL: one is made up */
-        const char *reason, *requested_by;
-        enum stop_intent intent;
-        enum host_scope host;
-        struct drain_terms terms;
-        int64_t epoch;           /* DRAIN_UNKNOWN: that of the broker as it is now */
-        int64_t deadline_ms;     /* from now; 0: as configured */
-        int64_t started_real_ms; /* of a drain that is taken up again; 0: now */
-        bool replace;            /* take the slot from whoever holds it; with a reason */
-        bool force;              /* D4: safe or not; with a reason */
-        bool cluster_stop;       /* D8: all of the cluster is being stopped */
-        bool before_stop; /* SIGTERM follows, so a broker that moves its own leaders needs only clearance */
-        bool local_stop;  /* the broker on this host or in this pod is being stopped, whatever its ID */
-        const char *invocation_id; /* of the unit whose main process is @main_pid; may be NULL */
-        int64_t main_pid; /* of the broker's service, which is being stopped: nobody else is drained; 0: none
-                             is */
-};
-
 /* @config must outlive the run. -ENOMEM, -EINVAL. */
 int drain_run_new(struct loop *loop, const struct sidecar_config *config, drain_run_fn on_change,
                   void *userdata, struct drain_run **ret) must_check;
@@ -47,11 +28,9 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker);
 
 /* Begin; when a drain is active already this joins it (D1), and may give it more time or force. -ENOMEM, -EIO
  * (no random id), -EBUSY: one is being undone, and soon no more. */
-int drain_run_start(struct drain_run *run, const struct drain_job *job) must_check;
-/* With what force it was asked for so far: the members `terms`, `replace`, `force`, `cluster_stop` and
- * `before_stop`.
- */
-struct drain_job drain_run_force(const struct drain_run *run);
+int drain_run_start(struct drain_run *run, const struct stop_request *request) must_check;
+/* Of the last drain, with what other callers have added. */
+const struct stop_request *drain_run_request(const struct drain_run *run);
 void drain_run_undo(struct drain_run *run);        /* D2: give leadership back */
 void drain_run_broker_gone(struct drain_run *run); /* its process has ended */
 void drain_run_lost(struct drain_run *run);        /* an ended drain is kept by the controller no longer */

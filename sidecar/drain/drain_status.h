@@ -15,7 +15,7 @@
 #include "driver/query.h"
 #include "core/drain_core.h"
 #include "driver/forecast_core.h"
-#include "drain/terms_core.h"
+#include "core/wait_core.h"
 
 #define DRAIN_LINE_SIZE 1024
 

@@ -16,8 +16,6 @@
 #define BODY_CEILING   (512 * 1024)
 #define TOPIC_NAME_MAX 249
 #define REDIRECTS      3
-#define UNDO_MS        10000
-#define FORCE_MS       15000 /* at most so long before the deadline what can move is moved, safe or not */
 #define DAY_MS         INT64_C(86400000)
 #define AT(member)     offsetof(struct sidecar_config, member)
 
@@ -144,13 +142,13 @@ const struct config_row sidecar_config_rows[] = {
         {"kubernetes.credentials", CONFIG_STRING, AT(kubernetes_credentials),
          "/var/run/secrets/kubernetes.io/serviceaccount",
          .help = "Directory with token and ca.crt; the token must allow creating events."},
-        {"drain.deadline", CONFIG_DURATION_MS, AT(drain_deadline_ms), "25min", .max = DAY_MS,
+        {"drain.deadline", CONFIG_DURATION_MS, AT(limits.deadline_ms), "25min", .max = DAY_MS,
          .reloadable = true,
          .help = "Drain timeout; at most stop.timeout minus drain.reserve. 0: that maximum. Unless it is "
                  "set, it counts from the last progress of the drain or of anything ahead of it."},
-        {"drain.reserve", CONFIG_DURATION_MS, AT(drain_reserve_ms), "30s", .max = DAY_MS, .reloadable = true,
+        {"drain.reserve", CONFIG_DURATION_MS, AT(limits.reserve_ms), "30s", .max = DAY_MS, .reloadable = true,
          .help = "Part of stop.timeout reserved for the broker to exit."},
-        {"stop.timeout", CONFIG_DURATION_MS, AT(stop_timeout_ms), "30min", .min = 1, .max = DAY_MS,
+        {"stop.timeout", CONFIG_DURATION_MS, AT(limits.stop_timeout_ms), "30min", .min = 1, .max = DAY_MS,
          .reloadable = true,
          .help = "The platform's stop timeout: TimeoutStopSec= with extensions (at most 30min during a "
                  "reboot), or terminationGracePeriodSeconds. $TERMINATION_GRACE_PERIOD_SECONDS can shorten "
@@ -176,7 +174,7 @@ const struct config_row sidecar_config_rows[] = {
                  "help: wait (move what can move shortly before the deadline), refuse (fail immediately) or "
                  "force (do not wait). With Kafka, refuse also fails if a replicated partition has too few "
                  "replicas for any stop to be safe."},
-        {"short.deadline", CONFIG_DURATION_MS, AT(short_deadline_ms), "30s", .max = DAY_MS,
+        {"short.deadline", CONFIG_DURATION_MS, AT(limits.short_deadline_ms), "30s", .max = DAY_MS,
          .reloadable = true,
          .help = "With a deadline of at most this, unsafe.policy wait moves what it can immediately and "
                  "reports the rest."},
@@ -187,11 +185,11 @@ const struct config_row sidecar_config_rows[] = {
         {"drained.hold", CONFIG_DURATION_MS, AT(drained_hold_ms), "1h", .max = 7 * DAY_MS, .reloadable = true,
          .help = "How long to renew the drain slot of a drained broker that keeps running. Then the lease "
                  "expires and the broker may lead again. 0: never renew."},
-        {"no.controller.budget", CONFIG_DURATION_MS, AT(no_controller_ms), "60s", .min = 1, .max = DAY_MS,
-         .reloadable = true,
+        {"no.controller.budget", CONFIG_DURATION_MS, AT(limits.budgets.no_controller_ms), "60s", .min = 1,
+         .max = DAY_MS, .reloadable = true,
          .help = "How long to retry a drain or undo while no controller with a quorum responds."},
-        {"broker.silent.budget", CONFIG_DURATION_MS, AT(broker_silent_ms), "30s", .min = 1, .max = DAY_MS,
-         .reloadable = true,
+        {"broker.silent.budget", CONFIG_DURATION_MS, AT(limits.budgets.silent_ms), "30s", .min = 1,
+         .max = DAY_MS, .reloadable = true,
          .help = "How long to wait for an unresponsive broker to confirm that it leads no partitions, or for "
                  "a KRaft controller that is behind to catch up."},
         {"settle.timeout", CONFIG_DURATION_MS, AT(settle_ms), "10s", .max = DAY_MS, .reloadable = true,
@@ -313,8 +311,8 @@ static int take_grace_period(struct sidecar_config *c, char **ret_error)
         if (parse_int64(text, 1, INT64_MAX / 1000, &seconds) < 0)
                 return config_problem(
                         ret_error, "TERMINATION_GRACE_PERIOD_SECONDS: '%s' is not a number of seconds", text);
-        c->stop_timeout_ms = MIN(c->stop_timeout_ms, seconds * 1000);
-        c->stop_timeout_is_set = true;
+        c->limits.stop_timeout_ms = MIN(c->limits.stop_timeout_ms, seconds * 1000);
+        c->limits.stop_timeout_is_set = true;
         return 0;
 }
 
@@ -329,20 +327,21 @@ static int check(const struct sidecar_config *c, char **ret_error)
         uint16_t port;
         int r = 0;
 
-        if (c->drain_reserve_ms >= c->stop_timeout_ms)
+        if (c->limits.reserve_ms >= c->limits.stop_timeout_ms)
                 r = config_problem(ret_error,
                                    "drain.reserve (%" PRId64 " s) leaves nothing of stop.timeout (%" PRId64
                                    " s) for the drain; shorten drain.reserve or raise stop.timeout",
-                                   c->drain_reserve_ms / 1000, c->stop_timeout_ms / 1000);
-        else if ((c->deadline_is_set || c->stop_timeout_is_set) &&
-                 c->drain_deadline_ms + c->drain_reserve_ms > c->stop_timeout_ms)
+                                   c->limits.reserve_ms / 1000, c->limits.stop_timeout_ms / 1000);
+        else if ((c->limits.deadline_is_set || c->limits.stop_timeout_is_set) &&
+                 c->limits.deadline_ms + c->limits.reserve_ms > c->limits.stop_timeout_ms)
                 r = config_problem(
                         ret_error,
                         "drain.deadline (%" PRId64 " s) plus drain.reserve (%" PRId64
                         " s) is longer than stop.timeout (%" PRId64
                         " s): the platform would kill the broker first; shorten the deadline (0: the "
                         "maximum) or raise stop.timeout",
-                        c->drain_deadline_ms / 1000, c->drain_reserve_ms / 1000, c->stop_timeout_ms / 1000);
+                        c->limits.deadline_ms / 1000, c->limits.reserve_ms / 1000,
+                        c->limits.stop_timeout_ms / 1000);
         if (c->backoff_min_ms > c->backoff_max_ms)
                 r = config_problem(ret_error,
                                    "retry.backoff.min (%" PRId64 " ms) is above retry.backoff.max (%" PRId64
@@ -403,8 +402,10 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
         if (!c->filled)
                 return r;
         for (size_t i = 0; i < sidecar_config_n_rows; i++) {
-                c->deadline_is_set |= c->given[i] && sidecar_config_rows[i].offset == AT(drain_deadline_ms);
-                c->stop_timeout_is_set |= c->given[i] && sidecar_config_rows[i].offset == AT(stop_timeout_ms);
+                c->limits.deadline_is_set |=
+                        c->given[i] && sidecar_config_rows[i].offset == AT(limits.deadline_ms);
+                c->limits.stop_timeout_is_set |=
+                        c->given[i] && sidecar_config_rows[i].offset == AT(limits.stop_timeout_ms);
         }
         r = first_error(r, take_id(c, ret_error));
         r = first_error(r, take_grace_period(c, ret_error));
@@ -420,29 +421,19 @@ void sidecar_config_done(struct sidecar_config *c)
         free(TAKE_PTR(c->token));
 }
 
-void sidecar_config_params(const struct sidecar_config *c, int64_t deadline_ms, struct drain_params *ret)
+void sidecar_config_params(const struct sidecar_config *c, int64_t requested_ms, struct drain_params *ret)
 {
-        int64_t hard_ms = MAX(c->stop_timeout_ms - c->drain_reserve_ms, INT64_C(1));
-        int64_t wanted_ms = deadline_ms > 0 ? deadline_ms : c->drain_deadline_ms;
-        int64_t own_ms = wanted_ms > 0 ? MIN(wanted_ms, hard_ms) : hard_ms;
-        bool hurry = own_ms <= c->short_deadline_ms;
-
         *ret = (struct drain_params){
-                .deadline_ms = own_ms,
-                .hard_limit_ms = hard_ms,
-                .no_controller_ms = c->no_controller_ms,
-                .broker_silent_ms = c->broker_silent_ms,
-                .settle_ms = hurry ? MIN(c->settle_ms, own_ms / 5) : c->settle_ms,
-                .undo_ms = UNDO_MS,
+                .settle_ms = c->settle_ms,
                 .stall_ms = c->stall_ms,
                 .poll_ms = MAX(c->poll_ms, driver_of(c->broker_kind)->min_poll_ms),
-                .force_ms = hurry ? own_ms : MIN(own_ms / 3, (int64_t)FORCE_MS),
                 .backoff_min_ms = c->backoff_min_ms,
                 .backoff_max_ms = c->backoff_max_ms,
                 .policy = (enum drain_policy)c->deadline_policy,
                 .unsafe = (enum drain_unsafe)c->unsafe_policy,
                 .single = (enum single_replica_policy)c->single_policy,
         };
+        wait_set_times(&c->limits, requested_ms, ret);
 }
 
 void sidecar_config_limits(const struct sidecar_config *c, struct http_limits *ret)
@@ -480,8 +471,7 @@ struct driver_config sidecar_config_driver(const struct sidecar_config *c)
                 .drain_on_stop = c->stop_mode == STOP_MODE_DRAIN,
                 .slot_topic = c->slot_topic,
                 .state_dir = c->state_dir,
-                .broker_silent_ms = c->broker_silent_ms,
-                .no_controller_ms = c->no_controller_ms,
+                .budgets = c->limits.budgets,
         };
 
         sidecar_config_limits(c, &d.limits);

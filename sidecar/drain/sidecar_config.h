@@ -6,7 +6,7 @@
 #include "base/config.h"
 #include "driver/query.h"
 #include "base/reason.h"
-#include "core/drain_core.h"
+#include "core/wait_core.h"
 
 #define SIDECAR_CONFIG_DEFAULT    "/etc/stepdown/sidecar.yaml"
 #define SIDECAR_ENDPOINT_DEFAULT  "http://127.0.0.1:9644"
@@ -33,12 +33,11 @@ struct sidecar_config {
         char *admin_endpoints, *admin_token_file, *control_socket, *state_dir, *result_file, *broker_unit;
         char *admin_ca_file, *admin_cert_file, *admin_key_file;
         char *http_listener, *http_cert_file, *http_key_file; /* http_listener "": none */
-        int64_t drain_deadline_ms, drain_reserve_ms, stop_timeout_ms;
-        bool deadline_is_set, stop_timeout_is_set; /* by the user, whatever the value */
-        int deadline_policy;                       /* enum drain_policy */
-        int unsafe_policy;                         /* enum drain_unsafe */
-        int single_policy;                         /* enum single_replica_policy */
-        int64_t short_deadline_ms, drained_hold_ms;
+        struct wait_limits limits;
+        int deadline_policy; /* enum drain_policy */
+        int unsafe_policy;   /* enum drain_unsafe */
+        int single_policy;   /* enum single_replica_policy */
+        int64_t drained_hold_ms;
         bool shutdown_delay; /* hold logind's delay lock */
         int64_t exit_delay_ms, doctor_interval_ms, monitor_interval_ms;
         char *gate_listener, *gate_statefulset; /* gate_listener "": no eviction gate */
@@ -50,7 +49,7 @@ struct sidecar_config {
         int gate_mode;                                                  /* enum gate_mode */
         int gate_failure_policy;                                        /* enum gate_failure_policy */
         char *kubernetes_pod, *kubernetes_api, *kubernetes_credentials; /* kubernetes_pod "": no events */
-        int64_t no_controller_ms, broker_silent_ms, settle_ms, stall_ms, poll_ms, refresh_ms;
+        int64_t settle_ms, stall_ms, poll_ms, refresh_ms;
         int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
         char *token; /* read from admin_token_file by sidecar_config_load(), or NULL */
         bool filled; /* every member has a value, even if sidecar_config_load() reported problems */
@@ -84,7 +83,7 @@ static inline void sidecar_config_donep(struct sidecar_config *c)
 
 /* The drain's budgets for a deadline asked for, 0: the configured one. It is cut to what stop.timeout leaves.
  */
-void sidecar_config_params(const struct sidecar_config *c, int64_t deadline_ms, struct drain_params *ret);
+void sidecar_config_params(const struct sidecar_config *c, int64_t requested_ms, struct drain_params *ret);
 /* "host:port", ":port" or "*:port" (every address). -EINVAL, -ERANGE. */
 int sidecar_config_listener(const char *text, char host[256], uint16_t *ret_port) must_check;
 void sidecar_config_limits(const struct sidecar_config *c, struct http_limits *ret);

@@ -590,6 +590,9 @@ void document_parse_refusal(const json_t *json, struct document *ret)
         memset(ret, 0, sizeof(*ret));
         read_refusal(&(struct reader){.arena = &ret->arena}, json, &ret->refusal);
         ret->refusal.ruling = ruling_from_json(json);
+        if (strcmp(ret->refusal.code, "slot_held") == 0 || strcmp(ret->refusal.code, "unsafe") == 0)
+                ret->refusal.ruling =
+                        ruling_of_refusal(ret->refusal.ruling, strcmp(ret->refusal.code, "unsafe") != 0);
         ret->refusal.queue = queue_from_json(json_object_get(json, "queue"));
 }
 

@@ -174,8 +174,6 @@ struct drain_answer {
         struct forced_moves forced;
 };
 
-#define INVOCATION_ID_SIZE 33
-
 struct broker_answer {
         int32_t broker, leaders, leaders_rf1, controller;
         int64_t epoch;                          /* DRAIN_UNKNOWN: not registered */

@@ -8,9 +8,9 @@
 
 #include "base/stop_intent.h"
 #include "stop/host_stop_core.h"
+#include "core/wait_core.h"
 #include "io/http_client.h"
 
-#define DRAIN_TEXT_MAX    256 /* bytes of a drain ID, reason or requester, with the NUL */
 #define ENDPOINT_SIZE     320
 #define DRIVER_SLOT_TOPIC "__stepdown"
 
@@ -73,28 +73,12 @@ enum driver_status {
         DRIVER_UNSUPPORTED = 501,
 };
 
-struct drain_ask {
-        const char *drain_id, *reason, *requested_by;
-        int64_t epoch;           /* DRAIN_UNKNOWN: whichever is registered */
-        int64_t deadline_ms;     /* from now */
-        int64_t lease_ms;        /* undo the drain unless renewed within this time; 0: the default */
-        bool replace;            /* take the slot from its holder; requires a reason */
-        bool cluster_stop;       /* the whole cluster is shutting down */
-        bool force;              /* skip the safety check; requires a reason */
-        bool hurried;            /* only the approaching deadline set `force` */
-        bool strict;             /* also reject a stop that is unsafe for good */
-        bool before_stop;        /* SIGTERM follows the verdict */
-        bool queues;             /* the client is waiting, and polls steadily enough to keep a place */
-        bool renew_only;         /* a poll after the verdict, which must not start a drain */
-        enum stop_intent intent; /* sent in the query: older controllers reject unknown body members */
-};
-
 struct driver_request {
         enum driver_op op;
-        const char *endpoint;        /* the admin listener to query; the Kafka driver chooses its own */
-        int32_t broker;              /* -1: the local broker, or all brokers */
-        const struct drain_ask *ask; /* required for DRIVER_DRAIN_START; with a poll it renews the lease */
-        int64_t budget_ms;           /* DRIVER_CHECK: the time available for the drain; 0: not stated */
+        const char *endpoint;           /* the admin listener to query; the Kafka driver chooses its own */
+        int32_t broker;                 /* -1: the local broker, or all brokers */
+        const struct stop_request *ask; /* required for DRIVER_DRAIN_START; with a poll it renews the lease */
+        int64_t budget_ms;              /* DRIVER_CHECK: the time available for the drain; 0: not stated */
         bool whole_rack; /* DRIVER_CHECK: the broker's rack would stop; if understood, the reply names it */
         bool leaving; /* DRIVER_DEMOTE: the broker is about to go away. DRIVER_DEMOTE_UNDO: end only that */
         bool local_stop; /* a service on this host is stopping the broker */
@@ -120,8 +104,8 @@ struct driver_config { /* copied when the driver opens */
         int32_t slot_max_holders;                     /* Kafka */
         bool drain_on_stop;                           /* Kafka: move leaders before a stop too */
         const char *slot_topic;                       /* Kafka; NULL: the default */
-        const char *state_dir; /* Kafka: where processes share their unanswered requests; may be NULL */
-        int64_t broker_silent_ms, no_controller_ms; /* Kafka: limits of two waits */
+        const char *state_dir;       /* Kafka: where processes share their unanswered requests; may be NULL */
+        struct wait_budgets budgets; /* Kafka */
 };
 
 struct driver_ops;
@@ -155,4 +139,4 @@ const struct driver_ops *driver_of(enum broker_kind kind);
 bool driver_has(enum broker_kind kind, enum driver_cap cap);
 
 /* The admin API's body for DRIVER_DRAIN_START, or NULL if out of memory; free() it. */
-char *api_format_ask(const struct drain_ask *ask);
+char *api_format_ask(const struct stop_request *ask);

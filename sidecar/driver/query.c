@@ -15,8 +15,7 @@ struct query {
         struct list node;
         struct querier *querier;
         struct driver_request request;
-        struct drain_ask ask;
-        char drain_id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
+        struct stop_request ask;
         struct query_policy policy;
         query_fn fn;
         void *userdata;
@@ -247,18 +246,6 @@ static void on_reply(const struct http_reply *reply, void *userdata)
         (void)query_cancel(q);
 }
 
-static void copy_ask(struct query *q, const struct drain_ask *ask)
-{
-        text_copy(q->drain_id, sizeof(q->drain_id), ask->drain_id ?: "");
-        text_copy(q->reason, sizeof(q->reason), ask->reason ?: "");
-        text_copy(q->requested_by, sizeof(q->requested_by), ask->requested_by ?: "");
-        q->ask = *ask;
-        q->ask.drain_id = q->drain_id;
-        q->ask.reason = q->reason;
-        q->ask.requested_by = q->requested_by;
-        q->request.ask = &q->ask;
-}
-
 int query_walk(struct querier *c, const struct driver_request *request, struct query_policy policy,
                query_fn fn, void *userdata, struct query **handle)
 {
@@ -276,8 +263,10 @@ int query_walk(struct querier *c, const struct driver_request *request, struct q
                             .walks = !request->endpoint,
                             .at = c->first};
         list_push_back(&c->queries, &q->node);
-        if (request->ask)
-                copy_ask(q, request->ask);
+        if (request->ask) {
+                q->ask = *request->ask;
+                q->request.ask = &q->ask;
+        }
         r = loop_add_timer(c->loop, on_retry, q, &q->retry);
         if (r == 0)
                 r = attempt(q);

@@ -285,7 +285,7 @@ static bool is_forced(const struct redpanda *p)
 /* Loads the cluster's state, and sets p->ruling and p->risk. */
 static int rule(struct redpanda *p)
 {
-        const struct drain_ask *ask = p->request->ask;
+        const struct stop_request *ask = p->request->ask;
         struct stop_facts facts;
         int r = load_cluster(p);
 
@@ -300,14 +300,14 @@ static int rule(struct redpanda *p)
 /* A dead broker would never report that its maintenance mode has finished. */
 static bool stops_dead_broker(const struct redpanda *p)
 {
-        const struct drain_ask *ask = p->request->ask;
+        const struct stop_request *ask = p->request->ask;
 
         return p->ruling.cause == CAUSE_OFFLINE && ask && ask->before_stop && !ask->renew_only;
 }
 
 static int respond_drain(struct redpanda *p, const char *state, int32_t remaining, bool unsafe)
 {
-        const struct drain_ask *ask = p->request->ask;
+        const struct stop_request *ask = p->request->ask;
 
         /* The mode has no ID, so every client regards it as its own drain. */
         return worker_respond(
@@ -385,7 +385,7 @@ static int enter_maintenance(struct redpanda *p)
 
 static int start_drain(struct redpanda *p)
 {
-        const struct drain_ask *ask = p->request->ask;
+        const struct stop_request *ask = p->request->ask;
         int r;
 
         if (ask->cluster_stop)

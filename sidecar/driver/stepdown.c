@@ -95,16 +95,12 @@ static void format_url(const struct driver_request *q, char url[URL_SIZE])
                        host);
 }
 
-char *api_format_ask(const struct drain_ask *ask)
+char *api_format_ask(const struct stop_request *ask)
 {
         cleanup_with(json_decrefp) json_t *o = NULL;
-        char id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], by[DRAIN_TEXT_MAX];
 
-        text_copy(id, sizeof(id), ask->drain_id);
-        text_copy(reason, sizeof(reason), ask->reason);
-        text_copy(by, sizeof(by), ask->requested_by);
-        o = json_pack("{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", id, "reason",
-                      reason, "requested_by", by, "deadline_ms",
+        o = json_pack("{s:I, s:s, s:s, s:s, s:I}", "epoch", (json_int_t)ask->epoch, "drain_id", ask->drain_id,
+                      "reason", ask->reason, "requested_by", ask->requested_by, "deadline_ms",
                       (json_int_t)MAX(ask->deadline_ms, INT64_C(1)));
         if (o && ask->lease_ms > 0 && json_object_set_new(o, "lease_ms", json_integer(ask->lease_ms)) < 0)
                 return NULL;
@@ -119,15 +115,13 @@ char *api_format_ask(const struct drain_ask *ask)
 
 static char *format_body(const struct driver_request *q)
 {
-        char reason[DRAIN_TEXT_MAX], by[DRAIN_TEXT_MAX];
         json_auto_t *o = NULL;
 
         if (q->op == DRIVER_DRAIN_START)
                 return api_format_ask(q->ask);
-        text_copy(reason, sizeof(reason), q->ask->reason);
-        text_copy(by, sizeof(by), q->ask->requested_by);
         o = json_pack("{s:b, s:I, s:s, s:s}", "leaving", q->leaving, "duration_ms",
-                      (json_int_t)q->ask->lease_ms, "reason", reason, "requested_by", by);
+                      (json_int_t)q->ask->lease_ms, "reason", q->ask->reason, "requested_by",
+                      q->ask->requested_by);
         return o ? json_dumps(o, JSON_COMPACT) : NULL;
 }
 

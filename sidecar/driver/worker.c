@@ -36,8 +36,8 @@ struct job {
         struct loop_timer *timer;
         /* The worker's thread owns these while the job runs. */
         struct driver_request request;
-        struct drain_ask ask;
-        char endpoint[ENDPOINT_SIZE], texts[3][DRAIN_TEXT_MAX];
+        struct stop_request ask;
+        char endpoint[ENDPOINT_SIZE];
         bool identifies;
         char *credentials[4];
         struct http_identity identity;
@@ -212,8 +212,6 @@ static void enqueue(struct worker *w, struct job *j)
 
 static void copy_request(struct job *j, const struct driver_request *request)
 {
-        const char **texts[] = {&j->ask.drain_id, &j->ask.reason, &j->ask.requested_by};
-
         j->request = *request;
         text_copy(j->endpoint, sizeof(j->endpoint), request->endpoint);
         j->request.endpoint = j->endpoint;
@@ -221,10 +219,6 @@ static void copy_request(struct job *j, const struct driver_request *request)
                 return;
         j->ask = *request->ask;
         j->request.ask = &j->ask;
-        for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
-                text_copy(j->texts[i], sizeof(j->texts[i]), *texts[i] ? *texts[i] : "");
-                *texts[i] = j->texts[i];
-        }
 }
 
 int worker_call(struct driver *d, const struct driver_request *request, http_reply_fn fn, void *userdata,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/text.h"
 #include "base/list.h"
 #include "drain/forecaster.h"
 #include "kube/admission_report.h"
@@ -86,7 +87,8 @@ static void respond(struct request *q)
 /* Returns whether the failure policy ends the wait for a server that has not @responded. */
 static bool note(struct admissions *s, struct gate_silence *silence, bool responded)
 {
-        return gate_silence_note(silence, responded, s->config->no_controller_ms, clock_mono_ms()) &&
+        return gate_silence_note(silence, responded, wait_no_controller_ms(&s->config->limits),
+                                 clock_mono_ms()) &&
                (s->config->gate_failure_policy == GATE_FAILURE_IGNORE || !sidecar_is_gate(s->config));
 }
 
@@ -198,14 +200,10 @@ static int ask_cluster(struct request *q, enum driver_op op)
 {
         const struct sidecar_config *c = q->set->config;
         const struct admission *a = &q->core;
-        bool has_deadline = a->policy.statefulset && c->drain_deadline_ms > 0;
-        char id[DRAIN_TEXT_MAX] = "", reason[DRAIN_TEXT_MAX];
-        const struct drain_ask ask = {
-                .drain_id = q->action == ADMISSION_RENEW ? a->previous : id,
-                .reason = reason,
-                .requested_by = a->review.user[0] ? a->review.user : "eviction gate",
+        char reason[DRAIN_TEXT_MAX];
+        struct stop_request ask = {
                 .epoch = DRAIN_UNKNOWN,
-                .deadline_ms = has_deadline ? c->drain_deadline_ms : c->stop_timeout_ms,
+                .deadline_ms = wait_eviction_ms(&c->limits, a->policy.statefulset != NULL),
                 /* No client renews the slot while the pod terminates. */
                 .lease_ms = c->gate_lease_ms + a->pod.grace_ms,
                 .intent = STOP_INTENT_RESTART,
@@ -217,10 +215,13 @@ static int ask_cluster(struct request *q, enum driver_op op)
                                             .last_start_ms =
                                                     a->policy.statefulset ? q->began_ms + WALK_MS : 0};
 
-        if (a->pod_json)
-                pod_drain_id(&a->pod, a->review.uid, id);
+        if (q->action == ADMISSION_RENEW)
+                text_copy(ask.drain_id, sizeof(ask.drain_id), a->previous);
+        else if (a->pod_json)
+                pod_drain_id(&a->pod, a->review.uid, ask.drain_id);
         (void)snprintf(reason, sizeof(reason), "%s of pod %.200s", gate_review_operation(&a->review),
                        a->review.pod);
+        stop_request_describe(&ask, reason, a->review.user[0] ? a->review.user : "eviction gate");
         return query_walk(q->set->client, &request, policy, on_reply, q, &q->query);
 }
 
@@ -231,7 +232,7 @@ static int start_action(struct request *q)
         struct admissions *s = q->set;
         struct querier *d = s->client;
         const struct driver_request cluster = {.op = DRIVER_CLUSTER, .broker = -1};
-        const struct drain_ask unused = {.drain_id = q->core.previous};
+        const struct stop_request unused = stop_request_of_drain(q->core.previous);
         const struct driver_request revoke = {
                 .op = DRIVER_DRAIN_UNDO, .broker = q->core.revoked, .ask = &unused, .of_drain = true};
 

@@ -27,7 +27,7 @@ struct slot_watch {
 int slot_report_exit(struct querier *d, int32_t node, const char *drain_id, query_fn fn, void *userdata,
                      struct query **ret)
 {
-        const struct drain_ask ask = {.drain_id = drain_id};
+        const struct stop_request ask = stop_request_of_drain(drain_id);
 
         return query_send(d,
                           &(struct driver_request){

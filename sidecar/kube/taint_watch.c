@@ -72,14 +72,14 @@ static void check_sent(struct taint_watch *w, int r)
 
 static void request(struct taint_watch *w, enum driver_op op, query_fn fn)
 {
-        const struct drain_ask ask = {
-                .reason = w->reason, .requested_by = TAINT_REQUESTER, .lease_ms = TAINT_LEASE_MS};
+        struct stop_request ask = {.lease_ms = TAINT_LEASE_MS};
         const struct driver_request q = {.op = op,
                                          .broker = op == DRIVER_CLUSTER ? -1 : w->broker,
                                          .ask = &ask,
                                          .leaving = true,
                                          .background = op == DRIVER_CLUSTER};
 
+        stop_request_describe(&ask, w->reason, TAINT_REQUESTER);
         check_sent(w, query_send(w->driver, &q, fn, w, NULL));
 }
 

@@ -59,7 +59,8 @@ COVERAGE = {
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],
     "broker/server/zk_offsets* broker/replica/replica_offsets.c": jobs("kafka-all", "differential"),
     "broker/txn/*": unit("txn/* fuzz/transactions") + cluster("transactions"),
-    "broker/controller/*": ["sim", *unit("controller/*"), *cluster("check drain recovery replication return slot")],
+    "broker/controller/* broker/stop/*":
+        ["sim", *unit("controller/*"), *cluster("check drain recovery replication return slot")],
     "broker/api/*":
         unit("api/* fuzz/api_request") + cluster("authorization basics configs groups protocol transactions"),
     "broker/config/*":
@@ -68,7 +69,7 @@ COVERAGE = {
     "broker/server/* broker/main.c":
         unit("broker/* fuzz/settings") + cluster("basics early_clients lifecycle linger sessions unregistered"),
     "sidecar/driver/kafka/*": ["kafka", "sim", *unit("sidecar/kafka_* sidecar/slot_record fuzz/kafka_driver")],
-    "sidecar/core/*": ["sim"],
+    "sidecar/core/* broker/stop/* tests/scenarios/*": ["sim", *unit("scenarios/*")],
     "sidecar/kube/* sidecar/core/* sidecar/doctor/* sidecar/driver/[!k]* sidecar/cli/drain/*": CONTRACT,
     "sidecar/cli/roll/roll_check* broker/*/stop_check_core* broker/http/status*": CONTRACT,
     "tests/support/driver_c* tests/support/entry_points.py tests/support/released_members*": CONTRACT,
@@ -114,7 +115,7 @@ COVERAGE = {
     "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),
     "tests/demo/*": ["demos", "end-to-end-rest/systemd-test_demo"],
     "docs/operating/waiting.md": ["end-to-end-rest/systemd-test_waiting"],
-    "sidecar/core/patience* sidecar/drain/terms* sidecar/cli/drain/drain_session*": jobs("systemd", "waiting"),
+    "sidecar/core/wait* sidecar/core/request* sidecar/cli/drain/drain_session*": jobs("systemd", "waiting"),
     "docs/operating/zookeeper.md": ["end-to-end-rest/cluster-test_zookeeper_tls"],
     "docs/man/*": unit("cli/reference"),
     "docs/operating/*": jobs("systemd", "installed") + jobs("kubernetes", "manifests"),

@@ -9,7 +9,7 @@
 
 #include "base/parse.h"
 #include "stop/ruling_json.h"
-#include "drain/terms_core.h"
+#include "drain/sidecar_config.h"
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */
 #define TURN_MS      240000
@@ -21,7 +21,8 @@ static struct scene {
         int n_settings;
         int64_t now_ms, wake_ms;
         struct drain core;
-        bool forced, holds_slot;
+        struct stop_request request;
+        bool holds_slot;
 
         struct stop_facts facts;
         bool unreachable, denies, queue_moves, all_stopping;
@@ -54,18 +55,19 @@ static struct drain_event cluster_response(void)
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
         if (scene.denies)
                 return ev;
-        ev.ruling = stop_ruling(
-                &facts, (struct stop_policy){.forced = scene.forced, .ignores_holders = scene.forced});
+        ev.ruling = stop_ruling(&facts, (struct stop_policy){.forced = scene.request.force,
+                                                             .ignores_holders = scene.request.force});
         ev.queue = (struct queue_report){.known = true, .all_stopping = scene.all_stopping};
         ev.ahead.turn = scene.queue_moves ? 1 + scene.now_ms / TURN_MS : 0;
         ev.controller.generation = ev.controller.epoch = DRAIN_UNKNOWN;
+        ev.controller.rf1_led = facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING;
         if (scene.core.call == DRAIN_CALL_DELETE) {
                 scene.holds_slot = false;
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
+        } else if (scene.core.call == DRAIN_CALL_LOOK) {
+                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
         } else if (ev.ruling.decision == RULING_WAIT) {
                 ev.http_status = 429;
-                ev.slot_held = ev.ruling.cause == CAUSE_SLOT_HELD;
-                ev.unsafe = !ev.slot_held;
         } else if (ev.ruling.cause == CAUSE_OFFLINE) {
                 ev.http_status = 404;
         } else if (ev.ruling.decision == RULING_GO) {
@@ -73,7 +75,6 @@ static struct drain_event cluster_response(void)
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
                 ev.controller.state = ev.ruling.cause == CAUSE_CLUSTER_SHUTDOWN ? CONTROLLER_CLUSTER_STOP
                                                                                 : CONTROLLER_CLEARED;
-                ev.controller.rf1_led = facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING;
         }
         return ev;
 }
@@ -153,27 +154,41 @@ static void run_until(int64_t until_ms)
         scene.now_ms = MAX(scene.now_ms, until_ms);
 }
 
-static void request(const char *caller)
+static const struct caller {
+        const char *name;
+        enum wait_bound bound;
+        struct stop_request request;
+} callers[] = {
+        {"restart", BOUND_NONE, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART}},
+        {"reboot", BOUND_PLATFORM, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART}},
+        {"prestop", BOUND_PLATFORM, {.before_stop = true, .local_stop = true}},
+        {"force", BOUND_NONE, {.force = true, .replace = true}},
+};
+
+static void request(const char *name)
 {
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
-        bool is_service = is(caller, "restart") || is(caller, "reboot");
         const char *overrides[SETTINGS + 1] = {0};
+        const struct caller *caller = callers;
+        struct stop_request next;
         struct drain_params p;
 
-        require(is_service || is(caller, "prestop") || is(caller, "force"), "unknown action");
+        while (caller < callers + ARRAY_SIZE(callers) - 1 && !is(name, caller->name))
+                caller++;
+        require(is(name, caller->name), "unknown action");
         for (int i = 0; i < scene.n_settings; i++)
                 overrides[i] = scene.settings[i];
         require(sidecar_config_load(NULL, overrides, &config, NULL) == 0, "invalid settings");
-        sidecar_config_params(&config, 0, &p);
-        p.terms = drain_terms_of(&config, (struct drain_caller){.before_stop = !is(caller, "force"),
-                                                                .is_exec_stop = is_service,
-                                                                .has_hard_limit = is(caller, "reboot") ||
-                                                                                  is(caller, "prestop")});
-        p.local = !is(caller, "force");
-        p.overruled = is(caller, "force");
-        scene.forced |= p.overruled;
+        next = caller->request;
+        wait_set_terms(&config.limits, config.deadline_policy, caller->bound, &next);
+        if (drain_phase_is_active(scene.core.state))
+                stop_request_merge(&scene.request, &next);
+        else
+                scene.request = next;
+        sidecar_config_params(&config, scene.request.deadline_ms, &p);
+        wait_apply_request(&scene.request, 0, &p);
         if (drain_phase_is_active(scene.core.state)) {
-                drain_prolong(&scene.core, &p, scene.now_ms);
+                wait_join(&scene.core, &p, next.local_stop, scene.now_ms);
                 feed((struct drain_event){.type = DRAIN_EV_TICK});
                 return;
         }

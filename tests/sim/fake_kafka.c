@@ -225,8 +225,8 @@ void fake_client_init(struct fake_client *c, int32_t node)
 {
         c->node = node;
         c->skew_ms = 0;
-        c->memory = (struct step_client){
-                .lease_ms = FAKE_LEASE_MS, .silent_ms = 30000, .no_controller_ms = 60000};
+        c->memory = (struct step_client){.lease_ms = FAKE_LEASE_MS,
+                                         .budgets = {.silent_ms = 30000, .no_controller_ms = 60000}};
         c->memory.host[0] = (char)('a' + (node - 1) % 3);
 }
 

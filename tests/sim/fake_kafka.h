@@ -55,7 +55,7 @@ struct fake_client {
         int64_t skew_ms; /* of its wall clock */
         struct step_client memory;
         struct driver_request request;
-        struct drain_ask ask;
+        struct stop_request ask;
         struct step step;
 
         struct slot_state slot;

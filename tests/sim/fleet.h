@@ -23,7 +23,7 @@
  * `stepdown check`, the policies for single replicas or Redpanda are not simulated. */
 #pragma once
 
-#include "core/drain_core.h"
+#include "core/wait_core.h"
 #include "base/stop_intent.h"
 #include "fake_state.h"
 

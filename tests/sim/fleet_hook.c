@@ -84,7 +84,7 @@ static struct drain_event query_cluster(struct member *m, enum drain_call call)
         ev.endpoint = -1;
         ev.controller.ours = true;
         ev.controller.needed = ev.ruling.decision == RULING_WAIT && !s->forced;
-        if (ev.slot_held || ev.unsafe) {
+        if (ev.http_status == 429) {
                 ev.ahead.left[PROGRESS_POSITION] = ev.queue.position;
                 if (fleet.pace == PACE_BACKLOG && fleet.has_controller)
                         add_backlog(&ev.ahead);
@@ -172,8 +172,6 @@ void hook_force(struct member *m)
         s->forced = true;
         s->forced_ms = fleet.now_ms;
         params = params_of(s);
-        params.local = false;
-        params.terms = (struct drain_terms){0};
-        drain_prolong(&s->core, &params, fleet.now_ms);
+        wait_join(&s->core, &params, false, fleet.now_ms);
         fleet_trace(m, "is forced");
 }

@@ -1,5 +1,6 @@
 /* Responds to the fleet's hooks with the Kafka driver's core, as sidecar/driver/kafka/reply.c does. */
 #include <stdio.h>
+#include <string.h>
 
 #include "fake_kafka.h"
 #include "fleet.h"
@@ -24,8 +25,7 @@ static void reset(void)
 
                 fake_client_init(c, m->id);
                 c->memory = (struct step_client){.lease_ms = LEASE_MS,
-                                                 .silent_ms = SILENT_MS,
-                                                 .no_controller_ms = NO_CONTROLLER_MS,
+                                                 .budgets = {NO_CONTROLLER_MS, SILENT_MS},
                                                  .back = {fleet.settle_ms, 30 * SECOND},
                                                  .max_holders = fleet.max_holders,
                                                  .drain_on_stop = drain_on_stop};
@@ -93,13 +93,10 @@ static struct ruling decision_of(const struct step_reply *r)
 static void describe_wait(const struct step *s, struct drain_event *ev)
 {
         const struct slot_drain *h = step_rival(s, s->broker) ?: slot_holder(s->slot);
-        enum stop_cause cause = ev->ruling.cause;
+        bool is_unsafe = !stop_cause_is_slot(ev->ruling.cause);
 
         ev->http_status = DRIVER_WAIT;
-        ev->slot_held = cause == CAUSE_QUEUED || cause == CAUSE_SLOT_HELD ||
-                        cause == CAUSE_SLOT_UNAVAILABLE || cause == CAUSE_SHUTDOWN_SPREADS;
-        ev->unsafe = !ev->slot_held;
-        ev->ahead.left[PROGRESS_UNSAFE] = ev->unsafe && s->judged ? s->check->sum.gate : 0;
+        ev->ahead.left[PROGRESS_UNSAFE] = is_unsafe && s->judged ? s->check->sum.gate : 0;
         if (h) {
                 const struct return_progress back = step_return_of(s, h);
 
@@ -161,17 +158,15 @@ static struct drain_event respond(struct member *m, const struct request *q)
         if (!fleet.has_broker && !m->stop.declares &&
             k->now_ms >= MAX(c->memory.seen_stop_until_ms, c->memory.declared_stop_until_ms))
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
-        c->ask = (struct drain_ask){.drain_id = m->stop.id,
-                                    .reason = "",
-                                    .requested_by = "",
-                                    .deadline_ms = q->left_ms,
-                                    .replace = q->replace,
-                                    .cluster_stop = m->stop.declares,
-                                    .force = q->force,
-                                    .hurried = q->hurried,
-                                    .before_stop = true,
-                                    .queues = q->queues,
-                                    .intent = m->stop.intent};
+        c->ask = (struct stop_request){.deadline_ms = q->left_ms,
+                                       .replace = q->replace,
+                                       .cluster_stop = m->stop.declares,
+                                       .force = q->force,
+                                       .hurried = q->hurried,
+                                       .before_stop = true,
+                                       .queues = q->queues,
+                                       .intent = m->stop.intent};
+        memcpy(c->ask.drain_id, m->stop.id, sizeof(m->stop.id));
         c->request = (struct driver_request){.op = q->call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START
                                                                              : DRIVER_DRAIN_POLL,
                                              .broker = m->id,

@@ -1,5 +1,6 @@
 /* Removes one rule of the product. The linker's --wrap routes calls between the cores through this file,
  * which withholds the input that the rule depends on. */
+#include "controller/model/stop_check_core.h"
 #include "fleet.h"
 
 enum kind {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "controller/model/slot_core.h"
+#include "controller/model/stop_check_core.h"
 #include "fleet.h"
 
 static struct znode_slot slot;
@@ -208,9 +209,9 @@ static void request_slot(struct member *m, const struct request *q, struct drain
         ev->type = DRAIN_EV_CONTROLLER_REFUSAL;
         ev->http_status = verdict == SLOT_OVER ? 410 : 429;
         ev->drain_ended = verdict == SLOT_OVER;
-        ev->slot_held = verdict == SLOT_HELD;
-        ev->unsafe = verdict == SLOT_UNSAFE;
-        ev->ahead.left[PROGRESS_UNSAFE] = ev->unsafe ? unsafe : 0;
+        if (verdict != SLOT_OVER)
+                ev->ruling = ruling_of_refusal(ev->ruling, verdict != SLOT_UNSAFE);
+        ev->ahead.left[PROGRESS_UNSAFE] = verdict == SLOT_UNSAFE ? unsafe : 0;
         if (slot.n_holders > 0)
                 describe_holder(slot_shown_to(&slot, m->id), &ev->ahead);
 }

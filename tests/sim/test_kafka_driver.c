@@ -388,14 +388,14 @@ static void request_stop(struct actor *a, bool before_stop, bool force)
         static unsigned drains;
 
         (void)snprintf(a->drain_id, sizeof(a->drain_id), "%u", ++drains);
-        a->client.ask = (struct drain_ask){.drain_id = a->drain_id,
-                                           .reason = "",
-                                           .requested_by = "",
-                                           .deadline_ms = 60000,
-                                           .before_stop = before_stop,
-                                           .force = force,
-                                           .replace = force,
-                                           .intent = STOP_INTENT_RESTART};
+        a->client.ask = (struct stop_request){.reason = "",
+                                              .requested_by = "",
+                                              .deadline_ms = 60000,
+                                              .before_stop = before_stop,
+                                              .force = force,
+                                              .replace = force,
+                                              .intent = STOP_INTENT_RESTART};
+        memcpy(a->client.ask.drain_id, a->drain_id, sizeof(a->drain_id));
         a->phase = REQUESTING;
         a->must_report_restart = false;
 }
@@ -404,7 +404,7 @@ static void request_any_stop(struct actor *a)
 {
         static const enum stop_intent intents[] = {STOP_INTENT_RESTART, STOP_INTENT_UNDECIDED,
                                                    STOP_INTENT_STOP, STOP_INTENT_STOP};
-        struct drain_ask *ask = &a->client.ask;
+        struct stop_request *ask = &a->client.ask;
         bool before_stop = below(2) == 0;
 
         request_stop(a, before_stop, below(30) == 0);
@@ -440,7 +440,7 @@ static void stop_node(struct actor *a)
 
 static void request_demotion(struct fake_client *c, enum driver_op op, int32_t broker, bool leaving)
 {
-        c->ask = (struct drain_ask){
+        c->ask = (struct stop_request){
                 .reason = "", .requested_by = "", .lease_ms = below(2) == 0 ? below(FAKE_LEASE_MS) : 0};
         c->request = (struct driver_request){.op = op, .broker = broker, .ask = &c->ask, .leaving = leaving};
 }

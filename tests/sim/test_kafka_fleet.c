@@ -18,11 +18,11 @@ static void given(const char *racks, int32_t max_holders)
         for (int32_t id = 1; id <= FAKE_NODES; id++) {
                 fake_client_init(&clients[id], id);
                 clients[id].memory.max_holders = max_holders;
-                clients[id].ask = (struct drain_ask){.drain_id = "d",
-                                                     .reason = "",
-                                                     .requested_by = "",
-                                                     .before_stop = true,
-                                                     .intent = STOP_INTENT_RESTART};
+                clients[id].ask = (struct stop_request){.drain_id = "d",
+                                                        .reason = "",
+                                                        .requested_by = "",
+                                                        .before_stop = true,
+                                                        .intent = STOP_INTENT_RESTART};
                 kafka.now.nodes[id].rack = racks[id - 1];
         }
 }

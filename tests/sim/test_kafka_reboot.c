@@ -31,12 +31,12 @@ static struct step_reply stop(int32_t node)
 {
         struct fake_client *c = &clients[node];
 
-        c->ask = (struct drain_ask){.drain_id = "d",
-                                    .reason = "",
-                                    .requested_by = "",
-                                    .before_stop = true,
-                                    .queues = true,
-                                    .intent = STOP_INTENT_RESTART};
+        c->ask = (struct stop_request){.drain_id = "d",
+                                       .reason = "",
+                                       .requested_by = "",
+                                       .before_stop = true,
+                                       .queues = true,
+                                       .intent = STOP_INTENT_RESTART};
         c->request = (struct driver_request){
                 .op = DRIVER_DRAIN_START, .broker = node, .ask = &c->ask, .local_stop = true, .host = host};
         if (host.scope != HOST_STAYS && neighbour_of(node) <= kafka.n_nodes)
@@ -163,7 +163,7 @@ static void a_broker_does_not_wait_for_the_zookeeper_that_stopped_with_its_host(
         host.ensemble = ENSEMBLE_STOPPED;
         for (int i = 0; i < 2; i++) {
                 assert_int_equal(stop(3).kind, REPLY_WAIT);
-                kafka.now_ms += clients[3].memory.no_controller_ms / 2;
+                kafka.now_ms += clients[3].memory.budgets.no_controller_ms / 2;
         }
         assert_int_equal(stop(3).kind, REPLY_REJECT);
         assert_int_equal(stop(3).ruling.cause, CAUSE_ZOOKEEPER_STOPPED);
@@ -177,7 +177,7 @@ static void a_broker_does_not_wait_for_the_only_voter_if_that_was_its_neighbour(
         assert_cleared(stop(1), GAP_TOO_FEW_VOTERS);
         take_down(1);
         assert_int_equal(stop(4).kind, REPLY_WAIT);
-        kafka.now_ms += clients[4].memory.no_controller_ms;
+        kafka.now_ms += clients[4].memory.budgets.no_controller_ms;
         assert_int_equal(stop(4).ruling.cause, CAUSE_CONTROLLER_STOPPED);
 }
 

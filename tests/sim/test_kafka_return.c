@@ -16,11 +16,11 @@ static struct step_reply request(int32_t node, enum driver_op op)
 {
         struct fake_client *c = &clients[node];
 
-        c->ask = (struct drain_ask){.drain_id = "d",
-                                    .reason = "",
-                                    .requested_by = "",
-                                    .before_stop = true,
-                                    .intent = STOP_INTENT_RESTART};
+        c->ask = (struct stop_request){.drain_id = "d",
+                                       .reason = "",
+                                       .requested_by = "",
+                                       .before_stop = true,
+                                       .intent = STOP_INTENT_RESTART};
         c->request = (struct driver_request){.op = op, .broker = node, .ask = &c->ask};
         return fake_serve(&kafka, c);
 }

@@ -11,14 +11,14 @@
 
 static struct fake_kafka kafka;
 static struct fake_client clients[FAKE_NODES + 1];
-static struct drain_ask options; /* of the next stop */
+static struct stop_request options; /* of the next stop */
 
 static void given(enum fake_layout layout)
 {
         fake_init(&kafka, layout);
         for (int32_t id = 1; id <= FAKE_NODES; id++)
                 fake_client_init(&clients[id], id);
-        options = (struct drain_ask){.before_stop = true, .intent = STOP_INTENT_RESTART};
+        options = (struct stop_request){.before_stop = true, .intent = STOP_INTENT_RESTART};
 }
 
 static struct step_reply request(int32_t node, enum driver_op op)
@@ -26,7 +26,7 @@ static struct step_reply request(int32_t node, enum driver_op op)
         struct fake_client *c = &clients[node];
 
         c->ask = options;
-        c->ask.drain_id = c->ask.reason = c->ask.requested_by = "d";
+        c->ask.drain_id[0] = 'd';
         c->request = (struct driver_request){.op = op,
                                              .broker = node,
                                              .ask = &c->ask,
@@ -82,7 +82,7 @@ static void end_grant(enum driver_op op, int32_t node, const char *drain_id)
 {
         struct fake_client *c = &clients[node];
 
-        c->ask = (struct drain_ask){.drain_id = drain_id};
+        c->ask = stop_request_of_drain(drain_id);
         c->request = (struct driver_request){.op = op, .broker = node, .ask = &c->ask, .of_drain = true};
         assert_int_equal(fake_serve(&kafka, c).kind, REPLY_DONE);
 }
@@ -188,7 +188,7 @@ static void a_hung_broker_is_judged_by_its_peers_after_a_while(void **state)
         given(FAKE_SEPARATE);
         kafka.now.nodes[1].up = false;
         assert_int_equal(stop(1).ruling.cause, CAUSE_BROKER_SILENT);
-        kafka.now_ms += clients[1].memory.silent_ms;
+        kafka.now_ms += clients[1].memory.budgets.silent_ms;
         assert_cleared(stop(1), GAP_NONE);
 }
 
@@ -200,7 +200,6 @@ static enum stop_cause evict(int32_t node)
 
         c->request = (struct driver_request){.op = DRIVER_DRAIN_POLL, .broker = node, .ask = &c->ask};
         c->ask = options;
-        c->ask.drain_id = c->ask.reason = c->ask.requested_by = "";
         offline = fake_serve(&kafka, c).kind == REPLY_UNKNOWN_NODE;
         c->request.op = DRIVER_DRAIN_START;
         reply = fake_serve(&kafka, c);
@@ -231,12 +230,13 @@ static void a_controller_that_stays_behind_counts_as_offline(void **state)
         take_down(5);
         assert_int_equal(evict(5), CAUSE_VOTER_BEHIND);
         assert_int_equal(stop(5).ruling.cause, CAUSE_VOTER_BEHIND);
-        kafka.now_ms += clients[5].memory.silent_ms;
+        kafka.now_ms += clients[5].memory.budgets.silent_ms;
         assert_int_equal(stop(5).kind, REPLY_UNKNOWN_NODE);
 
         given(FAKE_SEPARATE);
         take_down(5);
-        kafka.now.nodes[5].caught_up_ms = FAKE_EPOCH_MS + kafka.now_ms - clients[5].memory.silent_ms + 1;
+        kafka.now.nodes[5].caught_up_ms =
+                FAKE_EPOCH_MS + kafka.now_ms - clients[5].memory.budgets.silent_ms + 1;
         assert_int_equal(evict(5), CAUSE_VOTER_BEHIND);
         kafka.now_ms++;
         assert_int_equal(evict(5), CAUSE_NONE);
@@ -278,7 +278,7 @@ static void a_broker_does_not_wait_for_the_controller_that_stopped_with_its_host
         take_down(4);
         take_down(5);
         assert_int_equal(stop(1).ruling.cause, CAUSE_NO_CONTROLLER);
-        kafka.now_ms += clients[1].memory.no_controller_ms;
+        kafka.now_ms += clients[1].memory.budgets.no_controller_ms;
         assert_rejected(stop(1), GAP_CONTROLLER_STOPPED);
 }
 

@@ -6,7 +6,7 @@
 #include "cli/common/verbs.h"
 #include "cli/drain/document_print.h"
 #include "cli/drain/forecast_print.h"
-#include "drain/terms_core.h"
+#include "core/wait_core.h"
 #include "driver/check_facts_core.h"
 
 struct options {
@@ -66,7 +66,6 @@ static const struct {
 static int load_budget(const struct cli_verb *self, struct options *o)
 {
         cleanup_with(target_done) struct target t = {0};
-        struct drain_params params;
         struct drain_terms terms;
 
         if (!target_file(&o->where.target, TARGET_QUERY))
@@ -75,15 +74,11 @@ static int load_budget(const struct cli_verb *self, struct options *o)
                 return -1;
         if (t.match != CLUSTER_SAME || (t.config.broker_id >= 0 && t.config.broker_id != o->broker))
                 return 0; /* it is another broker's limit */
-        sidecar_config_params(&t.config, o->deadline_ms, &params);
-        terms = drain_terms_of(
-                &t.config,
-                (struct drain_caller){.has_deadline = o->deadline_ms > 0,
-                                      .before_stop = true,
-                                      .is_exec_stop = true,
-                                      .has_hard_limit = getenv("KUBERNETES_SERVICE_HOST") != NULL});
-        o->outlasts_deadline = terms.blocks || terms.elastic || params.policy == DRAIN_HOLD;
-        o->deadline_ms = params.deadline_ms; /* cut to what the platform's limit leaves (L2) */
+        terms = wait_terms_of_hook(&t.config.limits, t.config.deadline_policy,
+                                   getenv("KUBERNETES_SERVICE_HOST") ? BOUND_PLATFORM : BOUND_NONE);
+        terms.elastic &= o->deadline_ms == 0;
+        o->outlasts_deadline = terms.blocks || terms.elastic || t.config.deadline_policy == DRAIN_HOLD;
+        o->deadline_ms = wait_deadline_ms(&t.config.limits, o->deadline_ms);
         return 0;
 }
 

@@ -48,11 +48,7 @@ static const struct cli_exit_row exits[] = {
 static int request_and_wait(const char *verb, const struct options *o, struct document *last)
 {
         const struct passwd *user = getpwuid(getuid());
-        const struct drain_ask ask = {.reason = o->reason ?: "",
-                                      .requested_by = getenv("SUDO_USER")
-                                                              ?: user ? user->pw_name
-                                                                      : "",
-                                      .lease_ms = MAX(o->for_ms, INT64_C(0))};
+        struct stop_request ask = {.lease_ms = MAX(o->for_ms, INT64_C(0))};
         struct driver_request request = {.op = o->undo ? DRIVER_DEMOTE_UNDO : DRIVER_DEMOTE,
                                          .broker = o->broker,
                                          .ask = &ask,
@@ -60,6 +56,7 @@ static int request_and_wait(const char *verb, const struct options *o, struct do
         int64_t until_ms = clock_mono_ms() + o->deadline_ms;
         struct admin_options quiet = o->where;
 
+        stop_request_describe(&ask, o->reason, getenv("SUDO_USER") ?: user ? user->pw_name : "");
         quiet.json = false;
         for (;; (void)usleep(POLL_US)) {
                 int64_t began_ms = clock_mono_ms();

@@ -9,6 +9,7 @@
 #include "base/parse.h"
 #include "base/slog.h"
 #include "base/systemd_jobs.h"
+#include "base/text.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
 #include "cli/drain/drain_session.h"
@@ -215,21 +216,26 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                 .broker = o->broker,
                 .named = !by_systemd && o->needs_broker,
                 .socket = o->socket ? o->socket : config->control_socket,
-                .reason = o->reason    ? o->reason
-                          : by_systemd ? "systemd stop"
-                                       : "",
-                .requested_by = by_systemd ? "systemd" : "stepdown drain",
-                .deadline_ms = o->deadline_ms,
-                .main_pid = o->subject.pid,
+                .request = {.epoch = DRAIN_UNKNOWN,
+                            .deadline_ms = o->deadline_ms,
+                            .replace = o->force,
+                            .force = o->force,
+                            .cluster_stop = o->cluster_shutdown,
+                            .before_stop = by_systemd || o->before_stop,
+                            .local_stop = by_systemd,
+                            .main_pid = o->subject.pid},
                 .undo = o->undo,
-                .force = o->force,
-                .cluster_stop = o->cluster_shutdown,
-                .before_stop = by_systemd || o->before_stop,
                 .wait = o->wait,
-                .under_systemd = by_systemd,
                 .live = !by_systemd && !o->json && terminal_is_live(STDERR_FILENO),
                 .progress_lines = !by_systemd && !o->json,
         };
+        stop_request_describe(&ret->request,
+                              o->reason
+                                      ?: by_systemd ? "systemd stop"
+                                                    : "",
+                              by_systemd ? "systemd" : "stepdown drain");
+        text_copy(ret->request.invocation_id, sizeof(ret->request.invocation_id),
+                  getenv("INVOCATION_ID") ?: "");
 }
 
 static int do_status(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
@@ -318,37 +324,34 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
         int r;
 
         fill_session(o, config, &session);
-        if (session.under_systemd) {
+        if (session.request.local_stop) {
                 notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
                 jobs = systemd_pending_jobs();
         }
-        session.intent = intent_of(o, jobs);
-        session.host = host_scope_of(o, config, jobs);
+        session.request.intent = intent_of(o, jobs);
+        session.request.host = host_scope_of(o, config, jobs);
         if (!o->undo)
-                session.terms = drain_terms_of(
-                        config, (struct drain_caller){.has_deadline = o->deadline_ms > 0,
-                                                      .before_stop = session.before_stop && o->wait,
-                                                      .is_exec_stop = session.under_systemd,
-                                                      .has_hard_limit = has_hard_limit(o, jobs)});
-        if (!session.under_systemd)
+                wait_set_terms(&config->limits, o->wait ? config->deadline_policy : DRAIN_PROCEED,
+                               has_hard_limit(o, jobs) ? BOUND_PLATFORM : BOUND_NONE, &session.request);
+        if (!session.request.local_stop)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
         r = drain_session_run(&session, config, st, &by_sidecar);
         if (r == -EDESTADDRREQ)
                 return cli_fail(CLI_USAGE, "drain", "specify the broker with --broker N");
         if (r < 0) {
                 (void)fprintf(stderr, "stepdown drain: %s\n", strerrordesc_np(-r));
-                if (session.under_systemd && o->wait)
+                if (session.request.local_stop && o->wait)
                         record_none(o->result_file ? o->result_file : config->result_file, "failed");
                 return CLI_FAILED;
         }
         if (o->wait && !o->undo)
-                write_result(o, config, session.under_systemd, st);
+                write_result(o, config, session.request.local_stop, st);
         /* Under systemd the journal has it as an event, and the unit's status shows it. */
-        if (!session.under_systemd || o->json)
+        if (!session.request.local_stop || o->json)
                 print_status(o, st);
-        if (!session.under_systemd && !o->json)
+        if (!session.request.local_stop && !o->json)
                 print_details(st, config, by_sidecar);
-        if (!session.under_systemd && exit_status(o, st) == CLI_UNAVAILABLE && o->hint[0])
+        if (!session.request.local_stop && exit_status(o, st) == CLI_UNAVAILABLE && o->hint[0])
                 (void)fprintf(stderr, "stepdown drain: no response%s\n", o->hint);
         if (session.live && goes_on(st) && st->broker >= 0)
                 (void)fprintf(stderr,

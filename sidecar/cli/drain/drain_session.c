@@ -30,8 +30,8 @@
 struct session {
         const struct drain_session_options *o;
         const struct sidecar_config *config;
+        struct stop_request request;
         struct drain_params params;
-        enum host_scope host;
         struct loop *loop;
         struct json_conn *sidecar; /* NULL: we do the work, or nobody does yet */
         struct drain_run *run;
@@ -88,7 +88,7 @@ static bool is_enough(const struct session *s, const struct drain_status *st)
         if (s->o->wait || s->o->undo)
                 return false;
         if (drain_phase_is_waiting(st->state)) /* these end the wait with the next request */
-                return !s->o->force && !s->o->cluster_stop;
+                return !s->request.force && !s->request.cluster_stop;
         if (s->run && driver_has(s->config->broker_kind, DRIVER_NEEDS_UPKEEP))
                 return false; /* no other process would continue it */
         return st->state == DRAIN_DRAINING || st->state == DRAIN_CONFIRMING;
@@ -109,10 +109,10 @@ static void see(struct session *s, const struct drain_status *st)
         s->last = *st;
         drain_record_change(&s->record, st, from);
         show_progress(s, st);
-        if (s->o->under_systemd && st->state != from)
+        if (s->request.local_stop && st->state != from)
                 notify_drain(st);
         /* systemd cannot cancel a stop, so the end of the hook would let an unsafe one through. */
-        s->starts_again = st->state == DRAIN_ABORTED && s->params.terms.blocks && s->o->under_systemd;
+        s->starts_again = st->state == DRAIN_ABORTED && s->params.terms.blocks && s->request.local_stop;
         if (s->starts_again)
                 ask_again_later(s);
         else if (is_enough(s, st))
@@ -126,7 +126,7 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
 
         if (drain_phase_is_ended(st.state) && !s->starts_again)
                 return;
-        st.before_stop |= s->o->before_stop && !s->o->undo;
+        st.before_stop |= s->request.before_stop && !s->o->undo;
         st.terms.blocks = false;
         st.state = verdict;
         st.why = why;
@@ -158,7 +158,7 @@ static void ask_again_later(struct session *s)
 {
         loop_timer_disarm(s->silence);
         loop_timer_arm(s->again, ASK_AGAIN_MS, 0);
-        if (s->o->under_systemd)
+        if (s->request.local_stop)
                 notify_extend(); /* it takes seconds, and there is no status yet that says so */
 }
 
@@ -190,52 +190,26 @@ static void on_line_end(struct json_conn *c, int error, void *userdata)
 
 static const struct json_conn_ops sidecar_ops = {on_line, on_line_end};
 
-/* The drain to continue; "" for a new one. */
-static const char *current_id(const struct session *s)
+/* The request that begins or continues the drain. */
+static struct stop_request current_request(const struct session *s)
 {
-        return s->starts_again ? "" : s->last.drain_id;
-}
+        struct stop_request r = s->request;
 
-static int64_t time_left_ms(const struct session *s)
-{
-        bool extends = s->params.terms.elastic || s->params.terms.blocks;
-
-        return MAX(s->params.deadline_ms - (extends ? 0 : clock_mono_ms() - s->started_ms), INT64_C(1));
+        /* the sidecar's, if it got as far as to name one */
+        text_copy(r.drain_id, sizeof(r.drain_id), s->starts_again ? "" : s->last.drain_id);
+        r.deadline_ms = wait_left_ms(&s->params, clock_mono_ms() - s->started_ms);
+        return r;
 }
 
 static json_t *request_json(const struct session *s, const char *op)
 {
-        char reason[DRAIN_TEXT_MAX], by[DRAIN_TEXT_MAX];
-        json_t *o;
+        const struct stop_request r = current_request(s);
+        json_auto_t *o = stop_request_to_json(&r);
 
-        text_copy(reason, sizeof(reason), s->o->reason);
-        text_copy(by, sizeof(by), s->o->requested_by);
-        o = json_pack("{s:s, s:s, s:s, s:I, s:b, s:o, s:s}", "op", op, "reason", reason, "requested_by", by,
-                      "deadline_ms", (json_int_t)time_left_ms(s), "subscribe", 1, "terms",
-                      drain_terms_to_json(s->params.terms), "drain_id", current_id(s));
-        /* a failure shows in the send */
-        if (o && s->o->force) {
-                (void)json_object_set_new(o, "replace", json_true());
-                (void)json_object_set_new(o, "force", json_true());
-        }
-        if (o)
-                (void)json_object_set_new(o, "intent", json_string(stop_intent_name(s->o->intent)));
-        if (o && s->host != HOST_STAYS)
-                (void)json_object_set_new(o, "host", json_string(host_scope_name(s->host)));
-        if (o && s->o->main_pid > 0) {
-                (void)json_object_set_new(o, "main_pid", json_integer(s->o->main_pid));
-                (void)json_object_set_new(o, "invocation_id", json_string(getenv("INVOCATION_ID")));
-        }
-        if (o && s->o->under_systemd)
-                (void)json_object_set_new(o, "local_stop", json_true());
-        if (o && s->o->before_stop)
-                (void)json_object_set_new(o, "before_stop", json_true());
-        if (o && s->o->cluster_stop)
-                (void)json_object_set_new(o, "cluster_shutdown", json_true());
-        if (o && s->o->broker >= 0)
-                (void)json_object_set_new(o, "broker",
-                                          json_integer(s->o->broker)); /* a failure shows in the send */
-        return o;
+        if (json_object_update_new(o, json_pack("{s:s, s:b, s:o*}", "op", op, "subscribe", 1, "broker",
+                                                s->o->broker >= 0 ? json_integer(s->o->broker) : NULL)) < 0)
+                return NULL;
+        return TAKE_PTR(o);
 }
 
 /* An older sidecar would silently drop the intent, the terms or the host of a "drain". It rejects the other
@@ -243,11 +217,11 @@ static json_t *request_json(const struct session *s, const char *op)
  * which renews its lease. */
 static const char *drain_op(const struct session *s)
 {
-        if (s->host == HOST_GOES_DOWN)
+        if (s->request.host == HOST_GOES_DOWN)
                 return "drain-with-host";
         if (s->params.terms.blocks)
                 return "drain-with-terms";
-        return s->o->intent == STOP_INTENT_RESTART && s->o->wait ? "drain-with-intent" : "drain";
+        return s->request.intent == STOP_INTENT_RESTART && s->o->wait ? "drain-with-intent" : "drain";
 }
 
 static int on_again(struct loop *l, void *userdata)
@@ -299,26 +273,11 @@ static void on_run_change(struct drain_run *run, enum drain_phase from, void *us
 
 static int start_direct(struct session *s)
 {
-        struct drain_job job = {
-                .terms = s->params.terms,
-                .drain_id = current_id(s), /* the sidecar's, if it got as far as to name one */
-                .reason = s->o->reason,
-                .requested_by = s->o->requested_by,
-                .epoch = s->last.drain_id[0] != '\0' ? s->last.epoch : DRAIN_UNKNOWN,
-                .deadline_ms = time_left_ms(s),
-                .started_real_ms = s->limited_real_ms ?: s->last.started_real_ms,
-                .replace = s->o->force,
-                .force = s->o->force,
-                .intent = s->o->intent,
-                .host = s->host,
-                .cluster_stop = s->o->cluster_stop,
-                .before_stop = s->o->before_stop,
-                .local_stop = s->o->under_systemd,
-                .main_pid = s->o->main_pid,
-                .invocation_id = getenv("INVOCATION_ID"),
-        };
+        struct stop_request job = current_request(s);
         int r;
 
+        job.epoch = s->last.drain_id[0] != '\0' ? s->last.epoch : DRAIN_UNKNOWN;
+        job.started_real_ms = s->limited_real_ms ?: s->last.started_real_ms;
         if (s->o->named && s->o->broker < 0 && s->last.broker < 0)
                 return -EDESTADDRREQ;
         s->run = drain_run_free(s->run);
@@ -357,30 +316,32 @@ static int on_tick(struct loop *l, void *userdata)
         (void)l;
         if (s->run)
                 s->last = *drain_run_status(s->run);
-        if (s->o->under_systemd)
+        if (s->request.local_stop)
                 notify_drain(&s->last);
         show_progress(s, &s->last);
         return 0;
 }
 
-/* How long the sidecar is listened to: its own verdict at the same deadline comes first. An undo has a budget
- * of its own, which may be longer than that of a drain. */
-static int64_t patience_ms(const struct drain_params *p, bool undo)
+/* The sidecar's own verdict at the same deadline comes first. */
+static void arm_watchdog(struct session *s)
 {
-        if (undo)
-                return MAX(p->undo_ms, p->no_controller_ms) + 1000;
-        return (p->policy == DRAIN_HOLD || p->terms.elastic ? p->hard_limit_ms : p->deadline_ms) +
-               (p->policy == DRAIN_ABORT ? p->undo_ms : 1000);
+        int64_t limit_ms = wait_watchdog_ms(&s->params, s->o->undo);
+
+        if (limit_ms == DRAIN_NEVER)
+                loop_timer_disarm(s->deadline);
+        else
+                loop_timer_arm(s->deadline, limit_ms, 0);
 }
 
 static void note_host_shutdown(struct session *s)
 {
-        s->host = HOST_GOES_DOWN;
+        s->request.host = HOST_GOES_DOWN;
         if (drain_terms_are_open(s->params.terms)) {
-                s->params.terms.unlimited = s->params.terms.blocks = false;
+                s->request.terms.unlimited = s->request.terms.blocks = false;
+                s->params.terms = s->request.terms;
                 s->started_ms = clock_mono_ms();
                 s->limited_real_ms = clock_real_ms();
-                loop_timer_arm(s->deadline, patience_ms(&s->params, false), 0);
+                arm_watchdog(s);
         }
         ask_again_later(s);
 }
@@ -392,7 +353,7 @@ static int on_review(struct loop *l, void *userdata)
         struct session *s = userdata;
 
         (void)l;
-        if (s->o->under_systemd && systemd_pending_jobs().host_goes_down) {
+        if (s->request.local_stop && systemd_pending_jobs().host_goes_down) {
                 note_host_shutdown(s);
                 return 0;
         }
@@ -441,9 +402,9 @@ static int on_main_exit(struct loop *l, int fd, uint32_t events, void *userdata)
 /* -ESRCH: it has ended already. */
 static int watch_main_process(struct session *s)
 {
-        if (s->o->main_pid == 0)
+        if (s->request.main_pid == 0)
                 return 0;
-        s->pid_fd = process_open((pid_t)s->o->main_pid);
+        s->pid_fd = process_open((pid_t)s->request.main_pid);
         if (s->pid_fd < 0)
                 return -errno;
         return loop_add_fd(s->loop, s->pid_fd, EPOLLIN, on_main_exit, s, &s->main_process);
@@ -490,27 +451,26 @@ static void session_init(struct session *s, const struct drain_session_options *
 {
         *s = (struct session){
                 .o = o,
-                .host = o->host,
+                .request = o->request,
                 .config = config,
                 .pid_fd = -1,
                 .started_ms = clock_mono_ms(),
         };
         clear_status(&s->last, o->broker >= 0 || o->named ? o->broker : config->broker_id);
-        s->last.intent = o->intent;
-        sidecar_config_params(config, o->deadline_ms, &s->params);
-        s->params.terms = o->terms;
+        s->last.intent = o->request.intent;
+        sidecar_config_params(config, o->request.deadline_ms, &s->params);
+        s->params.terms = o->request.terms;
 }
 
 static int wait_for_verdict(struct session *s)
 {
-        bool host_may_follow = s->o->under_systemd && !s->o->undo && s->host != HOST_GOES_DOWN;
+        bool host_may_follow = s->request.local_stop && !s->o->undo && s->request.host != HOST_GOES_DOWN;
         int r;
 
         loop_timer_arm(s->tick, 0, NOTIFY_PERIOD_MS);
         if (drain_terms_are_open(s->params.terms) || host_may_follow)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
-        if (!drain_terms_are_open(s->params.terms))
-                loop_timer_arm(s->deadline, patience_ms(&s->params, s->o->undo), 0);
+        arm_watchdog(s);
         r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
         s->sidecar_may_return = r < 0;
         if (r < 0)
@@ -535,7 +495,7 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
         if (r == 0)
                 /* A closed terminal ends the wait. Under systemd there is none, and SIGHUP asks a service to
                  * reload: `systemctl kill --signal=HUP` sends it to us, too, and must not cost the drain. */
-                r = signals_new(s->loop, o->under_systemd ? SIGHUP : 0, on_signal, s, &s->signals);
+                r = signals_new(s->loop, o->request.local_stop ? SIGHUP : 0, on_signal, s, &s->signals);
         if (r == 0)
                 r = watch_main_process(s);
         if (r == -ESRCH) {
@@ -551,7 +511,7 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
                 *ret_by_sidecar = s->sidecar != NULL;
         }
         session_done(s);
-        if (o->under_systemd)
+        if (o->request.local_stop)
                 notify_barrier();
         return r;
 }

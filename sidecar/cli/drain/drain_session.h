@@ -11,21 +11,12 @@
 struct drain_session_options {
         int32_t broker; /* -1: the configured one */
         bool named;     /* without one, and without a sidecar that knows its own: refuse with -EDESTADDRREQ */
-        const char *socket; /* of the sidecar; "": do not ask it */
-        const char *reason, *requested_by;
-        enum stop_intent intent;
-        enum host_scope host;
-        struct drain_terms terms;
-        int64_t deadline_ms; /* 0: as configured */
-        int64_t main_pid;    /* leave when this process ends; 0: none */
-        bool undo;           /* undo instead of drain */
-        bool force; /* take the slot from whoever holds it, and do not wait until it is safe; with a reason */
-        bool cluster_stop;   /* D8: all of the cluster is being stopped */
-        bool before_stop;    /* SIGTERM follows the verdict */
-        bool wait;           /* else: leave as soon as the drain is accepted or has to wait */
-        bool under_systemd;  /* tell systemd and the journal */
-        bool live;           /* a progress line on the terminal */
-        bool progress_lines; /* without a terminal: periodic lines on stderr */
+        const char *socket;          /* of the sidecar; "": do not ask it */
+        struct stop_request request; /* with `local_stop`, systemd and the journal get the status */
+        bool undo;                   /* undo instead of drain */
+        bool wait;                   /* else: leave as soon as the drain is accepted or has to wait */
+        bool live;                   /* a progress line on the terminal */
+        bool progress_lines;         /* without a terminal: periodic lines on stderr */
 };
 
 /* 0 and the last status, or -errno when nothing could even be tried. *ret_by_sidecar: the sidecar runs the

@@ -143,33 +143,32 @@ static bool max_unavailable_takes_slot(const struct work *w, const struct drain_
                holder && holder->id != w->id && roll_is_away(holder);
 }
 
-static void fill_job(const struct work *w, char reason[DRAIN_TEXT_MAX], struct drain_job *ret)
+static void fill_job(const struct work *w, struct stop_request *ret)
 {
         const struct roll_options *o = w->drains->options;
+        char reason[DRAIN_TEXT_MAX];
 
         (void)snprintf(reason, DRAIN_TEXT_MAX, "rolling restart %s%s%.150s", w->drains->record->id,
                        o->reason ? ": " : "", o->reason ? o->reason : "");
-        *ret = (struct drain_job){.reason = reason,
-                                  .requested_by = "stepdown roll",
-                                  .intent = STOP_INTENT_RESTART,
-                                  .before_stop = true,
-                                  .epoch = DRAIN_UNKNOWN,
-                                  .deadline_ms = o->deadline_ms};
+        *ret = (struct stop_request){.intent = STOP_INTENT_RESTART,
+                                     .before_stop = true,
+                                     .epoch = DRAIN_UNKNOWN,
+                                     .deadline_ms = o->deadline_ms};
+        stop_request_describe(ret, reason, "stepdown roll");
 }
 
 static void on_change(struct drain_run *run, enum drain_phase from, void *userdata)
 {
         struct work *w = userdata;
         const struct drain_status *st = drain_run_status(run);
-        char reason[DRAIN_TEXT_MAX];
-        struct drain_job job;
+        struct stop_request job;
 
         (void)from;
         w->drains->progress(w->id, st, w->drains->events->userdata);
         if (drain_phase_is_ended(st->state)) {
                 loop_timer_arm(w->over, 0, 0);
         } else if (w->job == ROLL_JOB_DRAIN && max_unavailable_takes_slot(w, st)) {
-                fill_job(w, reason, &job);
+                fill_job(w, &job);
                 job.replace = true;
                 roll_on_slot_taken(&w->drains->record->roll, w->id);
                 (void)!drain_run_start(run, &job); /* it joins the one that waits */
@@ -178,8 +177,7 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
 
 static int begin(struct roll_drains *d, struct work *w)
 {
-        char reason[DRAIN_TEXT_MAX];
-        struct drain_job job;
+        struct stop_request job;
         int r;
 
         r = loop_add_timer(d->loop, on_over, w, &w->over);
@@ -192,7 +190,7 @@ static int begin(struct roll_drains *d, struct work *w)
                 drain_run_undo(w->run);
                 return 0;
         }
-        fill_job(w, reason, &job);
+        fill_job(w, &job);
         return drain_run_start(w->run, &job);
 }
 

@@ -230,7 +230,7 @@ int step_follow_demotions(struct step *s)
 
 static int put(struct step *s)
 {
-        const struct drain_ask *ask = s->request->ask;
+        const struct stop_request *ask = s->request->ask;
         struct broker_demotion d = {.broker = s->broker,
                                     .leaving = s->request->leaving,
                                     .since_ms = SLOT_NOW,

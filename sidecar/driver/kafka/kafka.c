@@ -142,8 +142,7 @@ static int create(struct loop *loop, const atomic_bool *closing, const struct dr
                 return -ENOMEM;
         k->timeout_ms = MIN(config->limits.total_ms, (int64_t)INT32_MAX);
         k->client = (struct step_client){.lease_ms = config->slot_lease_ms,
-                                         .silent_ms = config->broker_silent_ms,
-                                         .no_controller_ms = config->no_controller_ms,
+                                         .budgets = config->budgets,
                                          .back = {config->slot_settle_ms, config->slot_leaders_wait_ms},
                                          .max_holders = config->slot_max_holders,
                                          .drain_on_stop = config->drain_on_stop};

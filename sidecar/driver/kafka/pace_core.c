@@ -4,7 +4,7 @@
 
 static enum view_need need_of_drain(const struct step *s)
 {
-        const struct drain_ask *ask = s->request->ask;
+        const struct stop_request *ask = s->request->ask;
 
         if (!ask)
                 return VIEW_FRESH;

@@ -220,7 +220,7 @@ static json_t *single_replica_json(const struct step *s)
  * active client gets back the epoch that it sent. */
 static int64_t epoch_for(const struct step *s)
 {
-        const struct drain_ask *ask = s->request->ask;
+        const struct stop_request *ask = s->request->ask;
 
         return ask && !ask->renew_only && ask->epoch >= 0 ? ask->epoch
                                                           : slot_node_of(s->slot, s->broker).epoch;

@@ -191,7 +191,7 @@ static bool still_counts(const struct step *s, const struct slot_drain *h)
 bool step_may_join(const struct step *s, const struct slot_drain *h, int32_t broker)
 {
         const struct kafka_node *n = view_node(s->view, broker);
-        const struct drain_ask *ask = s->request->ask;
+        const struct stop_request *ask = s->request->ask;
         /* A query may run without the sidecars' configuration. */
         int32_t limit = ask ? MIN(h->max_holders, s->client->max_holders) : h->max_holders, others = 0;
         bool host_has_turn = false;

@@ -130,7 +130,8 @@ struct step_reply {
 
 /* One client's settings, and what it remembers between requests. Its times are monotonic. */
 struct step_client {
-        int64_t lease_ms, silent_ms, no_controller_ms;
+        int64_t lease_ms;
+        struct wait_budgets budgets;
         struct return_policy back; /* of the drains that it requests */
         int32_t max_holders;
         bool drain_on_stop;

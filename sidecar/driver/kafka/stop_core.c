@@ -10,9 +10,9 @@
 #define ANNOUNCE_MS   5000
 #define FORCE_WAIT_MS 15000 /* outlasts the election of a leader or a controller */
 
-static const struct drain_ask *ask_of(const struct step *s)
+static const struct stop_request *ask_of(const struct step *s)
 {
-        const struct drain_ask *ask = s->request->ask;
+        const struct stop_request *ask = s->request->ask;
 
         return ask && (s->request->op == DRIVER_DRAIN_START || ask->drain_id[0]) ? ask : NULL;
 }
@@ -204,7 +204,7 @@ static int join_shutdown(struct step *s)
 /* A broker that will not start again would hold the slot until its lease expires. */
 static int note_stop(struct step *s)
 {
-        const struct drain_ask *ask = ask_of(s);
+        const struct stop_request *ask = ask_of(s);
         struct step_client *c = s->client;
 
         if (!ask->before_stop || ask->intent != STOP_INTENT_STOP || s->access != SLOT_READ)
@@ -326,7 +326,7 @@ static int may_demote(struct step *s, bool *ret)
 
 static int claim(struct step *s, bool demote)
 {
-        const struct drain_ask *ask = ask_of(s);
+        const struct stop_request *ask = ask_of(s);
         struct slot_drain d = {.broker = s->broker,
                                .registered = node_of(s)->registered,
                                .demote = demote,
@@ -505,7 +505,7 @@ static int advance(struct step *s)
 
 static int drive(struct step *s)
 {
-        const struct drain_ask *ask = ask_of(s);
+        const struct stop_request *ask = ask_of(s);
         int r;
 
         if (ask->force && !ask->hurried) {

@@ -44,9 +44,9 @@ static bool voter_may_be_running(struct step *s, const struct kafka_node *n)
         bool behind = s->view->controller_available && n && n->voter && !node_is_up(n);
 
         /* The stop may be the cure for a hung controller, so the doubt has a limit. */
-        if (has_lasted(s, s->client->behind, behind, s->client->silent_ms) || !behind)
+        if (has_lasted(s, s->client->behind, behind, s->client->budgets.silent_ms) || !behind)
                 return false;
-        if (n->caught_up_ms > 0 && s->view->controller_ms - n->caught_up_ms >= s->client->silent_ms)
+        if (n->caught_up_ms > 0 && s->view->controller_ms - n->caught_up_ms >= s->client->budgets.silent_ms)
                 return false;
         /* Its absence is expected, and the other nodes wait for it. */
         if (has_verdict(s, n->id))
@@ -78,7 +78,7 @@ static bool is_silent(struct step *s, const struct kafka_node *n)
         if (!silent && s->view_age != VIEW_FRESH)
                 return false;
         /* The stop may be the cure for a hung broker, and its peers' view is enough to judge it. */
-        return !has_lasted(s, s->client->silent, silent, s->client->silent_ms) && silent;
+        return !has_lasted(s, s->client->silent, silent, s->client->budgets.silent_ms) && silent;
 }
 
 static bool zookeeper_stopped_here(const struct step *s)
@@ -144,7 +144,8 @@ static void add_controllers(struct step *s, struct stop_facts *f)
         bool absent = !s->view->controller_available || zookeeper_stopped_here(s);
         bool may_regrow = quorum_has_just_shrunk(s);
 
-        if (has_lasted(s, s->client->orphaned, controller_stopped_here(s), s->client->no_controller_ms))
+        if (has_lasted(s, s->client->orphaned, controller_stopped_here(s),
+                       s->client->budgets.no_controller_ms))
                 f->cure[zookeeper_stopped_here(s) ? CAUSE_ZOOKEEPER_STOPPED : CAUSE_CONTROLLER_STOPPED] =
                         STOP_WAIT_NEVER;
         if (absent)

@@ -53,7 +53,7 @@ bool step_is_next(const struct step *s)
 
 bool step_must_yield(const struct step *s)
 {
-        const struct drain_ask *ask = s->request->ask;
+        const struct stop_request *ask = s->request->ask;
         int64_t freed_ms = 0;
 
         if (step_rank(s, s->broker) == RANK_LEAVING)
@@ -101,7 +101,7 @@ static bool place_is_due(const struct step *s, const struct slot_node *own, int6
 
 int step_keep_place(struct step *s)
 {
-        const struct drain_ask *ask = s->request->ask;
+        const struct stop_request *ask = s->request->ask;
         const struct slot_node own = slot_node_of(s->slot, s->broker);
         int64_t place_ms = ask->deadline_ms > 0 ? MIN(ask->deadline_ms, (int64_t)PLACE_MS) : PLACE_MS;
         bool can_write = s->access == SLOT_READ && s->view->controller_available;

@@ -2,7 +2,7 @@
  */
 #pragma once
 
-#include "core/drain_core.h"
+#include "core/wait_core.h"
 
 #define EPOCH 77
 

@@ -13,7 +13,6 @@ foreach name, deps : {
     'drain_policy': [],
     'drain_record': [],
     'gate_core': [],
-    'patience': [],
     'drain_status': [],
     'host': [],
     'kafka_view': [],
@@ -21,6 +20,7 @@ foreach name, deps : {
     'slot_record': [],
     'shutdown_lock': [],
     'sidecar_config': [],
+    'wait_core': [],
     'drain_run': [sidecar_fake_dep],
 }
     exe = executable('test_' + name, 'test_' + name + '.c', dependencies: [sidecar_dep, cmocka_dep] + deps,

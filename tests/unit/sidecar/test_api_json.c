@@ -204,7 +204,7 @@ static void admin_listeners_of_the_cluster_become_base_urls(void **state)
 static void what_is_sent_is_within_what_the_api_takes(void **state)
 {
         char reason[1000];
-        struct drain_ask ask = {.drain_id = "d", .reason = reason, .requested_by = "a\xff", .epoch = -1};
+        struct stop_request ask = {.drain_id = "d", .epoch = -1};
         json_t *o;
         char *text;
 
@@ -212,6 +212,7 @@ static void what_is_sent_is_within_what_the_api_takes(void **state)
         memset(reason, 'x', sizeof(reason));
         memcpy(reason + 253, "\xe2\x82\xac", 3); /* a character across the limit */
         reason[999] = '\0';
+        stop_request_describe(&ask, reason, "a\xff");
         text = api_format_ask(&ask);
         assert_non_null(text);
         o = json_loads(text, 0, NULL);

@@ -784,8 +784,8 @@ static void any_sequence_of_events_keeps_the_invariants(void **state)
                         ev.broker.epoch = EPOCH;
                         ev.broker.leaders = (int32_t)((seed >> 26) % 2);
                         ev.broker.single = ev.controller.rf1_led = (int32_t)((seed >> 27) % 2);
-                        ev.slot_held = ev.http_status == 429 && (seed >> 28) % 3 == 0;
-                        ev.unsafe = ev.http_status == 429 && (seed >> 28) % 3 == 1;
+                        if (ev.http_status == 429 && (seed >> 28) % 3 < 2)
+                                ev.ruling = ruling_of_refusal(ev.ruling, (seed >> 28) % 3 == 0);
                         f.now += ev.type == DRAIN_EV_TICK && f.fx.wake_ms != DRAIN_NEVER
                                          ? MAX(f.fx.wake_ms - f.now, INT64_C(0))
                                          : (int64_t)((seed >> 10) % 50);

@@ -73,7 +73,7 @@ static void a_broker_is_held_as_long_as_it_was_said_whatever_clock_is_set(void *
 
 static void a_drain_taken_up_again_has_no_more_time_than_it_had(void **state)
 {
-        const struct active_drain a = {.started_real_ms = 5000, .deadline_real_ms = 65000};
+        const struct active_drain a = {.request.started_real_ms = 5000, .deadline_real_ms = 65000};
 
         (void)state;
         assert_int_equal(active_drain_left_ms(&a, 15000), 50000);

@@ -16,8 +16,7 @@ static void controller_waits(struct fixture *f, bool slot_held, int32_t remainin
                         .type = DRAIN_EV_CONTROLLER_REFUSAL,
                         .http_status = 429,
                         .endpoint = -1,
-                        .slot_held = slot_held,
-                        .unsafe = !slot_held,
+                        .ruling = ruling_of_refusal((struct ruling){0}, slot_held),
                         .controller = {.remaining = remaining},
                 });
 }
@@ -66,13 +65,12 @@ static void D4_it_waits_until_it_is_safe_and_forces_shortly_before_the_deadline(
 
 static void L2_with_little_time_it_does_not_wait_even_for_the_next_poll(void **state)
 {
-        struct sidecar_config c = {.drain_deadline_ms = 1500000,
-                                   .drain_reserve_ms = 30000,
-                                   .stop_timeout_ms = 1800000,
-                                   .short_deadline_ms = 30000,
+        struct sidecar_config c = {.limits = {.deadline_ms = 1500000,
+                                              .reserve_ms = 30000,
+                                              .stop_timeout_ms = 1800000,
+                                              .short_deadline_ms = 30000,
+                                              .budgets = {.no_controller_ms = 60000, .silent_ms = 30000}},
                                    .settle_ms = 10000,
-                                   .no_controller_ms = 60000,
-                                   .broker_silent_ms = 30000,
                                    .poll_ms = 200,
                                    .backoff_min_ms = 100,
                                    .backoff_max_ms = 5000};
@@ -160,12 +158,16 @@ static void L4_single_replicas_can_be_waited_for(void **state)
         p.single = SINGLE_WAIT;
         start(&f, &p, 0, 2);
         for (int i = 0; i < 5; i++) {
+                assert_int_equal(f.d.call, DRAIN_CALL_LOOK);
                 round_at_zero(&f, 2);
-                assert_int_equal(f.d.state, DRAIN_DRAINING);
+                assert_int_equal(f.d.state, DRAIN_WAITING_SAFE);
                 assert_int_equal(f.d.why, DRAIN_WHY_SINGLE);
                 wait_for_tick(&f);
         }
         round_at_zero(&f, 0); /* somebody gave them another replica, and they moved */
+        wait_for_tick(&f);
+        assert_int_equal(f.d.call, DRAIN_CALL_PUT);
+        round_at_zero(&f, 0);
         wait_for_tick(&f);
         round_at_zero(&f, 0);
         assert_int_equal(f.d.state, DRAIN_DRAINED);
@@ -190,13 +192,13 @@ static void L4_single_replicas_can_refuse_the_drain_before_anything_moves(void *
         assert_int_equal(f.d.why, DRAIN_WHY_SINGLE);
         assert_int_equal(f.fx.call, DRAIN_CALL_NONE);
 
-        init(&f, &p,
-             3); /* the broker says nothing: then the controller's first answer tells, and it is undone */
+        init(&f, &p, 3); /* the broker says nothing: then the controller's first answer tells */
         feed_type(&f, DRAIN_EV_START);
         feed_type(&f, DRAIN_EV_BROKER_FAILED);
+        assert_int_equal(f.d.call, DRAIN_CALL_LOOK);
         round_at_zero(&f, 1);
-        assert_int_equal(f.d.state, DRAIN_UNDOING);
-        assert_int_equal(f.d.call, DRAIN_CALL_DELETE);
+        assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
+        assert_int_equal(f.d.why, DRAIN_WHY_SINGLE);
 
         start(&f, &p, 7, 0); /* a topic created meanwhile does not give back what has moved */
         controller_says(&f, CONTROLLER_DRAINING, 7, 0);
@@ -216,10 +218,12 @@ static void L4_they_refuse_it_also_after_a_wait_for_the_slot(void **state)
         init(&f, &p, 3);
         feed_type(&f, DRAIN_EV_START);
         feed_type(&f, DRAIN_EV_BROKER_FAILED); /* an Apache Kafka broker has no admin listener */
+        round_at_zero(&f, 0);
         controller_waits(&f, true, 7);
         wait_for_tick(&f);
+        assert_int_equal(f.d.call, DRAIN_CALL_LOOK);
         round_at_zero(&f, 1);
-        assert_int_equal(f.d.state, DRAIN_UNDOING);
+        assert_int_equal(f.d.state, DRAIN_INCOMPLETE);
         assert_int_equal(f.d.why, DRAIN_WHY_SINGLE);
 }
 

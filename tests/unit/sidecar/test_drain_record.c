@@ -118,13 +118,16 @@ static void a_damaged_record_is_replaced(void **state)
 
 static void L10_the_active_drain_survives_a_crash_cut_at_any_byte(void **state)
 {
-        struct active_drain a = {.drain_id = "id",
-                                 .reason = "r",
-                                 .requested_by = "b",
+        struct active_drain a = {.request = {.drain_id = "id",
+                                             .reason = "r",
+                                             .requested_by = "b",
+                                             .epoch = INT64_C(1) << 40,
+                                             .started_real_ms = 5,
+                                             .intent = STOP_INTENT_RESTART,
+                                             .force = true},
                                  .broker = 1,
-                                 .epoch = INT64_C(1) << 40,
-                                 .started_real_ms = 5,
                                  .deadline_real_ms = 6};
+        json_auto_t *written = NULL, *found = NULL;
         struct active_drain back = {0};
         char text[1024];
         FILE *f;
@@ -133,7 +136,10 @@ static void L10_the_active_drain_survives_a_crash_cut_at_any_byte(void **state)
         (void)state;
         assert_int_equal(active_drain_write(path, &a), 0);
         assert_int_equal(active_drain_read(path, &back), 0);
-        assert_memory_equal(&a, &back, sizeof(a));
+        written = stop_request_to_json(&a.request);
+        found = stop_request_to_json(&back.request);
+        assert_true(json_equal(written, found));
+        assert_true(back.broker == 1 && back.request.started_real_ms == 5 && back.deadline_real_ms == 6);
         f = fopen(path, "r");
         n = fread(text, 1, sizeof(text), f);
         (void)fclose(f);

@@ -103,7 +103,7 @@ static int on_look(struct loop *l, void *userdata)
 /* Run until the drain has ended, as it does at its deadline. */
 static const struct drain_status *drain(struct fixture *f)
 {
-        struct drain_job job = {.reason = "test", .requested_by = "test", .epoch = DRAIN_UNKNOWN};
+        struct stop_request job = {.reason = "test", .requested_by = "test", .epoch = DRAIN_UNKNOWN};
         struct loop_timer *look;
 
         assert_int_equal(drain_run_start(f->run, &job), 0);
@@ -303,7 +303,7 @@ static void L3_an_unknown_broker_is_done(void **state)
 static void D2_a_newer_incarnation_is_not_drained(void **state)
 {
         struct fixture f = {0};
-        struct drain_job job = {.epoch = 40, .drain_id = "of-the-old-one"};
+        struct stop_request job = {.epoch = 40, .drain_id = "of-the-old-one"};
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"controller\"}]}", ORDER(0), NULL);
@@ -434,7 +434,7 @@ static void an_undo_deletes_the_drain(void **state)
 static void a_run_can_be_freed_with_calls_in_flight(void **state)
 {
         struct fixture f = {0};
-        struct drain_job job = {.epoch = DRAIN_UNKNOWN};
+        struct stop_request job = {.epoch = DRAIN_UNKNOWN};
 
         (void)state;
         set_up(&f, "{\"servers\":[{\"role\":\"hang\"}]}", ORDER(0), NULL);

@@ -24,9 +24,9 @@ static void the_defaults_are_valid(void **state)
 
         (void)state;
         assert_int_equal(load(&c, &error, NULL, NULL), 0);
-        assert_int_equal(c.drain_deadline_ms, 25 * 60 * 1000);
+        assert_int_equal(c.limits.deadline_ms, 25 * 60 * 1000);
         assert_int_equal(c.deadline_policy, DRAIN_PROCEED);
-        assert_int_equal(c.no_controller_ms, 60000);
+        assert_int_equal(c.limits.budgets.no_controller_ms, 60000);
         assert_int_equal(c.backoff_min_ms, 100);
         assert_int_equal(c.backoff_max_ms, 5000);
         assert_int_equal(c.connect_ms, 2000);

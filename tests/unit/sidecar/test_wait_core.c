@@ -1,11 +1,11 @@
-/* How long a stop waits: its terms, progress ahead of it, and a broker that is hung or dead. */
+/* How long a stop waits, in the cases that the scripted cluster of tests/scenarios cannot produce. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
 #include <cmocka.h>
 
-#include "drain/terms_core.h"
+#include "core/wait_core.h"
 #include "drain_fixture.h"
 
 #define MINUTE_MS INT64_C(60000)
@@ -16,11 +16,9 @@ static const struct drain_terms fixed = {.unlimited = true}, in_reboot = {.elast
                                 blocking = {.unlimited = true, .blocks = true};
 static const struct drain_event held = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
                                         .http_status = 429,
-                                        .slot_held = true,
                                         .ruling = {RULING_WAIT, CAUSE_SLOT_HELD, GAP_NO_SLOT}};
 static const struct drain_event unsafe = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
                                           .http_status = 429,
-                                          .unsafe = true,
                                           .ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_UNSAFE}};
 static const struct drain_event needed = {
         .type = DRAIN_EV_CONTROLLER_ANSWER,
@@ -82,12 +80,23 @@ static int64_t wait_in_moving_queue(void)
         return f.d.ended_ms - f.d.started_ms;
 }
 
-static void assert_terms(struct sidecar_config config, struct drain_caller caller,
-                         struct drain_terms expected)
+static void assert_terms(struct wait_limits limits, enum drain_policy policy, enum wait_bound bound,
+                         struct stop_request request, struct drain_terms expected)
 {
-        const struct drain_terms terms = drain_terms_of(&config, caller);
+        wait_set_terms(&limits, policy, bound, &request);
+        assert_memory_equal(&request.terms, &expected, sizeof(expected));
+}
 
-        assert_memory_equal(&terms, &expected, sizeof(terms));
+/* An operator's command joins the service's stop. */
+static void follow(bool force)
+{
+        struct stop_request merged = {.terms = f.d.params.terms, .local_stop = true};
+        struct drain_params p = standard;
+
+        stop_request_merge(&merged, &(struct stop_request){.force = force});
+        p.deadline_ms = p.hard_limit_ms;
+        wait_apply_request(&merged, 0, &p);
+        wait_join(&f.d, &p, false, f.now);
 }
 
 static void a_moving_queue_extends_only_an_unset_deadline_and_only_within_the_limit(void **state)
@@ -141,15 +150,11 @@ static void a_blocked_stop_outlasts_every_cause_and_ends_after_the_repair(void *
 
 static void an_operator_who_follows_a_blocked_stop_lifts_the_block_only_by_force(void **state)
 {
-        struct drain_params follower = standard;
-
         (void)state;
         begin(blocking);
-        follower.deadline_ms = follower.hard_limit_ms;
-        drain_prolong(&f.d, &follower, f.now);
+        follow(false);
         assert_true(lasts(no_controller, HOUR_MS));
-        follower.overruled = true;
-        drain_prolong(&f.d, &follower, f.now);
+        follow(true);
         assert_false(lasts(no_controller, standard.undo_ms + 1));
 }
 
@@ -160,7 +165,7 @@ static void a_reboot_limits_a_stop_that_was_blocked(void **state)
         (void)state;
         begin(blocking);
         assert_true(lasts(held, HOUR_MS));
-        drain_prolong(&f.d, &reboot, f.now);
+        wait_join(&f.d, &reboot, true, f.now);
         assert_int_equal(wait_in_moving_queue(), HOUR_MS + standard.hard_limit_ms);
 }
 
@@ -200,30 +205,27 @@ static void a_wrong_address_or_a_remote_timeout_is_not_taken_for_a_hung_broker(v
 
 static void the_terms_follow_the_platform_and_what_the_user_has_set(void **state)
 {
-        const struct sidecar_config block = {.deadline_policy = DRAIN_BLOCK};
-        const struct drain_caller hook = {.before_stop = true, .is_exec_stop = true};
+        const struct stop_request hook = {.before_stop = true, .local_stop = true};
+        const struct wait_limits unset = {0}, deadline = {.deadline_is_set = true};
 
         (void)state;
-        assert_terms((struct sidecar_config){0}, hook, open);
-        assert_terms((struct sidecar_config){.deadline_is_set = true}, hook, fixed);
-        assert_terms((struct sidecar_config){.stop_timeout_is_set = true}, hook, in_reboot);
-        assert_terms((struct sidecar_config){.deadline_policy = DRAIN_BLOCK, .deadline_is_set = true}, hook,
-                     blocking);
-        assert_terms(block, (struct drain_caller){.before_stop = true, .has_hard_limit = true}, in_reboot);
-        assert_terms(block, (struct drain_caller){.before_stop = true, .has_deadline = true},
-                     (struct drain_terms){0});
-        assert_terms(block, (struct drain_caller){0}, open);
+        assert_terms(unset, DRAIN_PROCEED, BOUND_NONE, hook, open);
+        assert_terms(deadline, DRAIN_PROCEED, BOUND_NONE, hook, fixed);
+        assert_terms((struct wait_limits){.stop_timeout_is_set = true}, DRAIN_PROCEED, BOUND_NONE, hook,
+                     in_reboot);
+        assert_terms(deadline, DRAIN_BLOCK, BOUND_NONE, hook, blocking);
+        assert_terms(unset, DRAIN_BLOCK, BOUND_PLATFORM, hook, in_reboot);
+        assert_terms(unset, DRAIN_BLOCK, BOUND_NONE,
+                     (struct stop_request){.before_stop = true, .deadline_ms = 1}, (struct drain_terms){0});
+        assert_terms(unset, DRAIN_BLOCK, BOUND_NONE, (struct stop_request){0}, open);
 }
 
 static void force_soon_ends_a_wait_for_a_controller_that_has_just_begun(void **state)
 {
-        struct drain_params follower = standard;
-
         (void)state;
         begin(blocking);
         assert_true(lasts(no_controller, 2000));
-        follower.overruled = true;
-        drain_prolong(&f.d, &follower, f.now);
+        follow(true);
         assert_false(lasts(no_controller, standard.undo_ms + 1));
 }
 

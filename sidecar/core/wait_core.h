@@ -1,0 +1,106 @@
+/* How long a stop waits: from its request, the rulings and the times. Pure; any thread.
+ *
+ * This is the only code that interprets the configured limits for a hook, a command or the doctor. A caller
+ * first gets the terms of its request, and then the times of its drain. drain_core.c calls the functions on
+ * struct drain with every event. They move its deadline, and never the platform's limit.
+ * tests/scenarios states the results. */
+#pragma once
+
+#include "core/drain_core.h"
+
+/* How long a missing response is awaited. The Kafka driver and the gates apply them too. */
+struct wait_budgets {
+        int64_t no_controller_ms, silent_ms;
+};
+
+/* As configured. */
+struct wait_limits {
+        int64_t deadline_ms, reserve_ms, stop_timeout_ms, short_deadline_ms;
+        bool deadline_is_set, stop_timeout_is_set; /* by the user, whatever the value */
+        struct wait_budgets budgets;
+};
+
+/* --- before a drain --- */
+
+/* What ends the wait from outside. */
+enum wait_bound {
+        BOUND_NONE,
+        BOUND_PLATFORM, /* a reboot, a pod's termination, or a unit whose timeout cannot be extended */
+};
+
+/* Sets r->terms from the rest of the request. */
+void wait_set_terms(const struct wait_limits *l, enum drain_policy policy, enum wait_bound bound,
+                    struct stop_request *r);
+/* The terms of a service's stop hook. */
+struct drain_terms wait_terms_of_hook(const struct wait_limits *l, enum drain_policy policy,
+                                      enum wait_bound bound);
+/* Completes the terms of a request from a caller that states none, such as a preStop hook or a roll. */
+void wait_complete_terms(const struct wait_limits *l, struct stop_request *r);
+/* The deadline @requested_ms, or the configured one for 0, within what the platform leaves. */
+int64_t wait_deadline_ms(const struct wait_limits *l, int64_t requested_ms);
+/* Whether a stop with that deadline does not wait for safety at all. */
+bool wait_is_short(const struct wait_limits *l, int64_t deadline_ms);
+/* Sets the times in @p for that deadline. It shortens p->settle_ms if they are short. */
+void wait_set_times(const struct wait_limits *l, int64_t requested_ms, struct drain_params *p);
+/* Applies @r to @p. @used_ms: how long a drain that is resumed has waited already. */
+void wait_apply_request(const struct stop_request *r, int64_t used_ms, struct drain_params *p);
+/* The deadline for a request that continues the wait of @p after @elapsed_ms. */
+int64_t wait_left_ms(const struct drain_params *p, int64_t elapsed_ms);
+/* How long a client waits for its sidecar's verdict; DRAIN_NEVER: without a limit. */
+int64_t wait_watchdog_ms(const struct drain_params *p, bool undo);
+/* How long a stop can wait in a queue that moves, if the user has limited that; otherwise DRAIN_NEVER. */
+int64_t wait_queue_limit_ms(const struct wait_limits *l, enum drain_policy policy, struct drain_terms terms);
+/* The deadline that a gate records for an eviction. @has_hook: a preStop hook follows. */
+int64_t wait_eviction_ms(const struct wait_limits *l, bool has_hook);
+/* How long a gate awaits a cluster that does not respond. */
+int64_t wait_no_controller_ms(const struct wait_limits *l);
+
+/* --- during a drain --- */
+
+/* Sets the deadline and the limit from the drain's parameters. */
+void wait_start(struct drain *d, int64_t now_ms);
+/* Another caller has joined. @p: as for the merged request, if it began now. @is_service: that caller. */
+void wait_join(struct drain *d, const struct drain_params *p, bool is_service, int64_t now_ms);
+/* Sets the deadline of an undo. @requested: by a caller, and not by the policy `abort`. */
+void wait_start_undo(struct drain *d, bool requested, int64_t now_ms);
+/* Call it before and after each event of an active drain. */
+void wait_update(struct drain *d, int64_t now_ms);
+
+/* Adds @seen to @best, which starts zeroed. Returns whether it shows progress: a new holder of the drain
+ * slot, or a measure that falls below its lowest value during that holder's turn. A broker that restarts in a
+ * loop, or a backlog that rises and falls, therefore makes none. */
+bool progress_note(struct progress *best, const struct progress *seen);
+/* The drain, or something ahead of it, has made progress. */
+void wait_note_progress(struct drain *d, int64_t now_ms);
+/* Notes how a request to the broker itself has ended. Returns whether the broker is now known to serve no
+ * client while its stop waits. */
+bool wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_ms);
+
+/* The ruling on what only the client's policy makes a cause: partitions with a single replica. */
+struct ruling wait_own_ruling(const struct drain *d);
+/* Whether that ruling must be known before the drain may request the slot. */
+bool wait_looks_first(const struct drain *d);
+/* Whether that ruling still keeps a drain that has moved its leaders from its verdict. */
+bool wait_withholds_verdict(const struct drain *d);
+/* Whether the drain fails immediately instead of waiting for @ruling. */
+bool wait_refuses(const struct drain *d, struct ruling ruling);
+/* The member `why` of a drain that waits for @cause. */
+enum drain_why wait_why(enum stop_cause cause);
+
+enum wait_end { WAIT_CONTINUES, WAIT_DEADLINE, WAIT_NO_CONTROLLER, WAIT_BROKER_SILENT };
+
+/* Which limit has expired by @now_ms. */
+enum wait_end wait_judge(const struct drain *d, int64_t now_ms);
+/* When the next one does. */
+int64_t wait_next_ms(const struct drain *d);
+/* When the drain gives up unless a controller responds; DRAIN_NEVER if it does not. */
+int64_t wait_contact_limit_ms(const struct drain *d);
+/* When the drain ends at the latest, unless it is blocked. */
+int64_t drain_limit_ms(const struct drain *d);
+
+/* Whether an unsafe stop would wait without a limit, and whether this one does so now. */
+bool drain_blocks(const struct drain *d);
+bool drain_is_blocked(const struct drain *d);
+/* Whether to request the drain although the stop is not safe: by policy, or because the stop goes ahead at
+ * the limit in any case, so that the leaders that can move had better move before. */
+bool drain_must_force(const struct drain *d, int64_t now_ms);
