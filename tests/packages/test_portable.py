@@ -17,7 +17,7 @@ from test_protect import PASSWORD, ProtectCase, TlsHosts
 
 # rpm does not know the packages that dpkg has installed.
 RPM, DEB = "rpm --nodeps -U /srv/{}/*.rpm", "apt-get install -y /srv/{}/*.deb"
-TARBALL = """tar -C /usr --strip-components=1 --no-overwrite-dir -xf /srv/{}/*.tar.gz
+TARBALL = """tar -C /usr --strip-components=1 --no-overwrite-dir --keep-directory-symlink -xf /srv/{}/*.tar.gz
     systemd-sysusers; systemctl daemon-reload"""
 INSTALL = {1: RPM, 2: TARBALL, 3: DEB}
 STOP_TIMEOUT_S = 40
