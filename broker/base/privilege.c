@@ -10,7 +10,9 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 
-#define LINKS_MAX     40 /* as the kernel */
+#include "base/detach.h"
+#include "base/path_writers.h"
+
 #define VARIABLES_MAX 256
 
 /* A provider can send any variable to a listener, and a token command inherits them all. */
@@ -28,7 +30,7 @@ static const char *const harmless[] = {"PATH=*",
 
 static struct {
         enum privilege_state state;
-        bool keeps, stays_root;
+        bool keeps, stays_root, is_hook, reads_input, is_detached;
         struct account user, root;
         char **environment; /* the operator's, if it has been replaced */
 } self;
@@ -77,12 +79,23 @@ static void forbid_tracing(void)
                 abort();
 }
 
+/* A working directory gives access to its files even if a directory above it is closed. The process keeps it
+ * only if the user can reach it by its name. */
+static void leave_roots_directory(void)
+{
+        char path[PATH_MAX];
+
+        if ((!getcwd(path, sizeof(path)) || chdir(path) < 0) && chdir("/") < 0)
+                abort();
+}
+
 int privilege_drop(const struct account *user, bool shares_environment)
 {
         self.stays_root |= user->uid == 0;
         if (geteuid() != 0 || self.stays_root)
                 return 0;
         self.user = *user;
+        self.is_hook = shares_environment;
         self.root.gid = getegid();
         self.root.n_groups = getgroups(ACCOUNT_GROUPS_MAX, self.root.groups);
         if (self.root.n_groups < 0 || setgroups((size_t)user->n_groups, user->groups) < 0)
@@ -92,6 +105,8 @@ int privilege_drop(const struct account *user, bool shares_environment)
                 abort();
         forbid_tracing();
         self.state = self.keeps ? PRIVILEGE_KEPT : PRIVILEGE_LOST;
+        if (self.state == PRIVILEGE_LOST)
+                leave_roots_directory();
         if (!shares_environment)
                 replace_environment(user->uid);
         return 0;
@@ -110,25 +125,63 @@ void privilege_renounce(void)
         if (setresuid(self.user.uid, self.user.uid, self.user.uid) < 0)
                 abort();
         self.state = PRIVILEGE_LOST;
+        leave_roots_directory();
 }
 
-static bool others_can_change(const struct stat *st, void *userdata)
+void privilege_share_input(void)
 {
-        (void)userdata;
-        return st->st_uid != 0 || (!S_ISLNK(st->st_mode) && (st->st_mode & (S_IWGRP | S_IWOTH)));
+        self.reads_input = true;
 }
 
-void privilege_before_loading_code(const char *path)
+/* The variables that replace_environment() has hidden are still in memory. */
+static void erase_operators_environment(void)
 {
-        bool is_system_file;
+        for (char **e = self.environment; e && *e; e++)
+                if (!is_harmless(*e))
+                        explicit_bzero(*e, strlen(*e));
+        self.environment = NULL;
+}
 
-        if (!path || !path[0] || self.state != PRIVILEGE_KEPT)
-                return;
+int privilege_drop_in_child(const struct account *user, int kept_fd)
+{
+        int r;
+
+        privilege_renounce();
+        r = detach_silently(kept_fd) ?: privilege_drop(user, false);
+        erase_operators_environment();
+        self.is_detached = true;
+        return r;
+}
+
+static bool is_roots_system_file(const char *path)
+{
+        struct path_writers writers;
+
         /* Elsewhere even a file of root's, such as a log, can hold another user's text. A colon makes a list.
          */
-        is_system_file = strncmp(path, "/etc/", 5) == 0 && !strstr(path, "..") && !strchr(path, ':');
-        if (!is_system_file || strstr(path, "stepdown") || path_any_component(path, others_can_change, NULL))
-                privilege_renounce();
+        if (strncmp(path, "/etc/", 5) != 0 || strstr(path, "..") || strchr(path, ':') ||
+            strstr(path, "stepdown"))
+                return false;
+        return path_find_writers(path, &writers) == 0 && writers.n == 0;
+}
+
+int privilege_before_loading_code(const char *path)
+{
+        int r;
+
+        if (!path || !path[0] || self.state == PRIVILEGE_UNCHANGED || is_roots_system_file(path))
+                return 0;
+        privilege_renounce();
+        /* A hook has only what its unit gives to Kafka too, and systemd accepts notifications from its PID
+         * alone. */
+        if (self.is_detached || self.is_hook)
+                return 0;
+        r = detach_behind_relay(self.reads_input);
+        if (r < 0)
+                return r;
+        erase_operators_environment();
+        self.is_detached = true;
+        return 0;
 }
 
 enum privilege_state privilege_state(void)
@@ -163,42 +216,4 @@ void privilege_lower(const bool *raised)
 char **privilege_operator_environment(void)
 {
         return self.environment ?: environ;
-}
-
-/* Replaces the link that ends at @end of @path with its target. False if the result is too long. */
-static bool follow_link(char path[PATH_MAX], size_t end, const char *link)
-{
-        char target[PATH_MAX] = "", joined[PATH_MAX];
-        int directory_len;
-
-        if (readlink(link, target, sizeof(target) - 1) < 0)
-                return false;
-        directory_len = target[0] == '/' ? 0 : (int)(strrchr(link, '/') + 1 - link);
-        if (snprintf(joined, sizeof(joined), "%.*s%s%s", directory_len, link, target, path + end) >= PATH_MAX)
-                return false;
-        memcpy(path, joined, sizeof(joined));
-        return true;
-}
-
-bool path_any_component(const char *path, bool (*fn)(const struct stat *st, void *userdata), void *userdata)
-{
-        char whole[PATH_MAX], prefix[PATH_MAX];
-        struct stat st;
-        int links = 0;
-
-        (void)snprintf(whole, sizeof(whole), "%s%s", path[0] == '/' ? "" : "./", path);
-        for (size_t end = 0; whole[end];) {
-                end += 1 + strcspn(whole + end + 1, "/");
-                (void)snprintf(prefix, sizeof(prefix), "%.*s", (int)end, whole);
-                if (lstat(prefix, &st) < 0)
-                        return false;
-                if (fn(&st, userdata))
-                        return true;
-                if (!S_ISLNK(st.st_mode))
-                        continue;
-                if (++links > LINKS_MAX || !follow_link(whole, end, prefix))
-                        return false;
-                end = 0;
-        }
-        return false;
 }

@@ -9,6 +9,7 @@ cli_lib = static_library('cli', files(
         'common/table.c',
         'common/target.c',
         'common/terminal.c',
+        'common/trust_core.c',
         'dev/cmd_dev.c',
         'dev/dev_cluster.c',
         'dev/dev_net.c',

@@ -6,6 +6,7 @@ A shell named `java` stands in for Kafka's process. No cluster responds, so ever
 import json
 import os
 import shutil
+import struct
 import tempfile
 import unittest
 from pathlib import Path
@@ -33,6 +34,31 @@ with socket.socket(fileno=0) as client:
     client.sendall((10).to_bytes(4, "big") + bytes(10))
     client.recv(4096)
 """
+PLUGIN = r"""// Records what a library that krb5.conf names can reach, and prints an escape sequence.
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+__attribute__((constructor)) static void record(int argc, char **argv) {
+        FILE *f = fopen("/etc/kafka/seen", "w");
+        char c;
+        fprintf(f, "loaded%s", geteuid() ? "" : " root");
+        if (isatty(0) || isatty(1) || isatty(2) || open("/dev/tty", O_RDWR) >= 0) fputs(" terminal", f);
+        else if (read(0, &c, 1) > 0) fputs(" input", f);
+        if (pread(7, &c, 1, 0) > 0) fputs(" descriptor", f);
+        if (access("marker", F_OK) == 0) fputs(" directory", f);
+        for (char **e = argv + argc + 1; *e; e++) if (strstr(*e, "ROOTS_SECRET")) fputs(" environment", f);
+        fclose(f);
+        dprintf(2, "marked\033[6n\n");
+}
+"""
+KERBEROS = """security.protocol=SASL_PLAINTEXT
+sasl.mechanism=GSSAPI
+sasl.kerberos.service.name=kafka
+stepdown.krb5.conf=/etc/kafka/krb5.conf
+sasl.jaas.config=Krb5LoginModule required useKeyTab=true keyTab="/etc/kafka/keytab" principal="kafka";
+"""
+IN_CLOSED_DIRECTORY = "chmod 700 /root; mkdir -p /root/open; cd /root/open; touch marker"
 QUERIES = ("check 1", "cluster", "drains", "topics list", "groups list", "drain --status", "doctor",
            "roll --dry-run --host-command 'sh -c'")
 
@@ -138,20 +164,100 @@ class Privileges(OneHost):
         self.sh("install -d -o broker /etc/stepdown")
         self.assertIn("let only root write", self.sh("stepdown protect --no-verify", 1))
 
+    def listen(self):
+        self.write("/opt/listener.py", FAKE_LISTENER)
+        self.sh("systemd-run -u fake systemd-socket-activate --inetd -a -l 127.0.0.1:10 /usr/bin/python3 /opt/listener.py")
+        self.addCleanup(self.sh, "systemctl stop fake")
+        c.wait_for("the fake listens", lambda: self.sh("ss -Hlt sport 10"))
+
+    def allow_writing(self, path, tag, number):
+        """As setfacl, for the user (@tag 2) or group (8) with that ID."""
+        entries = [(1, 7, 0), (4, 5, 0), (16, 7, 0), (32, 5, 0), (tag, 7, number)]
+        os.setxattr(self.hosts.root(1) / path[1:], "system.posix_acl_access",
+                    struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *e) for e in sorted(entries)))
+
+    def test_root_stays_root_only_for_its_own_and_its_operators_files(self):
+        self.start()
+        self.listen()
+        self.sh("useradd -u 4321 -U alice; useradd -u 4322 -U bob")
+        broker = int(self.sh("id -u broker"))
+        for change, acl, operator, expected in (
+            (":", None, "", 0),
+            ("chmod g+w . in in/file", None, "", 0),
+            ("chown alice: in/file; chmod g+w in/file", None, "SUDO_UID=4321", 0),
+            ("chown alice: in/file; chmod g+w in/file", None, "SUDO_UID=4322", 4321),
+            ("chown alice .", None, "", 4321),
+            ("chown 5555 in/file", None, "", 5555),
+            ("chown broker in/file", None, f"SUDO_UID={broker}", broker),
+            ("chgrp platform in; chmod g+w in", None, "", broker),
+            ("chmod 1666 in/file", None, "", broker),
+            (":", ("/srv/top/in/file", 2, broker), "", broker),
+            (":", ("/srv/top", 2, 4321), "", 4321),
+            ("chmod g-w in/file", ("/srv/top/in/file", 2, broker), "", 0),
+            (":", ("/srv/top/in", 8, 4322), "", "group 4322 can change file through /srv/top/in"),
+            ("chown alice .; chown bob in/file", None, "", "user 4322 can change"),
+        ):
+            with self.subTest(change=change, acl=acl, operator=operator):
+                self.sh("rm -rf /srv/top /tmp/seen; mkdir -p /srv/top/in")
+                self.write("/srv/top/in/file", TOKEN.replace("/etc/kafka", "/tmp"))
+                if acl:
+                    self.allow_writing(*acl)
+                output = self.sh(f"cd /srv/top; {change}; cd in; {operator} stepdown topics list "
+                                 "--bootstrap-server 127.0.0.1:10 --command-config file --timeout 1s", None)
+                if isinstance(expected, str):
+                    self.assertIn(expected, output)
+                    self.sh("test ! -e /tmp/seen")
+                else:
+                    self.assertEqual(self.sh("cat /tmp/seen").split()[1:5], [str(expected)] * 4, output)
+
+    def test_protect_rejects_a_directory_that_an_acl_opens(self):
+        self.start()
+        self.sh("mkdir /etc/stepdown")
+        self.allow_writing("/etc/stepdown", 8, 4444)
+        self.assertRegex(self.sh("stepdown protect --no-verify", 1), "group 4444 .*let only root write")
+
+    def test_a_library_of_kafkas_user_gets_nothing_of_roots(self):
+        self.start()
+        self.listen()
+        self.write("/etc/kafka/plugin.c", PLUGIN)
+        directory = self.hosts.root(1) / "etc/kafka"
+        run("cc", "-shared", "-fPIC", "-o", directory / "plugin.so", directory / "plugin.c")
+        self.write("/etc/kafka/krb5.conf", "[libdefaults]\ndns_lookup_kdc=false\ndns_lookup_realm=false\n"
+                                           "[plugins]\nhostrealm = {\nmodule = test:/etc/kafka/plugin.so\n}\n")
+        self.write("/etc/kafka/keytab", "\5\2")
+        self.write("/etc/kafka/client.properties", KERBEROS)
+        login = "--bootstrap-server 127.0.0.1:10 --command-config /etc/kafka/client.properties"
+        as_user = self.sh(f"{AS_BROKER} stepdown check 1 {login} >/dev/null 2>&1; echo $?")
+        for command, expected in (
+            (f"check 1 {login} 7</etc/root-only", "loaded"),
+            (f"check 1 {login} </etc/root-only", "loaded"),
+            (f"users set u --password-file /etc/root-only {login}", "loaded"),
+            (f"roll --dry-run --host-command true {login}", "loaded"),
+            (f"protect {login}", "loaded"),
+            (f"produce t {login} </etc/root-only", "loaded input"),
+        ):
+            with self.subTest(command):
+                output = self.sh(f"{IN_CLOSED_DIRECTORY}; rm -f /etc/kafka/seen; ROOTS_SECRET=1 script -qec "
+                                 f"'stepdown {command}' /dev/null; echo $?")
+                self.assertEqual(self.sh("cat /etc/kafka/seen"), expected, output)
+                self.assertNotIn("\x1b", output)
+                if command.startswith("check"):
+                    self.assertIn("marked", output)
+                    self.assertEqual(output.split()[-1], as_user)
+
     def test_a_token_command_has_neither_roots_user_nor_its_environment(self):
         self.start()
         self.write("/etc/kafka/client.properties", TOKEN)
-        self.write("/opt/listener.py", FAKE_LISTENER)
-        self.sh("systemd-run systemd-socket-activate --inetd -a -l 127.0.0.1:10 /usr/bin/python3 /opt/listener.py")
-        c.wait_for("the fake listens", lambda: self.sh("ss -Hlt sport 10"))
+        self.listen()
         uid = self.sh("ln -sf kafka/client.properties /etc/linked.properties; id -u broker")
         for command in ("check 1", "topics list", "roll --dry-run --host-command 'sh -c'"):
             with self.subTest(command):
-                self.sh(f"rm -f /etc/kafka/seen; ROOTS_SECRET=1 stepdown {command} --bootstrap-server 127.0.0.1:10 "
-                        "--command-config /etc/linked.properties", None)
+                self.sh(f"{IN_CLOSED_DIRECTORY}; rm -f /etc/kafka/seen; ROOTS_SECRET=1 stepdown {command} "
+                        "--bootstrap-server 127.0.0.1:10 --command-config /etc/linked.properties", None)
                 seen = self.sh("cat /etc/kafka/seen")
                 self.assertEqual(seen.split()[1:5], [uid] * 4)
                 self.assertNotIn("ROOTS_SECRET", seen)
+                self.assertIn("PWD=/", seen.split())
 
     def test_a_roll_does_not_stay_root_with_a_krb5_conf_of_kafkas_user(self):
         self.start()

@@ -1,18 +1,21 @@
 #include "cli/common/kafka_user.h"
 
 #include <glob.h>
+#include <grp.h>
 #include <limits.h>
 #include <pwd.h>
 #include <string.h>
 
 #include "base/fs.h"
 #include "base/json_get.h"
+#include "base/parse.h"
 #include "drain/sidecar_config.h"
 #include "host/model.h"
 #include "host/unit.h"
 #include "host/unit_core.h"
 
 #define SYSTEM_UID_MAX 999
+#define NO_GROUP       65534
 #define DROP_IN_BYTES  65536
 #define SIDECARS       UNIT_DIR "stepdown-sidecar*.service.d/user.conf"
 
@@ -33,57 +36,118 @@ static int read_sidecar_user(const char *drop_in, struct account *ret)
         return unit ? unit_find_account(unit, ret) : -ESRCH;
 }
 
-/* In a sticky directory such as /tmp, only its owner can replace a file. */
-static bool is_shared(const struct stat *st, mode_t with)
+static int add_account(struct buf *accounts, const struct account *a)
 {
-        return !S_ISLNK(st->st_mode) && !S_ISCHR(st->st_mode) && !(st->st_mode & S_ISVTX) &&
-               (st->st_mode & with);
+        return buf_append(accounts, a, sizeof(*a));
 }
 
-static bool can_change(const struct account *a, const struct stat *st)
-{
-        bool in_group = st->st_gid == a->gid;
-
-        for (int i = 0; i < a->n_groups; i++)
-                in_group |= st->st_gid == a->groups[i];
-        return a->uid != 0 && (st->st_uid == a->uid || is_shared(st, in_group ? S_IWGRP : S_IWOTH));
-}
-
-static bool find_user(const struct stat *st, void *userdata)
+/* The users of the protected units and of the running nodes, as an array of struct account. */
+static int list_kafkas_users(struct buf *ret)
 {
         cleanup_with(globfree) glob_t sidecars = {0};
-        json_auto_t *processes = NULL;
-        struct account *ret = userdata;
-        const struct passwd *owner;
+        json_auto_t *processes = host_processes();
+        struct account a;
+        int r = processes ? 0 : -ENOMEM;
 
-        if (st->st_uid == 0 && !is_shared(st, S_IWGRP | S_IWOTH))
-                return false;
         (void)glob(SIDECARS, 0, NULL, &sidecars);
-        for (size_t i = 0; i < sidecars.gl_pathc; i++)
-                if (read_sidecar_user(sidecars.gl_pathv[i], ret) == 0 && can_change(ret, st))
-                        return true;
-        processes = host_processes();
-        for (size_t i = 0; i < json_array_size(processes); i++) {
+        for (size_t i = 0; r == 0 && i < sidecars.gl_pathc; i++)
+                if (read_sidecar_user(sidecars.gl_pathv[i], &a) == 0)
+                        r = add_account(ret, &a);
+        for (size_t i = 0; r == 0 && i < json_array_size(processes); i++) {
                 const json_t *p = json_array_get(processes, i);
 
                 if (!host_is_kafka(p))
                         continue;
-                account_init((uid_t)json_get_int(p, "uid", 0), (gid_t)json_get_int(p, "gid", 0), ret);
-                if (can_change(ret, st))
-                        return true;
+                account_init((uid_t)json_get_int(p, "uid", 0), (gid_t)json_get_int(p, "gid", 0), &a);
+                r = add_account(ret, &a);
         }
-        /* A person's file is the choice of the operator, who may need root's rights to read what it names. */
-        if (st->st_uid == 0 || st->st_uid > SYSTEM_UID_MAX)
+        return r;
+}
+
+/* Whether @uid is the person who has become root, through sudo or after a login. Such a person's file is the
+ * operator's own choice, and may name files that only root can read. */
+static bool is_operator(uid_t uid)
+{
+        cleanup_with(buf_donep) struct buf login = {0};
+        int64_t id;
+
+        if (uid <= SYSTEM_UID_MAX)
                 return false;
-        owner = getpwuid(st->st_uid);
-        if (owner)
-                account_init(owner->pw_uid, owner->pw_gid, ret);
-        return owner != NULL;
+        if (parse_int64(getenv("SUDO_UID") ?: "", 0, UINT32_MAX, &id) == 0 && id == uid)
+                return true;
+        return fs_read_file("/proc/self/loginuid", 32, &login) == 0 &&
+               parse_int64(buf_cstr(&login) ?: "", 0, UINT32_MAX, &id) == 0 && id == uid;
+}
+
+static bool is_administrator(const struct path_writer *w)
+{
+        const struct passwd *namesake;
+        const struct group *g;
+
+        if (w->kind != WRITER_GROUP)
+                return w->kind == WRITER_USER && is_operator(w->id);
+        g = getgrgid(w->id);
+        if (w->id == 0 || (g && (strcmp(g->gr_name, "sudo") == 0 || strcmp(g->gr_name, "wheel") == 0)))
+                return true;
+        /* With the usual umask 002, a person's files are writable by a group that has no other member. */
+        namesake = g && !g->gr_mem[0] ? getpwnam(g->gr_name) : NULL;
+        return namesake && namesake->pw_gid == w->id && is_operator(namesake->pw_uid);
+}
+
+static void explain(const char *path, const struct path_writer *w, struct reason *why)
+{
+        char who[32] = "every user";
+
+        if (w->kind != WRITER_EVERYONE)
+                (void)snprintf(who, sizeof(who), "%s %u", w->kind == WRITER_USER ? "user" : "group", w->id);
+        if (strcmp(path, w->where) == 0)
+                reason_format(why, "%s can change %s", who, w->where);
+        else
+                reason_format(why, "%s can change %.300s through %s", who, path, w->where);
+}
+
+enum trust kafka_user_judge(const char *path, struct account *ret, struct reason *why)
+{
+        cleanup_with(buf_donep) struct buf kafka = {0};
+        struct trust_facts f = {0};
+        struct account stranger;
+        struct trust_verdict v;
+        int r = path && path[0] ? path_find_writers(path, &f.writers) : 0;
+
+        if (r == 0 && f.writers.n > 0)
+                r = list_kafkas_users(&kafka);
+        if (r < 0) {
+                reason_format(why, "cannot read %.300s: %s", path, strerrordesc_np(-r));
+                return TRUST_NONE;
+        }
+        if (f.writers.n == 0)
+                return TRUST_ROOT;
+        f.kafka = (const void *)kafka.data;
+        f.n_kafka = kafka.len / sizeof(*f.kafka);
+        for (int i = 0; i < f.writers.n; i++) {
+                const struct path_writer *w = &f.writers.items[i];
+                const struct passwd *entry;
+
+                f.is_administrator[i] = is_administrator(w);
+                if (f.stranger || f.is_administrator[i] || w->kind != WRITER_USER)
+                        continue;
+                entry = getpwuid(w->id);
+                account_init(w->id, entry ? entry->pw_gid : NO_GROUP, &stranger);
+                f.stranger = &stranger;
+        }
+        v = trust_judge(&f);
+        if (v.trust == TRUST_USER)
+                *ret = *v.user;
+        if (v.trust != TRUST_ROOT)
+                explain(path, v.writer, why);
+        return v.trust;
 }
 
 bool kafka_user_controls(const char *path, struct account *ret)
 {
-        return path && path[0] && path_any_component(path, find_user, ret);
+        struct reason ignored;
+
+        return kafka_user_judge(path, ret, &ignored) == TRUST_USER;
 }
 
 static int enter(const struct account *user, const char *path, struct reason *why)
@@ -102,8 +166,17 @@ static int enter(const struct account *user, const char *path, struct reason *wh
 int kafka_user_enter(const char *path, struct reason *why)
 {
         struct account user;
+        struct reason cause;
+        enum trust trust = geteuid() == 0 ? kafka_user_judge(path, &user, &cause) : TRUST_ROOT;
 
-        return geteuid() == 0 && kafka_user_controls(path, &user) ? enter(&user, path, why) : 0;
+        if (trust == TRUST_NONE && access(path, F_OK) < 0)
+                return reason_set(why, "%s", cause.text);
+        if (trust == TRUST_NONE)
+                return reason_set(why,
+                                  "root does not use a file that several users control: %.550s; remove that "
+                                  "right, or run the command as another user",
+                                  cause.text);
+        return trust == TRUST_USER ? enter(&user, path, why) : 0;
 }
 
 /* Whether the sidecar with @drop_in, which runs as @user, logs in with the file @login. */
@@ -113,12 +186,13 @@ static bool sidecar_uses(const char *drop_in, const struct account *user, const 
         const char *instance = strchr(drop_in, '@');
         char path[PATH_MAX] = SIDECAR_CONFIG_DEFAULT;
         struct account other;
+        struct reason ignored;
         struct stat a, b;
 
         if (instance)
                 (void)snprintf(path, sizeof(path), "/etc/stepdown/sidecar-%.*s.yaml",
                                (int)(strlen(instance) - strlen("@.service.d/user.conf")), instance + 1);
-        if (kafka_user_controls(path, &other) ||
+        if (kafka_user_judge(path, &other, &ignored) != TRUST_ROOT ||
             (sidecar_config_load(path, NULL, &config, NULL) < 0 && !config.filled))
                 return false;
         if (strcmp(config.client_properties, login) == 0)

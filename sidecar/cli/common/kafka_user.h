@@ -1,14 +1,16 @@
-/* Root becomes Kafka's user before it uses a file that this user can influence. Main thread.
+/* Root uses a file with its own rights only if no other user can change it. Main thread.
  *
- * Kafka's user is the user of a protected unit's sidecar, of a running Kafka, or any other system account. */
+ * Otherwise it becomes that user, who usually is Kafka's, or rejects the file. cli/common/trust_core.h decides. */
 #pragma once
 
-#include "base/privilege.h"
 #include "base/reason.h"
+#include "cli/common/trust_core.h"
 
-/* Whether such a user can change what @path leads to. */
+/* @path may be NULL or empty. *@ret is set for TRUST_USER, and @why unless the result is TRUST_ROOT. */
+enum trust kafka_user_judge(const char *path, struct account *ret, struct reason *why);
+/* Whether that result is TRUST_USER. False does not mean that the path is root's. */
 bool kafka_user_controls(const char *path, struct account *ret);
-/* Becomes that user, if there is one and this process is root. @path may be NULL or empty. */
+/* If this process is root, acts on that result. -EINVAL: the file must not be used. */
 int kafka_user_enter(const char *path, struct reason *why) must_check;
 /* The same for a client.properties. A sidecar's counts even if root owns it, because it names Kafka's files.
  * NULL or empty: $STEPDOWN_COMMAND_CONFIG. */

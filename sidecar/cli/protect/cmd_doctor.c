@@ -111,10 +111,19 @@ static bool load_configuration(struct session *s)
         return false;
 }
 
-static int become_hooks_user(const struct session *s)
+/* A hook that systemd starts as root would reject the file too. */
+static int reject_file(struct session *s, const char *check, const struct reason *why)
+{
+        findings_add(&s->findings, check, FINDING_FAILED,
+                     "name a file that only root or Kafka's user can change", "%s", why->text);
+        return -EINVAL;
+}
+
+/* -EINVAL after a failed check. */
+static int become_hooks_user(struct session *s)
 {
         struct account user;
-        struct reason ignored;
+        struct reason why;
 
         if (!s->unit || unit_find_account(s->unit, &user) < 0)
                 user.uid = geteuid();
@@ -123,7 +132,7 @@ static int become_hooks_user(const struct session *s)
                 return privilege_state() == PRIVILEGE_UNCHANGED ? -EPERM : 0;
         if (user.uid != geteuid())
                 return privilege_drop(&user, false);
-        return kafka_user_enter_for_login(s->config.client_properties, &ignored) < 0 ? -EPERM : 0;
+        return kafka_user_enter_for_login(s->config.client_properties, &why) < 0 ? reject_file(s, "credentials", &why) : 0;
 }
 
 /* The other checks test the present, so a difference is a warning: it takes effect with Kafka's next start.
@@ -255,13 +264,13 @@ static int examine_here(struct session *s)
 static int examine(struct session *s, const char *unit)
 {
         cleanup_with(freep) char *error = NULL;
-        struct reason ignored;
+        struct reason ignored, why;
         int r;
 
         if (!find_configuration(s, unit))
                 return 0;
-        if (kafka_user_enter(s->path, &ignored) < 0)
-                return -EPERM;
+        if (kafka_user_enter(s->path, &why) < 0)
+                return reject_file(s, "configuration", &why);
         if (!load_configuration(s))
                 return 0;
         if (s->unit)
@@ -338,6 +347,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         s->path = o.config;
         s->findings.broker = -1;
         r = examine(s, n_args == 1 ? names.unit : NULL);
+        if (r == -EINVAL && findings_count(&s->findings, FINDING_FAILED) > 0)
+                r = 0;
         if (r < 0)
                 (void)fprintf(stderr, "stepdown doctor: cannot run the checks: %s\n",
                               r == -EPERM ? "run it as root" : strerrordesc_np(-r));

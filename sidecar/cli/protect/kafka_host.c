@@ -108,21 +108,25 @@ static int load_instance(json_t *command, struct kafka_instance *i, struct reaso
 }
 
 /* @command: a process, or the result of command_of_unit(). */
-static int find_user(const json_t *unit, const json_t *command, struct account *ret)
+static int find_user(const json_t *unit, const json_t *command, struct account *ret, struct reason *why)
 {
         int64_t uid = json_get_int(command, "uid", -1);
-        struct account owner;
+        struct reason cause;
 
         if (json_get_int(unit, "DynamicUser", 0) || unit_find_account(unit, ret) < 0)
-                return -ESRCH;
+                return reason_set(why,
+                                  "%s has no permanent user, which the sidecar must share; set User= to an "
+                                  "existing one",
+                                  json_get_text(unit, "Id"));
         /* Root has written User=, so no process can contradict it. */
         if (ret->uid != 0)
                 return 0;
         /* A script that runs as root may start Kafka as another user. Before it has, the file shows which. */
         if (uid > 0)
                 account_init((uid_t)uid, (gid_t)json_get_int(command, "gid", 0), ret);
-        else if (uid < 0 && kafka_user_controls(json_get_text(command, "properties"), &owner))
-                *ret = owner;
+        else if (uid < 0 && kafka_user_judge(json_get_text(command, "properties"), ret, &cause) == TRUST_NONE)
+                return reason_set(why, "cannot tell which user runs Kafka: %.600s; start the unit first",
+                                  cause.text);
         return 0;
 }
 
@@ -183,11 +187,8 @@ static int find_own(const char *properties, struct kafka_host *h, struct reason 
                                   name);
         if (!path || json_object_set_new(command, "properties", json_string_nocheck(path)) < 0)
                 return reason_set(why, "out of memory");
-        if (find_user(h->unit, command, &h->own.user) < 0)
-                return reason_set(why,
-                                  "%s has no permanent user, which the sidecar must share; set User= to an "
-                                  "existing one",
-                                  name);
+        if (find_user(h->unit, command, &h->own.user, why) < 0)
+                return -EINVAL;
         return load_instance(command, &h->own, why);
 }
 
@@ -209,7 +210,7 @@ static bool accept_other(const struct kafka_host *h, const json_t *process, stru
         }
         if (!json_get_text(process, "unit")[0] || unit_load(json_get_text(process, "unit"), &unit, &why) < 0)
                 return false;
-        return host_check_manager(h->processes, unit, &why, &fix) == 0 && find_user(unit, process, ret) == 0;
+        return host_check_manager(h->processes, unit, &why, &fix) == 0 && find_user(unit, process, ret, &why) == 0;
 }
 
 static void find_others(struct kafka_host *h)

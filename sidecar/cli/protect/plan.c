@@ -70,11 +70,11 @@ static int read_settings(const struct buf *text, const char *name, json_t **ret,
 static int check_is_roots(const char *path, struct reason *why)
 {
         struct account user;
+        struct reason cause;
 
-        if (!kafka_user_controls(path, &user))
+        if (kafka_user_judge(path, &user, &cause) == TRUST_ROOT)
                 return 0;
-        return reason_set(why, "user %u can change %s or a directory above it; let only root write to them",
-                          (unsigned)user.uid, path);
+        return reason_set(why, "%.600s; let only root write to it and to the directories above it", cause.text);
 }
 
 /* A missing file is empty. */

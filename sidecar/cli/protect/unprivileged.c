@@ -1,7 +1,6 @@
 #include "cli/protect/unprivileged.h"
 
 #include <fcntl.h>
-#include <glob.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
@@ -12,24 +11,6 @@
 #include "base/fs.h"
 
 #define TIMEOUT_MS 120000 /* the user can name a pipe, or stop the child */
-
-static int detach(int kept_fd)
-{
-        cleanup_with(globfree) glob_t open_fds = {0};
-
-        if (setsid() < 0 || chdir("/") < 0 || glob("/proc/self/fd/*", GLOB_NOSORT, NULL, &open_fds) != 0)
-                return -EIO;
-        for (size_t i = 0; i < open_fds.gl_pathc; i++) {
-                int fd = (int)strtol(basename(open_fds.gl_pathv[i]), NULL, 10);
-
-                if (fd != kept_fd)
-                        (void)close(fd);
-        }
-        for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++)
-                if (open("/dev/null", O_RDWR) < 0)
-                        return -errno;
-        return 0;
-}
 
 static int receive(int fd, char *result, size_t size)
 {
@@ -57,9 +38,7 @@ int unprivileged_call(const struct account *user, void (*fn)(void *result, const
         int r = pid < 0 ? -errno : 0;
 
         if (pid == 0) {
-                privilege_renounce();
-                if (detach(ends[1]) < 0 || privilege_drop(user, false) < 0 ||
-                    prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
+                if (privilege_drop_in_child(user, ends[1]) < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
                         _exit(1);
                 fn(result, userdata);
                 _exit(fs_write_full(ends[1], result, size) < 0);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/clock.h"
+#include "base/privilege.h"
 #include "cli/common/json_out.h"
 #include "cli/common/verbs.h"
 #include "cli/groups/group_client.h"
@@ -281,6 +282,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return cli_usage(self, "specify a topic");
         if (o.separator && !o.separator[0])
                 return cli_usage(self, "--key-separator must not be empty");
+        privilege_share_input();
         r = cluster_open(&c, self->name, &o.where);
         if (r != CLI_OK)
                 return r;

@@ -3,7 +3,6 @@
 #include <unistd.h>
 
 #include "base/fs.h"
-#include "base/privilege.h"
 #include "base/text.h"
 #include "cli/common/json_out.h"
 #include "cli/common/table.h"
@@ -84,9 +83,8 @@ static int alter(struct cluster *c, const struct alter_user_scram_credentials_re
         return r;
 }
 
-static const char *read_password(struct cluster *c, const char *path, struct buf *content)
+static const char *read_password(const char *path, struct buf *content)
 {
-        AS_OPERATOR;
         char *text = NULL;
         int r = 0;
 
@@ -102,8 +100,7 @@ static const char *read_password(struct cluster *c, const char *path, struct buf
         }
         if (is_set(text))
                 return text;
-        (void)snprintf(c->error, sizeof(c->error), "cannot read a password from %s: %s",
-                       path ? path : "standard input",
+        (void)cli_fail(0, "users", "cannot read a password from %s: %s", path ? path : "standard input",
                        r < 0 ? strerror(-r) : "it must be a non-empty line of UTF-8");
         return NULL;
 }
@@ -137,11 +134,9 @@ static int create_chroot(struct cluster *c)
 }
 
 /* @only: a mechanism, or -1 for all. */
-static int set_user(struct cluster *c, const char *user, int only, const char *password_file)
+static int set_user(struct cluster *c, const char *user, int only, const char *password)
 {
-        cleanup_with(buf_donep) struct buf content = {0};
-        const char *password = read_password(c, password_file, &content);
-        int r = password ? create_chroot(c) : -EINVAL;
+        int r = create_chroot(c);
 
         for (int m = SASL_SCRAM_SHA_256; r == 0 && m <= SASL_SCRAM_SHA_512; m++)
                 if (only < 0 || only == m)
@@ -166,9 +161,9 @@ static int delete_user(struct cluster *c, const char *user, int only)
         return r;
 }
 
-static int change(struct cluster *c, const char *user, bool deletes, int only, const char *password_file)
+static int change(struct cluster *c, const char *user, bool deletes, int only, const char *password)
 {
-        int r = deletes ? delete_user(c, user, only) : set_user(c, user, only, password_file);
+        int r = deletes ? delete_user(c, user, only) : set_user(c, user, only, password);
 
         if (r == 0 && c->o->json)
                 json_out_print(
@@ -182,6 +177,8 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
 {
         cleanup_with(cluster_closep) struct cluster c = {0};
         struct options o = {.where = CLUSTER_DEFAULTS};
+        cleanup_with(buf_donep) struct buf content = {0};
+        const char *password = NULL;
         int n_args, mechanism, r;
 
         if (!cli_begin(verb, argc, argv, &o, &n_args, &r))
@@ -191,15 +188,16 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         mechanism = find_name(sasl_mechanism_names, wire_str(o.mechanism));
         if (o.mechanism && mechanism != SASL_SCRAM_SHA_256 && mechanism != SASL_SCRAM_SHA_512)
                 return cli_usage(verb, "--mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512");
-        if (strcmp(argv[1], "set") == 0)
-                privilege_keep(); /* for the password's file */
+        /* Before the login, for which root may give up its rights and its terminal. */
+        if (strcmp(argv[1], "set") == 0 && !(password = read_password(o.password_file, &content)))
+                return CLI_USAGE;
         r = cluster_open(&c, verb->name, &o.where);
         if (r != CLI_OK)
                 return r;
         if (strcmp(argv[1], "list") == 0)
                 r = list(&c, o.user);
         else
-                r = change(&c, o.user, strcmp(argv[1], "delete") == 0, mechanism, o.password_file);
+                r = change(&c, o.user, strcmp(argv[1], "delete") == 0, mechanism, password);
         return r < 0 ? cluster_fail(&c, r) : CLI_OK;
 }
 
