@@ -6,19 +6,9 @@ import unittest
 import cluster as c
 from existing_unit import ExistingUnit, commands
 from hosts_case import BROKER, SIDECAR, HostsCase
+from needrestart import NEEDRESTART
 
 HOOKS = "/usr/libexec/stepdown"
-# What needrestart does with its configuration (needrestart 3.6): every file is evaluated, and the first pattern that
-# matches a service's name decides.
-NEEDRESTART = """
-our %nrconf = (override_rc => {});
-for my $fn (sort </etc/needrestart/conf.d/*.conf>) { eval do { local(@ARGV, $/) = $fn; <> }; die $@ if $@; }
-for my $rc (@ARGV) {
-    my $restart = 1;
-    for my $re (keys %{$nrconf{override_rc}}) { next unless $rc =~ /$re/; $restart = $nrconf{override_rc}->{$re}; last; }
-    print "$rc=$restart\\n";
-}
-"""
 
 
 class Installed(HostsCase):

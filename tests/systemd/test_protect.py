@@ -13,6 +13,7 @@ from pathlib import Path
 
 import cluster as c
 from host_cluster import HostsCluster, run
+from needrestart import NEEDRESTART
 
 PROPERTIES = "/etc/kafka/server.properties"
 JVM = f"/opt/jdk/java /opt/jdk/idle kafka.Kafka {PROPERTIES}"
@@ -375,6 +376,22 @@ class DropIn(OneHost):
         self.assertIn("Stepdown 0.2", self.finding("installation")["message"])
         self.protect()
         self.assertEqual((self.show("KillMode"), self.finding("installation")["result"]), ("mixed", "ok"))
+
+    def test_needrestart_spares_a_protected_unit_of_any_name(self):
+        def restarted():
+            names = "my.queue@1.service", "myXqueue@1.service", "my.queue@10.service"
+            return [line[-1] for line in self.hosts.exec(1, "perl", "-e", NEEDRESTART, *names).stdout.split()]
+
+        self.start()
+        self.sh("cd /etc/systemd/system; cp kafka.service my.queue@.service; systemctl stop kafka")
+        self.addCleanup(self.sh, "mv /etc/packaged-rule /etc/needrestart/conf.d/stepdown.conf")
+        for installation in ":", "mv /etc/needrestart/conf.d/stepdown.conf /etc/packaged-rule":
+            with self.subTest(installation):
+                self.sh(f"touch /etc/needrestart/conf.d/README; {installation}")
+                self.protect("my.queue@1")
+                self.assertEqual(restarted(), ["0", "1", "1"])
+                self.sh("stepdown protect my.queue@1 --remove")
+                self.assertEqual(restarted(), ["1", "1", "1"])
 
     def test_a_copied_secret_can_be_renewed_while_a_stop_waits(self):
         self.start(PLAIN + "Environment=A=first B=second\n", with_password("${env:A}"))

@@ -33,6 +33,7 @@ int protect_names_init(const char *unit, bool instance, struct protect_names *re
         FORMAT(stem, "%.*s", (int)len, unit);
         FORMAT(ret->unit, "%s" SUFFIX, stem);
         FORMAT(ret->unit_drop_in, UNIT_DIR "%s" SUFFIX ".d/" UNIT_DROP_IN, stem);
+        FORMAT(ret->needrestart, PROTECT_NEEDRESTART "stepdown-%s.conf", stem);
         for (char *at = strchr(stem, '@'); at; at = strchr(at, '@'))
                 *at = '-';
         FORMAT(sidecar, "stepdown-sidecar%s%s" SUFFIX, instance ? "@" : "", instance ? stem : "");
@@ -188,6 +189,12 @@ int drop_in_for_sidecar(const char *user, const char *group, const struct drop_i
 int drop_in_generator(const char *libexecdir, struct buf *out)
 {
         return buf_printf(out, "#!/bin/sh\n" HEADER "exec '%s/stepdown/generator' \"$@\"\n", libexecdir);
+}
+
+int drop_in_needrestart(const struct protect_names *names, struct buf *out)
+{
+        return buf_printf(out, HEADER "$nrconf{override_rc}{'^' . quotemeta('%.*s') . '(\\.service)?$'} = 0;\n",
+                          (int)stem_length(names->unit), names->unit);
 }
 
 enum drop_in_origin drop_in_origin(const json_t *unit)

@@ -6,6 +6,7 @@
 #include "base/buf.h"
 
 #define PROTECT_RECORDS   "/var/lib/stepdown"
+#define PROTECT_NEEDRESTART "/etc/needrestart/conf.d/"
 #define PROTECT_NAME_SIZE 128
 #define PROTECT_PATH_SIZE 256
 
@@ -16,6 +17,7 @@ struct protect_names {
         char config[PROTECT_PATH_SIZE], client[PROTECT_PATH_SIZE];
         char unit_drop_in[PROTECT_PATH_SIZE], sidecar_drop_in[PROTECT_PATH_SIZE],
                 generator[PROTECT_PATH_SIZE];
+        char needrestart[PROTECT_PATH_SIZE];
         char record_dir[PROTECT_PATH_SIZE], record[PROTECT_PATH_SIZE];
         char socket[PROTECT_PATH_SIZE], state_dir[PROTECT_PATH_SIZE]; /* of an instance */
 };
@@ -42,6 +44,8 @@ int drop_in_for_sidecar(const char *user, const char *group, const struct drop_i
                         struct buf *out) must_check;
 /* A script that runs the generator of an installation whose own link systemd does not find. */
 int drop_in_generator(const char *libexecdir, struct buf *out) must_check;
+/* A rule that keeps needrestart from restarting the unit, for an installation without the packaged rule. */
+int drop_in_needrestart(const struct protect_names *names, struct buf *out) must_check;
 
 enum drop_in_origin {
         DROP_IN_MANUAL,       /* or there is none */

@@ -159,6 +159,7 @@ int plan_begin(const char *unit, struct plan *ret, struct reason *why)
         ret->files[FILE_CONFIG] = (struct plan_file){.path = n->config, .mode = 0644};
         ret->files[FILE_SIDECAR_DROP_IN] = (struct plan_file){.path = n->sidecar_drop_in, .mode = 0644};
         ret->files[FILE_GENERATOR] = (struct plan_file){.path = n->generator, .mode = 0755};
+        ret->files[FILE_NEEDRESTART] = (struct plan_file){.path = n->needrestart, .mode = 0644};
         ret->files[FILE_UNIT_DROP_IN] = (struct plan_file){.path = n->unit_drop_in, .mode = 0644};
         if (check_is_roots(PROTECT_RECORDS, why) < 0)
                 return -EINVAL;
@@ -303,6 +304,12 @@ static bool systemd_finds_generator(void)
         return access("/lib/" GENERATOR, X_OK) == 0 || access("/usr/local/lib/" GENERATOR, X_OK) == 0;
 }
 
+/* The packaged rule finds every protected unit, but the tarball and a private prefix do not install it. */
+static bool needrestart_lacks_rule(void)
+{
+        return access(PROTECT_NEEDRESTART, F_OK) == 0 && access(PROTECT_NEEDRESTART "stepdown.conf", F_OK) < 0;
+}
+
 static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reason *why)
 {
         json_auto_t *on_disk = unit_files_find(p->names.unit);
@@ -323,6 +330,8 @@ static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reas
                                   (unsigned)h->own.user.uid, (unsigned)h->own.user.gid);
         if (!systemd_finds_generator() &&
             drop_in_generator(STEPDOWN_LIBEXECDIR, &p->files[FILE_GENERATOR].text) < 0)
+                return reason_set(why, "out of memory");
+        if (needrestart_lacks_rule() && drop_in_needrestart(&p->names, &p->files[FILE_NEEDRESTART].text) < 0)
                 return reason_set(why, "out of memory");
         if (drop_in_for_unit(&source, &p->files[FILE_UNIT_DROP_IN].text) < 0 ||
             drop_in_for_sidecar(user->pw_name, group->gr_name, &source,

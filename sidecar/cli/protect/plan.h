@@ -11,6 +11,7 @@ enum plan_file_id {
         FILE_CONFIG,
         FILE_SIDECAR_DROP_IN,
         FILE_GENERATOR,
+        FILE_NEEDRESTART,
         FILE_UNIT_DROP_IN,
         N_PLAN_FILES
 };
