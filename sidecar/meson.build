@@ -70,6 +70,7 @@ sidecar_lib = static_library('sidecar', files(
         'host/model.c',
         'host/model_core.c',
         'host/neighbours_core.c',
+        'host/quorum_core.c',
         'host/server_core.c',
         'host/server_expand.c',
         'host/unit.c',

@@ -7,11 +7,19 @@
 
 #define DEFAULT_PORT 2181
 
+static bool is_listed(const struct ensemble *e, const struct ensemble_server *server)
+{
+        for (const struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++)
+                if (s->port == server->port && strcasecmp(s->host, server->host) == 0)
+                        return true;
+        return false;
+}
+
 void ensemble_parse_connect(const char *text, struct ensemble *e)
 {
         struct wire_str item;
 
-        for (e->n_servers = 0; list_next_item(&text, ',', &item); e->n_servers++) {
+        for (e->n_servers = 0; list_next_item(&text, ',', &item);) {
                 struct ensemble_server server = {.port = DEFAULT_PORT};
                 char address[HOST_PORT_SIZE];
 
@@ -23,32 +31,61 @@ void ensemble_parse_connect(const char *text, struct ensemble *e)
                 address[strcspn(address, "/")] = '\0'; /* the chroot path */
                 if (parse_host_port(address, server.host, &server.port) < 0)
                         (void)snprintf(server.host, sizeof(server.host), "%.255s", address);
-                e->servers[e->n_servers] = server;
+                if (!is_listed(e, &server))
+                        e->servers[e->n_servers++] = server;
         }
 }
 
-/* A line is "server.1=host:2888:3888:participant;0.0.0.0:2181". */
-void ensemble_parse_config(const char *text, struct ensemble *e)
+/* A line is "server.1=host:2888:3888:participant;0.0.0.0:2181". False if it is malformed. */
+static bool add_voter(const char *line, struct ensemble *e)
+{
+        struct ensemble_server voter = {0};
+        bool has_host = sscanf(line, "%*[^=]=[%255[^]]", voter.host) == 1 ||
+                        sscanf(line, "%*[^=]=%255[^:]", voter.host) == 1;
+
+        if (strstr(line, ":observer"))
+                return true;
+        if (!has_host || e->n_voters == ENSEMBLE_MAX)
+                return false;
+        e->groups.voters[e->n_voters] = (struct quorum_voter){
+                .id = strtoll(line + strlen("server."), NULL, 10), .group = -1, .weight = 1};
+        e->voters[e->n_voters++] = voter;
+        return true;
+}
+
+/* Applies the lines about servers, or else all others. Returns how many there are, or -1. */
+static int apply_lines(const char *text, bool about_servers, struct ensemble *e)
 {
         struct wire_str item;
+        int n = 0;
+
+        while (list_next_item(&text, '\n', &item)) {
+                char line[1024];
+
+                if (snprintf(line, sizeof(line), "%.*s", (int)item.len, item.data) >= (int)sizeof(line))
+                        return -1;
+                if (!line[0] || strncmp(line, "version=", 8) == 0 ||
+                    (strncmp(line, "server.", 7) == 0) != about_servers)
+                        continue;
+                if (about_servers ? !add_voter(line, e) : !quorum_apply_line(&e->groups, line))
+                        return -1;
+                n++;
+        }
+        return n;
+}
+
+void ensemble_parse_config(const char *text, struct ensemble *e)
+{
+        int rules;
 
         e->n_voters = 0;
-        while (list_next_item(&text, '\n', &item)) {
-                struct ensemble_server voter = {0};
-                char line[1024];
-                bool has_host;
-
-                (void)snprintf(line, sizeof(line), "%.*s", (int)item.len, item.data);
-                if (strncmp(line, "server.", 7) != 0 || strstr(line, ":observer"))
-                        continue;
-                has_host = sscanf(line, "%*[^=]=[%255[^]]", voter.host) == 1 ||
-                           sscanf(line, "%*[^=]=%255[^:]", voter.host) == 1;
-                if (!has_host || e->n_voters == ENSEMBLE_MAX) {
-                        e->n_voters = 0;
-                        return;
-                }
-                e->voters[e->n_voters++] = voter;
-        }
+        rules = apply_lines(text, true, e);
+        e->groups.n = e->n_voters;
+        if (rules >= 0)
+                rules = apply_lines(text, false, e);
+        if (rules < 0 || (rules > 0 && !quorum_is_complete(&e->groups)))
+                e->n_voters = 0;
+        e->groups.n = rules > 0 ? e->n_voters : 0;
 }
 
 enum server_state ensemble_parse_srvr(const char *response)
@@ -59,7 +96,7 @@ enum server_state ensemble_parse_srvr(const char *response)
                 return SERVER_OBSERVES;
         if (strstr(response, "\nMode: standalone"))
                 return SERVER_STANDALONE;
-        if (strstr(response, "\nMode: "))
+        if (strstr(response, "\nMode: leader") || strstr(response, "\nMode: follower"))
                 return SERVER_VOTES;
         return strstr(response, "is not executed") ? SERVER_CONCEALED : SERVER_SILENT;
 }
@@ -91,7 +128,7 @@ static struct census take_census(const struct ensemble *e)
                 c.has_quorum_member |= s->state == SERVER_VOTES;
                 t->listed++;
                 t->running += s->state != SERVER_DOWN;
-                t->serving += s->state >= SERVER_STANDALONE;
+                t->serving += s->state == SERVER_VOTES; /* a standalone server is no part of the ensemble */
                 /* If its peers respond in plaintext, a silent server is out of order. */
                 t->unknown += s->state == SERVER_CONCEALED || (s->state == SERVER_SILENT && !srvr_works);
         }
@@ -112,13 +149,48 @@ static int count_voters_here(const struct ensemble *e, const struct census *c)
         /* Several loopback addresses are usually tunnels, and any of them may lead back to this host. */
         if (c->at[PLACE_LOOPBACK].listed > 1 || c->at[PLACE_UNKNOWN].listed == e->n_servers)
                 return -1;
-        return listed + c->at[PLACE_LOOPBACK].listed;
+        listed += c->at[PLACE_LOOPBACK].listed;
+        /* A name that does not resolve may be this host's. */
+        return listed == 0 && c->at[PLACE_UNKNOWN].listed > 0 ? -1 : listed;
 }
 
 static enum host_ensemble report_unknown(struct reason *ret, const char *why)
 {
         reason_format(ret, "cannot tell whether ZooKeeper keeps its quorum without this host: %s", why);
         return ENSEMBLE_UNKNOWN;
+}
+
+/* An address in zookeeper.connect does not show which voter it leads to, so the quorum must hold whichever
+ * of the other voters are the @remaining ones that serve. At most @possible of them do. */
+static enum host_ensemble judge_groups(const struct ensemble *e, int here, int remaining, int possible,
+                                       struct reason *ret_text)
+{
+        unsigned others = 0;
+        int n_others = 0;
+
+        for (int i = 0; i < e->n_voters; i++) {
+                others |= (unsigned)(e->voters[i].place != PLACE_HERE) << i;
+                n_others += e->voters[i].place != PLACE_HERE;
+        }
+        if (n_others != e->n_voters - here)
+                return report_unknown(ret_text, "/zookeeper/config does not show the group of this host");
+        if (!quorum_holds_with_any(&e->groups, others, n_others)) {
+                reason_format(ret_text, "ZooKeeper's groups have no quorum without this host, so ZooKeeper is "
+                                        "unavailable during every reboot");
+                return ENSEMBLE_TOO_SMALL;
+        }
+        reason_format(ret_text,
+                      "ZooKeeper needs a majority in most of its groups, and %d of its %d voting servers would "
+                      "remain without this host%s",
+                      remaining, e->n_voters,
+                      quorum_holds_with_any(&e->groups, others, remaining) ? "" : ": start the others");
+        if (quorum_holds_with_any(&e->groups, others, remaining))
+                return ENSEMBLE_SURVIVES;
+        /* Some server is known to be down, so waiting for it can help. */
+        if (!quorum_holds_with_any(&e->groups, others, possible))
+                return ENSEMBLE_AT_RISK;
+        return report_unknown(ret_text, "some of its servers are not in zookeeper.connect, or do not respond to "
+                                        "the command srvr in plaintext");
 }
 
 enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_text)
@@ -153,6 +225,8 @@ enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_t
                 return ENSEMBLE_UNAFFECTED;
         if (e->n_voters == 0 && c.listed == 1 && c.has_quorum_member)
                 return report_unknown(ret_text, "zookeeper.connect does not list all of its servers");
+        if (e->groups.n > 0)
+                return judge_groups(e, here, remaining, remaining + unknown + unlisted, ret_text);
         if (voters - here < needed) {
                 reason_format(ret_text,
                               "this host runs %d of ZooKeeper's %d voting servers, so ZooKeeper is "
@@ -163,6 +237,9 @@ enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_t
         reason_format(ret_text,
                       "ZooKeeper needs %d of its %d voting servers, and %d would remain without this host%s",
                       needed, voters, remaining, remaining < needed ? ": start the others" : "");
+        /* Only the configuration proves that there are no further voters, and no groups. */
+        if (remaining >= needed && e->n_voters == 0)
+                return report_unknown(ret_text, "/zookeeper/config cannot be read, or has an unknown line");
         if (remaining >= needed)
                 return ENSEMBLE_SURVIVES;
         /* Too many servers are known to be down, whatever the state of the rest is. */

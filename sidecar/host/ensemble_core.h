@@ -4,8 +4,9 @@
 #include "base/reason.h"
 #include "stop/host_stop_core.h"
 #include "host/address.h"
+#include "host/quorum_core.h"
 
-#define ENSEMBLE_MAX 16
+#define ENSEMBLE_MAX QUORUM_VOTERS_MAX
 
 /* The later, the more a server has revealed. */
 enum server_state {
@@ -27,11 +28,14 @@ struct ensemble {
         } servers[ENSEMBLE_MAX],      /* of zookeeper.connect */
                 voters[ENSEMBLE_MAX]; /* of the ensemble's own configuration; only `host` and `place` */
         int n_servers, n_voters;      /* 0: unknown */
+        struct quorum groups; /* of the voters, in their order; empty if a plain majority decides */
 };
 
-/* Sets the servers from "host:port,…/chroot". A list that is too long leaves them unknown. */
+/* Sets the servers from "host:port,…/chroot". A list that is too long leaves them unknown. A repeated
+ * address counts once. */
 void ensemble_parse_connect(const char *text, struct ensemble *e);
-/* Sets the voters from the text of the znode /zookeeper/config. Malformed text leaves them unknown. */
+/* Sets the voters from the text of the znode /zookeeper/config. A malformed or unknown line, which
+ * might change the quorum, leaves them unknown. */
 void ensemble_parse_config(const char *text, struct ensemble *e);
 enum server_state ensemble_parse_srvr(const char *response);
 

@@ -21,6 +21,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 e.servers[i].place = (enum place)(data[i] % (PLACE_HERE + 1));
                 e.servers[i].state = ensemble_parse_srvr(text + i);
         }
+        for (int i = 0; i < e.n_voters; i++)
+                e.voters[i].place = (enum place)(data[i] % (PLACE_HERE + 1));
         FUZZ_CHECK(ensemble_judge(&e, &why) == ENSEMBLE_UNAFFECTED || why.text[0]);
         if (host_stop_parse("may_go_down", NULL, text, &host) < 0)
                 return 0;

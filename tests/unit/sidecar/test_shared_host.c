@@ -37,14 +37,15 @@ static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **stat
                 const char *servers, *voters;
                 enum host_ensemble result;
         } rows[] = {
-                {"hV eV eV", "", ENSEMBLE_SURVIVES},
+                {"hV eV eV", "hee", ENSEMBLE_SURVIVES},
+                {"hV eV eA", "hee", ENSEMBLE_AT_RISK},
                 {"hV eV eD", "hee", ENSEMBLE_AT_RISK},
                 {"hV eV eS", "", ENSEMBLE_AT_RISK},
                 {"hV eV eE", "", ENSEMBLE_AT_RISK},
                 {"hV eV uS", "", ENSEMBLE_AT_RISK},
                 {"hV eV eD eO", "", ENSEMBLE_AT_RISK},
                 {"hV eV eV eD", "hee", ENSEMBLE_SURVIVES},
-                {"hV eV eV eV eD", "", ENSEMBLE_SURVIVES},
+                {"hV eV eV eV eD", "heeee", ENSEMBLE_SURVIVES},
                 {"eV eV eD", "eee", ENSEMBLE_UNAFFECTED},
                 {"eS eS eS", "", ENSEMBLE_UNAFFECTED},
                 {"hO eV eV eD", "", ENSEMBLE_UNAFFECTED},
@@ -64,6 +65,9 @@ static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **stat
                 /* incomplete lists */
                 {"eV eD", "hee", ENSEMBLE_AT_RISK},
                 {"hV eV eV", "heeee", ENSEMBLE_UNKNOWN},
+                {"hV eV eV", "", ENSEMBLE_UNKNOWN},
+                {"eV eV uS", "", ENSEMBLE_UNKNOWN},
+                {"eV eV uS", "eee", ENSEMBLE_UNAFFECTED},
                 {"lV", "", ENSEMBLE_UNKNOWN},
                 {"uS uS uS", "", ENSEMBLE_UNKNOWN},
                 {"", "", ENSEMBLE_UNKNOWN},
@@ -76,12 +80,59 @@ static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **stat
                                  judge(rows[i].servers, rows[i].voters));
 }
 
+/* Server 1 is this host's. @states has a letter for each server, as above. */
+static enum host_ensemble judge_with_rules(const char *states, const char *rules)
+{
+        struct ensemble e = {.n_servers = (int)strlen(states)};
+        struct reason why;
+        char text[1024];
+        int len = snprintf(text, sizeof(text), "%s\n", rules);
+
+        for (int i = 0; i < e.n_servers; i++)
+                len += snprintf(text + len, sizeof(text) - (size_t)len, "server.%d=z%d:1:2\n", i + 1, i);
+        ensemble_parse_config(text, &e);
+        for (int i = 0; i < e.n_servers; i++) {
+                e.servers[i].place = e.voters[i].place = i == 0 ? PLACE_HERE : PLACE_ELSEWHERE;
+                e.servers[i].state = (enum server_state)index_in("DESCOAV", states[i]);
+        }
+        return ensemble_judge(&e, &why);
+}
+
+#define TWO_GROUPS "group.1=1:2:3\ngroup.2=4:5:6"
+
+static void groups_and_weights_decide_the_quorum(void **state)
+{
+        static const struct {
+                const char *states, *rules;
+                enum host_ensemble result;
+        } rows[] = {
+                {"VDVVVV", "version=0", ENSEMBLE_SURVIVES},
+                {"VDVVVV", TWO_GROUPS, ENSEMBLE_AT_RISK},
+                {"VVVVVV", TWO_GROUPS, ENSEMBLE_SURVIVES},
+                {"VCVVVV", TWO_GROUPS, ENSEMBLE_UNKNOWN},
+                {"VVVVVV", TWO_GROUPS "\nweight.1=2", ENSEMBLE_TOO_SMALL},
+                {"VVVVVVDVD", TWO_GROUPS "\ngroup.3=7:8:9", ENSEMBLE_AT_RISK},
+                {"VVVVVVVVD", TWO_GROUPS "\ngroup.3=7:8:9", ENSEMBLE_SURVIVES},
+                {"VVV", "group.1=1\ngroup.2=2:3", ENSEMBLE_TOO_SMALL},
+                {"VVV", "group.1=1\ngroup.2=2:3\nweight.1=0", ENSEMBLE_SURVIVES},
+                {"VVV", "group.1=1:2", ENSEMBLE_UNKNOWN},
+                {"VVV", "group.1=1:2:x", ENSEMBLE_UNKNOWN},
+                {"VVV", "future.rule=1", ENSEMBLE_UNKNOWN},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++)
+                if (judge_with_rules(rows[i].states, rows[i].rules) != rows[i].result)
+                        fail_msg("%s with %s: %d", rows[i].states, rows[i].rules,
+                                 judge_with_rules(rows[i].states, rows[i].rules));
+}
+
 static void zookeepers_texts_name_servers_and_voters(void **state)
 {
         struct ensemble e;
 
         (void)state;
-        ensemble_parse_connect("[fd00::1]:2281, b/kafka", &e);
+        ensemble_parse_connect("[fd00::1]:2281, b:2181, b/kafka", &e);
         assert_int_equal(e.n_servers, 2);
         assert_string_equal(e.servers[0].host, "fd00::1");
         assert_string_equal(e.servers[1].host, "b");
@@ -183,6 +234,7 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(an_ensemble_survives_only_by_voters_that_serve_elsewhere),
+                cmocka_unit_test(groups_and_weights_decide_the_quorum),
                 cmocka_unit_test(zookeepers_texts_name_servers_and_voters),
                 cmocka_unit_test(a_configuration_counts_only_where_the_address_says_nothing),
                 cmocka_unit_test(the_sidecar_of_another_cluster_is_ignored),
