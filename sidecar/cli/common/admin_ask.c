@@ -105,6 +105,20 @@ static int ask_bootstrap_server(const char *verb, struct asking *a, struct sidec
         return r < 0 ? cli_fail(r, verb, "%s", error ?: strerrordesc_np(-r)) : ask(a, config);
 }
 
+/* A warning, not an error: the same command line may serve a Stepdown cluster, whose admin API needs it. */
+static void warn_of_unused_ca_file(const char *verb, const struct asking *a, const struct target *t)
+{
+        static bool warned; /* a polling command sends many requests */
+        bool reached_admin_api = a->completes && a->status == CLI_OK;
+
+        if (warned || !a->o->target.ca_file || t->config.broker_kind != BROKER_KAFKA || reached_admin_api)
+                return;
+        warned = true;
+        (void)cli_fail(0, verb,
+                       "--ca-file has no effect on Kafka listeners; set security.protocol and "
+                       "ssl.truststore.location in a file for --command-config");
+}
+
 int admin_ask_document(const char *verb, const struct admin_options *o, struct driver_request request,
                        struct document *ret)
 {
@@ -115,6 +129,7 @@ int admin_ask_document(const char *verb, const struct admin_options *o, struct d
 
         if (r == 0)
                 r = t.bootstrap ? ask_bootstrap_server(verb, &a, &t.config) : ask(&a, &t.config);
+        warn_of_unused_ca_file(verb, &a, &t);
         if (r == -EINVAL)
                 return CLI_USAGE;
         /* The JSON may have changed since it was parsed. */

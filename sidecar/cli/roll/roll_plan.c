@@ -118,10 +118,12 @@ static int read_hosts(struct planning *p)
         text = r == 0 ? (char *)buf_cstr(&b) : NULL;
         if (!text)
                 return refuse(CLI_USAGE, "--hosts %s: %s", p->o->hosts, strerrordesc_np(r < 0 ? -r : ENOMEM));
-        for (char *line = text, *next; line; line = next) {
+        for (char *line = text + text_bom_length(text, SIZE_MAX), *next; line; line = next) {
                 char *id, *host;
 
-                next = strchr(line, '\n');
+                next = strpbrk(line, "\r\n");
+                if (next && next[0] == '\r' && next[1] == '\n')
+                        *next++ = '\0';
                 if (next)
                         *next++ = '\0';
                 number++;

@@ -63,6 +63,11 @@ class TargetTest(SidecarCase):
     def sidecar_state(self):
         return self.ask({"op": "status"})["status"]["state"]
 
+    def test_a_ca_file_beside_kafka_is_reported_as_unused(self):
+        query = "cluster", "--timeout", "1s", "--ca-file", "/dev/null"
+        self.assertIn("--ca-file has no effect", self.tool(*query, "--bootstrap-server", CLOSED)[2])
+        self.assertNotIn("--ca-file", self.tool(*query, "--endpoints", self.other)[2])
+
     def test_no_mode_of_drain_reaches_the_sidecar_of_another_cluster(self):
         self.start_sidecar()
         for flags, env in (
