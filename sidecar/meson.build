@@ -65,6 +65,7 @@ sidecar_lib = static_library('sidecar', files(
         'driver/stepdown.c',
         'driver/worker.c',
         'host/address.c',
+        'host/cgroup_core.c',
         'host/ensemble.c',
         'host/ensemble_core.c',
         'host/model.c',

@@ -266,7 +266,8 @@ static void judge_order(const struct sidecar_config *c, const struct doctor_host
 
         reason_format(&target, UNIT_OUTLAST "%.*s.target",
                       (int)(strlen(other) - strlen(strrchr(other, '.') ?: "")), other);
-        if (unit_lists(h->unit, "After", other))
+        /* doctor_judge_processes() reports an unknown unit. */
+        if (unit_lists(h->unit, "After", other) || json_get_flag(process, "unit_is_unknown"))
                 return;
         if (!other[0] && json_get_flag(process, "contained") &&
             unit_lists(h->unit, "After", "docker.service"))
@@ -287,7 +288,7 @@ static void judge_order(const struct sidecar_config *c, const struct doctor_host
                      json_get_int(process, "pid", 0), c->broker_unit);
 }
 
-void doctor_judge_controllers(const struct sidecar_config *c, const struct doctor_host *h, const json_t *own,
+static void judge_controllers(const struct sidecar_config *c, const struct doctor_host *h, const json_t *own,
                               struct findings *f)
 {
         for (size_t i = 0; i < json_array_size(h->processes); i++)
@@ -295,15 +296,16 @@ void doctor_judge_controllers(const struct sidecar_config *c, const struct docto
                         judge_order(c, h, json_array_get(h->processes, i), "controller", f);
 }
 
-static void judge_reboot(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
+static void judge_reboot(const struct sidecar_config *c, const struct doctor_host *h, const json_t *own,
+                         struct findings *f)
 {
-        const json_t *own = host_kafka_of(h->processes, h->unit), *p;
+        const json_t *p;
         bool uses_zookeeper = c->broker_kind != BROKER_REDPANDA && !json_get_flag(own, "is_kraft");
         size_t at = 0;
 
         while (uses_zookeeper && (p = host_next_zookeeper(h->processes, h->unit, &at)))
                 judge_order(c, h, p, "ZooKeeper server", f);
-        doctor_judge_controllers(c, h, own, f);
+        judge_controllers(c, h, own, f);
         if ((own || c->broker_kind == BROKER_KAFKA) && host_kafka_escapes(h->processes, h->unit))
                 findings_add(f, "reboot", FINDING_FAILED,
                              own ? "start Kafka with User=, setpriv or start-stop-daemon instead of su or "
@@ -312,6 +314,20 @@ static void judge_reboot(const struct sidecar_config *c, const struct doctor_hos
                                    "engine's service",
                              "Kafka runs outside %s, so `systemctl stop` waits, but a reboot does not",
                              c->broker_unit);
+}
+
+void doctor_judge_processes(const struct sidecar_config *c, const struct doctor_host *h, const json_t *own,
+                            struct findings *f)
+{
+        if (doctor_judge_manager(h->processes, h->unit, f)) {
+                judge_presence(c, h, f);
+                judge_reboot(c, h, own, f);
+        }
+        /* A supervisor, a ZooKeeper server or a controller that is hidden would fail the checks above. */
+        if (!host_is_fully_visible(h->processes))
+                findings_add(f, "processes", FINDING_UNKNOWN, "",
+                             "/proc hides processes from the sidecar, so only `stepdown doctor` as root checks "
+                             "who manages Kafka and what a reboot stops first");
 }
 
 void doctor_judge_host(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
@@ -332,10 +348,8 @@ void doctor_judge_host(const struct sidecar_config *c, const struct doctor_host 
         else
                 judge_unit_hook(c, h, f);
         judge_timeouts(c, h, f);
-        if (h->unit && doctor_judge_manager(h->processes, h->unit, f)) {
-                judge_presence(c, h, f);
-                judge_reboot(c, h, f);
-        }
+        if (h->unit)
+                doctor_judge_processes(c, h, host_kafka_of(h->processes, h->unit), f);
         /* A reboot stops the sidecar, so its open connections and earlier logins are of no use then. */
         if (h->login_failure.text[0])
                 findings_add(f, "credentials", FINDING_FAILED,

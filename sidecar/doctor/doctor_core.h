@@ -33,10 +33,10 @@ struct doctor_host {
  * order. */
 void doctor_judge_host(const struct sidecar_config *config, const struct doctor_host *host,
                        struct findings *f);
-/* Adds the failed check "reboot" if a controller would stop before the node @own that needs it. It reads only
- * the unit and the processes of @host. */
-void doctor_judge_controllers(const struct sidecar_config *config, const struct doctor_host *host,
-                              const json_t *own, struct findings *f);
+/* Adds any of "manager", "reboot" and "processes" that is not in order. It reads only the unit and the
+ * processes of @host. @own describes the unit's node, and may be NULL. */
+void doctor_judge_processes(const struct sidecar_config *config, const struct doctor_host *host,
+                            const json_t *own, struct findings *f);
 /* False, after adding the failed check "manager", if a hook in @unit would not see every stop. */
 bool doctor_judge_manager(const json_t *processes, const json_t *unit, struct findings *f);
 /* Adds the failed check "hook" of a @unit without one. @fix applies unless another drop-in has removed it. */

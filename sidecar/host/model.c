@@ -10,6 +10,7 @@
 
 #include "base/fs.h"
 #include "base/json_get.h"
+#include "host/cgroup_core.h"
 #include "host/server_core.h"
 #include "host/unit_files.h"
 
@@ -35,14 +36,30 @@ static json_t *read_words(int64_t pid, const char *name)
         return words;
 }
 
+/* False if it is unknown. @ret is empty for a process outside all units. */
+static bool find_unit(int64_t pid, char ret[UNIT_NAME_SIZE])
+{
+        cleanup_with(buf_donep) struct buf content = {0};
+        cleanup_with(freep) char *unit = NULL;
+        int r = sd_pid_get_unit((pid_t)pid, &unit);
+
+        (void)snprintf(ret, UNIT_NAME_SIZE, "%s", r < 0 ? "" : unit);
+        if (r >= 0 || r == -ENODATA || r == -ENXIO)
+                return true;
+        /* libsystemd also reads /proc/1, which hidepid= and ProtectProc= hide. */
+        return cgroup_find_unit(read_proc(pid, "cgroup", &content) ?: "", ret);
+}
+
 static void add_unit(int64_t pid, json_t *process)
 {
-        cleanup_with(freep) char *unit = NULL;
-        const char *suffix = sd_pid_get_unit((pid_t)pid, &unit) < 0 ? NULL : strrchr(unit, '.');
-        bool is_service = suffix && strcmp(suffix, ".service") == 0;
+        char unit[UNIT_NAME_SIZE];
+        bool is_known = find_unit(pid, unit);
+        bool is_service = is_known && strcmp(strrchr(unit, '.') ?: "", ".service") == 0;
 
-        (void)json_object_update_new(process, json_pack("{s:s, s:b}", "unit", is_service ? unit : "",
-                                                        "hooked", is_service && unit_files_have_hook(unit)));
+        (void)json_object_update_new(process,
+                                     json_pack("{s:s, s:b, s:b}", "unit", is_service ? unit : "", "hooked",
+                                               is_service && unit_files_have_hook(unit), "unit_is_unknown",
+                                               !is_known));
 }
 
 static json_t *cwd_of(int64_t pid)

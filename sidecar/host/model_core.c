@@ -119,7 +119,7 @@ json_t *host_kafka_of(const json_t *processes, const json_t *unit)
                         continue;
                 if (is_in(process, unit) || descends_from(processes, process, main_pid))
                         return process;
-                if (!json_get_text(process, "unit")[0]) {
+                if (!json_get_text(process, "unit")[0] && !json_get_flag(process, "unit_is_unknown")) {
                         stray = process;
                         n_strays++;
                 }
@@ -127,6 +127,18 @@ json_t *host_kafka_of(const json_t *processes, const json_t *unit)
         /* `su -` in an init script moves Kafka to a login session. Such a unit is active without a process.
          */
         return n_strays == 1 && unit_is_active(unit) && main_pid == 0 ? stray : NULL;
+}
+
+bool host_is_fully_visible(const json_t *processes)
+{
+        for (size_t i = 0; i < json_array_size(processes); i++) {
+                const json_t *process = json_array_get(processes, i);
+
+                if (json_object_get(process, "kind") && json_get_flag(process, "unit_is_unknown"))
+                        return false;
+        }
+        /* ProtectProc= and hidepid hide the processes of other users. */
+        return find_pid(processes, 1) != NULL;
 }
 
 /* --- alive or dead --- */
@@ -145,8 +157,7 @@ static bool may_be_detached_node(const json_t *process)
 
 enum liveness host_liveness(const json_t *processes, const char *name, int64_t *ret_pid)
 {
-        /* ProtectProc= and hidepid hide the processes of other users, so their absence proves nothing. */
-        bool in_doubt = !find_pid(processes, 1);
+        bool in_doubt = !host_is_fully_visible(processes);
 
         for (size_t i = 0; i < json_array_size(processes); i++) {
                 const json_t *process = json_array_get(processes, i);
@@ -229,12 +240,12 @@ bool host_kafka_escapes(const json_t *processes, const json_t *unit)
 
         /* At shutdown systemd stops a login session concurrently with the unit whose hook is waiting. */
         if (kafka)
-                return !is_in(kafka, unit);
+                return !is_in(kafka, unit) && !json_get_flag(kafka, "unit_is_unknown");
         for (size_t i = 0; unit_is_active(unit) && i < json_array_size(processes); i++) {
                 const json_t *process = json_array_get(processes, i);
                 const char *owner = json_get_text(process, "unit");
 
-                if (!json_has_text(process, "kind", "kafka"))
+                if (!json_has_text(process, "kind", "kafka") || json_get_flag(process, "unit_is_unknown"))
                         continue;
                 /* Docker's scopes outlive the daemon, which stops after the units that are ordered behind it.
                  */

@@ -5,6 +5,7 @@
  * "contained" (it has a PID namespace of its own), "unit" (empty outside a systemd service) and "hooked"
  * (that unit has Stepdown's drop-in). A JVM also has the "kind" "kafka", "zookeeper" or "jvm", and Kafka's
  * has the members of server_command_parse(). Its user chooses the name and the kind, so they are untrusted.
+ * With "unit_is_unknown", an empty "unit" proves nothing.
  * A caller that has read a node's files adds "is_broker" and "cluster" (its ID; empty if it is unknown).
  *
  * A unit is that of unit_load(). Results are borrowed from @processes. */
@@ -21,6 +22,10 @@ bool host_is_kafka(const json_t *process);
 /* Such a node that @unit runs, or NULL. */
 json_t *host_kafka_of(const json_t *processes, const json_t *unit);
 
+/* Whether the list shows every user's processes, and the unit of every JVM. Otherwise nothing follows from what
+ * it lacks. */
+bool host_is_fully_visible(const json_t *processes);
+
 enum liveness { LIVENESS_UNKNOWN, LIVENESS_ALIVE, LIVENESS_DEAD };
 
 /* Whether the Kafka node of the service @name runs. *ret_pid is set if it is alive. */
@@ -30,7 +35,7 @@ enum liveness host_liveness(const json_t *processes, const char *name, int64_t *
  */
 int host_check_manager(const json_t *processes, const json_t *unit, struct reason *why, struct reason *fix)
         must_check;
-/* Whether a reboot stops the node of @unit without waiting for the unit's stop commands. */
+/* Whether a reboot is known to stop the node of @unit without waiting for the unit's stop commands. */
 bool host_kafka_escapes(const json_t *processes, const json_t *unit);
 /* Whether a stop command of @unit would signal another unit's node too. */
 bool host_stop_hits_others(const json_t *processes, const json_t *unit);

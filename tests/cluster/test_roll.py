@@ -217,7 +217,7 @@ class Roll(ClusterCase):
 
     def test_a_host_that_is_not_reached_is_told_before_anybody_is_drained(self):
         hosts = self.dir / "hosts"
-        hosts.write_text("1 here\n2 gone\n3 here\n")
+        hosts.write_bytes(b"\xef\xbb\xbf# every line end\r1 here\r\n2 gone\r3 here\n")
         reach = self.dir / "reach"
         reach.write_text('#!/bin/sh\n[ "$1" = here ] || { echo "no such host" >&2; exit 255; }\nexec sh -c "$2"\n')
         reach.chmod(0o755)

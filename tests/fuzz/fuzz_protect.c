@@ -6,6 +6,7 @@
 #include "cli/protect/config_block_core.h"
 #include "doctor/findings.h"
 #include "fuzz.h"
+#include "host/cgroup_core.h"
 #include "host/model_core.h"
 #include "host/unit_core.h"
 
@@ -66,12 +67,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         static struct findings findings;
         cleanup_with(freep) char *text = strndup((const char *)data, len);
         json_auto_t *report = json_loadb((const char *)data, len, 0, NULL);
+        char unit[UNIT_NAME_SIZE];
 
         findings.n = 0;
         if (findings_merge(&findings, report) == 0)
                 json_decref(findings_to_json(&findings));
         if (!text)
                 return 0;
+        FUZZ_CHECK(!cgroup_find_unit(text, unit) || !strpbrk(unit, "/\n"));
         rewrite_block(text);
         read_commands(text);
         derive_client(text);

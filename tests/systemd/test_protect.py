@@ -422,6 +422,18 @@ class Model(OneHost):
         self.sh(f"kill -KILL {self.jvm()}; systemctl stop kafka")
         self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "broker-gone")
 
+    def test_hidden_processes_are_unknown_to_the_sidecar_and_checked_by_root(self):
+        self.sh("mkdir /etc/systemd/system/stepdown-.service.d")
+        self.addCleanup(self.sh, "rm -r /etc/systemd/system/stepdown-.service.d")
+        self.write("/etc/systemd/system/stepdown-.service.d/proc.conf", "[Service]\nProtectProc=invisible\n")
+        self.start(settings=PLAINTEXT.replace("process.roles=broker", "zookeeper.connect=127.0.0.1:8"))
+        self.protect()
+        self.assertEqual(self.finding("processes")["result"], "unknown")
+        self.assertNotIn("runs outside", self.sh("stepdown doctor", 80))
+        self.sh("systemd-run -u zk -p Type=exec -p User=other /opt/jdk/java /opt/jdk/idle x.quorum.QuorumPeerMain")
+        self.addCleanup(self.sh, "systemctl stop zk")
+        self.assertIn("ZooKeeper server", self.finding("reboot")["message"])
+
     def test_another_manager_is_refused(self):
         self.start(PLAIN.replace(JVM, f"/opt/jdk/supervisord -c '{JVM}; :'"))
         self.assertRegex(self.sh("stepdown protect --no-verify", 1), "supervisord manages Kafka.*system service")

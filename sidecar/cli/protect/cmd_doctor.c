@@ -159,8 +159,8 @@ static void compare_with_new_plan(struct session *s)
                              "cannot make a new plan to compare with: %s", why.text);
                 return;
         }
-        /* Unlike the sidecar, root has learned the roles of every user's nodes. */
-        doctor_judge_controllers(&s->config,
+        /* Unlike the sidecar, root sees every process, and has learned the roles of every user's nodes. */
+        doctor_judge_processes(&s->config,
                                  &(struct doctor_host){.unit = host.unit, .processes = host.processes},
                                  host.own.command, &s->findings);
         install_compare(&plan, &host, &steps);

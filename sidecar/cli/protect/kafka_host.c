@@ -63,6 +63,7 @@ static void report_node(void *result, const void *userdata)
         }
         ret->id = node.id;
         ret->is_broker = node.is_broker;
+        ret->is_kraft = server_setting(settings, "process.roles", "")[0] != '\0';
         memcpy(ret->address, node.address, sizeof(ret->address));
         kafka_process_cluster(command, settings, ret->cluster);
         report_client(&(struct client_source){&node, settings, command, environment, path}, ret);
@@ -99,7 +100,7 @@ static int load_instance(json_t *command, struct kafka_instance *i, struct reaso
                 return reason_set(why, "%s advertises '%s', which is not a host and port",
                                   json_get_text(command, "properties"), node->address);
         kafka_cluster_id_clean(node->cluster);
-        if (json_object_update_new(command, json_pack("{s:b, s:s}", "is_broker", node->is_broker, "cluster",
+        if (json_object_update_new(command, json_pack("{s:b, s:b, s:s}", "is_broker", node->is_broker, "is_kraft", node->is_kraft, "cluster",
                                                       node->cluster)) < 0)
                 return reason_set(why, "out of memory");
         i->command = json_incref(command);

@@ -13,6 +13,7 @@
 struct kafka_report {
         struct reason failure; /* empty, or why there is no report */
         int32_t id, is_broker; /* see struct server_node */
+        int32_t is_kraft;
         char address[HOST_PORT_SIZE], cluster[KAFKA_CLUSTER_ID_SIZE];
         char client[CLIENT_TEXT_SIZE], shown[CLIENT_TEXT_SIZE]; /* from client_derive() */
         struct reason no_client;                                /* empty, or why that failed */

@@ -1,5 +1,6 @@
 #include "host/model_core.h"
 #include "base/json_get.h"
+#include "host/cgroup_core.h"
 #include "host/server_expand.h"
 #include "host/unit_core.h"
 #include "host_fixture.h"
@@ -265,11 +266,44 @@ static void another_manager_is_refused_with_its_name(void **state)
         }
 }
 
+static void a_control_group_names_the_unit_or_nothing(void **state)
+{
+        static const char *const cases[][2] = {
+                {"0::/system.slice/system-kafka.slice/kafka@1.service/sub\n", "kafka@1.service"},
+                {"2:cpu:/\n1:name=systemd:/system.slice/_cpu.service\n0::/\n", "cpu.service"},
+                {"0::/user.slice/user-9.slice/session-c1.scope\n", "session-c1.scope"},
+                {"0::/machine.slice/m.scope/payload/system.slice/kafka.service\n", NULL},
+                {"0::/docker/abc/system.slice/kafka.service\n", NULL},
+                {"", NULL},
+        };
+        char unit[UNIT_NAME_SIZE];
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
+                assert_string_equal(cgroup_find_unit(cases[i][0], unit) ? unit : "?", cases[i][1] ?: "?");
+}
+
+static void a_node_whose_unit_is_unknown_is_neither_a_stray_nor_dead(void **state)
+{
+        json_auto_t *processes = json_of("[{'pid': 1}, {'pid': 5, 'kind': 'kafka', 'unit_is_unknown': true}]");
+        json_auto_t *unit = json_of("{'Id': 'a.service', 'MainPID': 5}"), *detached = json_of("{'Id': 'a.service'}");
+        int64_t pid;
+
+        (void)state;
+        assert_false(host_is_fully_visible(processes));
+        assert_false(host_kafka_escapes(processes, unit));
+        assert_false(host_kafka_escapes(processes, detached));
+        assert_null(host_kafka_of(processes, detached));
+        assert_int_equal(host_liveness(processes, "a.service", &pid), LIVENESS_UNKNOWN);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_command_line_gives_the_name_and_the_kind),
                 cmocka_unit_test(a_node_is_dead_only_if_no_process_can_be_it),
+                cmocka_unit_test(a_control_group_names_the_unit_or_nothing),
+                cmocka_unit_test(a_node_whose_unit_is_unknown_is_neither_a_stray_nor_dead),
                 cmocka_unit_test(another_manager_is_refused_with_its_name),
                 cmocka_unit_test(unit_files_are_read_as_systemd_reads_them),
                 cmocka_unit_test(own_values_leave_out_stepdowns_drop_in_and_later_ones),
