@@ -74,6 +74,7 @@ sidecar_lib = static_library('sidecar', files(
         'host/quorum_core.c',
         'host/server_core.c',
         'host/server_expand.c',
+        'host/stop_commands_core.c',
         'host/unit.c',
         'host/unit_core.c',
         'host/unit_files.c',

@@ -8,6 +8,7 @@
 #include "fuzz.h"
 #include "host/cgroup_core.h"
 #include "host/model_core.h"
+#include "host/stop_commands_core.h"
 #include "host/unit_core.h"
 
 static void derive_client(char *text)
@@ -48,8 +49,10 @@ static void rewrite_block(const char *text)
 static void read_commands(const char *text)
 {
         json_auto_t *values = json_array(), *words = json_array(),
-                    *unit = json_pack("{s:[O]}", "ExecStop", words);
+                    *unit = json_pack("{s:[O], s:[{s:o}]}", "ExecStop", words, "Files", "text", json_string_nocheck(text));
+        struct reason why;
 
+        FUZZ_CHECK(stop_commands_check(unit, &why) == 0 || why.text[0]);
         FUZZ_CHECK(unit_file_values(text, "ExecStop", values) == 0);
         for (size_t i = 0; i < json_array_size(values); i++)
                 FUZZ_CHECK(!strchr(json_string_value(json_array_get(values, i)), '\n'));

@@ -393,6 +393,19 @@ class DropIn(OneHost):
                 self.sh("stepdown protect my.queue@1 --remove")
                 self.assertEqual(restarted(), ["1", "1", "1"])
 
+    def test_stop_commands_that_cannot_be_copied_are_not_dropped(self):
+        too_long = ("#" * 1000 + "\n") * 300
+        for lines, error in ((".include /etc/vendor.service\n", "has an .include line"),
+                             (too_long + "ExecStop=true\n", "systemd reports 2 stop commands")):
+            with self.subTest(error):
+                self.start(PLAIN + "ExecStop=true\n")
+                self.sh(f"mkdir {DROP_INS}")
+                self.write(f"{DROP_INS}/override.conf", "[Service]\n" + lines)
+                self.assertIn(error, self.sh("systemctl daemon-reload; stepdown protect --no-verify", 1))
+                self.sh(f"test ! -e {DROP_INS}/stepdown.conf")
+        self.start(PLAIN + "ExecStop=true ; true\n")
+        self.protect()
+
     def test_a_copied_secret_can_be_renewed_while_a_stop_waits(self):
         self.start(PLAIN + "Environment=A=first B=second\n", with_password("${env:A}"))
         self.protect()
