@@ -1,5 +1,5 @@
 /* process_open() and process_signal(). Linux before 5.3 has no pidfd_open(2), and a system call filter may
- * deny it. The descriptor is then one end of a socket pair. A thread at the other end polls the process,
+ * forbid it. The descriptor is then one end of a socket pair. A thread at the other end polls the process,
  * sends it the signals that are requested, and shuts the socket down when it has exited. */
 #include <errno.h>
 #include <fcntl.h>
@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -103,10 +104,12 @@ static int watch_start(pid_t pid)
 
 int process_open(pid_t pid)
 {
-        int fd = (int)syscall(SYS_pidfd_open, pid, 0);
+        /* A filter may kill the caller instead of returning an error, as @system-service does before systemd
+         * 244, and nothing reveals what it allows. */
+        bool is_filtered = prctl(PR_GET_SECCOMP) > 0;
+        int fd = is_filtered ? -1 : (int)syscall(SYS_pidfd_open, pid, 0);
 
-        /* A filter chooses its own error, so only this one says something about the process. */
-        if (fd >= 0 || errno == ESRCH)
+        if (fd >= 0 || (!is_filtered && errno == ESRCH))
                 return fd;
         fd = watch_start(pid);
         if (fd < 0)

@@ -406,6 +406,13 @@ class DropIn(OneHost):
         self.start(PLAIN + "ExecStop=true ; true\n")
         self.protect()
 
+    def test_the_hook_waits_under_the_system_call_filter_of_systemd_239(self):
+        self.start(PLAIN + "SystemCallFilter=@system-service\nSystemCallFilter=~pidfd_open pidfd_send_signal\n")
+        self.protect()
+        self.begin_stop()
+        self.sh(f"kill -KILL {self.jvm()}; systemctl stop kafka")
+        self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "broker-gone")
+
     def test_a_copied_secret_can_be_renewed_while_a_stop_waits(self):
         self.start(PLAIN + "Environment=A=first B=second\n", with_password("${env:A}"))
         self.protect()
