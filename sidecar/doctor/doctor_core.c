@@ -325,9 +325,10 @@ void doctor_judge_processes(const struct sidecar_config *c, const struct doctor_
         }
         /* A supervisor, a ZooKeeper server or a controller that is hidden would fail the checks above. */
         if (!host_is_fully_visible(h->processes))
-                findings_add(f, "processes", FINDING_UNKNOWN, "",
-                             "/proc hides processes from the sidecar, so only `stepdown doctor` as root checks "
-                             "who manages Kafka and what a reboot stops first");
+                findings_add(
+                        f, "processes", FINDING_UNKNOWN, "",
+                        "/proc hides processes from the sidecar, so only `stepdown doctor` as root checks "
+                        "who manages Kafka and what a reboot stops first");
 }
 
 void doctor_judge_host(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)

@@ -175,22 +175,25 @@ static enum host_ensemble judge_groups(const struct ensemble *e, int here, int r
         if (n_others != e->n_voters - here)
                 return report_unknown(ret_text, "/zookeeper/config does not show the group of this host");
         if (!quorum_holds_with_any(&e->groups, others, n_others)) {
-                reason_format(ret_text, "ZooKeeper's groups have no quorum without this host, so ZooKeeper is "
-                                        "unavailable during every reboot");
+                reason_format(ret_text,
+                              "ZooKeeper's groups have no quorum without this host, so ZooKeeper is "
+                              "unavailable during every reboot");
                 return ENSEMBLE_TOO_SMALL;
         }
-        reason_format(ret_text,
-                      "ZooKeeper needs a majority in most of its groups, and %d of its %d voting servers would "
-                      "remain without this host%s",
-                      remaining, e->n_voters,
-                      quorum_holds_with_any(&e->groups, others, remaining) ? "" : ": start the others");
+        reason_format(
+                ret_text,
+                "ZooKeeper needs a majority in most of its groups, and %d of its %d voting servers would "
+                "remain without this host%s",
+                remaining, e->n_voters,
+                quorum_holds_with_any(&e->groups, others, remaining) ? "" : ": start the others");
         if (quorum_holds_with_any(&e->groups, others, remaining))
                 return ENSEMBLE_SURVIVES;
         /* Some server is known to be down, so waiting for it can help. */
         if (!quorum_holds_with_any(&e->groups, others, possible))
                 return ENSEMBLE_AT_RISK;
-        return report_unknown(ret_text, "some of its servers are not in zookeeper.connect, or do not respond to "
-                                        "the command srvr in plaintext");
+        return report_unknown(ret_text,
+                              "some of its servers are not in zookeeper.connect, or do not respond to "
+                              "the command srvr in plaintext");
 }
 
 enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_text)

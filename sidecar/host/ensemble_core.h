@@ -28,7 +28,7 @@ struct ensemble {
         } servers[ENSEMBLE_MAX],      /* of zookeeper.connect */
                 voters[ENSEMBLE_MAX]; /* of the ensemble's own configuration; only `host` and `place` */
         int n_servers, n_voters;      /* 0: unknown */
-        struct quorum groups; /* of the voters, in their order; empty if a plain majority decides */
+        struct quorum groups;         /* of the voters, in their order; empty if a plain majority decides */
 };
 
 /* Sets the servers from "host:port,…/chroot". A list that is too long leaves them unknown. A repeated

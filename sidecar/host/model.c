@@ -56,10 +56,9 @@ static void add_unit(int64_t pid, json_t *process)
         bool is_known = find_unit(pid, unit);
         bool is_service = is_known && strcmp(strrchr(unit, '.') ?: "", ".service") == 0;
 
-        (void)json_object_update_new(process,
-                                     json_pack("{s:s, s:b, s:b}", "unit", is_service ? unit : "", "hooked",
-                                               is_service && unit_files_have_hook(unit), "unit_is_unknown",
-                                               !is_known));
+        (void)json_object_update_new(process, json_pack("{s:s, s:b, s:b}", "unit", is_service ? unit : "",
+                                                        "hooked", is_service && unit_files_have_hook(unit),
+                                                        "unit_is_unknown", !is_known));
 }
 
 static json_t *cwd_of(int64_t pid)

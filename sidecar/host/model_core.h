@@ -22,8 +22,8 @@ bool host_is_kafka(const json_t *process);
 /* Such a node that @unit runs, or NULL. */
 json_t *host_kafka_of(const json_t *processes, const json_t *unit);
 
-/* Whether the list shows every user's processes, and the unit of every JVM. Otherwise nothing follows from what
- * it lacks. */
+/* Whether the list shows every user's processes, and the unit of every JVM. Otherwise nothing follows from
+ * what it lacks. */
 bool host_is_fully_visible(const json_t *processes);
 
 enum liveness { LIVENESS_UNKNOWN, LIVENESS_ALIVE, LIVENESS_DEAD };

@@ -1,5 +1,5 @@
-/* Which sets of ZooKeeper's voters form a quorum if its configuration has `group.` lines: those with more than
- * half of the weight in more than half of the groups. Pure. */
+/* Which sets of ZooKeeper's voters form a quorum if its configuration has `group.` lines: those with more
+ * than half of the weight in more than half of the groups. Pure. */
 #pragma once
 
 #include <stdint.h>

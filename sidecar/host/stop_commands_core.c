@@ -48,8 +48,9 @@ int stop_commands_check(const json_t *unit, struct reason *why)
         /* After an edit the files are newer than the report, and they are what the next reload applies. */
         if (json_get_int(unit, "NeedDaemonReload", 0) || reported <= count_commands(lines))
                 return 0;
-        return reason_set(why,
-                          "systemd reports %zu stop commands for %s, but its readable files have only %zu, so "
-                          "some would be lost; compare `systemctl cat` with `systemctl show -p ExecStop`",
-                          reported, json_get_text(unit, "Id"), count_commands(lines));
+        return reason_set(
+                why,
+                "systemd reports %zu stop commands for %s, but its readable files have only %zu, so "
+                "some would be lost; compare `systemctl cat` with `systemctl show -p ExecStop`",
+                reported, json_get_text(unit, "Id"), count_commands(lines));
 }

@@ -1,4 +1,5 @@
-/* Compares the stop commands that Stepdown has read from a unit's files with those that systemd reports. Pure. */
+/* Compares the stop commands that Stepdown has read from a unit's files with those that systemd reports.
+ * Pure. */
 #pragma once
 
 #include <jansson.h>

@@ -49,7 +49,8 @@ static void rewrite_block(const char *text)
 static void read_commands(const char *text)
 {
         json_auto_t *values = json_array(), *words = json_array(),
-                    *unit = json_pack("{s:[O], s:[{s:o}]}", "ExecStop", words, "Files", "text", json_string_nocheck(text));
+                    *unit = json_pack("{s:[O], s:[{s:o}]}", "ExecStop", words, "Files", "text",
+                                      json_string_nocheck(text));
         struct reason why;
 
         FUZZ_CHECK(stop_commands_check(unit, &why) == 0 || why.text[0]);

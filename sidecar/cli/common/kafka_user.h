@@ -1,6 +1,7 @@
 /* Root uses a file with its own rights only if no other user can change it. Main thread.
  *
- * Otherwise it becomes that user, who usually is Kafka's, or rejects the file. cli/common/trust_core.h decides. */
+ * Otherwise it becomes that user, who usually is Kafka's, or rejects the file. cli/common/trust_core.h
+ * decides. */
 #pragma once
 
 #include "base/reason.h"

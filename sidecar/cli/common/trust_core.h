@@ -12,10 +12,12 @@ enum trust {
 
 struct trust_facts {
         struct path_writers writers;
-        bool is_administrator[PATH_WRITERS_MAX]; /* by writer: it stands only for people who may act as root */
+        bool is_administrator[PATH_WRITERS_MAX]; /* by writer: it stands only for people who may act as root
+                                                  */
         const struct account *kafka;             /* the users that are known to run Kafka */
         size_t n_kafka;
-        const struct account *stranger; /* of the first WRITER_USER who is no administrator; NULL if none is */
+        const struct account
+                *stranger; /* of the first WRITER_USER who is no administrator; NULL if none is */
 };
 
 struct trust_verdict {

@@ -132,7 +132,9 @@ static int become_hooks_user(struct session *s)
                 return privilege_state() == PRIVILEGE_UNCHANGED ? -EPERM : 0;
         if (user.uid != geteuid())
                 return privilege_drop(&user, false);
-        return kafka_user_enter_for_login(s->config.client_properties, &why) < 0 ? reject_file(s, "credentials", &why) : 0;
+        return kafka_user_enter_for_login(s->config.client_properties, &why) < 0
+                       ? reject_file(s, "credentials", &why)
+                       : 0;
 }
 
 /* The other checks test the present, so a difference is a warning: it takes effect with Kafka's next start.
@@ -161,8 +163,8 @@ static void compare_with_new_plan(struct session *s)
         }
         /* Unlike the sidecar, root sees every process, and has learned the roles of every user's nodes. */
         doctor_judge_processes(&s->config,
-                                 &(struct doctor_host){.unit = host.unit, .processes = host.processes},
-                                 host.own.command, &s->findings);
+                               &(struct doctor_host){.unit = host.unit, .processes = host.processes},
+                               host.own.command, &s->findings);
         install_compare(&plan, &host, &steps);
         findings_add(&s->findings, "installation", FINDING_OK, "",
                      "the installed files match the unit and Kafka's settings");

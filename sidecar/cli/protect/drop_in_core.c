@@ -193,7 +193,8 @@ int drop_in_generator(const char *libexecdir, struct buf *out)
 
 int drop_in_needrestart(const struct protect_names *names, struct buf *out)
 {
-        return buf_printf(out, HEADER "$nrconf{override_rc}{'^' . quotemeta('%.*s') . '(\\.service)?$'} = 0;\n",
+        return buf_printf(out,
+                          HEADER "$nrconf{override_rc}{'^' . quotemeta('%.*s') . '(\\.service)?$'} = 0;\n",
                           (int)stem_length(names->unit), names->unit);
 }
 

@@ -5,10 +5,10 @@
 
 #include "base/buf.h"
 
-#define PROTECT_RECORDS   "/var/lib/stepdown"
+#define PROTECT_RECORDS     "/var/lib/stepdown"
 #define PROTECT_NEEDRESTART "/etc/needrestart/conf.d/"
-#define PROTECT_NAME_SIZE 128
-#define PROTECT_PATH_SIZE 256
+#define PROTECT_NAME_SIZE   128
+#define PROTECT_PATH_SIZE   256
 
 struct protect_names {
         char unit[PROTECT_NAME_SIZE];         /* "kafka.service" */

@@ -100,8 +100,9 @@ static int load_instance(json_t *command, struct kafka_instance *i, struct reaso
                 return reason_set(why, "%s advertises '%s', which is not a host and port",
                                   json_get_text(command, "properties"), node->address);
         kafka_cluster_id_clean(node->cluster);
-        if (json_object_update_new(command, json_pack("{s:b, s:b, s:s}", "is_broker", node->is_broker, "is_kraft", node->is_kraft, "cluster",
-                                                      node->cluster)) < 0)
+        if (json_object_update_new(command, json_pack("{s:b, s:b, s:s}", "is_broker", node->is_broker,
+                                                      "is_kraft", node->is_kraft, "cluster", node->cluster)) <
+            0)
                 return reason_set(why, "out of memory");
         i->command = json_incref(command);
         i->node = TAKE_PTR(node);
@@ -211,7 +212,8 @@ static bool accept_other(const struct kafka_host *h, const json_t *process, stru
         }
         if (!json_get_text(process, "unit")[0] || unit_load(json_get_text(process, "unit"), &unit, &why) < 0)
                 return false;
-        return host_check_manager(h->processes, unit, &why, &fix) == 0 && find_user(unit, process, ret, &why) == 0;
+        return host_check_manager(h->processes, unit, &why, &fix) == 0 &&
+               find_user(unit, process, ret, &why) == 0;
 }
 
 static void find_others(struct kafka_host *h)

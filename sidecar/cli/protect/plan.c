@@ -75,7 +75,8 @@ static int check_is_roots(const char *path, struct reason *why)
 
         if (kafka_user_judge(path, &user, &cause) == TRUST_ROOT)
                 return 0;
-        return reason_set(why, "%.600s; let only root write to it and to the directories above it", cause.text);
+        return reason_set(why, "%.600s; let only root write to it and to the directories above it",
+                          cause.text);
 }
 
 /* A missing file is empty. */
@@ -308,7 +309,8 @@ static bool systemd_finds_generator(void)
 /* The packaged rule finds every protected unit, but the tarball and a private prefix do not install it. */
 static bool needrestart_lacks_rule(void)
 {
-        return access(PROTECT_NEEDRESTART, F_OK) == 0 && access(PROTECT_NEEDRESTART "stepdown.conf", F_OK) < 0;
+        return access(PROTECT_NEEDRESTART, F_OK) == 0 &&
+               access(PROTECT_NEEDRESTART "stepdown.conf", F_OK) < 0;
 }
 
 static int plan_drop_ins(struct plan *p, const struct kafka_host *h, struct reason *why)

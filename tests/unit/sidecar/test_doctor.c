@@ -40,6 +40,10 @@ static void given(const char *unit_changes, const char *setting)
                         "'KillSignal': 15, 'ActiveState': 'active',"
                         "'TimeoutStopUSec': 300000000, 'FragmentPath': '/k.service', 'InvocationID': 'aa'}");
         assert_int_equal(json_object_update(host.unit, changes), 0);
+        assert_int_equal(
+                json_object_set_new(host.unit, "Processes", json_of("[{'pid': 1}, {'unit': 'k.service'}]")),
+                0);
+        host.processes = json_object_get(host.unit, "Processes");
 }
 
 /* The checks that are not ok, as "name:result ". Each must name a fix. */
@@ -158,6 +162,7 @@ static void the_hosts_processes_can_undo_the_protection(void **state)
                 json_auto_t *processes = json_of(cases[i][0]);
 
                 given(cases[i][1], NULL);
+                assert_int_equal(json_array_append_new(processes, json_of("{'pid': 1}")), 0);
                 host.processes = processes;
                 assert_string_equal(judge(NULL), cases[i][2]);
                 host.processes = NULL;

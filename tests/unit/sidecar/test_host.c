@@ -285,8 +285,10 @@ static void a_control_group_names_the_unit_or_nothing(void **state)
 
 static void a_node_whose_unit_is_unknown_is_neither_a_stray_nor_dead(void **state)
 {
-        json_auto_t *processes = json_of("[{'pid': 1}, {'pid': 5, 'kind': 'kafka', 'unit_is_unknown': true}]");
-        json_auto_t *unit = json_of("{'Id': 'a.service', 'MainPID': 5}"), *detached = json_of("{'Id': 'a.service'}");
+        json_auto_t *processes =
+                json_of("[{'pid': 1}, {'pid': 5, 'kind': 'kafka', 'unit_is_unknown': true}]");
+        json_auto_t *unit = json_of("{'Id': 'a.service', 'MainPID': 5}"),
+                    *detached = json_of("{'Id': 'a.service'}");
         int64_t pid;
 
         (void)state;
