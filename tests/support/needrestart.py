@@ -7,7 +7,9 @@ our %nrconf = (override_rc => {});
 for my $fn (sort </etc/needrestart/conf.d/*.conf>) { eval do { local(@ARGV, $/) = $fn; <> }; die $@ if $@; }
 for my $rc (@ARGV) {
     my $restart = 1;
-    for my $re (keys %{$nrconf{override_rc}}) { next unless $rc =~ /$re/; $restart = $nrconf{override_rc}->{$re}; last; }
+    for my $re (keys %{$nrconf{override_rc}}) {
+        next unless $rc =~ /$re/; $restart = $nrconf{override_rc}->{$re}; last;
+    }
     print "$rc=$restart\\n";
 }
 """

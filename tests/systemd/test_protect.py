@@ -167,7 +167,8 @@ class Privileges(OneHost):
 
     def listen(self):
         self.write("/opt/listener.py", FAKE_LISTENER)
-        self.sh("systemd-run -u fake systemd-socket-activate --inetd -a -l 127.0.0.1:10 /usr/bin/python3 /opt/listener.py")
+        self.sh("systemd-run -u fake systemd-socket-activate --inetd -a -l 127.0.0.1:10 "
+                "/usr/bin/python3 /opt/listener.py")
         self.addCleanup(self.sh, "systemctl stop fake")
         c.wait_for("the fake listens", lambda: self.sh("ss -Hlt sport 10"))
 
