@@ -56,10 +56,7 @@ int detach_silently(int kept_fd)
 
 static void pass_on(int signo)
 {
-        int saved = errno;
-
         (void)kill(child, signo);
-        errno = saved;
 }
 
 static void *copy_input(void *userdata)

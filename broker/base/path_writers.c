@@ -121,7 +121,7 @@ static bool others_can_create(char *path)
 
 int path_find_writers(const char *path, struct path_writers *ret)
 {
-        char whole[PATH_MAX], prefix[PATH_MAX];
+        char whole[PATH_MAX] = "", prefix[PATH_MAX];
         int links = 0, r = make_absolute(path, whole);
         struct stat st;
 
