@@ -425,6 +425,32 @@ class DropIn(OneHost):
         self.assertEqual(self.show("SubState"), "stop")
 
 
+class Sandbox(OneHost):
+    def test_the_doctor_runs_the_hook_in_the_units_sandbox(self):
+        self.start(PLAIN + "RuntimeDirectory=kafka\n")
+        self.protect()
+        self.write("/etc/kafka/kafka.env", "")
+        # No cluster responds, so a hook that gets as far as its request leaves the check unknown.
+        for settings, result, text in (
+            ("ProtectSystem=strict\nCapabilityBoundingSet=\nSystemCallFilter=@system-service\n"
+             "EnvironmentFile=/etc/kafka/%N.env", "unknown", "another failure"),
+            ("SystemCallFilter=~connect", "failed", "is killed by signal"),
+            ("SystemCallFilter=~connect\nSystemCallFilter=", "unknown", "another failure"),
+            ("SystemCallFilter=~connect\nPermissionsStartOnly=yes", "unknown", "another failure"),
+            ("InaccessiblePaths=/usr/libexec", "failed", "cannot run (status 203)"),
+            ("NoExecPaths=/usr/bin/stepdown", "failed", "cannot run (status 126)"),
+            ("RestrictAddressFamilies=AF_INET", "failed", "cannot extend its timeout"),
+        ):
+            with self.subTest(settings):
+                self.write(f"{DROP_INS}/zz.conf", f"[Service]\n{settings}\n")
+                self.sh("systemctl daemon-reload")
+                finding = self.finding("sandbox")
+                self.assertEqual(finding["result"], result, finding)
+                self.assertIn(text, finding["message"])
+        self.assertNotIn("stepdown.trial", self.sh("systemctl list-units --all; ls /run/systemd/system /run/kafka"))
+        self.assertEqual((self.show("SubState"), self.sh("ls /var/lib/stepdown/kafka")), ("running", ""))
+
+
 class Model(OneHost):
     def test_a_dead_jvm_does_not_wait(self):
         self.start(DETACHED)

@@ -14,6 +14,7 @@
 #include "cli/common/kafka_user.h"
 #include "cli/drain/drain_session.h"
 #include "cli/drain/restart_report.h"
+#include "cli/common/hook_dry_run.h"
 #include "cli/common/json_out.h"
 #include "cli/common/terminal.h"
 #include "cli/common/verbs.h"
@@ -28,7 +29,7 @@
 struct options {
         int32_t broker;
         bool wait, status, json, undo, clear_stale, record_exit, force, cluster_shutdown, restart,
-                before_stop;
+                before_stop, dry_run;
         int64_t deadline_ms;
         const char *socket, *reason, *result_file;
         struct admin_target target;
@@ -75,6 +76,8 @@ static const struct cli_option options[] = {
          "with --wait: write the stop record to this file (default under ExecStop=: result.file)", 0, 0},
         {"record-exit", CLI_FLAG, AT(record_exit), NULL,
          "for ExecStopPost=: add the service's result to the record", 0, 0},
+        {"dry-run", CLI_FLAG, AT(dry_run), NULL,
+         "for stepdown doctor: test what a stop hook needs; start no drain", 0, 0},
 };
 
 static const struct cli_section sections[] = {
@@ -530,6 +533,8 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         }
         if (writes_record(&o))
                 enter_for_record(o.result_file ?: t.config.result_file);
+        if (o.dry_run)
+                return hook_dry_run(&t.config, o.result_file ?: t.config.result_file);
         if (stop_subject_is_gone(&o.subject, &t.config))
                 return nothing_to_drain();
         if (t.named)

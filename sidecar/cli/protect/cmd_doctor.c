@@ -15,6 +15,8 @@
 #include "cli/protect/drop_in_core.h"
 #include "cli/protect/findings_print.h"
 #include "cli/protect/install.h"
+#include "cli/protect/trial.h"
+#include "cli/protect/trial_core.h"
 #include "doctor/doctor.h"
 #include "doctor/doctor_core.h"
 #include "host/model.h"
@@ -54,6 +56,8 @@ struct session {
         struct loop *loop;
         struct findings findings;
         json_t *pods; /* of the stand-alone gate, or NULL */
+        bool wants_trial;
+        json_t *trial; /* from trial_run() */
 };
 
 /* --- the path of the hook --- */
@@ -282,6 +286,10 @@ static int examine(struct session *s, const char *unit)
                                  &ignored); /* the check of the hook reports it */
         if (drop_in_origin(s->unit) != DROP_IN_MANUAL)
                 compare_with_new_plan(s);
+        /* Only the hook that `protect` has installed is known to pass --dry-run on. */
+        s->wants_trial = drop_in_origin(s->unit) != DROP_IN_MANUAL && unit_find_hook(s->unit) == 0;
+        if (s->wants_trial && geteuid() == 0)
+                s->trial = trial_run(s->unit);
         r = become_hooks_user(s);
         if (r < 0 || !load_configuration(s))
                 return r;
@@ -313,6 +321,8 @@ static int report(const struct options *o, struct session *s)
 {
         struct findings *f = &s->findings;
 
+        if (s->wants_trial)
+                trial_judge(s->unit, s->trial, f);
         f->checked_real_ms = clock_real_ms();
         if (o->json) {
                 json_t *document = findings_to_json(f);
@@ -358,6 +368,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
         sidecar_config_done(&s->config);
         json_decref(s->unit);
         json_decref(s->pods);
+        json_decref(s->trial);
         return r;
 }
 

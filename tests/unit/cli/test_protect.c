@@ -2,6 +2,7 @@
 #include "cli/protect/client_core.h"
 #include "cli/protect/config_block_core.h"
 #include "cli/protect/drop_in_core.h"
+#include "cli/protect/trial_core.h"
 
 #define BEGIN    "# BEGIN stepdown protect, which rewrites this block. Put your own settings outside it.\n"
 #define END      "# END stepdown protect\n"
@@ -313,9 +314,56 @@ static void other_clusters_stop_in_the_order_of_their_ids(void **state)
                 "dbus.service\nAfter=stepdown-outlast@b.target\nAfter=stepdown-outlast@k@2.target\n\n");
 }
 
+static void a_trial_copies_only_what_confines_the_hook(void **state)
+{
+        json_auto_t *unit =
+                json_of("{'Id': 'k@a.service', 'ExecStop': [['/hook', '-x']], 'Files': [{'text': "
+                        "'[Service]\\nUser=%p-%i\\nCapabilityBoundingSet=\\nBindPaths=/%N/%%i/%t\\n"
+                        "RuntimeDirectory=k\\nFailureAction=reboot\\nExecStartPre=/pre'}]}");
+        cleanup_with(buf_donep) struct buf text = {0};
+
+        (void)state;
+        assert_int_equal(trial_write_unit(unit, &text), 0);
+        assert_string_equal(strstr(buf_cstr(&text), "ExecStart"),
+                            "ExecStart=/hook -x --before-stop --dry-run\nUser=k-a\nBindPaths=/k@a/%%i/%t\n"
+                            "CapabilityBoundingSet=\n");
+}
+
+static void only_a_trial_that_has_passed_is_in_order(void **state)
+{
+        static const struct {
+                const char *trial, *unit;
+                enum finding_result others, result;
+        } rows[] = {
+                {"{'ExecMainCode': 1, 'ExecMainStatus': 0}", "{}", FINDING_OK, FINDING_OK},
+                {"{}", "{}", FINDING_OK, FINDING_UNKNOWN},
+                {"{'ExecMainCode': 3, 'ExecMainStatus': 31}", "{}", FINDING_FAILED, FINDING_FAILED},
+                {"{'ExecMainCode': 1, 'ExecMainStatus': 64}", "{}", FINDING_OK, FINDING_FAILED},
+                {"{'ExecMainCode': 1, 'ExecMainStatus': 69}", "{}", FINDING_OK, FINDING_FAILED},
+                {"{'ExecMainCode': 1, 'ExecMainStatus': 69}", "{}", FINDING_FAILED, FINDING_UNKNOWN},
+                {"{'ExecMainCode': 1, 'ExecMainStatus': 75}", "{}", FINDING_OK, FINDING_WARNING},
+                {"{'ExecMainCode': 1, 'ExecMainStatus': 226}", "{}", FINDING_OK, FINDING_FAILED},
+                {"{'ExecMainCode': 1, 'ExecMainStatus': 226}", "{'ActiveState': 'inactive'}", FINDING_OK,
+                 FINDING_UNKNOWN},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                json_auto_t *trial = json_of(rows[i].trial), *unit = json_of(rows[i].unit);
+                struct findings f = {0};
+
+                findings_add(&f, "other", rows[i].others, "fix", "message");
+                trial_judge(unit, trial, &f);
+                assert_int_equal(f.n, 2);
+                assert_int_equal(f.items[1].result, rows[i].result);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_trial_copies_only_what_confines_the_hook),
+                cmocka_unit_test(only_a_trial_that_has_passed_is_in_order),
                 cmocka_unit_test_teardown(other_clusters_stop_in_the_order_of_their_ids, tear_down),
                 cmocka_unit_test_teardown(a_reboot_stops_the_broker_before_the_quorum, tear_down),
                 cmocka_unit_test_teardown(a_plaintext_listener_needs_no_file, tear_down),

@@ -1,0 +1,74 @@
+#include "cli/common/hook_dry_run.h"
+
+#include <string.h>
+#include <systemd/sd-daemon.h>
+
+#include "base/fs.h"
+#include "base/privilege.h"
+#include "base/process.h"
+#include "base/systemd_jobs.h"
+#include "drain/notify.h"
+#include "driver/query.h"
+#include "host/model.h"
+#include "io/json_lines.h"
+
+#define QUERY_MS   15000
+#define BODY_BYTES ((size_t)16 << 20)
+
+/* A hook copes if these fail, but a system call filter can kill it here. */
+static void use_optional_services(const struct sidecar_config *config)
+{
+        cleanup_with(closep) int sidecar = json_connect(config->control_socket);
+
+        json_decref(host_processes());
+        (void)systemd_pending_jobs();
+        notify_barrier();
+}
+
+static bool reaches_cluster(const struct sidecar_config *config)
+{
+        const struct driver_request request = {.op = DRIVER_CLUSTER, .broker = -1};
+        struct driver_config driver = sidecar_config_driver(config);
+        cleanup_with(document_done) struct document cluster = {0};
+
+        driver.state_dir = NULL;
+        driver.call_timeout_ms = QUERY_MS;
+        driver.limits.body_bytes = BODY_BYTES;
+        return query_run(&driver, &request, (struct query_policy){0}, query_keep_document, &cluster) == 0 &&
+               cluster.json;
+}
+
+/* The record of the last stop must stay. */
+static int write_beside(const char *record)
+{
+        AS_OPERATOR;
+        cleanup_with(freep) char *path = NULL;
+        int r;
+
+        if (asprintf(&path, "%s.dry-run.%d", record, (int)getpid()) < 0) {
+                path = NULL;
+                return -ENOMEM;
+        }
+        r = fs_write_atomic(path, "\n", 1);
+        (void)unlink(path);
+        return r;
+}
+
+int hook_dry_run(const struct sidecar_config *config, const char *record)
+{
+        cleanup_with(closep) int watch = process_open(getpid());
+        int r = watch < 0 ? -errno : sd_notify(0, "STATUS=Dry run of the stop hook");
+
+        if (r < 0)
+                return cli_fail(DRY_RUN_NO_SYSTEMD, "drain", "cannot watch a process or notify systemd: %s",
+                                strerrordesc_np(-r));
+        use_optional_services(config);
+        if (!reaches_cluster(config))
+                return cli_fail(DRY_RUN_NO_CLUSTER, "drain", "no response from the cluster");
+        r = write_beside(record);
+        if (r < 0)
+                return cli_fail(DRY_RUN_NO_RECORD, "drain", "cannot write beside %s: %s", record,
+                                strerrordesc_np(-r));
+        printf("A stop hook can run here. To learn whether a stop is safe now, use stepdown check.\n");
+        return CLI_OK;
+}

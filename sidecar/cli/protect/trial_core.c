@@ -1,0 +1,181 @@
+#include "cli/protect/trial_core.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <string.h>
+
+#include "base/json_get.h"
+#include "cli/common/hook_dry_run.h"
+#include "host/unit_core.h"
+
+#define CHECK               "sandbox"
+#define SYSTEMD_FIRST_ERROR 200 /* of the exit statuses with which systemd reports its own setup */
+
+/* Only settings that confine a process are copied. Others would act on what Kafka uses: when the trial ends,
+ * RuntimeDirectory= would delete its directory, and FailureAction= could reboot the host. */
+static const char confining_keys[] =
+        "User Group SupplementaryGroups UMask WorkingDirectory Environment EnvironmentFile "
+        "PassEnvironment UnsetEnvironment Slice RootImage MountAPIVFS BindPaths BindReadOnlyPaths "
+        "ReadWritePaths ReadOnlyPaths InaccessiblePaths ExecPaths NoExecPaths ReadWriteDirectories "
+        "ReadOnlyDirectories InaccessibleDirectories TemporaryFileSystem MountFlags ProtectSystem "
+        "ProtectHome ProtectProc ProcSubset ProtectHostname ProtectClock ProtectKernelTunables "
+        "ProtectKernelModules ProtectKernelLogs ProtectControlGroups PrivateTmp PrivateDevices "
+        "PrivateNetwork PrivateUsers PrivateIPC PrivateMounts PrivatePIDs NetworkNamespacePath "
+        "IPCNamespacePath DevicePolicy DeviceAllow IPAddressAllow IPAddressDeny RestrictNetworkInterfaces "
+        "SocketBindAllow SocketBindDeny RestrictAddressFamilies RestrictFileSystems RestrictNamespaces "
+        "RestrictRealtime RestrictSUIDSGID LockPersonality MemoryDenyWriteExecute SystemCallFilter "
+        "SystemCallErrorNumber SystemCallArchitectures NoNewPrivileges CapabilityBoundingSet "
+        "AmbientCapabilities SecureBits SELinuxContext AppArmorProfile SmackProcessLabel LimitAS "
+        "LimitDATA LimitFSIZE LimitNOFILE LimitNPROC LimitSTACK MemoryMax MemoryLimit TasksMax ";
+
+/* The specifiers that stand for the unit's name would stand for the trial's. */
+static int write_value(const char *value, const char *name, struct buf *out)
+{
+        int stem = (int)(strlen(name) - strlen(strrchr(name, '.') ?: ""));
+        int prefix = MIN((int)strcspn(name, "@"), stem), instance = MIN(prefix + 1, stem), r = 0;
+
+        for (const char *c = value; *c; c++) {
+                char specifier = (char)(c[0] == '%' && c[1] ? *++c : '\0');
+
+                if (!specifier)
+                        r |= buf_append(out, c, 1);
+                else if (specifier == 'n')
+                        r |= buf_append_str(out, name);
+                else if (specifier == 'N' || specifier == 'p')
+                        r |= buf_printf(out, "%.*s", specifier == 'N' ? stem : prefix, name);
+                else if (specifier == 'i' || (specifier == 'I' && !strchr(name + instance, '-')))
+                        r |= buf_printf(out, "%.*s", stem - instance, name + instance);
+                else
+                        r |= buf_printf(out, "%%%c", specifier);
+        }
+        return r | buf_append_str(out, "\n");
+}
+
+/* The values of @key in all of the unit's files. They begin with null unless an empty assignment has reset
+ * it. */
+static json_t *file_values(const json_t *unit, const char *key)
+{
+        const json_t *files = json_object_get(unit, "Files");
+        json_auto_t *values = json_pack("[n]");
+
+        for (size_t i = 0; i < json_array_size(files); i++)
+                if (unit_file_values(json_get_text(json_array_get(files, i), "text"), key, values) < 0)
+                        return NULL;
+        return TAKE_PTR(values);
+}
+
+static int copy_key(const json_t *unit, const char *key, struct buf *out)
+{
+        json_auto_t *values = file_values(unit, key);
+        int r = values ? 0 : -ENOMEM;
+
+        /* An empty CapabilityBoundingSet= is not the default. */
+        if (!json_is_null(json_array_get(values, 0)))
+                r |= buf_printf(out, "%s=\n", key);
+        for (size_t i = 0; i < json_array_size(values); i++) {
+                if (json_is_null(json_array_get(values, i)))
+                        continue;
+                r |= buf_printf(out, "%s=", key);
+                r |= write_value(json_string_value(json_array_get(values, i)), json_get_text(unit, "Id"),
+                                 out);
+        }
+        return r;
+}
+
+/* systemd still honours this deprecated setting, but leaves it out of the unit's properties. */
+static bool hook_is_unconfined(const json_t *unit)
+{
+        json_auto_t *values = file_values(unit, "PermissionsStartOnly");
+        const char *last = json_string_value(json_array_get(values, json_array_size(values) - 1));
+
+        return last && (strchr("1yYtT", last[0]) || strcasecmp(last, "on") == 0);
+}
+
+int trial_write_unit(const json_t *unit, struct buf *out)
+{
+        const json_t *hook = json_array_get(json_object_get(unit, "ExecStop"), 0);
+        int r = buf_printf(
+                out,
+                "[Unit]\nDescription=Dry run of the stop hook of %s\nDefaultDependencies=no\n"
+                "[Service]\nType=oneshot\nRemainAfterExit=yes\nTimeoutStartSec=120\nNotifyAccess=exec\n"
+                "LimitCORE=0\nSyslogIdentifier=stepdown-trial\n"
+                "# As a hook, it keeps the unit's environment if it changes its user.\n"
+                "Environment=MAINPID=1\nExecStart=%s",
+                json_get_text(unit, "Id"), hook_is_unconfined(unit) ? "+" : "");
+
+        for (size_t i = 0; i < json_array_size(hook); i++)
+                r |= buf_printf(out, "%s ", json_string_value(json_array_get(hook, i)));
+        r |= buf_append_str(out, "--before-stop --dry-run\n");
+        if (!json_get_int(unit, "RootDirectoryStartOnly", 0))
+                r |= copy_key(unit, "RootDirectory", out);
+        for (const char *at = confining_keys; *at; at = strchr(at, ' ') + 1) {
+                char key[64];
+
+                (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(at, " "), at);
+                r |= copy_key(unit, key, out);
+        }
+        return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
+}
+
+static void report_failure(const json_t *unit, const char *what, const char *settings, struct findings *f)
+{
+        struct reason fix;
+
+        reason_format(&fix, "check %s in the unit, and see: journalctl -t stepdown-trial", settings);
+        findings_add(f, CHECK, FINDING_FAILED, fix.text, "in the sandbox of %s, the stop hook %s",
+                     json_get_text(unit, "Id"), what);
+}
+
+static void judge_exit(const json_t *unit, int64_t status, struct findings *f)
+{
+        bool needs_cluster = status == CLI_USAGE || status == DRY_RUN_NO_CLUSTER;
+        struct reason what;
+
+        reason_format(&what, "cannot run (status %" PRId64 ")", status);
+        /* The sandbox is to blame only if the same settings work outside it. */
+        if (needs_cluster && !findings_are_protected(f))
+                findings_add(
+                        f, CHECK, FINDING_UNKNOWN, "",
+                        "the stop hook starts in the unit's sandbox, but another failure ends its dry run");
+        else if (status == CLI_USAGE)
+                report_failure(unit, "cannot use its configuration or credentials",
+                               "InaccessiblePaths=, ProtectHome= and Environment=", f);
+        else if (status == DRY_RUN_NO_CLUSTER)
+                report_failure(unit, "cannot reach the cluster, as it must in a reboot",
+                               "IPAddressDeny=, RestrictAddressFamilies= and TasksMax=", f);
+        else if (status == DRY_RUN_NO_SYSTEMD)
+                report_failure(unit, "cannot extend its timeout or watch Kafka's process",
+                               "RestrictAddressFamilies=, InaccessiblePaths= and TasksMax=", f);
+        /* The stop still waits. */
+        else if (status == DRY_RUN_NO_RECORD)
+                findings_add(f, CHECK, FINDING_WARNING, "add the record's directory to ReadWritePaths=",
+                             "in the sandbox of %s, the stop hook cannot write the stop record",
+                             json_get_text(unit, "Id"));
+        else
+                report_failure(unit, what.text, "InaccessiblePaths=, NoExecPaths= and RootDirectory=", f);
+}
+
+void trial_judge(const json_t *unit, const json_t *trial, struct findings *f)
+{
+        int64_t code = json_get_int(trial, "ExecMainCode", 0),
+                status = json_get_int(trial, "ExecMainStatus", 0);
+        bool has_exited = code == CLD_EXITED, was_killed = code == CLD_KILLED || code == CLD_DUMPED;
+        /* The sandbox may name directories that exist only while Kafka runs. */
+        bool may_lack_paths = has_exited && status >= SYSTEMD_FIRST_ERROR && !unit_is_active(unit);
+        struct reason what;
+
+        reason_format(&what, "is killed by signal %" PRId64, status);
+        if ((!has_exited && !was_killed) || may_lack_paths)
+                findings_add(f, CHECK, FINDING_UNKNOWN, "",
+                             "the stop hook's dry run did not start; check again as root, while %s is active",
+                             json_get_text(unit, "Id"));
+        else if (json_has_text(trial, "Result", "timeout"))
+                judge_exit(unit, DRY_RUN_NO_CLUSTER, f);
+        else if (was_killed)
+                report_failure(unit, what.text, "SystemCallFilter= and the resource limits", f);
+        else if (status != CLI_OK)
+                judge_exit(unit, status, f);
+        else
+                findings_add(f, CHECK, FINDING_OK, "", "the stop hook passed a dry run in the sandbox of %s",
+                             json_get_text(unit, "Id"));
+}

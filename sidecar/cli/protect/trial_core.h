@@ -1,0 +1,12 @@
+/* The trial: a temporary unit that runs the stop hook of Kafka's unit as a dry run, with that unit's user,
+ * environment and sandbox. Pure. */
+#pragma once
+
+#include "base/buf.h"
+#include "doctor/findings.h"
+
+/* The text of that unit, for a @unit from unit_load() whose first stop command is the hook. -ENOMEM. */
+int trial_write_unit(const json_t *unit, struct buf *out) must_check;
+/* Adds the check "sandbox", after all others. @trial: the temporary unit after its run, as from unit_load();
+ * NULL if it could not be run. */
+void trial_judge(const json_t *unit, const json_t *trial, struct findings *f);
