@@ -49,6 +49,8 @@ int kclient_request(struct kclient *c, const struct wire_api *api, int16_t versi
 void kclient_disconnect(struct kclient *c);
 /* Why a login on this thread last failed, which gives requests -EKEYREJECTED (see login.h). */
 const char *kclient_login_error(void);
+/* Whether that login has failed because the broker's certificate has expired. */
+bool kclient_peer_has_expired(void);
 /* The cause of error @r of a request from this thread, and its fix if one is known. */
 const char *kclient_explain(const char *host, uint16_t port, int r);
 bool kclient_connected(const struct kclient *c);

@@ -13,6 +13,7 @@
 #define LOGIN_TIMEOUT_MS 10000
 
 static _Thread_local struct reason login_error;
+static _Thread_local bool login_met_expiry;
 
 static int kclient_on_ready(struct loop *l, int fd, uint32_t events, void *userdata);
 
@@ -21,12 +22,19 @@ const char *kclient_login_error(void)
         return login_error.text;
 }
 
+bool kclient_peer_has_expired(void)
+{
+        return login_met_expiry;
+}
+
 bool kclient_login_is_stalled(struct kclient *c)
 {
         const char *stall = c->login ? login_stall(c->login) : NULL;
 
-        if (stall)
+        if (stall) {
                 reason_format(&login_error, "%s", stall);
+                login_met_expiry = false;
+        }
         return stall != NULL;
 }
 
@@ -122,6 +130,7 @@ static int kclient_end_login(struct kclient *c)
         if (res.error == 0)
                 return loop_add_fd(c->loop, c->fd, c->events, kclient_on_ready, c, &c->source);
         login_error = res.why;
+        login_met_expiry = res.peer_has_expired;
         if (!c->options.fail_fast && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
                 slog_warning("login-failed", "cannot establish a secure connection to a broker; retrying",
                              SL_STR("host", c->host), SL_INT("port", c->port), SL_STR("why", res.why.text),

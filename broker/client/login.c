@@ -186,6 +186,7 @@ static int log_in_as(struct login *l, const struct identity *id)
                 return reason_set(&l->channel.why, "out of memory");
         while (l->result.tls && (r = tls_stream_handshake(l->result.tls, &l->channel.why)) > 0)
                 await(l, r);
+        l->result.peer_has_expired = tls_stream_peer_has_expired(l->result.tls);
         if (r < 0)
                 return r;
         /* In TLS 1.3, a rejected client certificate shows only at the first read. */

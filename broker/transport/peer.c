@@ -70,6 +70,8 @@ static const char *chain_problem(gnutls_session_t s, gnutls_x509_crt_t leaf, boo
         return status != 0 ? "has an invalid or insecure signature" : NULL;
 }
 
+const char peer_has_expired[] = "has expired; renew it";
+
 const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_credentials_t trust,
                                      bool is_client, const char *host)
 {
@@ -81,10 +83,13 @@ const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_cred
         if (!chain || n == 0 || gnutls_x509_crt_init(&leaf) < 0 ||
             gnutls_x509_crt_import(leaf, chain, GNUTLS_X509_FMT_DER) < 0)
                 return "cannot be read";
-        if (gnutls_x509_crt_get_expiration_time(leaf) < time(NULL))
-                return is_pinned(leaf, trust) ? "has expired; renew it (unlike Java, Stepdown checks this "
-                                                "even if it is in the trust store)"
-                                              : "has expired; renew it";
+        if (gnutls_x509_crt_get_expiration_time(leaf) < time(NULL)) {
+                bool java_may_accept = is_pinned(leaf, trust) || gnutls_x509_crt_check_issuer(leaf, leaf);
+
+                return java_may_accept ? "has expired; renew it (unlike Java, Stepdown checks this even if "
+                                         "it is in the trust store)"
+                                       : peer_has_expired;
+        }
         if (gnutls_x509_crt_get_activation_time(leaf) > time(NULL))
                 return "is not valid yet; check the clocks";
         /* The operator trusts this very certificate, so its issuers and its purpose do not matter. */

@@ -9,3 +9,5 @@
  * name is accepted. */
 const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_credentials_t trust,
                                      bool is_client, const char *host);
+/* The result for an expired certificate that Java rejects too. Compare the pointer. */
+extern const char peer_has_expired[];

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "transport/peer.h"
 #include "transport/subject.h"
 
 #define RECORD_BYTES ((size_t)16384)
@@ -64,6 +65,11 @@ static bool is_disconnect(int error)
 {
         return error == GNUTLS_E_PREMATURE_TERMINATION || error == GNUTLS_E_PULL_ERROR ||
                error == GNUTLS_E_PUSH_ERROR;
+}
+
+bool tls_stream_peer_has_expired(const struct tls_stream *t)
+{
+        return t && tls_session_problem(t->session) == peer_has_expired;
 }
 
 void tls_stream_explain(const struct tls_stream *t, struct reason *why)
