@@ -1,10 +1,12 @@
 #include "protection.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/metrics.h"
 #include "base/slog.h"
+#include "doctor/shutdown_core.h"
 #include "kube/gate_doctor.h"
 
 #define SOON_MS INT64_C(60000) /* until the first examination, and after a failed one */
@@ -70,11 +72,28 @@ static void log_changes(const struct findings *before, const struct findings *f)
                           SL_INT("broker", f->broker));
 }
 
-static void on_examined(const struct findings *f, void *userdata)
+/* What only this process knows. */
+static void add_own_findings(struct protection *p, struct findings *f)
 {
+        const struct drain_status *st = drain_run_status(p->run);
+        enum override_kind override = drain_run_override(p->run);
+        char line[DRAIN_LINE_SIZE];
+
+        doctor_judge_override(override == OVERRIDE_FORCE, override == OVERRIDE_SHUTDOWN, p->config->path, f);
+        if (!drain_status_stop_waits(st))
+                return;
+        drain_status_line(st, line, sizeof(line));
+        findings_add(f, "stop", FINDING_WARNING, "repair the cause; stepdown drain --status shows it in full",
+                     "a stop has waited for %" PRId64 " s. %s", st->elapsed_ms / 1000, line);
+}
+
+static void on_examined(const struct findings *examined, void *userdata)
+{
+        struct findings all = *examined, *f = &all;
         struct protection *p = userdata;
 
         p->running = false;
+        add_own_findings(p, f);
         log_changes(p->last, f);
         export_metrics(f);
         if (!p->last)

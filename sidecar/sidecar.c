@@ -53,6 +53,7 @@ struct sidecar {
         char *active_path, *last_path;
         struct active_drain written; /* what active_path holds; drain_id "" when nothing */
         bool terminating;            /* SIGTERM came; exit when no drain is active */
+        bool needs_restart;          /* to apply a key of the last reload */
         bool disk_bad;               /* the state directory failed; said once */
 };
 
@@ -201,6 +202,10 @@ static void on_change(struct drain_run *run, enum drain_phase from, void *userda
                 publish(s, st);
         if (st->state != from)
                 tell_systemd(s, st);
+        /* The metric must not say "protected" until the next regular examination. */
+        if (st->state != from && drain_phase_is_ended(st->state) &&
+            drain_run_override(run) != OVERRIDE_NONE && s->config->doctor_interval_ms > 0)
+                protection_refresh(s->protection);
         if (!drain_phase_is_active(st->state))
                 shutdown_lock_release(s->shutdown_lock);
         if (s->terminating && !delays_exit(s, st))
@@ -288,6 +293,24 @@ static json_t *do_undo(struct sidecar *s, const json_t *request)
         return do_status(s, request);
 }
 
+static json_t *do_withdraw(struct sidecar *s, const json_t *request)
+{
+        drain_run_withdraw(s->run);
+        return do_status(s, request);
+}
+
+static void reload(struct sidecar *s);
+
+/* A hook has noticed a new configuration during its wait. systemd restarts a sidecar that cannot apply it,
+ * and the hook continues meanwhile. */
+static json_t *do_reload(struct sidecar *s, const json_t *request)
+{
+        reload(s);
+        if (s->terminating || (s->needs_restart && getenv("NOTIFY_SOCKET")))
+                loop_stop(s->loop);
+        return do_status(s, request);
+}
+
 /* Whatever this sidecar was doing concerned the previous process. */
 static json_t *do_restarted(struct sidecar *s, const json_t *request)
 {
@@ -331,6 +354,9 @@ static const struct {
         {"cluster", do_cluster, false},
         {"drain-with-terms", do_drain, true},
         {"drain-with-host", do_drain, true},
+        {"drain-or-decline", do_drain, true},
+        {"withdraw", do_withdraw, true},
+        {"reload", do_reload, true},
 };
 
 static void on_request(struct control_peer *p, const json_t *request, void *userdata)
@@ -384,8 +410,10 @@ static void on_shutdown(bool begins, void *userdata)
 
 /* --- signals --- */
 
-static void warn_of_fixed_keys(const struct sidecar_config *old, const struct sidecar_config *fresh)
+/* Returns whether any has changed. */
+static bool warn_of_fixed_keys(const struct sidecar_config *old, const struct sidecar_config *fresh)
 {
+        bool changed = false;
         char was[512], is[512];
 
         for (size_t i = 0; i < sidecar_config_n_rows; i++) {
@@ -393,10 +421,13 @@ static void warn_of_fixed_keys(const struct sidecar_config *old, const struct si
 
                 (void)config_row_text(row, old, was, sizeof(was));
                 (void)config_row_text(row, fresh, is, sizeof(is));
-                if (!row->reloadable && strcmp(was, is) != 0)
-                        slog_warning("reload-needs-restart", "this key takes effect after a restart",
-                                     SL_STR("key", row->key));
+                if (row->reloadable || strcmp(was, is) == 0)
+                        continue;
+                slog_warning("reload-needs-restart", "this key takes effect after a restart",
+                             SL_STR("key", row->key));
+                changed = true;
         }
+        return changed;
 }
 
 /* What is wrong leaves everything as it was. A drain that is active keeps its budgets and policies. */
@@ -420,7 +451,7 @@ static int take_new_config(struct sidecar *s, char **ret_error)
                 r = gate_reload(s->gate, ret_error);
         if (r < 0)
                 return r;
-        warn_of_fixed_keys(&old, &fresh);
+        s->needs_restart |= warn_of_fixed_keys(&old, &fresh);
         unused_keys_warn(&fresh);
         fresh.broker_kind = old.broker_kind; /* the drivers are open */
         *s->config = fresh;

@@ -84,6 +84,7 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
                                                           json_of_ids(c->group, c->n_group)));
         if (budget_ms > 0)
                 (void)json_object_set_new(o, "budget", budget_json(c, budget_ms));
+        (void)json_object_set_new(o, "forced", json_boolean(c->forced));
         (void)json_object_set_new(o, "controller", json_integer(c->controller_id));
         (void)json_object_set_new(o, "controller_epoch", json_integer(c->controller_epoch));
         (void)json_object_set_new(o, "zookeeper_available", json_boolean(c->zookeeper_available));

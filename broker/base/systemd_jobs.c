@@ -105,6 +105,7 @@ struct systemd_jobs systemd_pending_jobs(void)
         if (!invocation || sd_id128_from_string(invocation, &id) < 0)
                 return jobs;
         r = read_jobs(&jobs);
+        jobs.known = r >= 0;
         if (r < 0 && !warned)
                 slog_warning("stop-intent-unknown",
                              "cannot read systemd's job list, so a restart counts as a stop; check that "
@@ -112,4 +113,33 @@ struct systemd_jobs systemd_pending_jobs(void)
                              SL_ERR(r));
         warned |= r < 0;
         return jobs;
+}
+
+static int read_own_time(sd_bus *bus, const char *property, int64_t deadline_us, uint64_t *ret_us)
+{
+        const struct systemd_method get = {SYSTEMD_PATH "/unit/self",
+                                           "org.freedesktop.DBus.Properties",
+                                           "Get",
+                                           {SYSTEMD ".Unit", property}};
+        cleanup_with(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+        int r = systemd_call(bus, &get, deadline_us, &reply);
+
+        return r < 0 ? r : sd_bus_message_read(reply, "v", "t", ret_us);
+}
+
+struct systemd_start systemd_own_start(void)
+{
+        cleanup_with(systemd_closep) sd_bus *bus = NULL;
+        int64_t deadline_us = clock_mono_us() + TIMEOUT_US;
+        uint64_t began_us = 0, active_us = 0;
+        sd_id128_t id;
+
+        if (sd_id128_from_string(getenv("INVOCATION_ID") ?: "", &id) < 0 || sd_bus_open_system(&bus) < 0)
+                return (struct systemd_start){0};
+        if (read_own_time(bus, "InactiveExitTimestampMonotonic", deadline_us, &began_us) < 0 ||
+            read_own_time(bus, "ActiveEnterTimestampMonotonic", deadline_us, &active_us) < 0)
+                return (struct systemd_start){0};
+        return (struct systemd_start){.known = true,
+                                      .was_active = active_us >= began_us,
+                                      .age_ms = (clock_mono_us() - (int64_t)began_us) / 1000};
 }

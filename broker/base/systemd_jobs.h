@@ -6,13 +6,24 @@
 #include <stdint.h>
 
 struct systemd_jobs {
+        bool known;
         bool restarts;       /* the caller's unit, or the host */
         bool host_goes_down; /* a reboot or a poweroff, which systemd does not delay indefinitely */
 };
 
-/* Both are false outside a systemd unit, and if the query fails, which logs a warning the first time. Blocks
+/* All are false outside a systemd unit, and if the query fails, which logs a warning the first time. Blocks
  * for at most five seconds. */
 struct systemd_jobs systemd_pending_jobs(void);
+
+/* The start of the caller's unit. */
+struct systemd_start {
+        bool known;
+        bool was_active; /* the start has completed */
+        int64_t age_ms;
+};
+
+/* Zeroed outside a systemd unit, and if the query fails. Blocks for at most five seconds. */
+struct systemd_start systemd_own_start(void);
 
 struct sd_bus;
 struct sd_bus_message;

@@ -37,6 +37,7 @@ struct broker_check {
         const struct unhealthy_broker *unhealthy; /* of the whole cluster, ascending by ID */
         size_t n_unhealthy;
         struct slot_view slot;
+        bool forced;          /* an operator has forced its drain */
         bool needs_no_slot;   /* it may stop beside the holders */
         const char *rack;     /* NULL: the broker alone was checked */
         const int32_t *group; /* the brokers that `sum` covers */

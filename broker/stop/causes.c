@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-enum subject { SAFETY, SLOT };
+enum subject { SAFETY, SLOT, EXIT };
 
 static const struct {
         const char *name;
@@ -13,6 +13,21 @@ static const struct {
         [CAUSE_CLUSTER_SHUTDOWN] = {"cluster_shutdown", GAP_NONE, SAFETY,
                                     "the whole cluster is shutting down"},
         [CAUSE_OFFLINE] = {"offline", GAP_NONE, SAFETY, "the node is offline already"},
+        [CAUSE_ISOLATED] =
+                {"isolated", GAP_UNCHECKED, EXIT,
+                 "the broker reaches neither a controller nor another broker, so waiting protects no client"},
+        [CAUSE_NOT_SERVING] = {"not_serving", GAP_UNSAFE, EXIT,
+                               "the broker no longer replicates the partitions that it leads, so they reject "
+                               "writes until it stops"},
+        [CAUSE_CYCLE] =
+                {"cycle", GAP_UNSAFE, EXIT,
+                 "the brokers that this stop waits for need a restart too, and would wait for this broker"},
+        [CAUSE_SLOTLESS_TURN] = {"slotless_turn", GAP_NO_SLOT, EXIT,
+                                 "the stop lacks only the drain slot, so it takes its turn by the clock"},
+        [CAUSE_LAST_REPLICA] =
+                {"last_replica", GAP_UNSAFE, SAFETY,
+                 "only this broker is known to have all committed records of some partitions, so it may only "
+                 "be restarted on the same disk, with unclean leader election disabled"},
         [CAUSE_SHUTDOWN_SPREADS] = {"shutdown_spreads", GAP_NONE, SLOT,
                                     "the other nodes are learning of the cluster shutdown"},
         [CAUSE_VOTER_BEHIND] = {"voter_behind", GAP_UNCHECKED, SAFETY,
@@ -32,6 +47,8 @@ static const struct {
         [CAUSE_CLUSTER_HEALTH] = {"cluster_health", GAP_UNSAFE, SAFETY, "the cluster is not healthy"},
         [CAUSE_ZOOKEEPER_QUORUM] = {"zookeeper_quorum", GAP_UNSAFE, SAFETY,
                                     "ZooKeeper would lose its majority with this host"},
+        [CAUSE_SLOTLESS_PEER] = {"slotless_peer", GAP_NO_SLOT, SLOT,
+                                 "another node has stopped without the drain slot, and is not back in sync"},
         [CAUSE_SLOT_UNAVAILABLE] = {"slot_unavailable", GAP_NO_SLOT, SLOT, "the drain slot is unavailable"},
         [CAUSE_LEADERS_RETURNING] = {"leaders_returning", GAP_NO_SLOT, SLOT,
                                      "leaders are returning to the holder of the drain slot"},
@@ -53,15 +70,15 @@ static const struct {
         [CAUSE_ONE_COPY] = {"one_copy", GAP_NONE, SAFETY, "partitions would keep only one in-sync replica"},
 };
 
-enum harm { LIMITED, INHERENT, MAY_BE_UNSAFE };
+enum harm { LOCAL, UNCOORDINATED, INHERENT, MAY_BE_UNSAFE };
 
 static const struct {
         const char *name;
         enum harm harm;
         const char *text;
 } gaps[N_STOP_GAPS] = {
-        [GAP_NOT_DRAINED] = {"not_drained", LIMITED, "the broker may still lead partitions"},
-        [GAP_SINGLE_REPLICA] = {"single_replica", LIMITED,
+        [GAP_NOT_DRAINED] = {"not_drained", LOCAL, "the broker may still lead partitions"},
+        [GAP_SINGLE_REPLICA] = {"single_replica", LOCAL,
                                 "partitions with a single replica go offline with the broker"},
         [GAP_TOO_FEW_VOTERS] =
                 {"too_few_voters", INHERENT,
@@ -69,7 +86,7 @@ static const struct {
         [GAP_TOO_FEW_REPLICAS] = {"too_few_replicas", INHERENT,
                                   "partitions with no replica to spare reject acks=all writes during every "
                                   "stop of this broker: add replicas, or lower min.insync.replicas"},
-        [GAP_NO_SLOT] = {"no_slot", LIMITED,
+        [GAP_NO_SLOT] = {"no_slot", UNCOORDINATED,
                          "the broker does not hold the drain slot, so others may be stopping too"},
         [GAP_UNCHECKED] = {"unchecked", MAY_BE_UNSAFE, "the safety of the stop could not be checked"},
         [GAP_QUORUM_UNKNOWN] = {"quorum_unknown", MAY_BE_UNSAFE, "the controller quorum cannot be checked"},
@@ -108,6 +125,11 @@ bool stop_cause_is_slot(enum stop_cause cause)
         return causes[cause].subject == SLOT;
 }
 
+bool stop_cause_is_exit(enum stop_cause cause)
+{
+        return causes[cause].subject == EXIT;
+}
+
 const char *stop_gap_name(enum stop_gap gap)
 {
         return gaps[gap].name;
@@ -129,6 +151,11 @@ enum stop_gap stop_gap_parse(const char *name)
 bool stop_gap_may_be_unsafe(enum stop_gap gap)
 {
         return gaps[gap].harm == MAY_BE_UNSAFE;
+}
+
+bool stop_gap_concerns_cluster(enum stop_gap gap)
+{
+        return gaps[gap].harm != LOCAL;
 }
 
 bool stop_gap_is_inherent(enum stop_gap gap)

@@ -11,6 +11,12 @@ enum stop_cause {
         CAUSE_NONE,
         CAUSE_CLUSTER_SHUTDOWN,
         CAUSE_OFFLINE,
+        /* The exits: waiting cannot end the other causes, so the stop goes ahead and reports its gap. */
+        CAUSE_ISOLATED,
+        CAUSE_NOT_SERVING,
+        CAUSE_CYCLE,
+        CAUSE_SLOTLESS_TURN,
+        CAUSE_LAST_REPLICA,     /* it closes every exit */
         CAUSE_SHUTDOWN_SPREADS, /* the other sidecars have yet to read of a cluster shutdown */
         CAUSE_VOTER_BEHIND,     /* the node looks offline, but may be a running controller */
         CAUSE_SLOT_HELD,
@@ -23,6 +29,7 @@ enum stop_cause {
         CAUSE_REPLICAS,       /* partitions would go offline or below min.insync.replicas, unless it waits */
         CAUSE_CLUSTER_HEALTH, /* the cluster objects for a reason of its own */
         CAUSE_ZOOKEEPER_QUORUM, /* the ensemble needs the server that stops with the broker's host */
+        CAUSE_SLOTLESS_PEER,    /* another node has taken its turn by the clock */
         CAUSE_SLOT_UNAVAILABLE,
         CAUSE_LEADERS_RETURNING, /* the slot's holder lacks nothing but its leaders */
         CAUSE_QUEUED,            /* the slot is free, but it is an earlier waiter's turn */
@@ -79,7 +86,11 @@ enum stop_gap stop_gap_parse(const char *name);
 enum stop_gap stop_cause_gap(enum stop_cause cause);
 /* Whether a stop that waits for @cause waits for the drain slot. Otherwise it waits until it is safe. */
 bool stop_cause_is_slot(enum stop_cause cause);
+/* Whether @cause lets a stop go ahead because waiting cannot help. */
+bool stop_cause_is_exit(enum stop_cause cause);
 /* Whether a stop with this gap may cause harm that a later stop would avoid. */
 bool stop_gap_may_be_unsafe(enum stop_gap gap);
+/* Whether the gap reaches beyond the broker's own leaders and single replicas. */
+bool stop_gap_concerns_cluster(enum stop_gap gap);
 /* Whether every stop of the node has this gap, because the cluster has too few replicas or voters. */
 bool stop_gap_is_inherent(enum stop_gap gap);

@@ -6,6 +6,7 @@
 enum effect {
         IGNORED,
         ACCEPTED,     /* the stop goes ahead, and reports the gap */
+        EXCUSES,      /* the same, and it is the reason why other causes are accepted */
         REJECTS_LAST, /* waiting cannot end this cause, but it can still end the others */
         DELAYS,
         REJECTS,
@@ -64,45 +65,72 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         /* Clients notice nothing. */
         case CAUSE_ONE_COPY:
                 return p.one_copy_counts ? DELAYS : IGNORED;
-        /* These are reasons to go. */
+        /* A script must not restart brokers while nothing makes them take turns. The stop of a single node
+         * is a shutdown too, but one that never ends. */
         case CAUSE_CLUSTER_SHUTDOWN:
+                return p.advisory && f->cure[cause] == STOP_WAIT_DRAINED ? DELAYS : IGNORED;
+        /* This is a reason to go. */
         case CAUSE_OFFLINE:
                 return IGNORED;
+        /* So are these, unless committed records depend on the broker. */
+        case CAUSE_ISOLATED:
+        case CAUSE_NOT_SERVING:
+        case CAUSE_CYCLE:
+        case CAUSE_SLOTLESS_TURN:
+                return holds(f, CAUSE_LAST_REPLICA) ? IGNORED : EXCUSES;
         /* The stop is unsafe or cannot be judged, and that can change. */
         default:
                 return DELAYS;
         }
 }
 
+/* Whether an exit shows that waiting cannot end @cause. */
+static bool is_excused(enum stop_cause cause, const struct stop_facts *f)
+{
+        /* An outage ends, but a lost record stays lost. */
+        if (holds(f, CAUSE_LAST_REPLICA))
+                return false;
+        /* Everything that such a broker reports is outdated, and nothing that it waits for can reach it. */
+        if (holds(f, CAUSE_ISOLATED))
+                return true;
+        /* The slot and the quorum still apply, so one broker stops, and the others are judged again. */
+        if (cause == CAUSE_REPLICAS)
+                return holds(f, CAUSE_NOT_SERVING) || holds(f, CAUSE_CYCLE);
+        if (cause == CAUSE_SLOT_UNAVAILABLE || cause == CAUSE_SLOT_UNUSABLE)
+                return holds(f, CAUSE_SLOTLESS_TURN);
+        return false;
+}
+
 static enum effect effect_of(enum stop_cause cause, const struct stop_facts *f, struct stop_policy p)
 {
         enum effect effect = holds(f, cause) ? plain_effect(cause, f, p) : IGNORED;
         bool is_holder = cause == CAUSE_SLOT_HELD || cause == CAUSE_LEADERS_RETURNING;
-        bool needs_operator = f->cure[cause] >= STOP_WAIT_OFFLINE;
+        /* The holder of the slot is offline during an ordinary restart. */
+        enum stop_wait ends_by_itself = holds(f, CAUSE_SLOT_HELD) ? STOP_WAIT_OFFLINE : STOP_WAIT_DRAINED;
 
-        if (effect == IGNORED)
-                return IGNORED;
+        if (effect == IGNORED || effect == EXCUSES)
+                return effect;
+        if (is_excused(cause, f))
+                return ACCEPTED;
         /* A policy or a deadline forces all stops alike, so they must still take turns. */
         if (p.forced && !is_holder)
                 return ACCEPTED;
         /* A script that retries would never finish. */
-        if (p.advisory && needs_operator)
+        if (p.advisory && f->cure[cause] > ends_by_itself)
                 return REJECTS;
         return effect;
 }
 
 struct ruling stop_ruling(const struct stop_facts *facts, struct stop_policy policy)
 {
-        static const enum ruling_decision decisions[] = {[IGNORED] = RULING_GO,
-                                                         [ACCEPTED] = RULING_GO,
-                                                         [REJECTS_LAST] = RULING_REJECT,
-                                                         [DELAYS] = RULING_WAIT,
-                                                         [REJECTS] = RULING_REJECT};
+        static const enum ruling_decision decisions[] = {
+                [IGNORED] = RULING_GO,          [ACCEPTED] = RULING_GO, [EXCUSES] = RULING_GO,
+                [REJECTS_LAST] = RULING_REJECT, [DELAYS] = RULING_WAIT, [REJECTS] = RULING_REJECT};
         struct ruling ruling = {0};
         enum effect greatest = IGNORED;
 
         assert(!holds(facts, CAUSE_NONE));
-        /* No broker will be left to wait for. A check still reports what clients would lose. */
+        /* No broker will be left to wait for. A check reports the shutdown instead. */
         if (holds(facts, CAUSE_CLUSTER_SHUTDOWN) && !policy.advisory)
                 return (struct ruling){RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NONE};
         /* The stop takes nothing away, and the start that follows may be what the others wait for. */

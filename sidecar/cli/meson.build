@@ -27,6 +27,8 @@ cli_lib = static_library('cli', files(
         'drain/drain_session.c',
         'drain/restart_report.c',
         'drain/stop_subject.c',
+        'drain/stop_terms.c',
+        'drain/waiting_unit.c',
         'groups/cmd_groups.c',
         'groups/group_client.c',
         'groups/group_reset.c',

@@ -14,9 +14,10 @@
 #define ENDINGS                                                                                              \
         (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_STALE) | BIT(DRAIN_UNKNOWN_BROKER) |   \
          BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_ABORTED) | BIT(DRAIN_CLUSTER_STOP) | BIT(DRAIN_CLEARED))
-#define WAITS (BIT(DRAIN_WAITING) | BIT(DRAIN_WAITING_SAFE))
-#define ANEW  (BIT(DRAIN_REQUESTING) | BIT(DRAIN_UNDOING))
-#define KEPT  (ANEW | BIT(DRAIN_LOST)) /* the controller keeps the broker drained after the end */
+#define FAILURES (BIT(DRAIN_INCOMPLETE) | BIT(DRAIN_NO_CONTROLLER) | BIT(DRAIN_SKIPPED))
+#define WAITS    (BIT(DRAIN_WAITING) | BIT(DRAIN_WAITING_SAFE))
+#define ANEW     (BIT(DRAIN_REQUESTING) | BIT(DRAIN_UNDOING))
+#define KEPT     (ANEW | BIT(DRAIN_LOST)) /* the controller keeps the broker drained after the end */
 
 enum kind { IDLE, ACTIVE, ENDED };
 
@@ -41,7 +42,8 @@ static const struct {
                               ENDINGS | BIT(DRAIN_REQUESTING) | BIT(DRAIN_DRAINING) | BIT(DRAIN_DRAINED) |
                                       BIT(DRAIN_UNDOING)},
         [DRAIN_UNDOING] = {"undoing", ACTIVE, 75,
-                           BIT(DRAIN_ABORTED) | BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_UNKNOWN_BROKER)},
+                           BIT(DRAIN_ABORTED) | BIT(DRAIN_BROKER_GONE) | BIT(DRAIN_UNKNOWN_BROKER) |
+                                   FAILURES},
         [DRAIN_DRAINED] = {"drained", ENDED, 0, KEPT},
         [DRAIN_INCOMPLETE] = {"incomplete", ENDED, 75, KEPT},
         [DRAIN_NO_CONTROLLER] = {"no-controller", ENDED, 69, ANEW},
@@ -122,6 +124,7 @@ void drain_check(const struct drain *d)
                 assert(d->remaining == 0 && d->leaders == 0);
         if (d->state == DRAIN_DRAINED)
                 assert(d->round_remaining == 0 && d->round_leaders == 0 && d->moved == d->confirm_moved);
+        assert(d->declined == DRAIN_IDLE || d->state == DRAIN_UNDOING);
         if (d->state == DRAIN_CLEARED)
                 assert(d->controller_state == CONTROLLER_CLEARED);
         if (drain_phase_is_ended(d->state))
@@ -144,9 +147,26 @@ static void drop_calls(struct drain *d, struct drain_effects *fx)
         d->broker_asked = false;
 }
 
+static void start_undo(struct drain *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx);
+
 static void end(struct drain *d, enum drain_phase verdict, enum drain_why why, int64_t now_ms,
                 struct drain_effects *fx)
 {
+        /* A drain of another host's broker has requested nothing, and must not undo that broker's own. */
+        bool must_withdraw =
+                d->params.terms.declines && (BIT(verdict) & FAILURES) && why != DRAIN_WHY_WRONG_HOST;
+
+        if (d->declined != DRAIN_IDLE) {
+                /* If the undo has failed, the lease and the place expire, because nobody renews them. */
+                verdict = d->declined;
+                why = d->why;
+                d->initial = DRAIN_UNKNOWN;
+                d->declined = DRAIN_IDLE;
+        } else if (must_withdraw) {
+                d->declined = verdict;
+                start_undo(d, why, now_ms, fx);
+                return;
+        }
         drop_calls(d, fx);
         d->next_ms = DRAIN_NEVER;
         d->ended_ms = now_ms;
@@ -225,7 +245,7 @@ static void set_trouble(struct drain *d, enum drain_why why)
  */
 static void apply_policy(struct drain *d, enum drain_why why, int64_t now_ms, struct drain_effects *fx)
 {
-        if (d->params.policy == DRAIN_ABORT)
+        if (d->params.policy == DRAIN_ABORT && !d->params.terms.declines)
                 start_undo(d, why, now_ms, fx);
         else
                 end(d, DRAIN_INCOMPLETE, why, now_ms, fx);
@@ -668,11 +688,15 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
 static void on_broker_failure(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                               struct drain_effects *fx)
 {
+        bool lacks_controller;
+
         d->broker_asked = false;
         d->broker_silent = true;
         if (!wait_note_broker(d, ev->failure, now_ms))
                 return;
-        if ((d->why == DRAIN_WHY_NO_CONTROLLER && d->failures > 0) || d->why == DRAIN_WHY_ZOOKEEPER)
+        lacks_controller =
+                (d->why == DRAIN_WHY_NO_CONTROLLER && d->failures > 0) || d->why == DRAIN_WHY_ZOOKEEPER;
+        if (lacks_controller && ev->failure != BROKER_HAS_EXPIRED)
                 give_up_without_controller(d, now_ms, fx);
         else
                 end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
@@ -680,6 +704,8 @@ static void on_broker_failure(struct drain *d, const struct drain_event *ev, int
 
 static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t now_ms)
 {
+        if (d->declined != DRAIN_IDLE)
+                return;
         d->ruling = ev->ruling;
         if (ev->queue.known) {
                 d->all_stopping = ev->queue.all_stopping;
@@ -701,6 +727,7 @@ static void on_start(struct drain *d, const struct drain_event *ev, int64_t now_
         d->started_ms = d->progress_ms = d->contact_ms = now_ms;
         wait_start(d, now_ms);
         d->epoch = ev->epoch;
+        d->all_stopping = params.in_shutdown;
         set_state(d, DRAIN_REQUESTING);
         ask_broker(d, fx);
 }
@@ -736,6 +763,10 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
                 break;
         case DRAIN_EV_BROKER_GONE:
                 end(d, DRAIN_BROKER_GONE, DRAIN_WHY_NONE, now_ms, fx);
+                break;
+        case DRAIN_EV_WITHDRAW:
+                if (d->params.terms.declines && d->state != DRAIN_UNDOING)
+                        end(d, DRAIN_SKIPPED, DRAIN_WHY_TERMINATED, now_ms, fx);
                 break;
         case DRAIN_EV_START:
         case DRAIN_EV_LOST:

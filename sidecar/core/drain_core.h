@@ -24,6 +24,7 @@
  *                                    or unknown_broker
  *                  cluster stop   -> cluster_stop          (D8: nothing is moved, nobody waits)
  *                  the driver clears the stop -> cleared   (the broker moves its leaders on SIGTERM)
+ *                  a failure under terms that decline -> undoing --> that failure
  *   requesting -- another broker holds the slot (D3) ---> waiting_for_slot -----.
  *       '-------- stopping it is not safe yet (D4) -----> waiting_for_in_sync --+- granted --> draining
  *   drained, incomplete: the broker stays masked while its lease of the slot is renewed; once the controller
@@ -128,7 +129,9 @@ enum broker_failure {
         BROKER_MAY_SERVE, /* it has responded, or the failure is the client's */
         BROKER_TIMES_OUT,
         BROKER_PORT_CLOSED,
-        BROKER_NOT_LISTED, /* Kafka's brokers know it neither as a broker nor as a working voter */
+        BROKER_NOT_LISTED,  /* Kafka's brokers know it neither as a broker nor as a working voter */
+        BROKER_CUT_OFF,     /* no route leads to any broker */
+        BROKER_HAS_EXPIRED, /* its certificate, so it accepts no new connection */
 };
 
 struct drain_params {             /* durations in milliseconds */
@@ -147,9 +150,12 @@ struct drain_params {             /* durations in milliseconds */
         enum single_replica_policy single;
         int64_t force_ms; /* before the limit: then what can be moved is moved, safe or not */
         struct drain_terms terms;
-        bool local;     /* a service on the broker's host is stopping it */
-        bool watched;   /* the exit of its process will be noticed */
-        bool overruled; /* an operator has forced the stop, or declared a cluster shutdown */
+        bool local;        /* a service on the broker's host is stopping it */
+        bool watched;      /* the exit of its process will be noticed */
+        bool overruled;    /* an operator has forced the stop, or declared a cluster shutdown */
+        bool stops_anyway; /* no caller can refrain from the stop: it waits, or it goes ahead */
+        bool keeps_disk;
+        bool in_shutdown; /* this sidecar has declared one, which holds until the cluster says otherwise */
 };
 
 enum drain_event_type {
@@ -164,7 +170,8 @@ enum drain_event_type {
         DRAIN_EV_WRONG_HOST,  /* whom it drains is not the broker that is being stopped */
         DRAIN_EV_BROKER_GONE, /* its process has ended */
         DRAIN_EV_UNDO,
-        DRAIN_EV_LOST, /* the controller keeps an ended drain no longer: the broker may lead again */
+        DRAIN_EV_WITHDRAW, /* the caller has been interrupted; ignored unless its terms decline */
+        DRAIN_EV_LOST,     /* the controller keeps an ended drain no longer: the broker may lead again */
         N_DRAIN_EVENTS
 };
 
@@ -247,9 +254,11 @@ struct drain {
         int64_t hard_ms; /* the platform's limit, absolute */
         /* Since when the broker has not responded, and has been unknown to the controller; or DRAIN_NEVER. */
         int64_t unresponsive_ms, disowned_ms;
-        bool far_back;     /* in a long queue */
-        bool all_stopping; /* as last reported: no broker means to keep running */
-        bool hurried;      /* the deadline has overruled a wait */
+        enum broker_failure failure; /* the last one */
+        enum drain_phase declined; /* the verdict that follows the undo; DRAIN_IDLE: it is an ordinary undo */
+        bool far_back;             /* in a long queue */
+        bool all_stopping;         /* as last reported: no broker means to keep running */
+        bool hurried;              /* the deadline has overruled a wait */
 };
 
 void drain_init(struct drain *d, const struct drain_params *params, int n_endpoints);

@@ -30,13 +30,15 @@ static struct drain_terms merge_terms(const struct stop_request *r, const struct
         /* Each operator's command ends at its own deadline, and the drain serves the more patient one. */
         return (struct drain_terms){.elastic = r->terms.elastic || next->terms.elastic,
                                     .unlimited = r->terms.unlimited || next->terms.unlimited,
-                                    .blocks = r->terms.blocks || next->terms.blocks};
+                                    .blocks = r->terms.blocks || next->terms.blocks,
+                                    .declines = r->terms.declines && next->terms.declines};
 }
 
 void stop_request_merge(struct stop_request *r, const struct stop_request *next)
 {
         r->terms = merge_terms(r, next);
-        r->intent = MAX(r->intent, next->intent);
+        /* The service's job can change: `systemctl start` turns a stop that waits into a restart. */
+        r->intent = r->local_stop && next->local_stop ? next->intent : MAX(r->intent, next->intent);
         r->host = MAX(r->host, next->host);
         r->deadline_ms = next->deadline_ms;
         r->replace |= next->replace;
@@ -93,8 +95,8 @@ const char *stop_request_from_json(const json_t *o, struct stop_request *ret)
 
 json_t *drain_terms_to_json(struct drain_terms t)
 {
-        return json_pack("{s:b, s:b, s:b}", "elastic", t.elastic, "unlimited", t.unlimited, "blocks",
-                         t.blocks);
+        return json_pack("{s:b, s:b, s:b, s:b}", "elastic", t.elastic, "unlimited", t.unlimited, "blocks",
+                         t.blocks, "declines", t.declines);
 }
 
 struct drain_terms drain_terms_from_json(const json_t *parent)
@@ -104,5 +106,6 @@ struct drain_terms drain_terms_from_json(const json_t *parent)
 
         return (struct drain_terms){.elastic = json_get_flag(o, "elastic"),
                                     .unlimited = unlimited,
-                                    .blocks = unlimited && json_get_flag(o, "blocks")};
+                                    .blocks = unlimited && json_get_flag(o, "blocks"),
+                                    .declines = json_get_flag(o, "declines")};
 }

@@ -19,8 +19,12 @@
 struct drain_terms {
         bool elastic;   /* no deadline was set, so it counts from the last progress */
         bool unlimited; /* the platform can wait without a limit */
-        bool blocks; /* DRAIN_BLOCK applies, which requires `unlimited`; otherwise it means DRAIN_PROCEED */
+        bool blocks;   /* DRAIN_BLOCK applies, which requires `unlimited`; otherwise it means DRAIN_PROCEED */
+        bool declines; /* the caller stops the broker only after a success, so the deadline forces nothing */
 };
+
+/* Why the client of a stop that cannot be called off doubts that waiting helps. */
+enum stop_stall { STALL_NONE, STALL_NO_PROGRESS, STALL_CERTIFICATE /* the broker's own has expired */ };
 
 /* Whether the wait can outlast any deadline. */
 static inline bool drain_terms_are_open(struct drain_terms t)
@@ -49,10 +53,12 @@ struct stop_request {
         char invocation_id[INVOCATION_ID_SIZE]; /* of its unit; may be empty */
 
         /* The client sets these for each call to a driver. They are neither sent nor saved. */
-        bool hurried;    /* only the approaching deadline set `force` */
-        bool strict;     /* also reject a stop that is unsafe for good */
-        bool queues;     /* the client is waiting, and polls steadily enough to keep a place */
-        bool renew_only; /* a poll after the verdict, which must not start a drain */
+        bool hurried;          /* only the approaching deadline set `force` */
+        bool strict;           /* also reject a stop that is unsafe for good */
+        bool queues;           /* the client is waiting, and polls steadily enough to keep a place */
+        bool renew_only;       /* a poll after the verdict, which must not start a drain */
+        bool keeps_disk;       /* the broker starts again with the same log directories */
+        enum stop_stall stall; /* only a stall opens the exits of causes.h */
 };
 
 /* A request that only names a drain. */

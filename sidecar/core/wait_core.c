@@ -2,10 +2,12 @@
 
 #include <assert.h>
 
-#define DEAD_MS  5000 /* outlasts the reconfiguration of a listener */
-#define UNDO_MS  10000
-#define FORCE_MS 15000 /* at most this long before the deadline, what can move is moved, safe or not */
-#define SLACK_MS 1000  /* lets the sidecar's verdict arrive before its client gives up */
+#define DEAD_MS     5000  /* outlasts the reconfiguration of a listener */
+#define EXPIRED_MS  10000 /* lets the driver find out whether committed records depend on the broker */
+#define POWEROFF_MS 45000 /* leaves Kafka time to exit within the 90 s that some hypervisors allow */
+#define UNDO_MS     10000
+#define FORCE_MS    15000 /* at most this long before the deadline, what can move is moved, safe or not */
+#define SLACK_MS    1000  /* lets the sidecar's verdict arrive before its client gives up */
 
 /* --- before a drain --- */
 
@@ -13,11 +15,19 @@ void wait_set_terms(const struct wait_limits *l, enum drain_policy policy, enum 
                     struct stop_request *r)
 {
         bool has_deadline = r->deadline_ms > 0;
+        bool is_limited_by_user =
+                has_deadline || l->deadline_is_set || l->stop_timeout_is_set || policy == DRAIN_HOLD;
 
         r->terms = (struct drain_terms){.elastic = !has_deadline && !l->deadline_is_set};
+        /* A broker that loses its power must recover its logs, which harms more than an early stop. */
+        if (bound == BOUND_POWEROFF && !is_limited_by_user) {
+                r->deadline_ms = POWEROFF_MS;
+                r->terms.elastic = false;
+        }
         /* Waiting past it would end with SIGKILL. */
         if (bound != BOUND_NONE)
                 return;
+        r->terms.declines = r->before_stop && !r->local_stop && r->intent == STOP_INTENT_RESTART;
         /* A script that states a deadline expects an exit status by then, and can refrain from the stop. */
         if (has_deadline && !r->local_stop)
                 return;
@@ -77,6 +87,8 @@ void wait_apply_request(const struct stop_request *r, int64_t used_ms, struct dr
         p->local = r->local_stop;
         p->watched = r->main_pid > 0;
         p->overruled = r->force || r->cluster_stop;
+        p->keeps_disk = r->keeps_disk;
+        p->stops_anyway = r->before_stop && (r->local_stop || r->terms.blocks);
         if (r->force)
                 p->single = SINGLE_IGNORE;
         /* The hook has just read the configuration, which may be newer than the sidecar's. */
@@ -116,6 +128,8 @@ int64_t wait_watchdog_ms(const struct drain_params *p, bool undo)
                 return undo_budget_ms(p, true) + SLACK_MS;
         if (drain_terms_are_open(p->terms))
                 return DRAIN_NEVER;
+        if (p->terms.declines)
+                return longest_ms(p) + p->undo_ms + SLACK_MS;
         return longest_ms(p) + (p->policy == DRAIN_ABORT ? p->undo_ms : SLACK_MS);
 }
 
@@ -137,6 +151,28 @@ int64_t wait_eviction_ms(const struct wait_limits *l, bool has_hook)
 int64_t wait_no_controller_ms(const struct wait_limits *l)
 {
         return l->budgets.no_controller_ms;
+}
+
+/* --- an operator's decision that precedes the stop --- */
+
+enum override_kind wait_override_now(const struct wait_override *o, int64_t now_ms)
+{
+        return now_ms < o->until_ms ? o->kind : OVERRIDE_NONE;
+}
+
+void wait_override_apply(struct wait_override *o, struct stop_request *r, bool service_waits, int64_t now_ms)
+{
+        enum override_kind earlier = wait_override_now(o, now_ms);
+
+        if (r->force || r->cluster_stop) {
+                *o = (struct wait_override){r->cluster_stop ? OVERRIDE_SHUTDOWN : OVERRIDE_FORCE,
+                                            now_ms + WAIT_OVERRIDE_MS};
+        } else if (r->before_stop) {
+                r->force = earlier == OVERRIDE_FORCE;
+                r->cluster_stop = earlier == OVERRIDE_SHUTDOWN;
+        }
+        if (r->local_stop || service_waits)
+                *o = (struct wait_override){0};
 }
 
 /* --- during a drain --- */
@@ -199,7 +235,8 @@ bool drain_must_force(const struct drain *d, int64_t now_ms)
 {
         if (d->params.unsafe != DRAIN_UNSAFE_WAIT)
                 return d->params.unsafe == DRAIN_UNSAFE_FORCE;
-        if (drain_blocks(d))
+        /* In neither case does the stop follow the deadline. */
+        if (drain_blocks(d) || d->params.terms.declines)
                 return false;
         return (d->state == DRAIN_WAITING_SAFE || d->needed > 0) && d->params.policy != DRAIN_ABORT &&
                drain_limit_ms(d) - now_ms <= d->params.force_ms;
@@ -271,6 +308,14 @@ static int64_t proof_ms(const struct drain *d, enum broker_failure failure)
 
         if (failure == BROKER_TIMES_OUT)
                 return d->params.broker_silent_ms;
+        if (failure == BROKER_HAS_EXPIRED) {
+                bool is_judged = d->ruling.decision != RULING_NONE;
+
+                /* Only the broker's return on the same disk is safe for records that nobody can count. */
+                if (is_judged ? d->ruling.cause == CAUSE_LAST_REPLICA : !d->params.keeps_disk)
+                        return DRAIN_NEVER;
+                return EXPIRED_MS;
+        }
         /* A controller would know if the broker were offline, so the address or the login must be wrong. */
         if (failure == BROKER_MAY_SERVE || has_controller)
                 return DRAIN_NEVER;
@@ -284,6 +329,10 @@ bool wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_
 {
         int64_t needed_ms = proof_ms(d, failure);
 
+        /* Each kind of failure has its own time to last. */
+        if ((failure == BROKER_HAS_EXPIRED) != (d->failure == BROKER_HAS_EXPIRED))
+                d->unresponsive_ms = DRAIN_NEVER;
+        d->failure = failure;
         /* From another host, a firewall looks the same as a hung broker. */
         if (needed_ms == DRAIN_NEVER || !d->params.local) {
                 d->unresponsive_ms = DRAIN_NEVER;
@@ -294,6 +343,16 @@ bool wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_
         if (d->ruling.cause == CAUSE_BROKER_SILENT || d->ruling.cause == CAUSE_VOTER_BEHIND)
                 return false;
         return d->state != DRAIN_UNDOING && is_delayed(d) && now_ms - d->unresponsive_ms >= needed_ms;
+}
+
+enum stop_stall wait_stall(const struct drain *d, int64_t now_ms)
+{
+        /* A gate, a roll or a script with a deadline reports the obstacle to somebody who can decide. */
+        if (!d->params.stops_anyway)
+                return STALL_NONE;
+        if (d->broker_silent && d->failure == BROKER_HAS_EXPIRED)
+                return STALL_CERTIFICATE;
+        return now_ms - d->progress_ms >= d->params.broker_silent_ms ? STALL_NO_PROGRESS : STALL_NONE;
 }
 
 /* --- single replicas --- */
@@ -321,6 +380,9 @@ bool wait_looks_first(const struct drain *d)
         /* A broker without an admin listener cannot report its partitions, so the controller must. */
         bool is_unreported = d->broker_silent && d->failures == 0;
 
+        /* Its partitions are unavailable already, and only a request for the slot has the stop judged. */
+        if (d->broker_silent && d->failure == BROKER_HAS_EXPIRED)
+                return false;
         /* Near the deadline, the other leaders had better move. */
         if (d->params.single == SINGLE_IGNORE || d->hurried)
                 return false;
@@ -406,7 +468,8 @@ void wait_join(struct drain *d, const struct drain_params *p, bool is_service, i
         const struct drain_terms before = d->params.terms;
         bool has_more_time = now_ms + p->deadline_ms > d->deadline_ms || (p->terms.blocks && !before.blocks);
         /* The host has begun to shut down, or the configuration has changed. */
-        bool has_less_time = (before.unlimited && !p->terms.unlimited) || (before.blocks && !p->terms.blocks);
+        bool has_less_time = (before.unlimited && !p->terms.unlimited) ||
+                             (before.blocks && !p->terms.blocks) || (before.elastic && !p->terms.elastic);
         bool overrules = p->overruled && !d->params.overruled;
 
         assert(drain_phase_is_active(d->state) && d->state != DRAIN_UNDOING);
@@ -417,6 +480,8 @@ void wait_join(struct drain *d, const struct drain_params *p, bool is_service, i
         d->params.watched = p->watched;
         d->params.overruled = p->overruled;
         d->params.single = p->single;
+        d->params.keeps_disk = p->keeps_disk;
+        d->params.stops_anyway = p->stops_anyway;
         /* The request that ends a block needs time to reach a controller, but the operator must not wait for
          * the whole budget of one that is known to be missing. */
         if (overrules) {

@@ -26,9 +26,10 @@ struct wait_limits {
 enum wait_bound {
         BOUND_NONE,
         BOUND_PLATFORM, /* a reboot, a pod's termination, or a unit whose timeout cannot be extended */
+        BOUND_POWEROFF, /* a hypervisor or the power key may cut it short */
 };
 
-/* Sets r->terms from the rest of the request. */
+/* Sets r->terms from the rest of the request, and the deadline of a poweroff. */
 void wait_set_terms(const struct wait_limits *l, enum drain_policy policy, enum wait_bound bound,
                     struct stop_request *r);
 /* The terms of a service's stop hook. */
@@ -55,6 +56,29 @@ int64_t wait_eviction_ms(const struct wait_limits *l, bool has_hook);
 /* How long a gate awaits a cluster that does not respond. */
 int64_t wait_no_controller_ms(const struct wait_limits *l);
 
+/* --- an operator's decision that precedes the stop --- */
+
+/* How long --force and a cluster shutdown also apply to the stops that follow. */
+#define WAIT_OVERRIDE_MS 600000
+
+enum override_kind {
+        OVERRIDE_NONE,
+        OVERRIDE_FORCE,
+        OVERRIDE_SHUTDOWN,          /* the cluster has not recorded it */
+        OVERRIDE_RECORDED_SHUTDOWN, /* the cluster's record decides while it can be read */
+};
+
+/* What a sidecar remembers for the case that the cluster cannot. Zeroed: nothing. */
+struct wait_override {
+        enum override_kind kind;
+        int64_t until_ms;
+};
+
+enum override_kind wait_override_now(const struct wait_override *o, int64_t now_ms);
+/* Remembers the decision in @r, or adds the remembered one to it. A service's stop uses it up.
+ * @service_waits: @r joins such a stop. */
+void wait_override_apply(struct wait_override *o, struct stop_request *r, bool service_waits, int64_t now_ms);
+
 /* --- during a drain --- */
 
 /* Sets the deadline and the limit from the drain's parameters. */
@@ -75,6 +99,9 @@ void wait_note_progress(struct drain *d, int64_t now_ms);
 /* Notes how a request to the broker itself has ended. Returns whether the broker is now known to serve no
  * client while its stop waits. */
 bool wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_ms);
+
+/* Whether the drain's next request opens the exits for stops that waiting cannot help. */
+enum stop_stall wait_stall(const struct drain *d, int64_t now_ms);
 
 /* The ruling on what only the client's policy makes a cause: partitions with a single replica. */
 struct ruling wait_own_ruling(const struct drain *d);

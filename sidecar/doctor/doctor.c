@@ -108,6 +108,7 @@ static void judge_queue(struct doctor *d, const json_t *document)
                            queue_from_json(json_object_get(document, "queue")), &d->findings);
         doctor_judge_cluster_shutdown(d->config->broker_kind, json_get_flag(document, "cluster_shutdown"),
                                       &d->findings);
+        doctor_judge_override(json_get_flag(document, "forced"), false, d->config->path, &d->findings);
 }
 
 static void on_examined(const struct controller_result *reply, void *userdata)
@@ -267,6 +268,8 @@ static int on_host_inspected(struct loop *l, int fd, uint32_t events, void *user
         doctor_judge_host(d->config, &d->host, &d->findings);
         if (d->has_fresh)
                 doctor_judge_host(&d->fresh, &d->host, &d->findings); /* the worse result stays */
+        if (d->host.platform == PLATFORM_SYSTEMD)
+                doctor_judge_habits(d->has_fresh ? &d->fresh : d->config, &d->findings);
         if (query_send(d->client, &request, on_local_broker, d, NULL) < 0)
                 on_local_broker(&(struct controller_result){.message = "out of memory"}, d);
         return 0;

@@ -7,13 +7,39 @@ void doctor_judge_cluster_shutdown(enum broker_kind kind, bool in_effect, struct
         if (!in_effect)
                 return;
         findings_add(f, "cluster_shutdown", FINDING_FAILED,
-                     kind == BROKER_KAFKA ? "to end it now, run: stepdown drain --undo"
-                                          : "to end it now, run stepdown drain --undo for each broker that "
-                                            "has requested a stop",
+                     "to call it off, run on any broker's host: stepdown drain --undo",
                      "a cluster shutdown is in effect, so no stop waits; it ends when a stopped broker "
                      "starts again, or %s",
                      kind == BROKER_KAFKA ? "ten minutes after its declaration"
                                           : "when the last lease of the drain slot expires");
+}
+
+void doctor_judge_override(bool forced, bool declared, const char *config_path, struct findings *f)
+{
+        struct reason fix;
+
+        if (!forced && !declared)
+                return;
+        reason_format(&fix, "to take it back, run: stepdown drain --undo%s%s",
+                      config_path[0] ? " --config " : "", config_path);
+        findings_add(
+                f, "override", FINDING_FAILED, fix.text, "%s, so the next stop of this node does not wait",
+                forced ? "an operator has forced a drain" : "a cluster shutdown was declared on this host");
+}
+
+void doctor_judge_habits(const struct sidecar_config *config, struct findings *f)
+{
+        if (config->shutdown_detect)
+                findings_add(f, "shutdown_detection", FINDING_WARNING,
+                             "set shutdown.detect: false, and declare shutdowns with stepdown drain "
+                             "--cluster-shutdown",
+                             "systemctl stop on all hosts at once is taken for a cluster shutdown, even if "
+                             "it is a mistake");
+        if (!config->http_listener[0])
+                findings_add(f, "alerts", FINDING_WARNING,
+                             "set http.listener, scrape its /metrics, and load Stepdown's alert rules",
+                             "nothing exports the metrics for alerts, so a stop that waits or lacks "
+                             "protection may go unnoticed");
 }
 
 static void judge_nodes(const struct host_report *host, const struct stop_facts *together, struct findings *f)

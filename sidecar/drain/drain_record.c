@@ -5,13 +5,18 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
+#include "base/json_get.h"
+#include "base/parse.h"
 #include "base/slog.h"
+#include "base/systemd_jobs.h"
 
 #define PROGRESS_MS  5000
+#define START_MS     300000 /* Kafka can recover its logs for minutes before it rejects a setting */
 #define RECORD_BYTES (1024 * 1024)
 
 struct event {
@@ -20,6 +25,7 @@ struct event {
 };
 
 static const struct event started = {"drain-started", "e65a6138633e42d792b161764de8b4ca", SLOG_INFO};
+static const struct event waiting = {"drain-waiting", "3d6f0c5b8e7a4f21b94c62d0a17e58f3", SLOG_NOTICE};
 static const struct event progress = {"drain-progress", "f85079cc2e1a474e810e7f05488e4f7c", SLOG_INFO};
 static const struct event incomplete = {"drain-incomplete", "96ae9017b12e4e2aad9041a8ccfa8bdb", SLOG_WARNING};
 static const struct event nothing = {"drain-nothing", "126fdaa0ea25484faf0c8eff43bea8a8", SLOG_INFO};
@@ -63,6 +69,13 @@ static void emit(const struct event *e, const struct drain_status *s)
                           });
 }
 
+static bool has_new_cause(const struct drain_record *r, const struct drain_status *s, int64_t now_ms)
+{
+        if (!drain_phase_is_waiting(s->state) || s->ruling.cause == CAUSE_NONE || s->ruling.cause == r->cause)
+                return false;
+        return r->cause == CAUSE_NONE || now_ms - r->cause_ms >= PROGRESS_MS;
+}
+
 void drain_record_change(struct drain_record *r, const struct drain_status *s, enum drain_phase from)
 {
         int64_t now_ms = clock_mono_ms();
@@ -84,6 +97,10 @@ void drain_record_change(struct drain_record *r, const struct drain_status *s, e
                                      SL_STR("gap", stop_gap_name(drain_gap(s->state, s->why, s->ruling.gap))),
                                      SL_STR("why", drain_status_unprotected(s)));
                 emit(endings[s->state], s);
+        } else if (has_new_cause(r, s, now_ms)) {
+                r->cause = s->ruling.cause;
+                r->cause_ms = now_ms;
+                emit(&waiting, s);
         } else if ((s->state == DRAIN_DRAINING || s->state == DRAIN_CONFIRMING) &&
                    s->remaining != r->remaining && now_ms - r->progress_ms >= PROGRESS_MS) {
                 r->progress_ms = now_ms;
@@ -179,19 +196,34 @@ static json_t *no_drain(const char *why)
         return o;
 }
 
-/* The record in @path if this invocation of the unit wrote it, else one that says that there was no drain: a
- * record of an earlier stop must not pass for this one's. */
-static json_t *record_of_this_invocation(const char *path)
+static bool is_of_this_invocation(const json_t *o)
 {
-        const char *invocation = getenv("INVOCATION_ID"), *recorded;
-        json_t *o = read_object(path);
+        const char *invocation = getenv("INVOCATION_ID");
 
-        recorded = json_string_value(json_object_get(o, "invocation_id"));
-        if (o && invocation && recorded && strcmp(invocation, recorded) == 0)
-                return o;
-        json_decref(o);
-        (void)unlink(path); /* it must not stay if ours cannot be written */
-        return no_drain("no_drain");
+        return invocation && json_has_text(o, "invocation_id", invocation);
+}
+
+/* A broker that is killed, or that exits after it has served for a while, has stopped without a drain. */
+static bool start_has_failed(const char *path)
+{
+        const char *result = getenv("SERVICE_RESULT") ?: "success", *code = getenv("EXIT_CODE") ?: "exited";
+        struct systemd_start start;
+        int32_t status = 0;
+        struct stat st;
+
+        if (strcmp(result, "success") == 0)
+                return false;
+        start = systemd_own_start();
+        if (start.known && !start.was_active)
+                return true;
+        /* Without systemd's word, the end of the previous invocation stands in for the start. */
+        if (!start.known)
+                start.age_ms =
+                        stat(path, &st) == 0 ? clock_real_ms() - st.st_mtime * INT64_C(1000) : START_MS;
+        /* A JVM or a shell reports a signal as a status above 128. */
+        if (strcmp(code, "exited") != 0 || parse_int32(getenv("EXIT_STATUS") ?: "", 1, 128, &status) < 0)
+                return false;
+        return start.age_ms < START_MS;
 }
 
 int drain_record_none(const char *path, const char *why)
@@ -201,21 +233,34 @@ int drain_record_none(const char *path, const char *why)
         return o ? replace(path, o) : -ENOMEM;
 }
 
-int drain_record_exit(const char *path)
+static int add_exit(json_t *o)
 {
-        cleanup_with(json_decrefp) json_t *o = record_of_this_invocation(path);
         char now[32];
-        int r;
 
-        if (!o)
-                return -ENOMEM;
         format_time_utc(clock_real_ms(), now);
         if (json_object_set_new(o, "recorded_at", json_string(now)) < 0)
                 return -ENOMEM;
-        r = set_env(o, "service_result", "SERVICE_RESULT");
-        if (r == 0)
-                r = set_env(o, "exit_code", "EXIT_CODE");
-        if (r == 0)
-                r = set_env(o, "exit_status", "EXIT_STATUS");
-        return r < 0 ? r : write_object(path, o);
+        return set_env(o, "service_result", "SERVICE_RESULT") ?: set_env(o, "exit_code", "EXIT_CODE") ?: set_env(o, "exit_status", "EXIT_STATUS");
+}
+
+int drain_record_exit(const char *path)
+{
+        cleanup_with(json_decrefp) json_t *o = read_object(path);
+        bool has_verdict = json_get_text(o, "verdict")[0] && !json_has_text(o, "verdict", "none");
+        json_t *start;
+
+        if (is_of_this_invocation(o))
+                return add_exit(o) ?: write_object(path, o);
+        /* The operator now needs to know how the broker last stopped. */
+        if (has_verdict && start_has_failed(path)) {
+                start = json_object();
+                if (json_object_set_new(o, "failed_start", start) < 0)
+                        return -ENOMEM;
+                return set_env(start, "invocation_id", "INVOCATION_ID") ?: add_exit(start) ?: write_object(path, o);
+        }
+        /* The record of an earlier stop must not pass for this one's, even if that cannot be written. */
+        (void)unlink(path);
+        json_decref(o);
+        o = no_drain("no_drain");
+        return o ? add_exit(o) ?: write_object(path, o) : -ENOMEM;
 }

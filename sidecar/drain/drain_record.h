@@ -7,7 +7,9 @@
 struct drain_record {        /* embed; zeroed */
         int64_t progress_ms; /* when progress was last reported */
         int32_t remaining;
-        bool stalled; /* it was said */
+        bool stalled;          /* it was said */
+        enum stop_cause cause; /* of the wait that was last reported, and when */
+        int64_t cause_ms;
 };
 
 /* Report what changed since @from. Call on every change; progress is reported at most every 5 s. */
@@ -20,5 +22,6 @@ int drain_record_read(const char *path, struct drain_status *ret) must_check;
 /* For a stop whose drain did not begin: verdict "none", and @why. -errno. */
 int drain_record_none(const char *path, const char *why) must_check;
 /* ExecStopPost=: add how the service ended ($SERVICE_RESULT, $EXIT_CODE, $EXIT_STATUS) to the record of this
- * invocation; a stop that had no drain gets a record of its own with verdict "none". -errno. */
+ * invocation; a stop that had no drain gets a record of its own with verdict "none". A start that has failed
+ * is added to the record of the stop before it instead. -errno. */
 int drain_record_exit(const char *path) must_check;

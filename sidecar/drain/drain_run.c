@@ -17,7 +17,6 @@
 
 #define ANY_ENDPOINT (-1)
 #define REFRESH_MS   1000 /* at least, between two looks for the broker's own listener */
-#define OVERRULE_MS  600000
 #define SURVEY_MS    1000 /* how long a survey of the host is reused */
 #define SURVEY_TRIES 3    /* while nothing else delays the stop */
 
@@ -39,8 +38,8 @@ struct drain_run {
         bool assumed;     /* `broker` is a pod's ordinal that the local broker has not confirmed */
         bool identifying; /* this stop waits for the local broker's ID before it requests anything */
         int64_t started_real_ms, ended_real_ms;
-        int64_t before_ms;          /* how long it had gone on when this process took it up */
-        int64_t overruled_until_ms; /* the next stop of the service does not block */
+        int64_t before_ms; /* how long it had gone on when this process took it up */
+        struct wait_override override;
         struct drain_status status;
         char broker_message[256]; /* why the broker itself does not answer */
 
@@ -61,6 +60,7 @@ struct drain_run {
 /* --- what the core asks for --- */
 
 static void on_controller(const struct controller_result *res, void *userdata);
+static void on_withdrawn(const struct controller_result *res, void *userdata);
 static void on_broker(const struct controller_result *res, void *userdata);
 static void on_surveyed(const struct host_report *report, void *userdata);
 
@@ -109,6 +109,8 @@ static struct stop_request next_ask(const struct drain_run *run)
         ask.replace &= d->state == DRAIN_WAITING;
         ask.strict = d->params.unsafe == DRAIN_UNSAFE_REFUSE;
         ask.queues = drain_phase_is_waiting(d->state);
+        ask.stall = wait_stall(d, clock_mono_ms());
+        ask.terms.declines = d->declined != DRAIN_IDLE; /* this undo concerns only the drain itself */
         if (ask.force || !drain_must_force(d, clock_mono_ms()))
                 return ask;
         ask.force = true;
@@ -139,7 +141,7 @@ static int start_controller_call(struct drain_run *run, enum drain_call call)
             clock_mono_ms() - run->surveyed_ms > SURVEY_MS)
                 return start_survey(run);
         return send_request(run, ops[call], run->core.endpoint, call == DRAIN_CALL_LOOK ? NULL : &ask,
-                            on_controller, &run->controller_call);
+                            ask.terms.declines ? on_withdrawn : on_controller, &run->controller_call);
 }
 
 static void cancel_calls(struct drain_run *run)
@@ -176,8 +178,18 @@ static bool perform(struct drain_run *run, const struct drain_effects *fx, struc
 
 static void note_end(struct drain_run *run, enum drain_phase from)
 {
-        if (drain_phase_is_ended(run->core.state) && from != run->core.state)
-                run->ended_real_ms = clock_real_ms();
+        const struct drain *d = &run->core;
+        /* Redpanda has no place for a declaration. */
+        bool is_recorded = d->ruling.gap == GAP_NONE && run->config->broker_kind != BROKER_REDPANDA;
+
+        if (!drain_phase_is_ended(d->state) || from == d->state)
+                return;
+        run->ended_real_ms = clock_real_ms();
+        if (d->state == DRAIN_CLUSTER_STOP && is_recorded && run->override.kind == OVERRIDE_SHUTDOWN)
+                run->override.kind = OVERRIDE_RECORDED_SHUTDOWN;
+        /* Somebody has undone the drain from another host. */
+        if (d->state == DRAIN_LOST || d->state == DRAIN_ABORTED)
+                run->override = (struct wait_override){0};
 }
 
 static void feed(struct drain_run *run, const struct drain_event *event)
@@ -263,6 +275,14 @@ static int learn_endpoint(struct drain_run *run, const char *base)
         return at;
 }
 
+/* The stages of a restart that the holder of the slot has yet to pass. */
+static int stages_left(const char *holder_state)
+{
+        if (strcmp(holder_state, "draining") == 0)
+                return 3;
+        return strcmp(holder_state, "returning") == 0 ? 1 : 2;
+}
+
 static struct progress observe_wait(const struct controller_result *res, const struct forecast *f)
 {
         struct progress p = {
@@ -270,8 +290,7 @@ static struct progress observe_wait(const struct controller_result *res, const s
 
         if (res->slot->held) {
                 p.turn = res->slot->since_ms + res->slot->broker + 1;
-                p.left[PROGRESS_STAGES] = 1 + (strcmp(res->slot->state, "returning") != 0) +
-                                          (strcmp(res->slot->state, "draining") == 0);
+                p.left[PROGRESS_STAGES] = stages_left(res->slot->state);
         }
         if (f->phase != FORECAST_NONE && f->broker < INT32_MAX) {
                 p.awaited = f->broker + 1;
@@ -293,6 +312,19 @@ static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct
                 set_message(run, text.text);
                 run->has_cause = true;
         }
+}
+
+/* The status keeps the reason why the drain has declined. */
+static void on_withdrawn(const struct controller_result *res, void *userdata)
+{
+        struct drain_event ev = {
+                .type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .http_status = res->http_status};
+
+        if (res->error < 0)
+                ev.type = DRAIN_EV_CONTROLLER_FAILED;
+        else if (res->drain)
+                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
+        feed(userdata, &ev);
 }
 
 static void on_controller(const struct controller_result *res, void *userdata)
@@ -402,6 +434,10 @@ static enum broker_failure classify_failure(const struct drain_run *run, int err
                 return BROKER_PORT_CLOSED;
         case -EHOSTDOWN:
                 return BROKER_NOT_LISTED;
+        case DRIVER_CUT_OFF:
+                return BROKER_CUT_OFF;
+        case DRIVER_EXPIRED:
+                return BROKER_HAS_EXPIRED;
         default:
                 return BROKER_MAY_SERVE;
         }
@@ -585,18 +621,22 @@ static int name_drain(struct stop_request *request)
 /* Adds what this process knows to a caller's request. */
 static struct stop_request complete_request(struct drain_run *run, const struct stop_request *given)
 {
+        bool service_waits = run->request.local_stop && drain_phase_is_active(run->core.state);
         struct stop_request r = *given;
 
         wait_complete_terms(&run->config->limits, &r);
         if (!driver_has(run->config->broker_kind, DRIVER_JUDGES_HOSTS))
                 r.host = HOST_STAYS;
-        /* Without a controller, only this process can remember the operator's decision for the stop. */
-        if (r.force || r.cluster_stop)
-                run->overruled_until_ms = clock_mono_ms() + OVERRULE_MS;
-        r.terms.blocks &= clock_mono_ms() >= run->overruled_until_ms;
-        if (r.local_stop || (run->request.local_stop && drain_phase_is_active(run->core.state)))
-                run->overruled_until_ms = 0;
+        wait_override_apply(&run->override, &r, service_waits, clock_mono_ms());
+        if (r.force && !r.reason[0])
+                memcpy(r.reason, run->request.reason, sizeof(r.reason));
         return r;
+}
+
+/* A pod that is deleted may come back with another volume. */
+static bool keeps_disk(const struct stop_request *r)
+{
+        return r->intent == STOP_INTENT_RESTART && !getenv("KUBERNETES_SERVICE_HOST");
 }
 
 /* D1: the drain in progress is the one that is asked for; but it may be asked for with more force now, or
@@ -607,6 +647,7 @@ static void join(struct drain_run *run, const struct stop_request *next)
         struct drain_params params;
 
         stop_request_merge(&run->request, next);
+        run->request.keeps_disk = keeps_disk(&run->request);
         run->status.before_stop |= next->before_stop;
         run->core.ask_anew |=
                 run->request.cluster_stop != before.cluster_stop || run->request.intent != before.intent;
@@ -621,9 +662,10 @@ static void join(struct drain_run *run, const struct stop_request *next)
         }
 }
 
-static void begin(struct drain_run *run, const struct stop_request *request)
+static void begin(struct drain_run *run, const struct stop_request *request, bool in_shutdown)
 {
         run->request = *request;
+        run->request.keeps_disk = keeps_disk(request);
         run->status = (struct drain_status){.controller = -1, .before_stop = request->before_stop};
         run->has_cause = false;
         run->survey = host_survey_free(run->survey);
@@ -635,13 +677,15 @@ static void begin(struct drain_run *run, const struct stop_request *request)
         run->before_ms =
                 request->started_real_ms > 0 ? MAX(clock_real_ms() - run->started_real_ms, INT64_C(0)) : 0;
         sidecar_config_params(run->config, request->deadline_ms, &run->core.params);
-        wait_apply_request(request, run->before_ms, &run->core.params);
+        wait_apply_request(&run->request, run->before_ms, &run->core.params);
+        run->core.params.in_shutdown = in_shutdown;
         drain_run_refresh(run);
         feed(run, &(struct drain_event){.type = DRAIN_EV_START, .epoch = request->epoch});
 }
 
 int drain_run_start(struct drain_run *run, const struct stop_request *request)
 {
+        bool in_shutdown = drain_run_override(run) == OVERRIDE_RECORDED_SHUTDOWN;
         struct stop_request completed;
         int r;
 
@@ -658,7 +702,7 @@ int drain_run_start(struct drain_run *run, const struct stop_request *request)
         }
         r = name_drain(&completed);
         if (r == 0)
-                begin(run, &completed);
+                begin(run, &completed, in_shutdown);
         return r;
 }
 
@@ -676,9 +720,19 @@ void drain_run_undo(struct drain_run *run)
                 run->before_ms = 0;
         /* Only a service whose hook is still waiting stops after an undo. */
         run->status.before_stop &= run->request.local_stop && drain_phase_is_active(run->core.state);
-        run->overruled_until_ms = 0;
+        run->override = (struct wait_override){0};
         run->ended_real_ms = 0;
         feed(run, &(struct drain_event){.type = DRAIN_EV_UNDO});
+}
+
+void drain_run_withdraw(struct drain_run *run)
+{
+        feed(run, &(struct drain_event){.type = DRAIN_EV_WITHDRAW});
+}
+
+enum override_kind drain_run_override(const struct drain_run *run)
+{
+        return wait_override_now(&run->override, clock_mono_ms());
 }
 
 void drain_run_lost(struct drain_run *run)
@@ -688,6 +742,7 @@ void drain_run_lost(struct drain_run *run)
 
 void drain_run_broker_gone(struct drain_run *run)
 {
+        run->override = (struct wait_override){0};
         feed(run, &(struct drain_event){.type = DRAIN_EV_BROKER_GONE});
 }
 
@@ -712,7 +767,10 @@ static void describe(struct drain_run *run, struct drain_status *s)
         if (run->has_cause && s->why == DRAIN_WHY_NONE && run->core.controller_state != CONTROLLER_NONE &&
             (drain_phase_is_active(s->state) || s->state == DRAIN_CLEARED || s->state == DRAIN_DRAINED))
                 return;
-        if (s->why == DRAIN_WHY_BROKER_SILENT)
+        if (s->state == DRAIN_CLUSTER_STOP && s->ruling.gap != GAP_NONE)
+                text_copy(s->message, sizeof(s->message),
+                          "the cluster cannot record the shutdown, so declare it on each host");
+        else if (s->why == DRAIN_WHY_BROKER_SILENT)
                 (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
                                run->broker_message);
         else if ((s->state == DRAIN_DRAINED || s->state == DRAIN_CLEARED) && s->ruling.gap != GAP_NONE)
@@ -766,6 +824,10 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         /* A hook that blocks requests another drain instead. */
         if (d->state == DRAIN_ABORTED && d->params.terms.blocks)
                 s->before_stop = false;
+        if (d->params.terms.declines && drain_phase_is_ended(d->state) &&
+            drain_phase_exit_status(d->state) != 0)
+                s->before_stop = false;
+        s->config_path = run->config->path;
         s->forecast = drain_phase_is_waiting(d->state) && !d->far_back
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)
                               : (struct forecast){.phase = FORECAST_NONE};

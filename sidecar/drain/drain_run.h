@@ -31,6 +31,10 @@ void drain_run_set_broker(struct drain_run *run, int32_t broker);
 int drain_run_start(struct drain_run *run, const struct stop_request *request) must_check;
 /* Of the last drain, with what other callers have added. */
 const struct stop_request *drain_run_request(const struct drain_run *run);
+/* The caller has been interrupted. Undoes the drain if its terms decline. */
+void drain_run_withdraw(struct drain_run *run);
+/* The operator's decision that applies to the next stop. */
+enum override_kind drain_run_override(const struct drain_run *run);
 void drain_run_undo(struct drain_run *run);        /* D2: give leadership back */
 void drain_run_broker_gone(struct drain_run *run); /* its process has ended */
 void drain_run_lost(struct drain_run *run);        /* an ended drain is kept by the controller no longer */

@@ -298,7 +298,7 @@ static void add_unsafe(struct line *l, const struct drain_status *s)
         if (s->blocked_total > 0 || !s->message[0])
                 add(l, "%" PRId32 " partition%s would go offline or below min.insync.replicas",
                     s->blocked_total, s->blocked_total == 1 ? "" : "s");
-        if (s->leaders >= 0)
+        if (s->leaders >= 0 && !s->before_stop)
                 add(l, "; %" PRId32 " leader partition%s left", s->leaders, s->leaders == 1 ? "" : "s");
         add_deadline(l, s);
         if (s->n_blocked > 0)
@@ -320,6 +320,19 @@ static void add_forecast(struct line *l, const struct drain_status *s, const cha
                     s->terms.elastic ? " unless something ahead of it makes progress" : "");
 }
 
+static void add_way_out(struct line *l, const struct drain_status *s)
+{
+        static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._@+-";
+        const char *path = s->config_path ?: "";
+
+        add(l, "to stop anyway: stepdown drain --force --reason TEXT");
+        /* The operator pastes the command into a shell. */
+        if (path[0] && !path[strspn(path, plain)])
+                add(l, " --config %s", path);
+        else if (path[0])
+                add(l, " --config '%s'", strchr(path, '\'') ? "FILE" : path);
+}
+
 static void add_outlook(struct line *l, const struct drain_status *s)
 {
         char queue[FORECAST_TEXT_SIZE];
@@ -327,9 +340,10 @@ static void add_outlook(struct line *l, const struct drain_status *s)
         forecast_queue_text(&s->queue, queue);
         if (queue[0] && drain_phase_is_waiting(s->state))
                 add(l, "; %s", queue);
-        if (s->terms.blocks)
-                add(l, "; deadline.policy is block: repair the cause, or run on this host: stepdown drain "
-                       "--force --reason TEXT");
+        if (s->terms.blocks) {
+                add(l, "; deadline.policy is block; ");
+                add_way_out(l, s);
+        }
 }
 
 /* Does something keep it from ending? What is led with one replica does only if it is waited for (L4). */
@@ -341,6 +355,11 @@ static bool names_blocked(const struct drain_status *s)
 
 static void add_progress(struct line *l, const struct drain_status *s)
 {
+        /* Neither a cause nor the terms of the wait are known before the first response. */
+        if (s->state == DRAIN_REQUESTING && s->failures == 0 && s->remaining == DRAIN_UNKNOWN) {
+                add(l, "Draining: checking whether the broker can stop");
+                return;
+        }
         if (s->remaining == DRAIN_UNKNOWN)
                 add(l, "Draining: waiting for a controller");
         else
@@ -449,8 +468,35 @@ void drain_status_line(const struct drain_status *s, char *out, size_t size)
         add_forecast(&l, s, "; ");
         add_outlook(&l, s);
         for (char *c = out; *c; c++)
-                if (*c == '\n' || *c == '\r')
+                if ((unsigned char)*c < ' ')
                         *c = ' ';
+}
+
+bool drain_status_stop_waits(const struct drain_status *s)
+{
+        bool is_delayed = drain_phase_is_waiting(s->state) || s->failures > 0 || s->terms.blocks;
+        /* That wait ends within seconds. */
+        bool joins_shutdown = s->ruling.cause == CAUSE_SHUTDOWN_SPREADS;
+
+        return s->local_stop && drain_phase_is_active(s->state) && is_delayed && !joins_shutdown;
+}
+
+void drain_status_notice(const struct drain_status *s, char *out, size_t size)
+{
+        struct line l = {.text = out, .size = size};
+        char status[DRAIN_LINE_SIZE];
+
+        drain_status_line(s, status, sizeof(status));
+        out[0] = '\0';
+        if (s->broker >= 0)
+                add(&l, "The stop of node %" PRId32 " waits", s->broker);
+        else
+                add(&l, "The stop of the broker waits");
+        add(&l, ", and Ctrl-C does not cancel it. %s", status);
+        if (!s->terms.blocks) {
+                add(&l, "; ");
+                add_way_out(&l, s);
+        }
 }
 
 void drain_status_live_line(const struct drain_status *s, char *out, size_t size)

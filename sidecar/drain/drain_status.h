@@ -17,7 +17,7 @@
 #include "driver/forecast_core.h"
 #include "core/wait_core.h"
 
-#define DRAIN_LINE_SIZE 1024
+#define DRAIN_LINE_SIZE 1536
 
 struct drain_status {
         char drain_id[DRAIN_TEXT_MAX], reason[DRAIN_TEXT_MAX], requested_by[DRAIN_TEXT_MAX];
@@ -46,6 +46,8 @@ struct drain_status {
         struct blocked_partition blocked[BLOCKED_MAX];
         struct affected_topics affected;
         struct forced_moves forced;
+        const char *config_path; /* for commands that a line advises; not in the JSON. NULL or empty: the
+                                    default */
 };
 
 /* NULL on out of memory. */
@@ -56,7 +58,11 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret) must_check
 /* "Draining: 12 leader partitions remain (deadline in 1498 s), 40.0/s; [orders,3] no_other_in_sync_replica".
  * Always one line of at most @size - 1 bytes. */
 void drain_status_line(const struct drain_status *s, char *out, size_t size);
-/* The same for a terminal: a progress bar and the forecast, if there is one. */
+/* Whether a service's stop waits for a cause that the line names. */
+bool drain_status_stop_waits(const struct drain_status *s);
+/* What the operator who ran systemctl needs to know about such a stop. */
+void drain_status_notice(const struct drain_status *s, char *out, size_t size);
+/* The line for a terminal: a progress bar and the forecast, if there is one. */
 void drain_status_live_line(const struct drain_status *s, char *out, size_t size);
 /* The partitions that cannot move, a line each, with the reason; nothing when there are none. -ENOMEM. */
 int drain_status_print_blocked(const struct drain_status *s, struct buf *out) must_check;

@@ -8,6 +8,7 @@
 
 #include "base/fs.h"
 #include "base/parse.h"
+#include "base/text.h"
 #include "client/command_config.h"
 #include "driver/discovery.h"
 
@@ -160,6 +161,10 @@ const struct config_row sidecar_config_rows[] = {
          .help = "Delay a host shutdown or reboot so that the broker drains while other services still run "
                  "(a logind delay lock, limited by InhibitDelayMaxSec=, default 5 s). A shutdown also drains "
                  "without it."},
+        {"shutdown.detect", CONFIG_BOOL, AT(shutdown_detect), "true", .preset = "false", .reloadable = true,
+         .help = "Take systemctl stop on all brokers within ten seconds for a cluster shutdown, in which no "
+                 "stop waits. If false, a shutdown needs stepdown drain --cluster-shutdown, or a poweroff of "
+                 "all hosts."},
         {"exit.delay", CONFIG_DURATION_MS, AT(exit_delay_ms), "0", .max = DAY_MS,
          .help = "How long to wait for a drain request after SIGTERM. For a sidecar container that receives "
                  "SIGTERM as the broker's preStop hook starts."},
@@ -401,6 +406,8 @@ int sidecar_config_load(const char *path, const char *const *overrides, struct s
         c->filled = outcome.filled;
         if (!c->filled)
                 return r;
+        if (path && strcmp(path, SIDECAR_CONFIG_DEFAULT) != 0)
+                text_copy(c->path, sizeof(c->path), path);
         for (size_t i = 0; i < sidecar_config_n_rows; i++) {
                 c->limits.deadline_is_set |=
                         c->given[i] && sidecar_config_rows[i].offset == AT(limits.deadline_ms);

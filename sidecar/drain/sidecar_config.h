@@ -39,6 +39,7 @@ struct sidecar_config {
         int single_policy;   /* enum single_replica_policy */
         int64_t drained_hold_ms;
         bool shutdown_delay; /* hold logind's delay lock */
+        bool shutdown_detect;
         int64_t exit_delay_ms, doctor_interval_ms, monitor_interval_ms;
         char *gate_listener, *gate_statefulset; /* gate_listener "": no eviction gate */
         char *gate_cert_file, *gate_key_file, *gate_client_ca_file;
@@ -51,8 +52,9 @@ struct sidecar_config {
         char *kubernetes_pod, *kubernetes_api, *kubernetes_credentials; /* kubernetes_pod "": no events */
         int64_t settle_ms, stall_ms, poll_ms, refresh_ms;
         int64_t backoff_min_ms, backoff_max_ms, connect_ms, request_ms;
-        char *token; /* read from admin_token_file by sidecar_config_load(), or NULL */
-        bool filled; /* every member has a value, even if sidecar_config_load() reported problems */
+        char *token;    /* read from admin_token_file by sidecar_config_load(), or NULL */
+        char path[256]; /* of the file; empty if there is none, or it is the default one */
+        bool filled;    /* every member has a value, even if sidecar_config_load() reported problems */
         bool given[SIDECAR_KEYS_MAX]; /* by row: set in the file, the environment or an override */
 };
 

@@ -9,12 +9,13 @@
 #include "driver/query.h"
 
 #define PENDING_MS 1000 /* shorter than any restart, so that the broker is seen while it is down */
+#define WATCH_MS   3000 /* a declared shutdown waits only a little longer for every sidecar to read it */
 
 struct upkeep {
         struct drain_run *run;
         const struct sidecar_config *config;
-        struct loop_timer *timer;
-        struct query *call;
+        struct loop_timer *timer, *watch_timer;
+        struct query *call, *watch_call;
         char *marker; /* exists while a restart is unreported */
         bool restarted, pending;
         struct reason logged;
@@ -45,6 +46,8 @@ static void on_reply(const struct controller_result *reply, void *userdata)
         bool denied = reply->http_status == DRIVER_DENIED;
 
         upkeep_log(reply, &u->logged);
+        if (reply->doc && driver_has(u->config->broker_kind, DRIVER_NEEDS_UPKEEP))
+                loop_timer_arm(u->watch_timer, WATCH_MS, 0);
         if (reply->doc) {
                 u->pending = u->restarted || reply->doc->progress.pending;
                 set_restarted(u, false);
@@ -67,6 +70,26 @@ static int on_timer(struct loop *l, void *userdata)
         return 0;
 }
 
+/* A wrong password must not be tried every few seconds, so after a denial only upkeep resumes the watch. */
+static void on_watched(const struct controller_result *reply, void *userdata)
+{
+        struct upkeep *u = userdata;
+
+        if (reply->error != -EKEYREJECTED && reply->http_status != DRIVER_DENIED)
+                loop_timer_arm(u->watch_timer, WATCH_MS, 0);
+}
+
+static int on_watch_timer(struct loop *l, void *userdata)
+{
+        struct upkeep *u = userdata;
+
+        (void)l;
+        /* A drain and upkeep read the slot themselves, and the next upkeep arms the timer again. */
+        if (!u->call && !u->watch_call && !drain_phase_is_active(drain_run_status(u->run)->state))
+                (void)!drain_run_send(u->run, DRIVER_WATCH, on_watched, u, &u->watch_call);
+        return 0;
+}
+
 void upkeep_restarted(struct upkeep *u)
 {
         if (!driver_has(u->config->broker_kind, DRIVER_SURVIVES_RESTART))
@@ -83,6 +106,7 @@ void upkeep_note_drain(struct upkeep *u, enum drain_phase to)
                 loop_timer_arm(u->timer, 0, 0);
                 return;
         }
+        u->watch_call = query_cancel(u->watch_call);
         /* A late report of the previous restart would end this drain. */
         u->call = query_cancel(u->call);
         set_restarted(u, false);
@@ -98,7 +122,8 @@ int upkeep_new(struct loop *loop, struct drain_run *run, const struct sidecar_co
         *u = (struct upkeep){.run = run, .config = config, .pending = true};
         if (asprintf(&u->marker, "%s/restart-unreported", config->state_dir) < 0)
                 u->marker = NULL;
-        if (!u->marker || loop_add_timer(loop, on_timer, u, &u->timer) < 0) {
+        if (!u->marker || loop_add_timer(loop, on_timer, u, &u->timer) < 0 ||
+            loop_add_timer(loop, on_watch_timer, u, &u->watch_timer) < 0) {
                 (void)upkeep_free(u);
                 return -ENOMEM;
         }
@@ -114,7 +139,9 @@ struct upkeep *upkeep_free(struct upkeep *u)
         if (!u)
                 return NULL;
         (void)query_cancel(u->call);
+        (void)query_cancel(u->watch_call);
         (void)loop_timer_remove(u->timer);
+        (void)loop_timer_remove(u->watch_timer);
         free(u->marker);
         free(u);
         return NULL;

@@ -572,7 +572,7 @@ int document_parse(enum driver_op op, const json_t *json, struct document *ret)
                 read_drain_answer(&r, json, &ret->drain);
         else if (driver_op_is_demotion(op))
                 read_demotion(&r, json, &ret->progress);
-        else if (op == DRIVER_UPKEEP)
+        else if (op == DRIVER_UPKEEP || op == DRIVER_WATCH)
                 ret->progress = (struct progress_doc){.pending = flag(&r, json, "pending"),
                                                       .holder = read_slot(json_object_get(json, "holder"))};
         else if (op == DRIVER_CATCH_UP)

@@ -6,6 +6,8 @@
  * Call everything on the thread of the driver's loop. */
 #pragma once
 
+#include <errno.h>
+
 #include "base/stop_intent.h"
 #include "stop/host_stop_core.h"
 #include "core/wait_core.h"
@@ -49,6 +51,8 @@ enum driver_op {
         DRIVER_DEMOTE, /* `ask` gives the reason and the requester, and in `lease_ms` the duration, or 0 */
         DRIVER_DEMOTE_UNDO,
         DRIVER_DEMOTE_POLL,
+        DRIVER_WATCH, /* with DRIVER_NEEDS_UPKEEP: notice a cluster shutdown. It is cheap, and replies as
+                         upkeep does */
         N_DRIVER_OPS
 };
 
@@ -61,6 +65,10 @@ static inline bool driver_op_is_demotion(enum driver_op op)
 {
         return op == DRIVER_DEMOTE || op == DRIVER_DEMOTE_UNDO || op == DRIVER_DEMOTE_POLL;
 }
+
+/* Errors of DRIVER_OWN_STATUS that say something about the broker, beside those of the network. */
+#define DRIVER_EXPIRED (-EKEYREVOKED) /* its certificate */
+#define DRIVER_CUT_OFF (-ENONET)      /* no route leads to the addresses that used to work */
 
 /* The HTTP statuses of replies. */
 enum driver_status {

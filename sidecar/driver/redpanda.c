@@ -13,15 +13,14 @@
 #include "driver/worker.h"
 
 /* An error from a step that has already stored the reply. */
-#define REPLIED     (-EALREADY)
-#define OVERRIDE_MS 600000 /* how long --force and --cluster-shutdown also apply to the stop that follows */
+#define REPLIED (-EALREADY)
 
 struct redpanda {
         struct loop *loop;
         const atomic_bool *closing;
         struct http_client *http;
         bool seen; /* maintenance mode was on, so finding it off means that another client ended it */
-        int64_t cluster_stop_until_ms, forced_until_ms;
+
         /* The current operation. */
         const struct driver_request *request;
         struct worker_reply *reply;
@@ -279,7 +278,7 @@ static int find_local_broker(struct redpanda *p)
 
 static bool is_forced(const struct redpanda *p)
 {
-        return (p->request->ask && p->request->ask->force) || clock_mono_ms() < p->forced_until_ms;
+        return p->request->ask && p->request->ask->force;
 }
 
 /* Loads the cluster's state, and sets p->ruling and p->risk. */
@@ -389,11 +388,7 @@ static int start_drain(struct redpanda *p)
         int r;
 
         if (ask->cluster_stop)
-                p->cluster_stop_until_ms = clock_mono_ms() + OVERRIDE_MS;
-        if (clock_mono_ms() < p->cluster_stop_until_ms)
                 return respond_drain(p, "cluster_stop", 0, false);
-        if (ask->force && !ask->hurried)
-                p->forced_until_ms = clock_mono_ms() + OVERRIDE_MS;
         r = rule(p);
         if (r == 0 && stops_dead_broker(p))
                 return respond_drain(p, "cleared", 0, false);
@@ -408,7 +403,6 @@ static int undo_drain(struct redpanda *p)
 {
         int r;
 
-        p->cluster_stop_until_ms = p->forced_until_ms = 0;
         r = load_brokers(p);
         if (r == 0 && json_array_size(p->brokers) > 1) /* a single node rejects the request */
                 r = expect_success(p, set_maintenance(p, "DELETE", p->broker));

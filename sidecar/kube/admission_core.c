@@ -324,7 +324,7 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
 /* A reboot has to accept such a layout. The drain of a Kubernetes node can be called off instead. */
 static bool outnumbers_the_rest(const struct admission *a, enum stop_gap gap)
 {
-        return a->host.scope == HOST_GOES_DOWN && gap > GAP_SINGLE_REPLICA;
+        return a->host.scope == HOST_GOES_DOWN && stop_gap_concerns_cluster(gap);
 }
 
 static enum admission_action wait_for_neighbour(struct admission *a)

@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
+#include "driver/kafka/stall_core.h"
+
 #define HISTORY  4 /* drains; a short history keeps the copies cheap */
 #define ATTEMPTS 10
 
@@ -49,6 +51,7 @@ void fake_init(struct fake_kafka *k, enum fake_layout layout)
         k->now_ms = 1000;
         k->controller_skew_ms = k->slot_end = k->n_saved = 0;
         k->slot_unusable = k->slot_replicated = k->settings_unknown = k->quorum_without_times = false;
+        k->slot_listed = k->may_reassign = false;
         k->slot.n_drains = k->slot.n_nodes = k->slot.orders_done = 0;
         k->slot.cluster_stop_ms = 0;
         k->slot.has_orders = false;
@@ -274,9 +277,12 @@ static void view_partitions(const struct fake_kafka *k, struct fake_client *c)
                         c->view.nodes[p->order[r] - 1].replicas++;
                         if (fake_in_isr(p, p->order[r]))
                                 m->replicas[m->n_replicas + m->n_isr++] = p->order[r];
-                        else if (p->leader > 0)
+                        else if (p->leader > 0 && !fake_has_bit(p->lost, p->order[r]))
                                 c->view.nodes[p->order[r] - 1].in_sync = false;
                 }
+                for (int32_t r = 0; p->lost && r < p->n_replicas; r++)
+                        if (fake_has_bit(p->lost, p->order[r]))
+                                m->replicas[m->n_replicas + m->n_isr + m->n_offline++] = p->order[r];
                 c->topics[i] = (struct kafka_topic){.name = topic_names[i],
                                                     .min_isr = 1,
                                                     .partitions = &c->partitions[i],
@@ -299,6 +305,7 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
         v->controller_ms =
                 quorum && !k->quorum_without_times ? FAKE_EPOCH_MS + k->now_ms + k->controller_skew_ms : 0;
         v->n_nodes = k->n_nodes;
+        v->slot_topic = k->slot_listed ? topic_names[0] : NULL;
         for (int32_t id = 1; id <= k->n_nodes; id++) {
                 const struct fake_node *f = &k->now.nodes[id];
                 struct kafka_node *n = &v->nodes[id - 1];
@@ -306,7 +313,8 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
                 n->id = id;
                 n->rack[0] = f->rack;
                 n->registered = f->broker && f->listed;
-                n->responds = n->registered && f->up;
+                n->responds = n->registered && f->up && !f->rejects_logins;
+                n->unreachable = n->registered && f->unreachable;
                 n->voter = quorum && f->voter;
                 n->caught_up = n->voter && f->listed;
                 n->caught_up_ms = n->caught_up ? v->controller_ms : f->caught_up_ms;
@@ -316,15 +324,32 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
         view_partitions(k, c);
 }
 
+static bool has_successors(const struct fake_kafka *k, const struct fake_client *c)
+{
+        fake_for_each_partition (p, &k->now) {
+                bool found = !stall_needs_successor(&c->view, &c->partitions[p - k->now.partitions],
+                                                    c->step.broker, c->ask.keeps_disk);
+
+                for (int32_t r = 0; r < p->n_replicas; r++)
+                        found |= fake_has_bit(p->eligible, p->order[r]) &&
+                                 c->view.nodes[p->order[r] - 1].responds;
+                if (!found)
+                        return false;
+        }
+        return c->view.controller_available;
+}
+
 static void assess(const struct fake_kafka *k, struct fake_client *c)
 {
         for (int32_t i = 0; i < k->now.n_partitions; i++) {
+                c->topics[i].elects_cleanly = !k->now.partitions[i].unclean;
                 c->topics[i].inherits = k->now.partitions[i].min_isr == 0;
                 c->topics[i].min_isr = k->now.partitions[i].min_isr ?: k->now.nodes[c->step.broker].min_isr;
         }
         for (int32_t id = 1; id <= k->n_nodes; id++)
                 c->view.nodes[id - 1].min_isr = c->view.nodes[id - 1].responds ? k->now.nodes[id].min_isr : 0;
         c->view.nodes[c->step.broker - 1].responds &= k->now.nodes[c->step.broker].up;
+        c->step.has_successors = c->ask.stall != STALL_NONE && has_successors(k, c);
         c->step.own.leaders =
                 c->view.nodes[c->step.broker - 1].responds ? fake_leaders(k, c->step.broker) : 0;
 }
@@ -371,6 +396,18 @@ static void read_orders(const struct fake_kafka *k, struct fake_client *c)
         }
 }
 
+/* The new replicas are behind. */
+static enum step_outcome move_slot(struct fake_kafka *k, const struct step *s)
+{
+        struct fake_partition *p = k->now.partitions;
+
+        if (!k->may_reassign)
+                return STEP_DENIED;
+        p->n_replicas = s->n_slot_replicas;
+        memcpy(p->order, s->slot_replicas, (size_t)p->n_replicas * sizeof(*p->order));
+        return STEP_OK;
+}
+
 enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum step_action action)
 {
         switch (action) {
@@ -385,12 +422,16 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
                 copy_slot(&c->slot, &k->slot);
                 c->step.access = SLOT_READ;
                 c->step.slot_end = k->slot_end;
+                c->step.slot_lacks_replica =
+                        k->slot_listed && k->now.partitions->n_isr < k->now.partitions->n_replicas;
                 return STEP_OK;
         case STEP_VIEW:
                 view(k, c);
                 return STEP_OK;
         case STEP_VERIFY:
                 return k->slot_unusable ? STEP_DENIED : STEP_OK;
+        case STEP_REPAIR:
+                return move_slot(k, &c->step);
         case STEP_ASSESS:
                 if (k->settings_unknown)
                         return STEP_FAILED;
@@ -449,4 +490,57 @@ struct step_reply fake_serve(struct fake_kafka *k, struct fake_client *c)
                 }
         }
         return c->step.reply;
+}
+
+/* --- what a stop hook sees --- */
+
+static void describe_wait(const struct step *s, struct drain_event *ev)
+{
+        const struct slot_drain *h = step_rival(s, s->broker) ?: slot_holder(s->slot);
+        bool is_unsafe = !stop_cause_is_slot(ev->ruling.cause);
+
+        ev->http_status = DRIVER_WAIT;
+        ev->ahead.left[PROGRESS_UNSAFE] = is_unsafe && s->judged ? s->check->sum.gate : 0;
+        if (h) {
+                const struct return_progress back = step_return_of(s, h);
+
+                ev->ahead.turn = h->started_ms + h->broker + 1;
+                ev->ahead.awaited = h->broker + 1;
+                ev->ahead.left[PROGRESS_STAGES] = h->left_ms == 0 ? 3 : 1 + step_holder_is_down(s, h);
+                ev->ahead.left[PROGRESS_SETTLING] = back.settle_left_ms;
+                ev->ahead.left[PROGRESS_LEADERS] = back.leaders_owed;
+        }
+}
+
+struct drain_event fake_event_of(const struct step *s)
+{
+        static const enum controller_drain_state states[] = {[STATE_DRAINING] = CONTROLLER_DRAINING,
+                                                             [STATE_INCOMPLETE] = CONTROLLER_INCOMPLETE,
+                                                             [STATE_CLEARED] = CONTROLLER_CLEARED,
+                                                             [STATE_DRAINED] = CONTROLLER_DRAINED,
+                                                             [STATE_CLUSTER_STOP] = CONTROLLER_CLUSTER_STOP};
+        struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
+                                 .ruling = s->reply.ruling,
+                                 .controller = {.remaining = s->remaining, .generation = DRAIN_UNKNOWN}};
+
+        switch (s->reply.kind) {
+        case REPLY_STATE:
+                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
+                ev.http_status = DRIVER_OK;
+                ev.controller.state = states[s->reply.state];
+                break;
+        case REPLY_WAIT:
+                describe_wait(s, &ev);
+                break;
+        case REPLY_REJECT:
+                ev.http_status = DRIVER_DENIED;
+                break;
+        case REPLY_UNKNOWN_NODE:
+                ev.http_status = 404;
+                return ev;
+        default:
+                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
+        }
+        ev.queue = step_queue(s);
+        return ev;
 }

@@ -38,7 +38,9 @@ struct fake_kafka {
         struct fake_state now;
         int64_t now_ms, controller_skew_ms;
         bool slot_unusable;
-        bool slot_replicated;             /* its log is only as available as partition 0 */
+        bool slot_replicated; /* its log is only as available as partition 0 */
+        bool slot_listed;     /* and the view knows that partition as the slot's topic */
+        bool may_reassign;
         bool settings_unknown;            /* STEP_ASSESS fails */
         bool quorum_without_times;        /* as before Kafka 3.3 */
         enum step_outcome election_error; /* of STEP_ELECT; STEP_NOT_DONE: none */
@@ -50,8 +52,8 @@ struct fake_kafka {
 
 struct fake_client {
         int32_t node;
-        int32_t packed[FAKE_PARTITIONS]
-                      [sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS + FAKE_REPLICAS];
+        int32_t packed[FAKE_PARTITIONS][sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS +
+                                        FAKE_REPLICAS + FAKE_REPLICAS];
         int64_t skew_ms; /* of its wall clock */
         struct step_client memory;
         struct driver_request request;
@@ -94,3 +96,5 @@ bool fake_append(struct fake_kafka *k, const struct fake_record *r);
 void fake_acknowledge(const struct fake_kafka *k, struct fake_client *c, bool valid);
 /* Serves c->request without faults, and returns the reply. */
 struct step_reply fake_serve(struct fake_kafka *k, struct fake_client *c);
+/* The event that a stop hook gets for the reply of @s, as from sidecar/driver/kafka/reply.c. */
+struct drain_event fake_event_of(const struct step *s);

@@ -14,6 +14,7 @@
 struct fake_node {
         bool broker, voter;
         bool up, listed;
+        bool unreachable, rejects_logins;
         char rack; /* 0: none */
         int32_t min_isr, starts;
         int64_t caught_up_ms; /* of a voter that is not listed; 0: before the last election */
@@ -22,7 +23,9 @@ struct fake_node {
 struct fake_partition {
         int32_t order[FAKE_REPLICAS], isr[FAKE_REPLICAS];
         int32_t n_replicas, n_isr, leader;
-        int32_t min_isr; /* 0: the default of its leader */
+        int32_t min_isr;        /* 0: the default of its leader */
+        uint8_t lost, eligible; /* a bit per node, in clusters of up to seven */
+        bool unclean;
 };
 
 /* What an observer could see at one instant. */
@@ -41,6 +44,11 @@ struct fake_state {
 static inline bool fake_hosts(const struct fake_partition *p, int32_t node)
 {
         return ids_contain(p->order, p->n_replicas, node);
+}
+
+static inline bool fake_has_bit(uint8_t nodes, int32_t node)
+{
+        return node < 8 && (nodes >> node & 1);
 }
 
 static inline bool fake_in_isr(const struct fake_partition *p, int32_t node)

@@ -22,6 +22,7 @@ static struct drain_params params_of(const struct stop *s)
                                                .blocks = s->limit == LIMIT_BLOCK},
                                      .unsafe = fleet.policy_forces ? DRAIN_UNSAFE_FORCE : DRAIN_UNSAFE_WAIT,
                                      .local = true,
+                                     .stops_anyway = true,
                                      .overruled = s->forced || s->declares};
 }
 

@@ -294,6 +294,9 @@ void judge_prediction(const struct member *m, const struct request *q, struct ru
         /* Exception: a stop that is rejected writes nothing, so it does not find the slot unwritable. */
         if (predicted.cause == CAUSE_SLOT_UNAVAILABLE && decided.decision == RULING_REJECT && !fleet.writable)
                 return;
+        /* Exception: a check has not waited, so it knows of no exit and of no turn by the clock. */
+        if (stop_cause_is_exit(decided.cause) || decided.cause == CAUSE_SLOTLESS_PEER)
+                return;
         fleet.counts[COUNT_PREDICTED]++;
         expect(m, predicted.decision == decided.decision, "a prediction differs from the decision");
         expect(m, decided.decision != RULING_GO || predicted.gap == decided.gap,

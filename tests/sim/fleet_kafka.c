@@ -90,57 +90,6 @@ static struct ruling decision_of(const struct step_reply *r)
         return r->ruling;
 }
 
-static void describe_wait(const struct step *s, struct drain_event *ev)
-{
-        const struct slot_drain *h = step_rival(s, s->broker) ?: slot_holder(s->slot);
-        bool is_unsafe = !stop_cause_is_slot(ev->ruling.cause);
-
-        ev->http_status = DRIVER_WAIT;
-        ev->ahead.left[PROGRESS_UNSAFE] = is_unsafe && s->judged ? s->check->sum.gate : 0;
-        if (h) {
-                const struct return_progress back = step_return_of(s, h);
-
-                ev->ahead.turn = h->started_ms + h->broker + 1;
-                ev->ahead.awaited = h->broker + 1;
-                ev->ahead.left[PROGRESS_STAGES] = h->left_ms == 0 ? 3 : 1 + step_holder_is_down(s, h);
-                ev->ahead.left[PROGRESS_SETTLING] = back.settle_left_ms;
-                ev->ahead.left[PROGRESS_LEADERS] = back.leaders_owed;
-        }
-}
-
-static struct drain_event event_of(const struct step *s)
-{
-        static const enum controller_drain_state states[] = {[STATE_DRAINING] = CONTROLLER_DRAINING,
-                                                             [STATE_INCOMPLETE] = CONTROLLER_INCOMPLETE,
-                                                             [STATE_CLEARED] = CONTROLLER_CLEARED,
-                                                             [STATE_DRAINED] = CONTROLLER_DRAINED,
-                                                             [STATE_CLUSTER_STOP] = CONTROLLER_CLUSTER_STOP};
-        struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_REFUSAL,
-                                 .ruling = s->reply.ruling,
-                                 .controller = {.remaining = s->remaining, .generation = DRAIN_UNKNOWN}};
-
-        switch (s->reply.kind) {
-        case REPLY_STATE:
-                ev.type = DRAIN_EV_CONTROLLER_ANSWER;
-                ev.http_status = DRIVER_OK;
-                ev.controller.state = states[s->reply.state];
-                break;
-        case REPLY_WAIT:
-                describe_wait(s, &ev);
-                break;
-        case REPLY_REJECT:
-                ev.http_status = DRIVER_DENIED;
-                break;
-        case REPLY_UNKNOWN_NODE:
-                ev.http_status = 404;
-                return ev;
-        default:
-                return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
-        }
-        ev.queue = step_queue(s);
-        return ev;
-}
-
 static struct drain_event respond(struct member *m, const struct request *q)
 {
         struct fake_client *c = &clients[m->id];
@@ -156,7 +105,7 @@ static struct drain_event respond(struct member *m, const struct request *q)
                 k->now_ms -= 10;
         }
         if (!fleet.has_broker && !m->stop.declares &&
-            k->now_ms >= MAX(c->memory.seen_stop_until_ms, c->memory.declared_stop_until_ms))
+            !step_cluster_stops(&(struct step){.client = &c->memory, .now_ms = k->now_ms}))
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED};
         c->ask = (struct stop_request){.deadline_ms = q->left_ms,
                                        .replace = q->replace,
@@ -165,6 +114,8 @@ static struct drain_event respond(struct member *m, const struct request *q)
                                        .hurried = q->hurried,
                                        .before_stop = true,
                                        .queues = q->queues,
+                                       .stall = wait_stall(&m->stop.core, fleet.now_ms),
+                                       .keeps_disk = m->stop.intent == STOP_INTENT_RESTART,
                                        .intent = m->stop.intent};
         memcpy(c->ask.drain_id, m->stop.id, sizeof(m->stop.id));
         c->request = (struct driver_request){.op = q->call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START
@@ -176,7 +127,7 @@ static struct drain_event respond(struct member *m, const struct request *q)
         /* While leaders move, there is no decision yet. */
         if (predicts && later.cause == predicted.cause && decision_of(&reply).decision != RULING_NONE)
                 judge_prediction(m, q, predicted, decision_of(&reply));
-        return event_of(&c->step);
+        return fake_event_of(&c->step);
 }
 
 const struct backend kafka_backend = {reset, tick, respond};

@@ -674,7 +674,7 @@ static void check_recovery(void)
                                              sizeof(sim.initial.partitions->order)) == 0,
                        "a replica order is not restored");
         /* A cluster shutdown and the places of vanished waiters end by themselves. */
-        k->now_ms += STEP_OVERRIDE_MS + 2 * FAKE_LEASE_MS;
+        k->now_ms += WAIT_OVERRIDE_MS + 2 * FAKE_LEASE_MS;
         a->client.memory.drain_on_stop = false;
         request_stop(a, true, false);
         prepare_request(a);

@@ -303,10 +303,12 @@ static void a_slow_clock_does_not_extend_a_cluster_shutdown(void **state)
         (void)state;
         given(FAKE_ZOOKEEPER);
         options.cluster_stop = true;
+        assert_int_equal(stop(1).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
+        kafka.now_ms += 5000;
         assert_int_equal(stop(1).state, STATE_CLUSTER_STOP);
         options.cluster_stop = false;
         assert_int_equal(stop(2).state, STATE_CLUSTER_STOP);
-        kafka.now_ms += STEP_OVERRIDE_MS;
+        kafka.now_ms += WAIT_OVERRIDE_MS;
         clients[3].skew_ms = -TWENTY_MINUTES_MS;
         assert_cleared(stop(3), GAP_NONE);
 }

@@ -153,7 +153,8 @@ static void answer_check(struct controller *c, const struct ctx_broker *b, struc
                                      .controller_id = c->o.broker_id,
                                      .controller_epoch = c->epoch,
                                      .zookeeper_available = zk_lease_valid(c->zk),
-                                     .drain = drain_state_shown(c, b)};
+                                     .drain = drain_state_shown(c, b),
+                                     .forced = b->drain && b->drain->overruled};
         const struct znode_drain *past;
         size_t n;
 

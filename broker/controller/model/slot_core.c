@@ -578,14 +578,18 @@ static bool undo_waiting(struct znode_slot *s, int32_t broker, const char *note,
 bool slot_undo(struct znode_slot *s, int32_t broker, const char *note, const struct slot_now *now)
 {
         bool waited = undo_waiting(s, broker, note, now);
-        struct slot_holder *h = slot_holder_of(s, broker);
+        bool calls_off = s->cluster_stop, changed = waited || calls_off;
 
-        if (!h || h->state != SLOT_DRAINING)
-                return waited;
-        note_end(s, h, SLOT_END_UNDONE, note, now);
-        (void)set_holder_state(h, SLOT_RETURNING, now);
-        h->undone = true;
-        return true;
+        /* One undo calls a cluster shutdown off for every broker that still runs. */
+        for (struct slot_holder *h = s->holders; h < s->holders + s->n_holders; h++) {
+                if (h->state != SLOT_DRAINING || (h->broker != broker && !calls_off))
+                        continue;
+                note_end(s, h, SLOT_END_UNDONE, note, now);
+                (void)set_holder_state(h, SLOT_RETURNING, now);
+                h->undone = changed = true;
+        }
+        s->cluster_stop = false;
+        return changed;
 }
 
 /* --- another controller's slot --- */

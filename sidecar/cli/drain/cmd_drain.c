@@ -1,6 +1,7 @@
 /* `stepdown drain`: for people, and what ExecStop= and preStop run. */
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +9,6 @@
 
 #include "base/parse.h"
 #include "base/slog.h"
-#include "base/systemd_jobs.h"
 #include "base/text.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
@@ -19,6 +19,7 @@
 #include "cli/common/terminal.h"
 #include "cli/common/verbs.h"
 #include "cli/drain/stop_subject.h"
+#include "cli/drain/waiting_unit.h"
 #include "drain/drain_record.h"
 #include "drain/notify.h"
 #include "drain/sidecar_config.h"
@@ -227,6 +228,10 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                             .before_stop = by_systemd || o->before_stop,
                             .local_stop = by_systemd,
                             .main_pid = o->subject.pid},
+                .restart = o->restart,
+                .config_path = by_systemd && !o->target.endpoints && !o->target.bootstrap
+                                       ? target_file(&o->target, TARGET_HOOK)
+                                       : NULL,
                 .undo = o->undo,
                 .wait = o->wait,
                 .live = !by_systemd && !o->json && terminal_is_live(STDERR_FILENO),
@@ -291,51 +296,22 @@ static bool goes_on(const struct drain_status *st)
         return st->state == DRAIN_SKIPPED || (st->state == DRAIN_INCOMPLETE && st->initial != DRAIN_UNKNOWN);
 }
 
-static bool has_hard_limit(const struct options *o, struct systemd_jobs jobs)
-{
-        if (!under_exec_stop())
-                return o->before_stop &&
-                       (getenv("KUBERNETES_SERVICE_HOST") || getenv("TERMINATION_GRACE_PERIOD_SECONDS"));
-        /* Without the socket, the hook cannot extend the unit's TimeoutStopSec=. */
-        return jobs.host_goes_down || (getenv("INVOCATION_ID") && !getenv("NOTIFY_SOCKET"));
-}
-
-static enum stop_intent intent_of(const struct options *o, struct systemd_jobs jobs)
-{
-        if (o->restart || jobs.restarts)
-                return STOP_INTENT_RESTART;
-        /* Without --wait no stop follows directly, and a loop over all brokers is not a cluster shutdown. */
-        return o->wait || o->cluster_shutdown ? STOP_INTENT_STOP : STOP_INTENT_UNDECIDED;
-}
-
-static enum host_scope host_scope_of(const struct options *o, const struct sidecar_config *config,
-                                     struct systemd_jobs jobs)
+static enum host_scope host_scope_of(const struct options *o, const struct sidecar_config *config)
 {
         bool is_local = o->broker < 0 || o->broker == config->broker_id;
         bool may_precede_reboot = o->wait && o->restart && o->before_stop && !under_exec_stop();
 
-        if (jobs.host_goes_down)
-                return HOST_GOES_DOWN;
         return is_local && may_precede_reboot ? HOST_MAY_GO_DOWN : HOST_STAYS;
 }
 
 static int do_drain(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
 {
         struct drain_session_options session;
-        struct systemd_jobs jobs = {0};
         bool by_sidecar;
         int r;
 
         fill_session(o, config, &session);
-        if (session.request.local_stop) {
-                notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
-                jobs = systemd_pending_jobs();
-        }
-        session.request.intent = intent_of(o, jobs);
-        session.request.host = host_scope_of(o, config, jobs);
-        if (!o->undo)
-                wait_set_terms(&config->limits, o->wait ? config->deadline_policy : DRAIN_PROCEED,
-                               has_hard_limit(o, jobs) ? BOUND_PLATFORM : BOUND_NONE, &session.request);
+        session.request.host = host_scope_of(o, config);
         if (!session.request.local_stop)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
         r = drain_session_run(&session, config, st, &by_sidecar);
@@ -510,15 +486,26 @@ static void bypass_foreign_sidecar(struct options *o, struct target *t)
         free(TAKE_PTR(t->config.state_dir));
 }
 
+static bool names_nothing(const struct options *o)
+{
+        bool names_cluster = o->target.endpoints || o->target.bootstrap || getenv("STEPDOWN_ENDPOINTS") ||
+                             getenv("STEPDOWN_BOOTSTRAP");
+
+        return o->broker < 0 && !o->socket && !o->target.config && !names_cluster && !under_exec_stop();
+}
+
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
         cleanup_with(target_done) struct target t = {0};
         struct options o = {.broker = -1};
+        char found[PATH_MAX];
         int n_args, r;
 
         if (!cli_begin(self, argc, argv, &o, &n_args, &r))
                 return r;
         if (check_usage(&o, n_args) < 0)
+                return CLI_USAGE;
+        if ((o.force || o.status) && names_nothing(&o) && waiting_unit_find(found, &o.target.config) < 0)
                 return CLI_USAGE;
         if (under_exec_stop() && !o.record_exit && !o.status && !o.undo)
                 o.subject = stop_subject_find();
@@ -554,10 +541,15 @@ const struct cli_verb cli_verb_drain = {
                    "unit's\n"
                    "status, extends the stop timeout while the drain makes progress, and exits immediately "
                    "on SIGTERM\n"
-                   "or when the main process exits.",
+                   "or when the main process exits. With deadline.policy: block, an unsafe stop waits until "
+                   "it is safe or\n"
+                   "forced. With --wait --restart --before-stop, a drain that fails is undone.",
         .examples = "stepdown drain 2 --wait --reason 'new disk'  # before maintenance\n"
                     "stepdown drain 2 --undo                      # let it lead again\n"
-                    "stepdown drain --status                      # why does this stop wait?",
+                    "stepdown drain --status                      # why does this stop wait?\n"
+                    "stepdown drain --force --reason TEXT         # stop anyway\n"
+                    "stepdown drain --wait --restart --before-stop --deadline 10min &&\n"
+                    "    systemctl restart kafka                  # restart safely, or fail",
         .sections = sections,
         .options = options,
         .n_options = ARRAY_SIZE(options),

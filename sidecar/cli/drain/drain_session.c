@@ -7,22 +7,25 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/process.h"
 #include "base/signals.h"
 #include "base/slog.h"
-#include "base/systemd_jobs.h"
 #include "cli/common/terminal.h"
+#include "cli/drain/stop_terms.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
 #include "io/json_lines.h"
 #include "drain/notify.h"
+#include "drain/terminals.h"
 
 #define SILENCE_MS    3500 /* the sidecar speaks every second */
 #define ASK_AGAIN_MS  200
 #define PROGRESS_MS   5000
+#define ANNOUNCE_MS   5000 /* an ordinary stop is over by then */
 #define REVIEW_MS     5000
 #define LINE_BYTES    (256 * 1024)
 #define REQUEST_BYTES 8192
@@ -30,6 +33,9 @@
 struct session {
         const struct drain_session_options *o;
         const struct sidecar_config *config;
+        struct sidecar_config *reloaded; /* `config` if the file has changed during the wait; or NULL */
+        struct stat config_file;
+        struct systemd_jobs jobs;
         struct stop_request request;
         struct drain_params params;
         struct loop *loop;
@@ -44,7 +50,7 @@ struct session {
         struct drain_status last;
         struct drain_record record;
         int error;
-        bool over;
+        bool over, announced, withdraws;
         bool sidecar_may_return; /* it was absent or has exited; it has not failed a request */
         bool starts_again;       /* the last drain was cancelled, and the next one is not requested yet */
         int64_t limited_real_ms; /* when the host began to shut down during the wait; 0: it has not */
@@ -107,6 +113,8 @@ static void see(struct session *s, const struct drain_status *st)
         if (s->over)
                 return;
         s->last = *st;
+        s->last.config_path = s->config->path;
+        st = &s->last;
         drain_record_change(&s->record, st, from);
         show_progress(s, st);
         if (s->request.local_stop && st->state != from)
@@ -126,7 +134,7 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
 
         if (drain_phase_is_ended(st.state) && !s->starts_again)
                 return;
-        st.before_stop |= s->request.before_stop && !s->o->undo;
+        st.before_stop |= s->request.before_stop && !s->o->undo && !s->request.terms.declines;
         st.terms.blocks = false;
         st.state = verdict;
         st.why = why;
@@ -217,6 +225,8 @@ static json_t *request_json(const struct session *s, const char *op)
  * which renews its lease. */
 static const char *drain_op(const struct session *s)
 {
+        if (s->request.terms.declines)
+                return "drain-or-decline";
         if (s->request.host == HOST_GOES_DOWN)
                 return "drain-with-host";
         if (s->params.terms.blocks)
@@ -224,10 +234,19 @@ static const char *drain_op(const struct session *s)
         return s->request.intent == STOP_INTENT_RESTART && s->o->wait ? "drain-with-intent" : "drain";
 }
 
+static void tell_sidecar(struct session *s, const char *op)
+{
+        cleanup_with(json_decrefp) json_t *request = request_json(s, op);
+
+        if (!request || json_conn_send(s->sidecar, request) < 0)
+                go_direct(s, "cannot send the request to the sidecar");
+        else
+                loop_timer_arm(s->silence, SILENCE_MS, 0);
+}
+
 static int on_again(struct loop *l, void *userdata)
 {
         struct session *s = userdata;
-        cleanup_with(json_decrefp) json_t *request = NULL;
 
         (void)l;
         if (!s->over && s->run) {
@@ -235,13 +254,8 @@ static int on_again(struct loop *l, void *userdata)
                 if (s->error < 0)
                         leave(s);
         }
-        if (s->over || !s->sidecar)
-                return 0;
-        request = request_json(s, drain_op(s));
-        if (!request || json_conn_send(s->sidecar, request) < 0)
-                go_direct(s, "cannot send the request to the sidecar");
-        else
-                loop_timer_arm(s->silence, SILENCE_MS, 0);
+        if (!s->over && s->sidecar)
+                tell_sidecar(s, drain_op(s));
         return 0;
 }
 
@@ -296,6 +310,8 @@ static int start_direct(struct session *s)
 
 static void go_direct(struct session *s, const char *why)
 {
+        if (s->withdraws)
+                see_verdict(s, DRAIN_SKIPPED, DRAIN_WHY_TERMINATED);
         if (s->over || s->run)
                 return;
         loop_timer_disarm(s->silence);
@@ -318,6 +334,11 @@ static int on_tick(struct loop *l, void *userdata)
                 s->last = *drain_run_status(s->run);
         if (s->request.local_stop)
                 notify_drain(&s->last);
+        if (!s->announced && clock_mono_ms() - s->started_ms >= ANNOUNCE_MS && getenv("INVOCATION_ID") &&
+            !s->jobs.host_goes_down && drain_status_stop_waits(&s->last)) {
+                terminals_announce_wait(&s->last);
+                s->announced = true;
+        }
         show_progress(s, &s->last);
         return 0;
 }
@@ -333,17 +354,78 @@ static void arm_watchdog(struct session *s)
                 loop_timer_arm(s->deadline, limit_ms, 0);
 }
 
-static void note_host_shutdown(struct session *s)
+static void set_terms(struct session *s)
 {
-        s->request.host = HOST_GOES_DOWN;
-        if (drain_terms_are_open(s->params.terms)) {
-                s->request.terms.unlimited = s->request.terms.blocks = false;
-                s->params.terms = s->request.terms;
+        s->request = stop_terms_apply(s->o, s->config, s->jobs);
+        sidecar_config_params(s->config, s->request.deadline_ms, &s->params);
+        s->params.terms = s->request.terms;
+}
+
+/* Requests the drain again, for a new job or configuration. */
+static void renew_terms(struct session *s)
+{
+        bool was_open = drain_terms_are_open(s->params.terms);
+
+        set_terms(s);
+        /* A limit counts from the moment that it has begun to apply. */
+        if (was_open && !drain_terms_are_open(s->params.terms)) {
                 s->started_ms = clock_mono_ms();
                 s->limited_real_ms = clock_real_ms();
-                arm_watchdog(s);
         }
+        if (was_open || drain_terms_are_open(s->params.terms))
+                arm_watchdog(s);
         ask_again_later(s);
+}
+
+static bool jobs_have_changed(struct session *s)
+{
+        /* A host's shutdown is not called off, and D-Bus stops with it. */
+        const struct systemd_jobs now = s->jobs.host_goes_down ? s->jobs : systemd_pending_jobs();
+
+        if (!now.known || (now.restarts == s->jobs.restarts && now.host_goes_down == s->jobs.host_goes_down))
+                return false;
+        s->jobs = now;
+        return true;
+}
+
+static struct sidecar_config *config_free(struct sidecar_config *c)
+{
+        if (c)
+                sidecar_config_done(c);
+        free(c);
+        return NULL;
+}
+
+/* A file that is invalid, or is being written, leaves everything as it is. */
+static bool config_has_changed(struct session *s)
+{
+        struct sidecar_config *fresh, *old = s->reloaded;
+        struct stat st;
+
+        if (!s->o->config_path || stat(s->o->config_path, &st) < 0)
+                return false;
+        if (st.st_ino == s->config_file.st_ino &&
+            memcmp(&st.st_mtim, &s->config_file.st_mtim, sizeof(st.st_mtim)) == 0)
+                return false;
+        fresh = calloc(1, sizeof(*fresh));
+        if (!fresh || sidecar_config_load(s->o->config_path, NULL, fresh, NULL) < 0 ||
+            fresh->broker_kind != s->config->broker_kind) {
+                (void)config_free(fresh);
+                return false;
+        }
+        slog_notice("reloaded", "the configuration has changed during the wait");
+        s->config_file = st;
+        s->config = s->reloaded = fresh;
+        s->last.config_path = fresh->path;
+        if (s->sidecar) {
+                tell_sidecar(s, "reload");
+        } else if (s->run) { /* it refers to the old one */
+                s->error = start_direct(s);
+                if (s->error < 0)
+                        leave(s);
+        }
+        (void)config_free(old);
+        return true;
 }
 
 /* A wait must notice what has changed since it began. */
@@ -351,18 +433,21 @@ static int on_review(struct loop *l, void *userdata)
 {
         int64_t began_ms = clock_mono_ms();
         struct session *s = userdata;
+        bool has_new_job = s->request.local_stop && jobs_have_changed(s);
+        bool needs_sidecar = s->last.terms.blocks || s->reloaded;
 
         (void)l;
-        if (s->request.local_stop && systemd_pending_jobs().host_goes_down) {
-                note_host_shutdown(s);
+        loop_timer_arm(s->review, REVIEW_MS, 0);
+        if (config_has_changed(s) || has_new_job) {
+                renew_terms(s);
                 return 0;
         }
-        loop_timer_arm(s->review, REVIEW_MS, 0);
         /* The query may have taken longer than the sidecar is allowed to be silent. */
         if (clock_mono_ms() - began_ms > ASK_AGAIN_MS && s->sidecar && !s->starts_again)
                 loop_timer_arm(s->silence, SILENCE_MS, 0);
         /* Only the sidecar exports the metric for the alert, and accepts --force without a controller. */
-        if (s->run && s->last.terms.blocks && s->sidecar_may_return && ask_sidecar(s, drain_op(s)) == 0) {
+        if (s->run && needs_sidecar && !s->withdraws && s->sidecar_may_return &&
+            ask_sidecar(s, drain_op(s)) == 0) {
                 s->run = drain_run_free(s->run);
                 s->sidecar_may_return = false;
         }
@@ -386,8 +471,22 @@ static int on_deadline(struct loop *l, void *userdata)
  */
 static void on_signal(int signo, void *userdata)
 {
+        struct session *s = userdata;
+        /* A service or another operator may have joined the drain, which then is not ours to undo. */
+        bool is_ours = s->request.terms.declines && (s->last.terms.declines || s->last.state == DRAIN_IDLE);
+
         (void)signo;
-        see_verdict(userdata, DRAIN_SKIPPED, DRAIN_WHY_TERMINATED);
+        if (!is_ours || s->withdraws) {
+                see_verdict(s, DRAIN_SKIPPED, DRAIN_WHY_TERMINATED);
+                return;
+        }
+        s->withdraws = true;
+        loop_timer_disarm(s->again);
+        loop_timer_arm(s->deadline, wait_watchdog_ms(&s->params, true), 0);
+        if (s->run)
+                drain_run_withdraw(s->run);
+        else
+                tell_sidecar(s, "withdraw");
 }
 
 static int on_main_exit(struct loop *l, int fd, uint32_t events, void *userdata)
@@ -434,6 +533,7 @@ static void session_done(struct session *s)
 {
         (void)json_conn_free(s->sidecar);
         (void)drain_run_free(s->run);
+        (void)config_free(s->reloaded);
         (void)signals_free(s->signals);
         (void)loop_fd_remove(s->main_process);
         (void)loop_free(s->loop);
@@ -447,28 +547,27 @@ static void clear_status(struct drain_status *st, int32_t broker)
 }
 
 static void session_init(struct session *s, const struct drain_session_options *o,
-                         const struct sidecar_config *config)
+                         const struct sidecar_config *config, struct systemd_jobs jobs)
 {
         *s = (struct session){
                 .o = o,
-                .request = o->request,
                 .config = config,
+                .jobs = jobs,
                 .pid_fd = -1,
                 .started_ms = clock_mono_ms(),
         };
         clear_status(&s->last, o->broker >= 0 || o->named ? o->broker : config->broker_id);
-        s->last.intent = o->request.intent;
-        sidecar_config_params(config, o->request.deadline_ms, &s->params);
-        s->params.terms = o->request.terms;
+        set_terms(s);
+        s->last.intent = s->request.intent;
 }
 
 static int wait_for_verdict(struct session *s)
 {
-        bool host_may_follow = s->request.local_stop && !s->o->undo && s->request.host != HOST_GOES_DOWN;
+        bool may_change = s->request.local_stop && !s->o->undo && s->request.host != HOST_GOES_DOWN;
         int r;
 
         loop_timer_arm(s->tick, 0, NOTIFY_PERIOD_MS);
-        if (drain_terms_are_open(s->params.terms) || host_may_follow)
+        if (drain_terms_are_open(s->params.terms) || may_change)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
         arm_watchdog(s);
         r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
@@ -490,7 +589,11 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
 
         if (!s)
                 return -ENOMEM;
-        session_init(s, o, config);
+        if (o->request.local_stop)
+                notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
+        session_init(s, o, config, o->request.local_stop ? systemd_pending_jobs() : (struct systemd_jobs){0});
+        if (o->config_path)
+                (void)stat(o->config_path, &s->config_file); /* otherwise the first review reads it */
         r = set_up(s);
         if (r == 0)
                 /* A closed terminal ends the wait. Under systemd there is none, and SIGHUP asks a service to
@@ -508,6 +611,7 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
                 (void)fputs("\r\033[K", stderr);
         if (r == 0) {
                 *ret = s->last;
+                ret->config_path = config->path;
                 *ret_by_sidecar = s->sidecar != NULL;
         }
         session_done(s);
@@ -602,7 +706,7 @@ int drain_session_status(const struct drain_session_options *o, const struct sid
 
         if (!s)
                 return -ENOMEM;
-        session_init(s, o, config);
+        session_init(s, o, config, (struct systemd_jobs){0});
         r = status_by_sidecar(s);
         known = r == 0;
         *ret = s->last;
@@ -612,6 +716,7 @@ int drain_session_status(const struct drain_session_options *o, const struct sid
                 if (r == 0 || !known)
                         *ret = s->last;
         }
+        ret->config_path = config->path;
         session_done(s);
         return known ? 0 : r;
 }

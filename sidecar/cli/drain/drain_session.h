@@ -11,12 +11,15 @@
 struct drain_session_options {
         int32_t broker; /* -1: the configured one */
         bool named;     /* without one, and without a sidecar that knows its own: refuse with -EDESTADDRREQ */
-        const char *socket;          /* of the sidecar; "": do not ask it */
-        struct stop_request request; /* with `local_stop`, systemd and the journal get the status */
-        bool undo;                   /* undo instead of drain */
-        bool wait;                   /* else: leave as soon as the drain is accepted or has to wait */
-        bool live;                   /* a progress line on the terminal */
-        bool progress_lines;         /* without a terminal: periodic lines on stderr */
+        const char *socket; /* of the sidecar; "": do not ask it */
+        struct stop_request
+                request;         /* without intent and terms; with `local_stop`, systemd gets the status */
+        bool restart;            /* the caller has said that the broker starts again */
+        const char *config_path; /* a service's stop follows the changes of this file; may be NULL */
+        bool undo;               /* undo instead of drain */
+        bool wait;               /* else: leave as soon as the drain is accepted or has to wait */
+        bool live;               /* a progress line on the terminal */
+        bool progress_lines;     /* without a terminal: periodic lines on stderr */
 };
 
 /* 0 and the last status, or -errno when nothing could even be tried. *ret_by_sidecar: the sidecar runs the

@@ -162,18 +162,20 @@ static int carry_out(const struct options *o, const struct plan *p, const struct
 /* Reloading a unit with other stop commands would make systemd lose the one that is running. */
 static bool is_stopping(const json_t *unit, struct reason *why)
 {
-        reason_format(why, "%s is stopping; retry when it has stopped or restarted",
+        reason_format(why,
+                      "%s is stopping, so its unit files cannot change; retry when it has stopped or "
+                      "restarted. To end its wait: stepdown drain --force --reason TEXT",
                       json_get_text(unit, "Id"));
         return json_has_text(unit, "ActiveState", "deactivating");
 }
 
-/* The stop may be waiting for just that. */
-static bool only_renews_login(const struct plan *p, const struct kafka_host *host)
+/* A stop that waits may need new settings or credentials, and they need no reload. */
+static bool needs_reload(const struct plan *p, const struct kafka_host *host)
 {
         struct install_steps steps;
 
         install_compare(p, host, &steps);
-        return steps.files[FILE_CLIENT] == ACTION_UPDATE && !steps.files[FILE_CONFIG] && !steps.reload;
+        return steps.reload;
 }
 
 static int run_remove(const struct options *o)
@@ -222,7 +224,7 @@ static int run_protect(const struct options *o, json_t *given)
                         CLI_FAILED,
                         &(struct reason){"the stop hook is not installed in " STEPDOWN_LIBEXECDIR
                                          "/stepdown; install Stepdown first (docs/operating/install.md)"});
-        if (is_stopping(host.unit, &why) && !only_renews_login(&plan, &host))
+        if (is_stopping(host.unit, &why) && needs_reload(&plan, &host))
                 return fail(CLI_INCOMPLETE, &why);
         text_copy(path, sizeof(path), json_get_text(host.own.command, "properties"));
         printf("%s runs a Kafka %s with %s\n", plan.names.unit,

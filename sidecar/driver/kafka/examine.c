@@ -209,9 +209,28 @@ static int32_t count_brokers(const struct kafka_view *v)
 static void examine_slot_replicas(struct exam *e, struct finding *f)
 {
         const struct kafka_view *v = e->step->view;
-        const struct kafka_partition *p = view_partition(v, wire_str(e->k->topic), 0);
+        const struct kafka_partition *p = view_slot_partition(v);
+        const struct kafka_node *retired = NULL;
 
-        if (p && p->m->n_replicas < MIN(count_brokers(v), 3))
+        for (int32_t i = 0; p && i < p->m->n_replicas; i++) {
+                const struct kafka_node *n = view_node(v, p->m->replicas[i]);
+
+                if (!n->registered && !view_stores_data(v, n) && !slot_held_by(e->step->slot, n->id))
+                        retired = n;
+        }
+        /* Without the slot, stops take turns only by the clock. */
+        if (p && view_is_under_min_isr(v, p))
+                conclude(
+                        f, FAILED,
+                        "start the brokers that hold its replicas, or reassign it to brokers that are online",
+                        "topic %s has too few in-sync replicas, so no stop can take the slot", e->k->topic);
+        else if (retired)
+                conclude(f, WARNING,
+                         "reassign it, or let the sidecars do so with the ACL Alter on the cluster",
+                         "topic %s has a replica on broker %" PRId32
+                         ", which is offline and has no other partition",
+                         e->k->topic, retired->id);
+        else if (p && p->m->n_replicas < MIN(count_brokers(v), 3))
                 conclude(f, WARNING, "reassign it to three brokers",
                          "topic %s has too few replicas (%" PRId32
                          "), so one stop can make the slot unavailable",
@@ -323,6 +342,13 @@ static void examine_sidecars(struct exam *e, struct finding *f)
                 conclude(f, OK, "", "every other node has a sidecar");
 }
 
+static bool is_forced(const struct exam *e)
+{
+        const struct slot_drain *h = e->has_view ? step_active_drain(e->step, e->step->broker) : NULL;
+
+        return h && h->forced && step_holds(e->step, h);
+}
+
 int kafka_examine(struct kafka *k)
 {
         static const char *const results[] = {
@@ -357,7 +383,7 @@ int kafka_examine(struct kafka *k)
         if (e.has_view)
                 queue = step_queue(e.step);
         return worker_respond(k->reply, DRIVER_OK,
-                              json_pack("{s:i, s:O, s:o, s:b}", "broker", e.step->broker, "findings", list,
-                                        "queue", queue_to_json(&queue), "cluster_shutdown",
-                                        step_cluster_stops(e.step)));
+                              json_pack("{s:i, s:O, s:o, s:b, s:b}", "broker", e.step->broker, "findings",
+                                        list, "queue", queue_to_json(&queue), "cluster_shutdown",
+                                        step_cluster_stops(e.step), "forced", is_forced(&e)));
 }

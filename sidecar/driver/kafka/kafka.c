@@ -22,6 +22,10 @@ static int attempt(struct kafka *k)
                 return kafka_report_own(k);
         if (k->request->op == DRIVER_EXAMINE)
                 return kafka_examine(k);
+        if (k->request->op == DRIVER_WATCH && slot_is_unchanged(k)) {
+                k->round->step.reply.kind = REPLY_DONE;
+                return kafka_reply(k);
+        }
         r = kafka_run_step(k);
         if (r < 0)
                 return r;
@@ -126,6 +130,7 @@ static int serve(void *state, const struct driver_request *request, struct worke
 static void destroy(void *state)
 {
         (void)kpool_free(((struct kafka *)state)->pool);
+        (void)kpool_free(((struct kafka *)state)->probe_pool);
         (void)kafka_backlogs_free(((struct kafka *)state)->backlogs);
         (void)kafka_readings_free(((struct kafka *)state)->readings);
         json_decref(((struct kafka *)state)->setback.reply.body);
@@ -155,8 +160,11 @@ static int create(struct loop *loop, const atomic_bool *closing, const struct dr
         if (kafka_parse_bootstrap(k, config->bootstrap) < 0)
                 return -EINVAL;
         k->pool = kpool_new(loop, CLIENT_ID, closing);
-        if (!k->pool)
+        k->probe_pool = kpool_new(loop, CLIENT_ID, closing);
+        if (!k->pool || !k->probe_pool) {
+                destroy(TAKE_PTR(k));
                 return -ENOMEM;
+        }
         *ret = TAKE_PTR(k);
         return 0;
 }

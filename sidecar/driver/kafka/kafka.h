@@ -29,9 +29,10 @@ struct kafka_round {
         const struct kafka_node *via;      /* the broker that supplied the view */
         const struct kafka_node *slot_leader;
         const struct list_partition_reassignments_response *reassignments;
-        bool delays_downloads; /* the round ends with shared_download_end() */
-        bool local_responds;   /* the first bootstrap server, which is on this host, has sent the metadata */
-        bool store_responds;   /* kafka_probe_store() has succeeded */
+        bool delays_downloads;  /* the round ends with shared_download_end() */
+        bool local_responds;    /* the first bootstrap server, which is on this host, has sent the metadata */
+        bool store_responds;    /* kafka_probe_store() has succeeded */
+        bool reads_all_lagging; /* kafka_load_min_isr() includes every under-replicated topic */
         struct reason slot_trouble;
         struct kafka_failure {
                 int error;
@@ -41,6 +42,10 @@ struct kafka_round {
 
 struct kafka {
         struct kpool *pool;
+        struct kpool *probe_pool; /* for kafka_has_expired(), which must not close a connection that works */
+        int64_t probe_after_ms;
+        bool has_expired;
+        bool has_connected; /* to any broker, ever */
         int64_t timeout_ms;
         char topic[250]; /* of the slot */
         char state_dir[PATH_MAX];
@@ -53,6 +58,9 @@ struct kafka {
         int32_t local_id;        /* of the broker at the first address, if it is on this host; or -1 */
         struct reason local_why; /* why local_id cannot be found; empty: not tried yet */
         bool slot_topic_verified;
+        struct kafka_node
+                slot_read_at; /* the slot's leader at the last read; its port is 0 after a failure */
+        int64_t slot_read_end;
         /* Queries skip the search for hidden topics until then. */
         int64_t visible_until_ms, sampled_until_ms, own_visible_until_ms;
         struct step_client client;
@@ -118,6 +126,8 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret) must_check;
 /* A setting of the broker @n, which describes it from memory. NULL if it has none, or the optional ACL
  * DescribeConfigs on the cluster is missing. */
 const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, const char *name);
+/* Whether a new connection to @n fails because its certificate has expired. Old connections outlive that. */
+bool kafka_has_expired(struct kafka *k, const struct kafka_node *n);
 /* Logs a warning unless it repeats the last one. */
 void kafka_warn(struct kafka *k, const char *consequence);
 
@@ -160,6 +170,11 @@ int kafka_assess(struct kafka *k, struct kafka_node *n) must_check;
 /* Requires a fresh sign of life from every voter and broker. It takes up to twice QUORUM_LAG_MS. */
 int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n) must_check;
 
+/* --- eligible.c --- */
+
+/* For step.has_successors. False if that cannot be determined. */
+bool kafka_has_successors(struct kafka *k, int32_t id, bool keeps_disk);
+
 /* --- visibility.c: topics that ACLs hide from Metadata. Each function fails with -EACCES if it finds one.
  * --- */
 
@@ -182,8 +197,11 @@ struct map *kafka_readings_free(struct map *readings);
 
 /* Bootstraps and reads the state. An unavailable topic is no error: see step.access. */
 int slot_read(struct kafka *k) must_check;
+/* Whether the topic has no record beyond those of the last read. It takes one small request. */
+bool slot_is_unchanged(struct kafka *k);
 int slot_create(struct kafka *k, bool validate_only) must_check;
-/* Tests the topic's settings at each of its replicas. Success is remembered. */
+/* Tests the topic's settings at each of its replicas. Success is remembered. A request that may write also
+ * repairs them, and fails until the repair has taken effect. */
 int slot_verify(struct kafka *k) must_check;
 /* Appends round->slot. -EAGAIN if the record is void. */
 int slot_write(struct kafka *k, const struct replica_order *orders, size_t n) must_check;
@@ -195,6 +213,8 @@ int slot_read_orders(struct kafka *k) must_check;
 int kafka_check_alter_right(struct kafka *k) must_check;
 /* Writes the new orders of @b, or its previous ones, and holds its elections. */
 int kafka_apply(struct kafka *k, const struct order_batch *b, bool restore) must_check;
+/* STEP_REPAIR. */
+int kafka_move_slot(struct kafka *k, const int32_t *replicas, int32_t n) must_check;
 int kafka_revert(struct kafka *k, const struct order_batch *b) must_check;
 /* Asks the brokers themselves: how many partitions @n still serves, and whether all new leaders serve. */
 int kafka_probe_leaders(struct kafka *k, const struct kafka_node *n, int32_t *ret_led, bool *ret_ready)

@@ -2,12 +2,16 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "base/parse.h"
 #include "base/slog.h"
+#include "client/login.h"
 #include "driver/kafka/kafka.h"
 #include "wire/api_versions.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
+
+#define PROBE_MS 5000
 
 /* A minimum is the first version with a guarantee that the driver relies on. */
 static const struct {
@@ -26,6 +30,8 @@ static const struct {
         {KEY_LIST_PARTITION_REASSIGNMENTS, 0, 0},
         {KEY_DESCRIBE_QUORUM, 0, 2},
         {KEY_API_VERSIONS, 0, 3},
+        {KEY_INCREMENTAL_ALTER_CONFIGS, 0, 1},
+        {KEY_DESCRIBE_TOPIC_PARTITIONS, 0, 0},
 };
 
 static void add_address(struct kafka *k, const char *host, uint16_t port)
@@ -171,6 +177,22 @@ const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, co
         return value.len > 0 ? arena_strndup(&k->arena, value.data, (size_t)value.len) : NULL;
 }
 
+bool kafka_has_expired(struct kafka *k, const struct kafka_node *n)
+{
+        static const struct api_versions_request request;
+        struct api_versions_response ignored;
+        struct kpool_call call = kafka_call(k, n, KEY_API_VERSIONS, &request, &ignored);
+
+        if (!login_is_needed() || clock_mono_ms() < k->probe_after_ms)
+                return k->has_expired;
+        kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
+        k->has_expired = call.result == -EKEYREJECTED && kclient_peer_has_expired();
+        k->probe_after_ms = k->has_expired ? 0 : clock_mono_ms() + PROBE_MS;
+        kpool_close_idle(k->probe_pool);
+        (void)!kafka_result(k, &call); /* sets the message */
+        return k->has_expired;
+}
+
 /* A broker describes only its own configuration. */
 static int probe_local_id(struct kafka *k)
 {
@@ -275,13 +297,14 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
                 if (r == 0 && ret->brokers.n == 0)
                         r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
                 if (k->next_address == 0)
-                        first_error = r;
+                        first_error = r == -EKEYREJECTED && kclient_peer_has_expired() ? DRIVER_EXPIRED : r;
                 if (r < 0)
                         k->next_address = (k->next_address + 1) % k->n_addresses;
         }
         /* The first address is the local broker's, and its error tells a dead broker from a failed login. */
         if (r < 0)
                 return first_error;
+        k->has_connected = true;
         k->round->local_responds = k->next_address == 0 && call.local;
         if (view_set_brokers(v, ret) < 0)
                 return kafka_fail(k, -EACCES, "the cluster has more than %d nodes", KAFKA_NODES_MAX);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/slog.h"
 #include "driver/kafka/kafka.h"
 #include "wire/alter_partition_reassignments.h"
 #include "wire/elect_leaders.h"
@@ -105,6 +106,21 @@ int kafka_apply(struct kafka *k, const struct order_batch *b, bool restore)
 int kafka_revert(struct kafka *k, const struct order_batch *b)
 {
         return reorder(k, b->orders, b->n_orders, true);
+}
+
+int kafka_move_slot(struct kafka *k, const int32_t *replicas, int32_t n)
+{
+        struct alter_partition_reassignments_request_partition partition = {0, {(int32_t *)replicas, n}};
+        struct alter_partition_reassignments_request_topic topic = {wire_str(k->topic), {&partition, 1}};
+        struct alter_partition_reassignments_request req = {.timeout_ms = (int32_t)k->timeout_ms,
+                                                            .allow_replication_factor_change = true,
+                                                            .topics = {&topic, 1}};
+        int r = send_reorder(k, &req);
+
+        if (r == 0)
+                slog_notice("slot-topic-moved", "replacing the offline replicas of the drain slot's topic",
+                            SL_STR("topic", k->topic));
+        return r;
 }
 
 int kafka_check_alter_right(struct kafka *k)

@@ -33,7 +33,13 @@ void kafka_describe_login(const struct kafka_node *n, struct reason *ret)
 static bool describe_replica(const struct step *s, const struct kafka_partition *p,
                              const struct kafka_node *n, struct reason *ret)
 {
-        if (!n->registered)
+        /* Metadata omits a broker that lacks the listener of the request. */
+        if (!n->registered && partition_has_in_sync(p, n->id) && p->m->n_isr > 1)
+                reason_format(ret,
+                              "broker %" PRId32 " is in sync, but lacks the listener that Stepdown uses: run "
+                              "stepdown protect, or correct bootstrap.servers",
+                              n->id);
+        else if (!n->registered)
                 reason_format(ret, "broker %" PRId32 " is offline: start it, or reassign its replicas",
                               n->id);
         else if (n->login_failure)
@@ -153,6 +159,14 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                                       ? "brokers in ZooKeeper mode do not report KRaft controllers"
                                       : "this version of Kafka does not report whether its voters are alive");
                 break;
+        case CAUSE_SLOTLESS_TURN:
+                reason_format(ret, "%s: %.600s", stop_cause_text(cause), k->round->slot_trouble.text);
+                break;
+        case CAUSE_SLOTLESS_PEER:
+        case CAUSE_ISOLATED:
+        case CAUSE_NOT_SERVING:
+        case CAUSE_CYCLE:
+        case CAUSE_LAST_REPLICA:
         case CAUSE_NO_CONTROLLER:
         case CAUSE_VOTER_BEHIND:
         case CAUSE_CONTROLLER_STOPPED:
@@ -249,7 +263,7 @@ static json_t *state_json(struct kafka *k)
         bool moving = h && h->demote && s->reply.state != STATE_CLEARED;
         struct reason gap;
 
-        if (s->reply.ruling.decision == RULING_GO)
+        if (s->reply.ruling.decision == RULING_GO && !stop_cause_is_exit(s->reply.ruling.cause))
                 describe_gap(k, s->reply.ruling.gap, &gap);
         else
                 kafka_describe(k, s->reply.ruling.cause, &gap);

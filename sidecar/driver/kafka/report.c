@@ -210,6 +210,9 @@ int kafka_report_own(struct kafka *k)
         struct kafka_tally own;
         int r = kafka_bootstrap(k, &m);
 
+        /* An address that has never worked may simply be wrong. */
+        if ((r == -EHOSTUNREACH || r == -ENETUNREACH) && k->has_connected)
+                return DRIVER_CUT_OFF;
         if (r < 0)
                 return r;
         if (broker < 0 && k->local_id < 0)
@@ -224,6 +227,8 @@ int kafka_report_own(struct kafka *k)
                 shared_own_forget();
                 return report_unregistered(k, broker);
         }
+        if (k->request->local_stop && kafka_has_expired(k, n))
+                return DRIVER_EXPIRED;
         r = kafka_load_own_status(k, n, &own);
         /* A broker on this host has just responded, so only its advertised address may be at fault. The
          * caller must not take it for hung. */
@@ -375,7 +380,7 @@ int kafka_report_broker(struct kafka *k)
 static int try_slot(struct kafka *k)
 {
         struct step *s = &k->round->step;
-        const struct kafka_partition *p = view_partition(s->view, wire_str(k->topic), 0);
+        const struct kafka_partition *p = view_slot_partition(s->view);
         int r = 0;
 
         if (s->access == SLOT_READ)
@@ -404,6 +409,15 @@ static int reject_absent(struct kafka *k, const struct kafka_node *n)
         return -EACCES;
 }
 
+static json_t *budget_json(int64_t budget_ms, int64_t estimate_ms, const struct stop_facts *facts)
+{
+        const char *why = estimate_ms > budget_ms      ? "too_short"
+                          : stop_waits_for_slot(facts) ? "another_drain"
+                                                       : "";
+
+        return json_pack("{s:I, s:b, s:s}", "ms", (json_int_t)budget_ms, "suffices", !why[0], "why", why);
+}
+
 int kafka_report_check(struct kafka *k)
 {
         const struct stop_check *sum = &k->round->check.sum;
@@ -411,6 +425,7 @@ int kafka_report_check(struct kafka *k)
         struct step *s = &k->round->step;
         struct kafka_node *n = view_node(v, k->request->broker);
         struct stop_facts facts = step_facts(s);
+        int64_t estimate_ms;
         json_t *body;
         int r;
 
@@ -428,13 +443,17 @@ int kafka_report_check(struct kafka *k)
         qsort(v->group, (size_t)v->n_group, sizeof(*v->group), compare_int32);
         step_judge(s);
         facts = step_facts(s);
+        estimate_ms = ESTIMATE_BASE_MS + (int64_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND;
         body = json_pack("{s:i, s:o, s:i, s:s, s:o, s:{s:I, s:s}, s:s*, s:o*}", "broker", n->id, "epoch",
                          epoch_json(k, n->id), "replicas",
                          sum->partitions - sum->by_risk[STOP_SINGLE_REPLICA], "drain_state",
                          drain_state(k, n->id), "conditions", conditions_json(k, &facts), "estimate", "ms",
-                         (json_int_t)ESTIMATE_BASE_MS + (json_int_t)sum->leaders * 1000 / ESTIMATE_PER_SECOND,
-                         "source", "default", "rack", v->n_group > 0 && !v->group_is_host ? n->rack : NULL,
-                         "brokers", v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL);
+                         (json_int_t)estimate_ms, "source", "default", "rack",
+                         v->n_group > 0 && !v->group_is_host ? n->rack : NULL, "brokers",
+                         v->n_group > 0 ? json_of_ids(v->group, v->n_group) : NULL);
+        if (k->request->budget_ms > 0)
+                (void)json_object_set_new(body, "budget",
+                                          budget_json(k->request->budget_ms, estimate_ms, &facts));
         return respond(k, stop_check_add_json(body, sum, &facts));
 }
 

@@ -18,6 +18,7 @@
 #define VERDICT_MS   60000
 #define REMEMBER_MS  600000
 #define MIN_ISR      "min.insync.replicas"
+#define UNCLEAN      "unclean.leader.election.enable"
 #define PLACEMENT    "confluent.placement.constraints"
 
 /* Of a topic, or of a broker's defaults. */
@@ -25,7 +26,7 @@ struct reading {
         int64_t read_ms; /* 0: never */
         struct uuid topic_id;
         int32_t min_isr;
-        bool inherits, uncapped;
+        bool inherits, uncapped, elects_cleanly;
         struct placement placement;
 };
 
@@ -132,6 +133,8 @@ static int parse_result(struct kafka *k, const struct describe_configs_response_
                 if (wire_str_equal(c->name, MIN_ISR) && c->value.len > 0) {
                         (void)snprintf(text, sizeof(text), "%.*s", c->value.len, c->value.data);
                         r.inherits = c->config_source != SOURCE_TOPIC;
+                } else if (wire_str_equal(c->name, UNCLEAN)) {
+                        r.elects_cleanly = wire_str_equal(c->value, "false");
                 } else if (wire_str_equal(c->name, PLACEMENT) && c->value.len > 0) {
                         r.placement = parse_placement(c->value);
                 }
@@ -146,7 +149,7 @@ static int read_batch(struct kafka *k, const struct kafka_node *at, const struct
 {
         KAFKA_SCRATCH(k);
         struct describe_configs_request_resource resources[BATCH_TOPICS];
-        struct wire_str keys[] = {wire_str(MIN_ISR), wire_str(PLACEMENT)};
+        struct wire_str keys[] = {wire_str(MIN_ISR), wire_str(UNCLEAN), wire_str(PLACEMENT)};
         struct describe_configs_response res;
         int r;
 
@@ -301,8 +304,10 @@ static bool needs_min_isr(const struct kafka *k, const struct kafka_partition *p
 {
         if (broker >= 0 && view_affects(&k->round->view, p, broker))
                 return true;
+        if (broker < 0 || k->round->reads_all_lagging)
+                return partition_is_under_replicated(p);
         /* Every stop must write to the slot's topic, wherever its replicas are. */
-        return partition_is_under_replicated(p) && (broker < 0 || strcmp(p->topic->name, k->topic) == 0);
+        return partition_is_under_replicated(p) && strcmp(p->topic->name, k->topic) == 0;
 }
 
 int kafka_load_min_isr(struct kafka *k, int32_t broker)
@@ -319,6 +324,7 @@ int kafka_load_min_isr(struct kafka *k, int32_t broker)
                 w->topic->inherits = w->reading->inherits || w->reading->read_ms == 0;
                 w->topic->min_isr = MAX(w->reading->min_isr, 1);
                 w->topic->placement = w->reading->placement;
+                w->topic->elects_cleanly = w->reading->elects_cleanly;
                 if (w->reading->inherits && !sample)
                         sample = w->topic;
         }

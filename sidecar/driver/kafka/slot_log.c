@@ -4,12 +4,14 @@
 #include "auth/security_settings.h"
 #include "base/clock.h"
 #include "base/parse.h"
+#include "base/slog.h"
 #include "driver/kafka/kafka.h"
 #include "wire/create_topics.h"
 #include "wire/delete_records.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
 #include "wire/fetch.h"
+#include "wire/incremental_alter_configs.h"
 #include "wire/list_offsets.h"
 #include "wire/produce.h"
 #include "wire/record_batch.h"
@@ -201,17 +203,33 @@ static int read_at_leader(struct kafka *k, const struct metadata_response *m)
                                   "ACLs hide topic %s: grant this user the ACL Describe on all topics",
                                   k->topic);
         round->slot_leader = NULL;
-        for (int32_t i = 0; i < t->partitions.n; i++)
-                if (t->partitions.items[i].partition_index == 0)
-                        round->slot_leader = view_node(&round->view, t->partitions.items[i].leader_id);
+        for (int32_t i = 0; i < t->partitions.n; i++) {
+                const struct metadata_response_partition *p = &t->partitions.items[i];
+
+                if (p->partition_index != 0)
+                        continue;
+                round->slot_leader = view_node(&round->view, p->leader_id);
+                round->step.slot_lacks_replica = p->offline_replicas.n > 0 && m->brokers.n > p->isr_nodes.n;
+        }
         if (!round->slot_leader || !round->slot_leader->registered)
                 return kafka_fail(k, -EREMOTEIO,
                                   "topic %s has no leader; start the brokers that hold its replicas",
                                   k->topic);
         r = read_state(k);
-        if (r == 0)
-                round->step.access = SLOT_READ;
-        return r;
+        if (r < 0)
+                return r;
+        round->step.access = SLOT_READ;
+        k->slot_read_at = *round->slot_leader;
+        k->slot_read_end = round->step.slot_end;
+        return 0;
+}
+
+bool slot_is_unchanged(struct kafka *k)
+{
+        int64_t end = 0;
+
+        k->round->slot_leader = &k->slot_read_at;
+        return k->slot_read_at.port != 0 && list_offset(k, LATEST, &end) == 0 && end == k->slot_read_end;
 }
 
 int slot_read(struct kafka *k)
@@ -221,6 +239,7 @@ int slot_read(struct kafka *k)
         int r;
 
         k->round->step.access = SLOT_UNAVAILABLE;
+        k->slot_read_at.port = 0;
         do {
                 r = kafka_bootstrap(k, &m);
                 if (r < 0)
@@ -333,10 +352,33 @@ static bool is_acceptable(const struct describe_configs_response_config *c, char
         return true;
 }
 
+/* A topic with another name may be somebody else's, named by mistake. */
+static bool may_repair(const struct kafka *k)
+{
+        return strcmp(k->topic, DRIVER_SLOT_TOPIC) == 0 &&
+               (driver_op_is_drain(k->request->op) || k->request->op == DRIVER_UPKEEP);
+}
+
+static bool repair_settings(struct kafka *k, struct incremental_alter_configs_request_config *configs,
+                            int32_t n)
+{
+        struct incremental_alter_configs_request_resource resource = {
+                CONFIG_ENTITY_TOPIC, wire_str(k->topic), {configs, n}};
+        const struct incremental_alter_configs_request req = {.resources = {&resource, 1}};
+        struct incremental_alter_configs_response res;
+
+        if (kafka_ask_blocking(k, KAFKA_STORE, k->round->slot_leader, KEY_INCREMENTAL_ALTER_CONFIGS, &req,
+                               &res) < 0)
+                return false;
+        return res.responses.n == 1 && res.responses.items->error_code == KAFKA_NONE;
+}
+
 /* Names every wrong setting, so that one change repairs the topic. */
 static int verify_settings(struct kafka *k, const struct describe_configs_response_result *result)
 {
+        struct incremental_alter_configs_request_config repairs[ARRAY_SIZE(settings)];
         char found[256] = "", wanted[256] = "", value[64];
+        int32_t n_repairs = 0;
 
         for (size_t s = 0; s < ARRAY_SIZE(settings); s++) {
                 for (int32_t i = 0; i < result->configs.n; i++) {
@@ -349,10 +391,19 @@ static int verify_settings(struct kafka *k, const struct describe_configs_respon
                                        settings[s].name, value);
                         (void)snprintf(wanted + strlen(wanted), sizeof(wanted) - strlen(wanted), "%s%s=%s",
                                        comma, settings[s].name, settings[s].value);
+                        repairs[n_repairs++] = (struct incremental_alter_configs_request_config){
+                                .name = wire_str(settings[s].name), .value = wire_str(settings[s].value)};
+                        break;
                 }
         }
         if (!found[0])
                 return 0;
+        if (may_repair(k) && repair_settings(k, repairs, n_repairs)) {
+                slog_notice("slot-topic-repaired", "corrected the settings of the drain slot's topic",
+                            SL_STR("topic", k->topic), SL_STR("settings", wanted));
+                return kafka_fail(k, -EREMOTEIO, "the settings of topic %s have just been corrected",
+                                  k->topic);
+        }
         return kafka_fail(k, -EACCES, "topic %.100s has %s, which could lose the drain slot: set %s",
                           k->topic, found, wanted);
 }
@@ -378,7 +429,7 @@ static int verify_at(struct kafka *k, const struct kafka_node *n)
 int slot_verify(struct kafka *k)
 {
         const struct kafka_view *v = &k->round->view;
-        const struct kafka_partition *p = view_partition(v, wire_str(k->topic), 0);
+        const struct kafka_partition *p = view_slot_partition(v);
         int r;
 
         if (k->slot_topic_verified)

@@ -79,6 +79,8 @@ static int perform(struct kafka *k, enum step_action action)
                 return slot_verify(k);
         case STEP_CREATE:
                 return create(k);
+        case STEP_REPAIR:
+                return kafka_move_slot(k, s->slot_replicas, s->n_slot_replicas);
         case STEP_ASSESS:
                 return kafka_assess(k, subject(k));
         case STEP_CONFIRM:
@@ -119,6 +121,8 @@ static const char *consequence_of(const struct kafka *k, enum step_action action
                 return outcome == STEP_DENIED && k->request->ask->before_stop ? NO_DEMOTION : NULL;
         case STEP_ELECT:
                 return "cannot return the leaders of a restarted broker; Kafka's automatic rebalance will";
+        case STEP_REPAIR:
+                return "cannot replace the offline replicas of the drain slot's topic; reassign it";
         case STEP_REVERT:
                 return "cannot revert the replica orders of a drain that has ended";
         case STEP_RESTORE:

@@ -37,20 +37,24 @@ int step_find_time(struct step *s)
 
 void step_note_shutdown(struct step *s)
 {
-        int64_t since_ms = s->slot->cluster_stop_ms, now_ms = step_cluster_time(s);
+        struct step_client *c = s->client;
+        int64_t record_ms = s->slot->cluster_stop_ms, time_ms = step_cluster_time(s);
 
         /* The last brokers to stop can no longer read the topic, so they keep what they have seen. */
         if (!step_knows_slot(s))
                 return;
         /* They cannot write it either, which leaves only this host's clock. */
-        if (now_ms == 0)
-                now_ms = MAX(s->wall_ms, since_ms);
-        s->client->seen_stop_until_ms = since_ms == 0 ? 0 : s->now_ms + since_ms + STEP_OVERRIDE_MS - now_ms;
+        if (time_ms != 0)
+                c->shutdown_began_ms = s->now_ms - MAX(time_ms - record_ms, INT64_C(0));
+        else if (record_ms != c->shutdown_record_ms)
+                c->shutdown_began_ms = s->now_ms - MAX(s->wall_ms - record_ms, INT64_C(0));
+        c->shutdown_record_ms = record_ms;
 }
 
 bool step_cluster_stops(const struct step *s)
 {
-        return s->now_ms < MAX(s->client->declared_stop_until_ms, s->client->seen_stop_until_ms);
+        return s->client->shutdown_record_ms != 0 &&
+               s->now_ms - s->client->shutdown_began_ms < WAIT_OVERRIDE_MS;
 }
 
 enum leader_rank step_rank(const struct step *s, int32_t broker)
@@ -473,9 +477,9 @@ static bool has_work(const struct step *s)
 
         for (int32_t i = 0; i < s->view->n_nodes; i++)
                 registered += s->view->nodes[i].registered;
-        return s->access == SLOT_ABSENT
-                       ? registered >= TOPIC_BROKERS
-                       : slot_holder(s->slot) || s->slot->has_orders || step_has_demotions(s);
+        if (s->access == SLOT_ABSENT)
+                return registered >= TOPIC_BROKERS;
+        return slot_holder(s->slot) || s->slot->has_orders || step_has_demotions(s) || s->slot_lacks_replica;
 }
 
 static bool presence_is_due(const struct step *s)
@@ -497,6 +501,8 @@ static int upkeep(struct step *s)
         if (step_knows_slot(s) && has_work(s)) {
                 r = step_require(s, STEP_VIEW);
                 if (r == GO_ON)
+                        r = step_repair_slot(s);
+                if (r == GO_ON)
                         r = s->access == SLOT_ABSENT ? step_require(s, STEP_CREATE) : step_settle(s);
                 if (r == GO_ON)
                         r = step_follow_demotions(s);
@@ -514,14 +520,23 @@ static int upkeep(struct step *s)
         return step_commit(s, reply);
 }
 
+static int watch(struct step *s)
+{
+        int r = step_require(s, STEP_READ);
+
+        if (r != GO_ON)
+                return r;
+        step_note_shutdown(s);
+        return step_knows_slot(s) ? done(s, false) : step_end(s, REPLY_NO_SLOT);
+}
+
 /* Returns whether the slot has changed. */
 static bool end_overrides(struct step *s)
 {
         struct step_client *c = s->client;
         bool declared = s->slot->cluster_stop_ms != 0;
 
-        c->declared_stop_until_ms = c->seen_stop_until_ms = c->forced_until_ms = c->force_waits_until_ms = 0;
-        c->must_declare = false;
+        c->shutdown_record_ms = c->force_waits_until_ms = 0;
         s->slot->cluster_stop_ms = 0;
         for (int32_t i = 0; i < s->slot->n_nodes; i++)
                 s->slot->nodes[i].stop_ms = 0;
@@ -573,6 +588,27 @@ static int restore_after_undo(struct step *s)
         return s->slot->has_orders && s->slot->orders_broker == s->broker ? STEP_RETRY : done(s, false);
 }
 
+/* A restart that has declined takes back its own grant and its place, and nothing else. */
+static int withdraw(struct step *s)
+{
+        struct slot_drain *h;
+        bool had_place;
+        int r = step_load(s);
+
+        if (r != GO_ON)
+                return r;
+        if (!step_knows_slot(s))
+                return step_end(s, REPLY_NO_SLOT);
+        if (s->did[STEP_WRITE_SETTLED])
+                return restore_after_undo(s);
+        h = step_active_drain(s, s->broker);
+        had_place = slot_leave_queue(s->slot, s->broker);
+        if (!h || strcmp(h->id, s->request->ask->drain_id) != 0)
+                return had_place ? step_commit(s, (struct step_reply){.kind = REPLY_DONE}) : done(s, false);
+        slot_release(s->slot, h, SLOT_UNDONE);
+        return STEP_WRITE_SETTLED;
+}
+
 static int undo(struct step *s)
 {
         struct slot_drain *h;
@@ -581,7 +617,7 @@ static int undo(struct step *s)
 
         if (r != GO_ON && r != STEP_REPLY)
                 return r;
-        /* Even an undo that fails ends this client's --force. */
+        /* Even an undo that fails ends the shutdown that this client remembers. */
         changed = end_overrides(s);
         if (r != GO_ON)
                 return r;
@@ -643,11 +679,13 @@ static int dispatch(struct step *s)
         case DRIVER_DRAIN_POLL:
                 return step_drain(s);
         case DRIVER_DRAIN_UNDO:
-                return undo(s);
+                return s->request->ask && s->request->ask->terms.declines ? withdraw(s) : undo(s);
         case DRIVER_RESTARTED:
                 return restarted(s);
         case DRIVER_UPKEEP:
                 return upkeep(s);
+        case DRIVER_WATCH:
+                return watch(s);
         case DRIVER_DEMOTE:
         case DRIVER_DEMOTE_UNDO:
         case DRIVER_DEMOTE_POLL:
@@ -703,5 +741,5 @@ void step_done(struct step *s, enum step_action action, enum step_outcome outcom
         if ((action == STEP_RESTORE || action == STEP_RESTORE_REST) && outcome == STEP_OK)
                 s->client->restored = s->restoring;
         if (step_is_write(action) && outcome == STEP_OK)
-                s->client->force_waits_until_ms = 0;
+                s->client->force_waits_until_ms = s->client->slotless.since_ms = 0;
 }

@@ -24,8 +24,6 @@
 #include "stop/ruling_core.h"
 #include "driver/kafka/orders_core.h"
 
-/* How long --force and a cluster shutdown also apply to the stops that follow. */
-#define STEP_OVERRIDE_MS 600000
 /* How long original replica orders are still enforced after a demotion. Kafka does not fence a reordering, so
  * a stalled client can send an outdated one. */
 #define STEP_LINGER_MS   120000
@@ -41,7 +39,9 @@ enum step_action {
         STEP_VIEW,    /* fill the view, and `in_sync` of every holder that has left */
         STEP_VERIFY,  /* test the settings of the slot's topic */
         STEP_CREATE,  /* create the slot's topic */
-        STEP_ASSESS,  /* fill `own` and min.insync.replicas; clear `responds` if the node is silent */
+        STEP_REPAIR,  /* reassign the slot's topic to `slot_replicas` */
+        STEP_ASSESS,  /* fill `own`, `has_successors` and the settings; clear `responds` if the node is silent
+                       */
         STEP_CONFIRM, /* clear `responds` and `caught_up` of nodes that give no new sign of life */
         STEP_MAY_ALTER,
         STEP_REASSIGNMENTS,   /* add them to the view */
@@ -139,18 +139,23 @@ struct step_client {
 
         int64_t log_offset_ms; /* the slot leader's clock minus the monotonic one */
         int64_t log_offset_until_ms;
-        int64_t declared_stop_until_ms, seen_stop_until_ms, forced_until_ms;
-        bool must_declare;
-        int32_t forced_broker;
+        /* The cluster shutdown that it has last read, and when that began by its own clock. 0: none. */
+        int64_t shutdown_record_ms, shutdown_began_ms;
+        int64_t repair_after_ms;         /* of the slot's topic */
         int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
         char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
-        int64_t announce_until_ms;       /* when that stop may join a cluster shutdown; 0: it has seen none */
         int32_t most_voters;             /* the largest quorum that it has seen recently, and when */
         int64_t most_voters_ms;
         struct step_patience {
                 int32_t node;
                 int64_t since_ms, last_ms;
-        } silent[STEP_WATCHED], behind[STEP_WATCHED], orphaned[STEP_WATCHED];
+        } silent[STEP_WATCHED], behind[STEP_WATCHED], orphaned[STEP_WATCHED], futile[STEP_WATCHED];
+        struct step_slotless {                   /* what replaces the slot while its stop lacks it */
+                int64_t since_ms, last_ms;       /* 0: it does not */
+                int64_t turns_until_ms;          /* until then, other nodes may stop by the clock */
+                int64_t departed_ms;             /* when one of them last did; 0: none has */
+                int32_t absence, absence_before; /* see stall_measure_absence(): last, and before that stop */
+        } slotless;
         struct step_progress { /* restored orders that are not recorded yet */
                 int64_t from, last_grant_ms;
                 int32_t done;
@@ -179,7 +184,10 @@ struct step {
         enum slot_access access;
         enum view_need view_age; /* the strictest need that the view satisfies */
         int64_t slot_end;
-        struct kafka_tally own; /* by the node itself */
+        bool slot_lacks_replica; /* one is offline, and another broker may be able to replace it */
+        struct kafka_tally own;  /* by the node itself */
+        /* Only for a stall: every partition that needs a successor has a live eligible leader replica. */
+        bool has_successors;
         int32_t led;
         bool successors_serve;
         struct replica_order *saved;
@@ -190,6 +198,7 @@ struct step {
         struct step_reply reply;
         int32_t remaining; /* the most leaders that any source reports */
         bool judged, restore_failed, originals_full;
+        int32_t slot_replicas[ZNODE_MAX_REPLICAS], n_slot_replicas;
 
         enum step_outcome did[N_STEP_ACTIONS];
         bool prepared, holders_settled, judged_confirmed, batch_held;

@@ -48,6 +48,8 @@ int step_load(struct step *s);
 int step_find_time(struct step *s);
 /* Records what has happened to the holders, and restores orders that no drain needs. */
 int step_settle(struct step *s);
+/* Moves the slot's topic off brokers that are gone. A failure does not end the step. */
+int step_repair_slot(struct step *s);
 bool step_is_partner(const struct step *s, const struct slot_drain *h, int32_t broker);
 /* Whether any holder competes with the request's node. */
 bool step_has_competitor(const struct step *s);
@@ -55,6 +57,8 @@ bool step_has_competitor(const struct step *s);
 bool step_must_yield(const struct step *s);
 /* Whether the request's node is known to be the first in line for the slot. */
 bool step_is_next(const struct step *s);
+/* Lists the nodes that have a place in the queue, and returns their number. */
+int32_t step_list_waiting(const struct step *s, int32_t ret[KAFKA_NODES_MAX]);
 /* See queue_overtakes(). */
 bool step_overtakes(const struct step *s, int32_t broker);
 /* For a step whose reply is a wait: takes or renews a place in the queue if that is due, and replies. */

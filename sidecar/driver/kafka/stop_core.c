@@ -7,7 +7,8 @@
 #include "stop/ruling_json.h"
 #include "driver/kafka/step_internal.h"
 
-#define ANNOUNCE_MS   5000
+#define ANNOUNCE_MS   5000 /* every sidecar reads the slot within this time */
+#define REDECLARE_MS  60000
 #define FORCE_WAIT_MS 15000 /* outlasts the election of a leader or a controller */
 
 static const struct stop_request *ask_of(const struct step *s)
@@ -47,7 +48,7 @@ static bool is_forced(const struct step *s)
 {
         const struct slot_drain *h = own_drain(s);
 
-        if (s->client->forced_broker == s->broker && s->now_ms < s->client->forced_until_ms)
+        if (s->request->ask && s->request->ask->force && !s->request->ask->hurried)
                 return true;
         return h && h->forced && !is_earlier_stop(s, h);
 }
@@ -105,6 +106,8 @@ static int obey(struct step *s, struct ruling ruling)
                 return GO_ON;
         if (ruling.decision == RULING_REJECT)
                 return step_reply(s, (struct step_reply){.kind = REPLY_REJECT, .ruling = ruling});
+        if (s->access == SLOT_READ)
+                s->client->slotless.since_ms = 0;
         s->reply = (struct step_reply){.kind = REPLY_WAIT, .ruling = ruling};
         return step_keep_place(s);
 }
@@ -131,74 +134,63 @@ static bool force_has_waited(struct step *s)
         return s->now_ms >= c->force_waits_until_ms;
 }
 
-static int clear_by_force(struct step *s, struct ruling ruling)
+static int clear_without_slot(struct step *s, struct ruling ruling)
 {
-        assert(ruling.decision == RULING_GO && is_forced(s));
+        assert(ruling.decision == RULING_GO && (is_forced(s) || stop_cause_is_exit(ruling.cause)));
         ruling.gap = MAX(ruling.gap, (enum stop_gap)GAP_NO_SLOT);
         return step_reply(s,
                           (struct step_reply){.kind = REPLY_STATE, .state = STATE_CLEARED, .ruling = ruling});
 }
 
-/* Only an operator's --force gives a verdict without the slot. */
+/* Only an operator's --force or an exit gives a verdict without the slot. */
 static int go_without_slot(struct step *s)
 {
         struct ruling ruling = rule(s, false);
+        bool takes_exit = ruling.decision == RULING_GO && stop_cause_is_exit(ruling.cause);
         /* The stop usually follows this rejection, so it needs the same evidence as a verdict. */
-        int r = ruling.decision == RULING_REJECT && ruling.cause == CAUSE_SLOT_UNUSABLE ? confirm(s) : GO_ON;
+        bool is_rejected = ruling.decision == RULING_REJECT && ruling.cause == CAUSE_SLOT_UNUSABLE;
+        int r = is_rejected || takes_exit ? confirm(s) : GO_ON;
 
         if (r == GO_ON)
                 r = obey(s, ruling);
         if (r != GO_ON)
                 return r;
-        if (is_forced(s) && force_has_waited(s))
-                return clear_by_force(s, ruling);
+        if (takes_exit || (is_forced(s) && force_has_waited(s)))
+                return clear_without_slot(s, ruling);
         return wait_for(s, CAUSE_SLOT_UNAVAILABLE, GAP_NO_SLOT);
 }
 
 /* --- a cluster shutdown --- */
 
-/* The declaration also holds for this client if the topic is unavailable. */
-static void declare_shutdown(struct step *s)
-{
-        s->client->declared_stop_until_ms = s->now_ms + STEP_OVERRIDE_MS;
-        s->client->must_declare = true;
-}
-
-/* Whether the slot records a shutdown that the stops before it may not have read yet. */
-static bool shutdown_is_spreading(const struct step *s)
-{
-        int64_t since_ms = s->slot->cluster_stop_ms;
-
-        if (s->access != SLOT_READ || step_cluster_time(s) >= since_ms + ANNOUNCE_MS)
-                return false;
-        for (const struct slot_node *n = s->slot->nodes; n < s->slot->nodes + s->slot->n_nodes; n++)
-                if (n->stop_ms > 0 && since_ms - n->stop_ms <= SHUTDOWN_WINDOW_MS)
-                        return step_cluster_time(s) != 0;
-        return false;
-}
-
-/* Brokers that stop at once would take the slot's topic away from a waiting sidecar before its next poll. */
+/* Brokers that stop at once would take the slot's topic away from the other sidecars before they read it. */
 static int join_shutdown(struct step *s)
 {
-        struct step_client *c = s->client;
-        bool noted = c->noted_stop[0] && strcmp(c->noted_stop, ask_of(s)->drain_id) == 0;
-        bool spreads;
+        bool spreads = s->now_ms < s->client->shutdown_began_ms + ANNOUNCE_MS;
 
-        if (c->must_declare && !s->did[STEP_READ])
-                return STEP_READ;
-        if (c->must_declare && s->access == SLOT_READ && !s->did[STEP_WRITE_SHUTDOWN]) {
-                s->slot->cluster_stop_ms = SLOT_NOW;
-                return STEP_WRITE_SHUTDOWN;
-        }
-        c->must_declare = false;
-        if (noted && c->announce_until_ms == 0)
-                c->announce_until_ms = s->now_ms + ANNOUNCE_MS;
-        /* A controller may request its stop after the last broker, and the topic needs the quorum too. */
-        spreads = noted ? s->now_ms < c->announce_until_ms
-                        : !ask_of(s)->cluster_stop && shutdown_is_spreading(s);
         if (spreads && !ask_of(s)->hurried && !is_forced(s))
                 return wait_for(s, CAUSE_SHUTDOWN_SPREADS, GAP_NONE);
         return step_reply(s, state_reply(STATE_CLUSTER_STOP));
+}
+
+static int declare_shutdown(struct step *s)
+{
+        bool is_recent;
+
+        if (!s->did[STEP_READ])
+                return STEP_READ;
+        step_note_shutdown(s);
+        /* A new record would make every stop wait again, and a play declares the shutdown on each host. */
+        is_recent = step_cluster_stops(s) && s->now_ms - s->client->shutdown_began_ms < REDECLARE_MS;
+        if (!is_recent && s->access == SLOT_READ && !s->did[STEP_WRITE_SHUTDOWN]) {
+                s->slot->cluster_stop_ms = SLOT_NOW;
+                return STEP_WRITE_SHUTDOWN;
+        }
+        if (step_cluster_stops(s))
+                return join_shutdown(s);
+        /* The declaration holds for this stop, and its gap says that the other nodes do not know of it. */
+        return step_reply(s, (struct step_reply){.kind = REPLY_STATE,
+                                                 .state = STATE_CLUSTER_STOP,
+                                                 .ruling = {RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NO_SLOT}});
 }
 
 /* A broker that will not start again would hold the slot until its lease expires. */
@@ -216,11 +208,7 @@ static int note_stop(struct step *s)
                 return STEP_WRITE_STOP;
         }
         text_copy(c->noted_stop, sizeof(c->noted_stop), ask->drain_id);
-        c->announce_until_ms = 0;
-        if (step_find_shutdown(s) != SHUTDOWN_DETECTED)
-                return GO_ON;
-        declare_shutdown(s);
-        return join_shutdown(s);
+        return step_find_shutdown(s) == SHUTDOWN_DETECTED ? declare_shutdown(s) : GO_ON;
 }
 
 /* --- before the slot --- */
@@ -269,7 +257,7 @@ static int rule_on_absent(struct step *s)
         ruling = rule(s, false);
         if (ruling.cause == CAUSE_OFFLINE)
                 return step_end(s, REPLY_UNKNOWN_NODE);
-        return ruling.decision == RULING_GO ? clear_by_force(s, ruling) : obey(s, ruling);
+        return ruling.decision == RULING_GO ? clear_without_slot(s, ruling) : obey(s, ruling);
 }
 
 static int prepare(struct step *s)
@@ -282,7 +270,9 @@ static int prepare(struct step *s)
                 return step_reply(s, state_reply(STATE_CLUSTER_STOP));
         if (s->access == SLOT_READ && s->view->controller_available && !s->did[STEP_VERIFY])
                 return STEP_VERIFY;
-        r = step_settle(s);
+        r = step_repair_slot(s);
+        if (r == GO_ON)
+                r = step_settle(s);
         if (r == GO_ON)
                 r = reject_ended(s);
         if (r == GO_ON)
@@ -480,18 +470,24 @@ static int demote(struct step *s, struct slot_drain *h)
 static int advance(struct step *s)
 {
         struct slot_drain *h = own_drain(s);
-        bool may = true;
-        int r;
-
         /* Behind a rival the ruling is to wait, so a long queue need not query the brokers' settings. */
-        r = step_rival(s, s->broker) && !ask_of(s)->replace ? GO_ON : assess(s);
+        bool only_waits =
+                step_rival(s, s->broker) && !ask_of(s)->replace && ask_of(s)->stall != STALL_CERTIFICATE;
+        struct ruling ruling;
+        bool may = true;
+        int r = only_waits ? GO_ON : assess(s);
+
         if (r != GO_ON)
                 return r;
         if (s->access != SLOT_READ || !node_of(s) || !s->view->controller_available)
                 return go_without_slot(s);
-        r = obey(s, rule(s, true));
+        ruling = rule(s, true);
+        r = obey(s, ruling);
         if (r != GO_ON)
                 return r;
+        /* The leaders that matter have no successor, so a demotion would never finish. */
+        if (stop_cause_is_exit(ruling.cause))
+                return h ? give_verdict(s, STATE_CLEARED) : claim(s, false);
         r = h && h->demote ? GO_ON : may_demote(s, &may);
         if (r != GO_ON)
                 return r;
@@ -505,17 +501,10 @@ static int advance(struct step *s)
 
 static int drive(struct step *s)
 {
-        const struct stop_request *ask = ask_of(s);
         int r;
 
-        if (ask->force && !ask->hurried) {
-                s->client->forced_broker = s->broker;
-                s->client->forced_until_ms = s->now_ms + STEP_OVERRIDE_MS;
-        }
-        if (ask->cluster_stop && !s->did[STEP_READ])
-                declare_shutdown(s);
-        if (s->now_ms < s->client->declared_stop_until_ms)
-                return join_shutdown(s);
+        if (ask_of(s)->cluster_stop || s->did[STEP_WRITE_SHUTDOWN])
+                return declare_shutdown(s);
         /* The verdict needs a view that is newer than the grant. */
         if (s->did[STEP_WRITE_GRANT] == STEP_OK)
                 return STEP_RETRY;

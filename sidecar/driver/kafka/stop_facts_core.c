@@ -1,4 +1,5 @@
 /* The facts of ruling_core.h, from the slot and the view of a Kafka cluster. */
+#include "driver/kafka/stall_core.h"
 #include "driver/kafka/step_internal.h"
 
 #define POLL_GAP_MS 60000 /* a condition that was not seen for this long starts anew */
@@ -111,8 +112,7 @@ static bool controller_stopped_here(const struct step *s)
 static bool slot_stopped_here(const struct step *s)
 {
         const struct kafka_view *v = s->view;
-        const struct kafka_partition *p =
-                v->slot_topic ? view_partition(v, wire_str(v->slot_topic), 0) : NULL;
+        const struct kafka_partition *p = view_slot_partition(v);
         int32_t stopped = 0;
 
         for (int32_t i = 0; p && i < p->m->n_replicas; i++) {
@@ -204,6 +204,100 @@ static void add_cause(struct stop_facts *f, enum stop_cause cause)
                 f->cure[cause] = permanent ? STOP_WAIT_NEVER : STOP_WAIT_CATCH_UP;
 }
 
+/* Whether the slot's topic needs a broker that is offline, and that no drain expects back. */
+static bool slot_needs_operator(const struct step *s)
+{
+        const struct kafka_partition *p = view_slot_partition(s->view);
+        int32_t online = 0;
+
+        for (int32_t i = 0; p && i < p->m->n_replicas; i++)
+                online += view_node(s->view, p->m->replicas[i])->registered;
+        return p && online < p->topic->min_isr && !slot_holder(s->slot);
+}
+
+/* CAUSE_NONE if waiting may end what makes the stop unsafe. */
+static enum stop_cause find_futility(struct step *s, const struct stop_facts *f)
+{
+        int32_t waiting[KAFKA_NODES_MAX];
+
+        if (stall_is_isolated(s->view, s->broker))
+                return CAUSE_ISOLATED;
+        if (f->cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING || !s->view->controller_available)
+                return CAUSE_NONE;
+        if (stall_is_not_serving(s->view, s->broker))
+                return CAUSE_NOT_SERVING;
+        return stall_is_cycle(s->view, s->broker, waiting, step_list_waiting(s, waiting)) ? CAUSE_CYCLE
+                                                                                          : CAUSE_NONE;
+}
+
+/* Keeps the record that the slot would keep of the other nodes' stops. */
+static void follow_slotless(struct step *s)
+{
+        struct step_slotless *w = &s->client->slotless;
+        /* A Stepdown controller has a slot of its own, whose holders this client cannot see. */
+        bool lacks_slot = !step_knows_slot(s) && !s->view->stepdown;
+        int32_t absence;
+
+        if (!lacks_slot && w->departed_ms == 0 && s->now_ms >= w->turns_until_ms)
+                return;
+        absence = stall_measure_absence(s->view, s->broker);
+        if (absence > w->absence && s->now_ms < w->turns_until_ms) {
+                w->absence_before = w->departed_ms != 0 ? w->absence_before : w->absence;
+                w->departed_ms = s->now_ms;
+        }
+        if (absence <= w->absence_before || s->now_ms - w->departed_ms >= s->client->lease_ms)
+                w->departed_ms = 0;
+        w->absence = absence;
+        if (!lacks_slot)
+                return;
+        if (w->since_ms == 0 || s->now_ms - w->last_ms > POLL_GAP_MS)
+                w->since_ms = s->now_ms;
+        w->last_ms = s->now_ms;
+        /* Another node may have begun to wait a little earlier. */
+        if (s->now_ms - w->since_ms >= s->client->budgets.silent_ms / 2)
+                w->turns_until_ms = s->now_ms + s->client->budgets.silent_ms;
+}
+
+static bool has_slotless_turn(const struct step *s)
+{
+        const struct step_slotless *w = &s->client->slotless;
+        int64_t needed_ms = s->client->budgets.silent_ms;
+
+        if (step_knows_slot(s) || s->view->stepdown)
+                return false;
+        /* That node may have stopped before this one began to wait, and would have kept the slot this long.
+         */
+        if (w->absence > 0)
+                needed_ms = MAX(needed_ms, s->client->lease_ms);
+        if (s->now_ms - w->since_ms < needed_ms)
+                return false;
+        return stall_has_turn(s->view, s->broker, s->view->controller_ms ?: s->wall_ms);
+}
+
+/* The evidence is timed from the first poll, but only a client that has seen no progress may use it. */
+static void add_exits(struct step *s, struct stop_facts *f)
+{
+        const struct stop_request *ask = s->request->ask;
+        enum stop_cause futility = find_futility(s, f);
+        bool is_futile =
+                has_lasted(s, s->client->futile, futility != CAUSE_NONE, s->client->budgets.silent_ms);
+
+        follow_slotless(s);
+        /* If the slot has returned meanwhile, a holder is proof of a turn, and this guess is not needed. */
+        if (s->client->slotless.departed_ms != 0 && !slot_holder(s->slot))
+                add_cause(f, CAUSE_SLOTLESS_PEER);
+        if (ask->stall == STALL_NONE)
+                return;
+        if (is_futile)
+                add_cause(f, futility);
+        if (has_slotless_turn(s))
+                add_cause(f, CAUSE_SLOTLESS_TURN);
+        /* With an expired certificate, the client takes the exit itself unless this cause holds. */
+        if ((is_futile || ask->stall == STALL_CERTIFICATE) &&
+            stall_risks_records(s->view, s->broker, s->has_successors, ask->keeps_disk))
+                f->cure[CAUSE_LAST_REPLICA] = STOP_WAIT_OFFLINE;
+}
+
 struct stop_facts step_facts(struct step *s)
 {
         const struct kafka_node *n = view_node(s->view, s->broker);
@@ -211,11 +305,14 @@ struct stop_facts step_facts(struct step *s)
         struct stop_facts f = s->judged ? stop_facts_of_partitions(&s->check->sum) : (struct stop_facts){0};
 
         if (step_is_shutdown(s))
-                add_cause(&f, CAUSE_CLUSTER_SHUTDOWN);
+                f.cure[CAUSE_CLUSTER_SHUTDOWN] =
+                        step_cluster_stops(s) ? STOP_WAIT_DRAINED : STOP_WAIT_CATCH_UP;
         add_cause(&f, absence);
         if (absence != CAUSE_NONE)
                 return f;
         add_cause(&f, find_slot_cause(s));
+        if (f.cure[CAUSE_SLOT_UNAVAILABLE] != STOP_WAIT_NOTHING && slot_needs_operator(s))
+                f.cure[CAUSE_SLOT_UNAVAILABLE] = STOP_WAIT_OFFLINE;
         /* A stop behind another holder is not assessed, because it waits in any case. */
         if (!s->judged && (s->did[STEP_ASSESS] || !stop_waits_for_slot(&f)))
                 add_cause(&f, CAUSE_SETTINGS_UNKNOWN);
@@ -223,5 +320,7 @@ struct stop_facts step_facts(struct step *s)
                 add_cause(&f, CAUSE_BROKER_SILENT);
         add_controllers(s, &f);
         host_stop_add_facts(&s->request->host, &f);
+        if (n && s->request->ask && s->request->ask->before_stop && !s->request->ask->renew_only)
+                add_exits(s, &f);
         return f;
 }

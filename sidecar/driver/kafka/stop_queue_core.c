@@ -41,6 +41,16 @@ static int32_t count_ahead(const struct step *s, int32_t broker)
         return ahead;
 }
 
+int32_t step_list_waiting(const struct step *s, int32_t ret[KAFKA_NODES_MAX])
+{
+        int32_t count = 0;
+
+        for (const struct slot_node *n = s->slot->nodes; n < s->slot->nodes + s->slot->n_nodes; n++)
+                if (is_waiting(s, n))
+                        ret[count++] = n->id;
+        return count;
+}
+
 bool step_is_next(const struct step *s)
 {
         const struct slot_node own = slot_node_of(s->slot, s->broker);

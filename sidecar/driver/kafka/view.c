@@ -45,6 +45,8 @@ static int ping_brokers(struct kafka *k)
         kpool_run(k->pool, calls, count, k->timeout_ms, &k->arena);
         for (size_t i = 0; i < count; i++) {
                 asked[i]->responds = kafka_result(k, &calls[i]) == 0;
+                asked[i]->unreachable = calls[i].result == -ETIMEDOUT || calls[i].result == -EHOSTUNREACH ||
+                                        calls[i].result == -ENETUNREACH;
                 if (calls[i].result == -EKEYREJECTED)
                         asked[i]->login_failure = arena_strndup(&k->arena, kclient_login_error(),
                                                                 strlen(kclient_login_error()));
@@ -432,6 +434,7 @@ int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n)
 
 int kafka_assess(struct kafka *k, struct kafka_node *n)
 {
+        const struct stop_request *ask = k->request->ask;
         bool is_fresh = k->round->step.view_age == VIEW_FRESH;
         int r = is_fresh && n->registered && n->responds ? load_own(k, n, &k->round->step.own) : 0;
 
@@ -441,7 +444,17 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
                 n->responds = false;
         /* A silent broker cannot list its topics, but its peers have replicas of them. */
         r = is_fresh && n->registered && !n->responds ? kafka_check_all_visible(k) : 0;
-        return r < 0 ? r : kafka_load_min_isr(k, n->id);
+        if (r < 0)
+                return r;
+        if (ask && ask->before_stop) {
+                const struct kafka_tally t = view_tally(&k->round->view, n->id);
+
+                k->round->reads_all_lagging = t.lost + t.behind > 0; /* for stall_is_cycle() */
+        }
+        r = kafka_load_min_isr(k, n->id);
+        if (r == 0 && ask && ask->stall != STALL_NONE)
+                k->round->step.has_successors = kafka_has_successors(k, n->id, ask->keeps_disk);
+        return r;
 }
 
 /* A voter counts as caught up only if its fetch timestamp advances. */

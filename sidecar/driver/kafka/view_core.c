@@ -220,6 +220,18 @@ struct kafka_partition *view_partition(const struct kafka_view *v, struct wire_s
                  : NULL;
 }
 
+struct kafka_partition *view_slot_partition(const struct kafka_view *v)
+{
+        return v->slot_topic ? view_partition(v, wire_str(v->slot_topic), 0) : NULL;
+}
+
+bool view_stores_data(const struct kafka_view *v, const struct kafka_node *n)
+{
+        const struct kafka_partition *slot = view_slot_partition(v);
+
+        return n->replicas > (slot && partition_is_on(slot, n->id) ? 1 : 0);
+}
+
 void view_set_reassignments(struct kafka_view *v, const struct list_partition_reassignments_response *r)
 {
         for (int32_t i = 0; i < r->topics.n; i++) {
@@ -482,6 +494,15 @@ static int32_t min_isr_to_keep(const struct kafka_view *v, const struct kafka_pa
         return MIN(min_isr, elsewhere);
 }
 
+/* A slot's topic that rejects writes already has nothing left to protect, and must not keep its last broker
+ * from stopping. The stop then lacks the slot. */
+static bool is_at_stake(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
+{
+        if (!view_affects(v, p, id))
+                return false;
+        return !partition_depends_on(p, id) || !view_is_under_min_isr(v, p) || p != view_slot_partition(v);
+}
+
 void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
 {
         const struct kafka_topic *read_only = find_read_only_topic(v, id);
@@ -497,7 +518,7 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
                 struct stop_verdict verdict;
                 int32_t min_isr;
 
-                if (!view_affects(v, p, id))
+                if (!is_at_stake(v, p, id))
                         continue;
                 min_isr = p->topic == read_only ? 1 : min_isr_to_keep(v, p, id);
                 verdict = view_judge(v, p, id, min_isr);
@@ -515,6 +536,19 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
                                           });
         }
         check_quorum(v, id, ret);
+}
+
+bool view_holds_up(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
+{
+        struct stop_check sum = {0};
+        int32_t min_isr;
+
+        if (!is_at_stake(v, p, id))
+                return false;
+        min_isr = p == view_slot_partition(v) && find_read_only_topic(v, id) ? 1 : min_isr_to_keep(v, p, id);
+        stop_check_add(&sum, &(struct stop_check_item){.min_isr = min_isr,
+                                                       .verdict = view_judge(v, p, id, min_isr)});
+        return sum.gate > 0;
 }
 
 bool view_can_lead(const struct kafka_view *v, const struct kafka_partition *p, int32_t replica, int32_t id)

@@ -23,6 +23,7 @@ struct kafka_node {
         bool registered;           /* Metadata lists it as a broker */
         bool responds;             /* it answered a request during this operation */
         const char *login_failure; /* why this client could not log in to it; usually NULL */
+        bool unreachable;          /* a request has timed out, or found no route */
         bool voter, caught_up;
         bool departing;  /* view_check() counts it as gone */
         bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
@@ -43,7 +44,8 @@ struct kafka_topic {
         const char *name;
         struct uuid id;
         int32_t min_isr;
-        bool inherits; /* it sets no min.insync.replicas, so each leader applies its own default */
+        bool inherits;       /* it sets no min.insync.replicas, so each leader applies its own default */
+        bool elects_cleanly; /* unclean.leader.election.enable is known to be false */
         struct placement placement;
         enum stop_risk worst; /* of its partitions, by the last view_check() */
         struct kafka_partition *partitions;
@@ -93,6 +95,7 @@ void view_set_reassignments(struct kafka_view *v, const struct list_partition_re
 struct kafka_node *view_node(const struct kafka_view *v, int32_t id);
 struct kafka_topic *view_topic(const struct kafka_view *v, struct wire_str name);
 struct kafka_partition *view_partition(const struct kafka_view *v, struct wire_str topic, int32_t index);
+struct kafka_partition *view_slot_partition(const struct kafka_view *v);
 
 static inline bool node_is_up(const struct kafka_node *n)
 {
@@ -103,6 +106,9 @@ static inline bool node_is_broker(const struct kafka_node *n)
 {
         return n->registered || n->replicas > 0;
 }
+
+/* Whether @n has replicas of any topic but the slot's. */
+bool view_stores_data(const struct kafka_view *v, const struct kafka_node *n);
 
 static inline const int32_t *partition_isr(const struct kafka_partition *p)
 {
@@ -117,6 +123,12 @@ static inline bool partition_is_on(const struct kafka_partition *p, int32_t id)
 static inline bool partition_has_in_sync(const struct kafka_partition *p, int32_t id)
 {
         return ids_contain(partition_isr(p), p->m->n_isr, id);
+}
+
+/* Whether @id is the only member of the ISR, although @p has other replicas. */
+static inline bool partition_depends_on(const struct kafka_partition *p, int32_t id)
+{
+        return p->m->n_replicas > 1 && p->m->n_isr == 1 && partition_isr(p)[0] == id;
 }
 
 int32_t partition_count_observers(const struct kafka_partition *p);
@@ -156,6 +168,9 @@ struct kafka_check {
 };
 /* What stopping @id and the group does, while the departing nodes are about to stop too. */
 void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret);
+
+/* Whether @p is one of the partitions for which that stop waits. */
+bool view_holds_up(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
 
 /* Whether @replica is in sync and responds, and so can take @p from broker @id. */
 bool view_can_lead(const struct kafka_view *v, const struct kafka_partition *p, int32_t replica, int32_t id);

@@ -1,6 +1,8 @@
 /* The result file, and the record of the drain in progress. */
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
+#include <sys/stat.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -88,6 +90,39 @@ static void the_services_end_is_added_to_this_invocations_record(void **state)
         json_decref(o);
 }
 
+static void end_service(const char *result, const char *code, const char *status)
+{
+        assert_int_equal(setenv("SERVICE_RESULT", result, 1), 0);
+        assert_int_equal(setenv("EXIT_CODE", code, 1), 0);
+        assert_int_equal(setenv("EXIT_STATUS", status, 1), 0);
+        assert_int_equal(drain_record_exit(path), 0);
+}
+
+static void a_verdict_survives_failed_starts_but_not_a_later_crash(void **state)
+{
+        const struct timespec long_ago[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
+        struct drain_status s = ended();
+        json_t *o;
+
+        (void)state;
+        assert_int_equal(drain_record_write(path, &s), 0);
+        for (int i = 0; i < 2; i++) {
+                assert_int_equal(setenv("INVOCATION_ID", i == 0 ? "cccc" : "dddd", 1), 0);
+                end_service("exit-code", "exited", "1");
+        }
+        o = read_record();
+        assert_text(o, "verdict", "incomplete");
+        assert_text(json_object_get(o, "failed_start"), "invocation_id", "dddd");
+        assert_text(json_object_get(o, "failed_start"), "exit_status", "1");
+        json_decref(o);
+
+        assert_int_equal(utimensat(AT_FDCWD, path, long_ago, 0), 0);
+        end_service("exit-code", "exited", "1");
+        o = read_record();
+        assert_text(o, "verdict", "none");
+        json_decref(o);
+}
+
 static void a_record_of_an_earlier_stop_does_not_pass_for_this_ones(void **state)
 {
         struct drain_status s = ended();
@@ -96,7 +131,7 @@ static void a_record_of_an_earlier_stop_does_not_pass_for_this_ones(void **state
         (void)state;
         assert_int_equal(drain_record_write(path, &s), 0);
         assert_int_equal(setenv("INVOCATION_ID", "bbbb", 1), 0);
-        assert_int_equal(drain_record_exit(path), 0);
+        end_service("signal", "killed", "KILL");
         o = read_record();
         assert_text(o, "verdict", "none");
         assert_text(o, "invocation_id", "bbbb");
@@ -158,6 +193,7 @@ int main(void)
                 cmocka_unit_test_setup(L6_a_record_holds_verdict_counts_and_times, set_up),
                 cmocka_unit_test_setup(the_services_end_is_added_to_this_invocations_record, set_up),
                 cmocka_unit_test_setup(a_record_of_an_earlier_stop_does_not_pass_for_this_ones, set_up),
+                cmocka_unit_test_setup(a_verdict_survives_failed_starts_but_not_a_later_crash, set_up),
                 cmocka_unit_test_setup(a_damaged_record_is_replaced, set_up),
                 cmocka_unit_test_setup(L10_the_active_drain_survives_a_crash_cut_at_any_byte, set_up),
         };
