@@ -1,6 +1,7 @@
 /* Draws a cluster and its schedule from a seed. */
 #include "fake_kafka.h"
 #include "fleet.h"
+#include "search.h"
 
 #define LARGEST 200
 
@@ -10,8 +11,7 @@ struct fake_kafka fleet_cluster;
 
 int32_t fleet_below(int32_t n)
 {
-        fleet.random = fleet.random * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-        return (int32_t)((fleet.random >> 32) * (uint64_t)n >> 32);
+        return sim_draw(&fleet.random, n);
 }
 
 /* The cost of a schedule grows with at least the third power of its size. */
@@ -145,9 +145,7 @@ static void plan_stops(void)
 
 void fleet_plan(uint64_t seed)
 {
-        fleet = (struct fleet){
-                .random = seed * UINT64_C(0x9E3779B97F4A7C15), .kafka = seed % 2, .now_ms = 1000 * SECOND};
-        fleet.random ^= fleet.random >> 29;
+        fleet = (struct fleet){.random = sim_seed(seed), .kafka = seed % 2, .now_ms = 1000 * SECOND};
         fleet.backend = fleet.kafka ? &kafka_backend : &stepdown_backend;
         plan_story(seed);
         plan_nodes();

@@ -39,8 +39,22 @@ foreach name : ['stop_ruling', 'shutdown_add', 'shutdown_judge', 'ruling_may_joi
 endforeach
 exe = executable('test_sim_stops',
     ['test_stops.c', 'fake_kafka.c', 'fleet_hook.c', 'fleet_judge.c', 'fleet_kafka.c', 'fleet_plan.c', 'fleet_rules.c',
-     'fleet_stepdown.c', 'fleet_world.c'],
+     'fleet_stepdown.c', 'fleet_world.c', 'search.c'],
     c_args: ['-DFAKE_NODES=205', '-DFAKE_PARTITIONS=200'], link_args: wrapped,
     dependencies: [sidecar_dep, controller_dep, cmocka_dep])
 test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
     args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
+
+wrapped = []
+foreach name : ['stop_ruling', 'wait_stall', 'wait_note_broker', 'wait_looks_first', 'stall_is_not_serving',
+                'stall_is_cycle', 'stall_has_turn', 'stall_measure_absence', 'stall_risks_records', 'step_repair_slot',
+                'stop_request_merge']
+        wrapped += '-Wl,--wrap=' + name
+endforeach
+exe = executable('test_sim_incidents',
+                 ['test_incidents.c', 'fake_kafka.c', 'incident_hook.c', 'incident_judge.c', 'incident_plan.c',
+                  'incident_rules.c', 'incident_world.c', 'search.c'],
+                 c_args: ['-DFAKE_NODES=6', '-DFAKE_PARTITIONS=8'], link_args: wrapped,
+                 dependencies: [sidecar_dep, cmocka_dep])
+test('sim/incidents', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
+     args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])

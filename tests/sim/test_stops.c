@@ -1,20 +1,12 @@
-/* Seeded schedules in which a whole fleet of Stepdown or Kafka brokers stops. See fleet.h.
- *
- *   STEPDOWN_SIM_RUNS=N   the number of schedules
- *   STEPDOWN_SIM_SEED=N   the first seed; with STEPDOWN_SIM_RUNS=1, every event is printed */
+/* Seeded schedules in which a whole fleet of Stepdown or Kafka brokers stops. See fleet.h and search.h. */
 #include <setjmp.h>
-#include <signal.h>
 #include <stdarg.h>
-#include <stdlib.h>
-#include <sys/resource.h>
-#include <sys/wait.h>
-#include <unistd.h>
+#include <stddef.h>
 
 #include <cmocka.h>
 
 #include "fleet.h"
-
-#define RUNS 100000
+#include "search.h"
 
 static const struct {
         const char *name;
@@ -36,13 +28,6 @@ static const struct {
         [COUNT_LARGEST] = {"fleets of 200 brokers", 10000},
 };
 
-static uint64_t setting(const char *name, uint64_t otherwise)
-{
-        const char *text = getenv(name);
-
-        return text ? strtoull(text, NULL, 0) : otherwise;
-}
-
 static void print_plan(void)
 {
         print_message("%s: %d brokers, %d nodes, %d voters, %d holders, story %d, pace %d; replicas/min ISR:",
@@ -55,7 +40,7 @@ static void print_plan(void)
 
 static void no_schedule_fails_the_judge(void **state)
 {
-        uint64_t runs = setting("STEPDOWN_SIM_RUNS", RUNS), first = setting("STEPDOWN_SIM_SEED", 1);
+        uint64_t runs = sim_runs(), first = sim_first_seed();
         uint64_t totals[N_COUNTS][2] = {0}, failures = 0;
 
         (void)state;
@@ -80,43 +65,18 @@ static void no_schedule_fails_the_judge(void **state)
         }
 }
 
-/* Exits with 0 if the judge objects to a schedule. */
-static void search(void)
+static const char *run_if_small(uint64_t seed)
 {
-        (void)setrlimit(RLIMIT_CORE, &(struct rlimit){0});
-        for (uint64_t seed = 1; seed <= setting("STEPDOWN_SIM_RUNS", RUNS); seed++) {
-                fleet_plan(seed);
-                if (fleet.n_brokers < 10)
-                        fleet_run();
-                if (fleet.violation) {
-                        print_message("seed %llu: %s\n", (unsigned long long)seed, fleet.violation);
-                        _exit(0);
-                }
-        }
-        print_message("NOTHING FOUND\n");
-        _exit(1);
+        fleet_plan(seed);
+        if (fleet.n_brokers < 10)
+                fleet_run();
+        return fleet.violation;
 }
 
-/* Each search has its own process, because an assertion of the product may notice the removal first. */
 static void without_any_one_rule_a_schedule_fails(void **state)
 {
-        const char *name;
-        int missed = 0;
-
         (void)state;
-        for (size_t i = 0; (name = fleet_remove_rule(i)); i++) {
-                int status;
-                pid_t pid;
-
-                print_message("without %s: ", name);
-                pid = fork();
-                assert_true(pid >= 0);
-                if (pid == 0)
-                        search();
-                assert_int_equal(waitpid(pid, &status, 0), pid);
-                missed += status != 0 && !(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
-        }
-        assert_int_equal(missed, 0);
+        assert_int_equal(sim_count_idle_rules(fleet_remove_rule, run_if_small), 0);
 }
 
 int main(int argc, char **argv)
