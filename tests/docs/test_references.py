@@ -56,6 +56,15 @@ class References(unittest.TestCase):
         cited = find(rf"`((?:{'|'.join(FOLDERS)})/[\w./-]+)[` ]", pages())
         self.assert_all(cited, lambda _, path: resolves(ROOT, path))
 
+    def test_the_reference_lists_exactly_the_causes_of_the_table(self):
+        table = re.findall(r'\[CAUSE_\w+\] =\s*\{\s*"(\w+)"', (ROOT / "broker/stop/causes.c").read_text(encoding="utf-8"))
+        page = pages()["docs/reference/causes.md"]
+        first_cells = re.findall(r"(?m)^\| (`[a-z_]+`(?:, `[a-z_]+`)*)[: ]", page)
+        self.assertEqual(set(re.findall(r"\w+", " ".join(first_cells))), set(table))
+
+    def test_the_page_on_waiting_stays_short(self):
+        self.assertLessEqual(len(pages()["docs/operating/waiting.md"].split()), 1000)
+
     def test_every_cited_rule_is_defined_once(self):
         defined = re.findall(r"(?m)^- ([A-Z]\d+): \S", pages()["docs/internals/rules.md"])
         self.assertEqual(len(defined), len(set(defined)))

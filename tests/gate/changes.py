@@ -115,6 +115,7 @@ COVERAGE = {
     "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),
     "tests/demo/*": ["demos", "end-to-end-rest/systemd-test_demo"],
     "docs/operating/waiting.md": ["end-to-end-rest/systemd-test_waiting"],
+    "docs/operating/reboots.md": ["end-to-end-rest/systemd-test_waiting"],
     "sidecar/core/wait* sidecar/core/request* sidecar/cli/drain/drain_session*": jobs("systemd", "waiting"),
     "docs/operating/zookeeper.md": ["end-to-end-rest/cluster-test_zookeeper_tls"],
     "docs/man/*": unit("cli/reference"),

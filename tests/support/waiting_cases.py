@@ -1,4 +1,4 @@
-"""What docs/operating/waiting.md promises for systemd. Each class is mixed into a WaitingHosts, once for Stepdown's
+"""What docs/operating/waiting.md and reboots.md promise for systemd. Each class is mixed into a WaitingHosts, once for Stepdown's
 broker and once for Apache Kafka."""
 
 import re
@@ -8,11 +8,11 @@ import cluster as c
 from stock_kafka import in_parallel
 from waiting_hosts import BUDGET_S, DEADLINE_S, SIDECAR, TIMEOUT_STOP_S
 
-PAGE = c.ROOT / "docs/operating/waiting.md"
+PAGES = [c.ROOT / "docs/operating" / name for name in ("waiting.md", "reboots.md")]
 
 
 def from_page(pattern):
-    return re.search(pattern, PAGE.read_text(), re.M | re.S)[1]
+    return re.search(pattern, "".join(page.read_text() for page in PAGES), re.M | re.S)[1]
 
 
 class Queue:
