@@ -72,6 +72,7 @@ sidecar_lib = static_library('sidecar', files(
         'host/cgroup_core.c',
         'host/ensemble.c',
         'host/ensemble_core.c',
+        'host/listener.c',
         'host/model.c',
         'host/model_core.c',
         'host/neighbours_core.c',

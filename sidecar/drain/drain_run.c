@@ -14,6 +14,7 @@
 #include "drain/forecaster.h"
 #include "drain/host_survey.h"
 #include "drain/main_process.h"
+#include "host/listener.h"
 
 #define ANY_ENDPOINT (-1)
 #define REFRESH_MS   1000 /* at least, between two looks for the broker's own listener */
@@ -430,7 +431,11 @@ static enum broker_failure classify_failure(const struct drain_run *run, int err
         switch (error) {
         case -ETIMEDOUT:
                 return BROKER_TIMES_OUT;
+        /* The same wrong port may be configured on every host. The Kafka driver tests that itself, because a
+         * JVM listens for other purposes too. */
         case -ECONNREFUSED:
+                if (run->config->broker_kind == BROKER_STEPDOWN && listener_is_open(run->request.main_pid))
+                        return BROKER_MAY_SERVE;
                 return BROKER_PORT_CLOSED;
         case -EHOSTDOWN:
                 return BROKER_NOT_LISTED;

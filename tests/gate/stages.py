@@ -108,7 +108,7 @@ DEFERRED = {
     ],
     "systemd/test_roll": ["Roll.test_three_hosts_are_upgraded_under_load_by_a_roll_that_is_killed_on_the_way"],
     "systemd/test_stop": ["NobodyElse.test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five"],
-    "systemd/test_waiting": ["Reboot", "SickBroker", "WaysOutOfAnOutage", "WholeCluster"],
+    "systemd/test_waiting": ["Operator", "Reboot", "SickBroker", "WaysOutOfAnOutage", "WholeCluster"],
     "upgrade/test_fleet": [],
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
@@ -182,7 +182,7 @@ def kafka_fault_jobs(count=5, runs=10):
 
 def kafka_waiting_jobs():
     """Two halves, because the whole file would fill a shard."""
-    [job], half = python("kafka", ["test_waiting"]), ["BadConfiguration", "Policy", "Queue", "Reboot"]
+    [job], half = python("kafka", ["test_waiting"]), ["BadConfiguration", "Operator", "Policy", "Queue", "Reboot"]
     return [with_arguments(job, half, name="test_waiting-queue"), without_tests(job, half)]
 
 

@@ -42,6 +42,10 @@ class WaysOutOfAnOutage(cases.WaysOutOfAnOutage, Kafka):
     pass
 
 
+class Operator(cases.Operator, Kafka):
+    pass
+
+
 class SickBroker(cases.SickBroker, Kafka):
     pass
 
@@ -60,6 +64,25 @@ class Policy(Kafka):
         self.cluster.exec(1, "stepdown", "protect", "--no-verify", *options)
         lines = self.sidecar_config(1).read_text().splitlines()
         return [line.split()[1] for line in lines if line.startswith("deadline.policy:")]
+
+    def test_only_a_new_host_stops_detecting_a_shutdown(self):
+        config = self.sidecar_config(1)
+        self.protect()
+        self.assertNotIn("shutdown.detect", config.read_text())
+        self.sh(1, "systemctl restart stepdown-sidecar")
+        self.assertEqual(self.doctor(1)["shutdown_detection"]["result"], "warning")
+        config.unlink()
+        self.protect()
+        self.assertIn("shutdown.detect: false\n", config.read_text())
+        findings = self.doctor(1)
+        self.assertEqual(("shutdown_detection" in findings, findings["alerts"]["result"]), (False, "warning"))
+
+    def test_protect_repairs_a_host_whose_stop_waits(self):
+        self.sh(1, "sed -Ei '/^bootstrap.servers:/s/:[0-9]{4}/:1/g' /etc/stepdown/sidecar.yaml; "
+                   "systemctl restart stepdown-sidecar")
+        self.blocked_restart(1)
+        self.sh(1, "stepdown protect", check=False)  # the broker may be gone before the verification
+        self.assert_protected(1)
 
     def test_only_a_new_host_gets_block(self):
         config = self.sidecar_config(1)

@@ -13,7 +13,7 @@
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */
 #define TURN_MS      240000
-#define WORDS        6
+#define WORDS        8
 #define SETTINGS     8
 
 static struct scene {
@@ -22,7 +22,7 @@ static struct scene {
         int64_t now_ms, wake_ms;
         struct drain core;
         struct stop_request request;
-        bool holds_slot;
+        bool holds_slot, has_place;
 
         struct stop_facts facts;
         bool unreachable, denies, queue_moves, all_stopping;
@@ -55,6 +55,10 @@ static struct drain_event cluster_response(void)
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
         if (scene.denies)
                 return ev;
+        /* Only a stall opens an exit. */
+        for (enum stop_cause cause = CAUSE_NONE; cause < N_STOP_CAUSES; cause++)
+                if (stop_cause_is_exit(cause) && wait_stall(&scene.core, scene.now_ms) == STALL_NONE)
+                        facts.cure[cause] = STOP_WAIT_NOTHING;
         ev.ruling = stop_ruling(&facts, (struct stop_policy){.forced = scene.request.force,
                                                              .ignores_holders = scene.request.force});
         ev.queue = (struct queue_report){.known = true, .all_stopping = scene.all_stopping};
@@ -62,11 +66,12 @@ static struct drain_event cluster_response(void)
         ev.controller.generation = ev.controller.epoch = DRAIN_UNKNOWN;
         ev.controller.rf1_led = facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING;
         if (scene.core.call == DRAIN_CALL_DELETE) {
-                scene.holds_slot = false;
+                scene.holds_slot = scene.has_place = false;
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
         } else if (scene.core.call == DRAIN_CALL_LOOK) {
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
         } else if (ev.ruling.decision == RULING_WAIT) {
+                scene.has_place = true;
                 ev.http_status = 429;
         } else if (ev.ruling.cause == CAUSE_OFFLINE) {
                 ev.http_status = 404;
@@ -113,10 +118,10 @@ static void set_cluster(char *const words[])
 
 static void set_broker(const char *state)
 {
-        static const char *const names[] = {[BROKER_MAY_SERVE] = "serves",
-                                            [BROKER_TIMES_OUT] = "hangs",
-                                            [BROKER_PORT_CLOSED] = "closed",
-                                            [BROKER_NOT_LISTED] = "unlisted"};
+        static const char *const names[] = {
+                [BROKER_MAY_SERVE] = "serves",   [BROKER_TIMES_OUT] = "hangs",
+                [BROKER_PORT_CLOSED] = "closed", [BROKER_NOT_LISTED] = "unlisted",
+                [BROKER_CUT_OFF] = "cut_off",    [BROKER_HAS_EXPIRED] = "expired"};
 
         for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
                 if (is(state, names[i])) {
@@ -162,6 +167,11 @@ static const struct caller {
         {"restart", BOUND_NONE, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART}},
         {"reboot", BOUND_PLATFORM, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART}},
         {"prestop", BOUND_PLATFORM, {.before_stop = true, .local_stop = true}},
+        {"stop", BOUND_NONE, {.before_stop = true, .local_stop = true}},
+        {"poweroff", BOUND_POWEROFF, {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_STOP}},
+        {"restart_within_5min",
+         BOUND_NONE,
+         {.before_stop = true, .intent = STOP_INTENT_RESTART, .deadline_ms = 300000}},
         {"force", BOUND_NONE, {.force = true, .replace = true}},
 };
 
@@ -185,6 +195,7 @@ static void request(const char *name)
                 stop_request_merge(&scene.request, &next);
         else
                 scene.request = next;
+        scene.request.keeps_disk = scene.request.intent == STOP_INTENT_RESTART;
         sidecar_config_params(&config, scene.request.deadline_ms, &p);
         wait_apply_request(&scene.request, 0, &p);
         if (drain_phase_is_active(scene.core.state)) {
@@ -208,9 +219,14 @@ static void expect(int64_t at_ms, const char *outcome, const char *detail)
                 require(scene.holds_slot == is(detail, "with_slot"), "the slot is not as expected");
                 return;
         }
-        require(is(outcome, "go"), "unknown outcome");
+        require(is(outcome, "go") || is(outcome, "decline"), "unknown outcome");
         require(drain_phase_is_ended(d->state), "the stop still waits");
         require(d->ended_ms >= at_ms - TOLERANCE_MS, "the wait has ended earlier");
+        if (is(outcome, "decline")) {
+                require(drain_phase_exit_status(d->state) != 0, "the command succeeds");
+                require(!scene.holds_slot && !scene.has_place, "the drain is not undone");
+                return;
+        }
         assert_string_equal(stop_gap_name(drain_gap(d->state, d->why, d->ruling.gap)) ?: "protected", detail);
 }
 

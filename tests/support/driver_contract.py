@@ -69,8 +69,8 @@ class DriverContract(DriverCase):
         self.addCleanup(self.undo, self.ids[1])
         declare(self.ids[0])
         self.expect("""
-            check            | S     | exit=75 safe=false
-            check            |   K R | exit=0 safe=true
+            check            | S K   | exit=75 safe=false
+            check            |     R | exit=0 safe=true
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
             reports          |     R | cluster=0 broker=0 drains=1 status=0
             roll_dry_run     | S K   | exit=75 result=not_yet error=incomplete
@@ -95,8 +95,7 @@ class DriverContract(DriverCase):
         self.hold_slot(self.ids[2])
         self.lose(self.ids[2])
         self.expect("""
-            check            | S K   | exit=80 safe=false waits_for_slot=true
-            check            |     R | exit=75 safe=false waits_for_slot=true
+            check            | S K R | exit=75 safe=false waits_for_slot=true
             reports          | S K   | cluster=0 broker=0 drains=0 status=0
             reports          |     R | cluster=0 broker=0 drains=1 status=0
             roll_dry_run     | S K   | exit=80 error=risk
@@ -183,8 +182,7 @@ class DriverContract(DriverCase):
             roll             | S K   | exit=69 error=unavailable
             roll             |     R | exit=1 error=failed
             hook             | S     | exit=75 verdict=incomplete why=zookeeper_unavailable unprotected=true
-            hook             |   K   | exit=75 verdict=incomplete why=unsafe unprotected=true
-            hook             |     R | exit=75 verdict=incomplete why=no_controller unprotected=true
+            hook             |   K R | exit=75 verdict=incomplete why=no_controller unprotected=true
         """, broker=self.remove_controller(), deadline_s=13, restore=lambda _: None)
 
     # --- scenarios of several steps ---
@@ -246,6 +244,14 @@ class DriverContract(DriverCase):
         for args in (["--cluster-shutdown"], []):  # the stop that follows has no flag
             status, record = self.cli(b, "drain", "--wait", "--deadline", "1min", *args)
             self.assertEqual((status, record["verdict"]), (0, "cluster-stop"), record)
+
+    def test_a_restart_that_declines_leaves_nothing_behind(self):
+        a, b, _ = self.ids
+        self.hold_slot(b)
+        status, record = self.cli(a, "drain", "--wait", "--restart", "--before-stop", "--deadline", "8s")
+        self.assertEqual((status, record["why"], record["unprotected"]), (75, "slot_held", None), record)
+        if self.keeps_history:
+            self.assertEqual(self.cli(a, "cluster")[1]["queue"]["length"], 0)
 
     def test_a_drain_waits_while_another_broker_is_down(self):
         a, _, down = self.ids
@@ -328,6 +334,20 @@ class TopicContract(DriverContract):
             roll             | S K   | exit=80 state=stopped trouble=unsafe error=risk
             hook             | S K   | exit=75 verdict=incomplete why=single_replica unprotected=true
         """, deadline_s=8)
+
+    def test_a_stop_that_waits_for_a_second_replica_does_not_hold_the_slot(self):
+        a = self.ids[0]
+        self.configure({"single.replica.policy": "wait"})
+        self.add_topic("lonely", replicas=1, min_insync_replicas=1)
+        self.addCleanup(self.undo, a)
+        self.begin_drain(a)
+        self.until(a, ["drain", "--status"], lambda _, s: (s["ruling"], s["ruling_cause"]) == ("wait", "single_replica"))
+        self.assertEqual(self.cli(a, "cluster")[1]["slot_holders"], [])
+
+    def test_a_check_obeys_its_deadline(self):
+        a = self.ids[0]
+        self.until(a, ["check", a, "--deadline", "10min"], lambda status, _: status == 0)
+        self.assertEqual(self.cli(a, "check", a, "--deadline", "1ms")[0], 80)
 
 
 class SlotTopicContract(TopicContract):

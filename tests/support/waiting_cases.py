@@ -1,6 +1,7 @@
 """What docs/operating/waiting.md and reboots.md promise for systemd. Each class is mixed into a WaitingHosts, once for Stepdown's
 broker and once for Apache Kafka."""
 
+import json
 import re
 import time
 
@@ -8,11 +9,16 @@ import cluster as c
 from stock_kafka import in_parallel
 from waiting_hosts import BUDGET_S, DEADLINE_S, SIDECAR, TIMEOUT_STOP_S
 
-PAGES = [c.ROOT / "docs/operating" / name for name in ("waiting.md", "reboots.md")]
+PAGES = [c.ROOT / "docs/operating" / name for name in ("waiting.md", "reboots.md", "../reference/causes.md")]
 
 
 def from_page(pattern):
     return re.search(pattern, "".join(page.read_text() for page in PAGES), re.M | re.S)[1]
+
+
+def advice(message):
+    """The command with which @message ends."""
+    return re.search(r"stepdown drain --[^;]*$", message)[0]
 
 
 class Queue:
@@ -142,6 +148,68 @@ class WaysOutOfAnOutage(Forcing):
         self.end_hook(1)
 
 
+class Operator:
+    def journal(self, i, *matches):
+        text = self.sh(i, f"journalctl --sync; journalctl -o json -t stepdown {' '.join(matches)}")
+        return [json.loads(line) for line in text.splitlines()]
+
+    def test_a_terminal_and_the_doctor_show_the_cause_and_the_advised_command_ends_the_wait(self):
+        self.lose_broker(3)
+        invocation = self.show(1, "InvocationID")
+        terminal = self.log_in(1)
+        self.blocked_restart(1)
+        shown = self.wait("the terminal shows the wait", lambda: re.search(r".*Ctrl-C does not cancel.*", terminal()))
+        self.assertRegex(shown[0], r"broker 3|quorum")
+        messages = [entry["MESSAGE"] for entry in self.journal(1, f"_SYSTEMD_INVOCATION_ID={invocation}")]
+        self.assertNotRegex("\n".join(messages), "deadline in|waiting for a controller")
+        self.assertIn("a stop has waited", self.doctor(1)["stop"]["message"])
+        self.assertEqual(advice(shown[0].strip()), advice(self.show(1, "StatusText")))
+        self.sh(1, advice(shown[0].strip()), check=False)
+        self.assert_unprotected(1, 30)
+
+    def test_the_doctor_shows_a_force_until_the_advised_command_takes_it_back(self):
+        self.sh(1, "stepdown drain --wait --force --reason test")
+        self.sh(1, advice(self.doctor(1)["override"]["fix"]))
+        self.assertNotIn("override", self.doctor(1))
+        self.wait_idle()
+        self.lose_broker(3)
+        self.blocked_restart(1)
+
+    def test_a_blocked_stop_follows_a_new_policy(self):
+        self.lose_broker(3)
+        self.blocked_restart(1)
+        self.sh(1, "sed -i 's/^deadline.policy: block/deadline.policy: proceed/' /etc/stepdown/sidecar.yaml")
+        self.assert_unprotected(1, 2 * DEADLINE_S + 30)
+
+    def test_a_wrong_address_does_not_pass_for_a_dead_broker(self):
+        self.lose_broker(3)
+        self.sh(1, "cp /etc/stepdown/sidecar.yaml /root/good.yaml; "
+                   "sed -Ei '/^(bootstrap.servers|admin.endpoints):/s/:[0-9]{4}/:1/g' /etc/stepdown/sidecar.yaml; "
+                   f"systemctl restart {SIDECAR}")
+        self.blocked_restart(1)
+        self.assert_keep_waiting([1], 2 * BUDGET_S + 5)
+        self.sh(1, "cp /root/good.yaml /etc/stepdown/sidecar.yaml")
+        self.systemctl(3, "start")
+        self.assert_protected(1)
+
+    def test_an_interrupted_restart_gives_up_its_place(self):
+        command = from_page(r"^(stepdown drain [^\n]*) && systemctl restart kafka$")
+        self.lose_broker(3)
+        self.sh(1, f"systemd-run --unit=play {command}")
+        self.wait("it has a place", lambda: self.drain_status(1)["queue"]["position"] == 1)
+        self.sh(1, "systemctl stop play; systemctl reset-failed play")
+        self.assertEqual(json.loads(self.sh(2, "stepdown cluster --json", check=False))["queue"]["length"], 0)
+        self.assertIn("stepdown_stop_blocked_seconds 0", self.sh(1, "curl -sf http://127.0.0.1:9645/metrics"))
+
+    def test_the_verdict_survives_a_failed_start(self):
+        path = self.cluster.root(1) / self.broker_config
+        self.addCleanup(path.write_text, path.read_text())
+        path.write_text(path.read_text() + self.bad_line)
+        self.systemctl(1, "restart")
+        self.wait("the start fails", lambda: "failed_start" in (self.cluster.result(1) or {}))
+        self.assert_protected(1)
+
+
 class SickBroker:
     def restart_hung_broker(self):
         self.signal(1, "STOP")
@@ -178,6 +246,36 @@ class WholeCluster:
             self.assertEqual((record["verdict"], record["unprotected"]), ("cluster-stop", None), record)
             self.wait(f"broker {i} is down", lambda i=i: self.show(i, "MainPID") == "0")
 
+    def test_one_undo_calls_a_shutdown_off_on_every_host(self):
+        in_parallel(lambda i: self.sh(i, "stepdown drain --cluster-shutdown"), self.cluster.ids)
+        self.assertEqual(self.doctor(3)["cluster_shutdown"]["result"], "failed")
+        self.sh(1, advice(self.doctor(1)["cluster_shutdown"]["fix"]))
+        self.assertNotIn("cluster_shutdown", self.doctor(3))
+        self.wait_idle()
+        self.assert_one_stops_and_the_others_wait("restart")
+
+    def test_a_new_installation_takes_simultaneous_stops_for_a_mistake(self):
+        self.configure(extra="shutdown.detect: false\n")
+        self.assert_one_stops_and_the_others_wait("stop")
+
+    def assert_one_stops_and_the_others_wait(self, verb):
+        for i in self.cluster.ids:
+            self.hold_start(i)
+        in_parallel(lambda i: self.systemctl(i, verb), self.cluster.ids)
+        [first] = self.wait("a broker stops", lambda: [i for i in self.cluster.ids if self.cluster.result(i)])
+        self.assert_protected(first)
+        self.assert_keep_waiting([i for i in self.cluster.ids if i != first], DEADLINE_S + 10)
+
+    def test_start_turns_stops_into_restarts_that_block(self):
+        self.lose_broker(3)
+        for i in (1, 2):
+            self.systemctl(i, "stop")
+        for i in (1, 2):
+            self.wait("the stop may be a shutdown", lambda i=i: self.drain_status(i)["queue"]["all_stopping"])
+        for i in (1, 2):
+            self.systemctl(i, "start")
+        self.assert_keep_waiting((1, 2), DEADLINE_S + 10)
+
     def test_simultaneous_stops_are_a_shutdown(self):
         in_parallel(lambda i: self.systemctl(i, "stop"), self.cluster.ids)
         verdicts = [self.wait_record(i, 30)["verdict"] for i in self.cluster.ids]
@@ -206,6 +304,13 @@ class Reboot:
         self.wait("both hosts are off", lambda: self.is_off(1) and self.is_off(2), DEADLINE_S + 3 * TIMEOUT_STOP_S)
         for i in (1, 2):
             self.assertGreater(self.assert_unprotected(i)["seconds"], DEADLINE_S / 2)
+
+    def test_a_poweroff_has_a_short_limit(self):
+        self.configure(deadline_s=600)
+        self.lose_broker(3)
+        self.sh(1, "systemctl poweroff", check=False)
+        self.wait("the host is off", lambda: self.is_off(1), 45 + 3 * TIMEOUT_STOP_S)
+        self.assertAlmostEqual(self.assert_unprotected(1)["seconds"], 40, delta=12)
 
     def test_the_command_before_a_reboot_fails_if_its_deadline_expires(self):
         command = from_page(r"^(stepdown drain [^\n]*) && systemctl reboot$")

@@ -93,7 +93,8 @@ class WaitingHosts(unittest.TestCase):
             text = (self.cluster.root(i) / "root/installed.yaml").read_text()
             self.assertIn("deadline.policy: block\n", text)
             self.sidecar_config(i).write_text(
-                text.replace("deadline.policy: block\n", f"deadline.policy: {policy}\n") +
+                text.replace("deadline.policy: block\n", f"deadline.policy: {policy}\n")
+                .replace("shutdown.detect: false\n", "") +
                 f"drain.reserve: {1800 - deadline_s}s\nhttp.listener: 127.0.0.1:9645\n"
                 f"no.controller.budget: {BUDGET_S}s\nbroker.silent.budget: {BUDGET_S}s\n{extra}")
             self.sh(i, f"systemctl restart {SIDECAR}")
@@ -126,7 +127,26 @@ class WaitingHosts(unittest.TestCase):
         self.systemctl(i, "restart")
         self.wait_status(i, "deadline.policy is block")
 
+    def log_in(self, i):
+        """Opens a terminal with a record in utmp. Returns a function that reads what it has shown."""
+        record = "[7] [$$] [ts/9] [root] [%s] [] [0.0.0.0] [2026-01-01T00:00:00,000000+00:00]"
+        (self.cluster.root(i) / "root/login").write_text(
+            f"printf '{record}\\n' $(tty | cut -c6-) | sed \"s/[$][$]/$(printf %05d $$)/\" | utmpdump -r >>/run/utmp\n"
+            "echo logged in; exec sleep 600\n")
+        self.sh(i, "systemd-run --unit=terminal script -qfc 'sh /root/login' /root/terminal")
+        self.addCleanup(self.sh, i, "systemctl stop terminal; systemctl reset-failed terminal", check=False)
+
+        def read():
+            return self.sh(i, "cat /root/terminal", check=False)
+
+        self.wait("the terminal is open", lambda: "logged in" in read())
+        return read
+
     # --- observations ---
+
+    def doctor(self, i):
+        report = json.loads(self.sh(i, "stepdown doctor --json", check=False))
+        return {finding["name"]: finding for finding in report["findings"]}
 
     def sidecar_config(self, i):
         return self.cluster.root(i) / "etc/stepdown/sidecar.yaml"

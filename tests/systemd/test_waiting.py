@@ -51,6 +51,10 @@ class WaysOutOfAnOutage(cases.WaysOutOfAnOutage, Stepdown):
     pass
 
 
+class Operator(cases.Operator, Stepdown):
+    pass
+
+
 class SickBroker(cases.SickBroker, Stepdown):
     pass
 

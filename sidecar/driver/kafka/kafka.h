@@ -128,6 +128,8 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret) must_check;
 const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, const char *name);
 /* Whether a new connection to @n fails because its certificate has expired. Old connections outlive that. */
 bool kafka_has_expired(struct kafka *k, const struct kafka_node *n);
+/* Whether this host's broker responds at its own inter-broker address, although no bootstrap server does. */
+bool kafka_listens_elsewhere(struct kafka *k);
 /* Logs a warning unless it repeats the last one. */
 void kafka_warn(struct kafka *k, const char *consequence);
 

@@ -7,6 +7,7 @@
 #include "base/slog.h"
 #include "client/login.h"
 #include "driver/kafka/kafka.h"
+#include "host/listener.h"
 #include "wire/api_versions.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
@@ -191,6 +192,32 @@ bool kafka_has_expired(struct kafka *k, const struct kafka_node *n)
         kpool_close_idle(k->probe_pool);
         (void)!kafka_result(k, &call); /* sets the message */
         return k->has_expired;
+}
+
+bool kafka_listens_elsewhere(struct kafka *k)
+{
+        static const struct api_versions_request request;
+        struct api_versions_response ignored;
+        char address[HOST_PORT_SIZE], host[256];
+        struct kpool_call call;
+        uint16_t port;
+
+        if (!listener_of_kafka(k->request->broker, address) || parse_host_port(address, host, &port) < 0)
+                return false;
+        if (port == k->addresses[0].port && strcmp(host, k->addresses[0].host) == 0)
+                return false;
+        call = call_at(host, port, KEY_API_VERSIONS, &request, &ignored);
+        kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
+        kpool_close_idle(k->probe_pool);
+        /* A broker that rejects the login, or the protocol, has responded too. */
+        if (call.result != 0 && call.result != -EKEYREJECTED && call.result != -ECONNRESET &&
+            call.result != -EBADMSG && call.result != -EMSGSIZE)
+                return false;
+        reason_format(&k->reply->why,
+                      "Kafka responds at %s, but not at bootstrap.servers: run stepdown protect, or correct "
+                      "that key",
+                      address);
+        return true;
 }
 
 /* A broker describes only its own configuration. */

@@ -1,0 +1,178 @@
+"""Stops under deadline.policy: block beside an Apache Kafka that only a restart cures."""
+
+import functools
+import json
+import shutil
+import signal
+import subprocess
+
+import cluster as c
+import kafka_wire
+from certificates import Authority
+from kafka_link import Link
+from secure_cluster import write_properties
+from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, metadata, result_of
+
+BUDGET_S = 8
+SETTINGS = {"deadline.policy": "block", "broker.silent.budget": f"{BUDGET_S}s", "endpoints.refresh": "2s"}
+
+
+class SickKafka(StockKafka):
+    """Each broker has two log directories, and a TLS listener whose certificate has expired."""
+
+    layout = dict.fromkeys((1, 2, 3, 4), "broker") | {11: "controller"}
+
+    @functools.cached_property
+    def ca(self):
+        return Authority(self.dir)
+
+    def launch(self):
+        self.store = self.dir / "keystore.pem"
+        self.store.write_text("".join(path.read_text() for path in self.ca.issue("broker", days=-1)))
+        super().launch()
+
+    def kafka_settings(self, node):
+        if not node.is_broker:
+            return {}
+        return {"log.dirs": f"{node.dir}/a,{node.dir}/b", "metadata.log.dir": f"{node.dir}/data",
+                "listeners": f"CLIENT://{node.address},TLS://127.0.0.1:{node.settings['other']}",
+                "listener.security.protocol.map": "CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SSL",
+                "ssl.keystore.type": "PEM", "ssl.keystore.location": self.store}
+
+
+class Exits(StockKafkaCase):
+    cluster_class = SickKafka
+
+    @classmethod
+    def populate(cls):
+        """Broker 4 has no partition."""
+        cls.cluster.client("topics", "create", "orders", "--replica-assignment-list", "1:2:3,1:2:3,1:2:3,1:2:3",
+                           "--config", "min.insync.replicas=2", "--bootstrap", cls.cluster.bootstrap)
+        c.wait_for("the topic exists", lambda: ("orders", 3) in metadata(cls.cluster[1]))
+
+    def sidecar_settings(self, _node):
+        return SETTINGS
+
+    def begin_stop(self, node, **options):
+        stop = self.cluster[node].begin_stop(**options)
+        self.addCleanup(stop.wait)
+        self.addCleanup(stop.kill)
+        return stop
+
+    def assert_exit(self, stop, cause):
+        record = result_of(stop)
+        self.assertEqual((record["verdict"], record["ruling_cause"]), ("cleared", cause), record)
+        self.assertTrue(record["unprotected"], record)
+
+    def assert_keeps_waiting(self, stop):
+        with self.assertRaises(subprocess.TimeoutExpired):
+            stop.wait(3 * BUDGET_S)
+
+    def isr(self, partition=0, topic="orders"):
+        return sorted(metadata(self.cluster[1])[topic, partition]["isr"])
+
+    def configure(self, *args):
+        self.succeed(self.cluster.ask("configs", "alter", *args))
+
+    def move_slot(self, replicas):
+        plan = self.cluster.dir / "plan.json"
+        plan.write_text(json.dumps({"partitions": [{"topic": SLOT_TOPIC, "partition": 0, "replicas": replicas}]}))
+        self.succeed(self.cluster.ask("reassign", "--reassignment-json-file", plan, "--execute"))
+        c.wait_for("the slot has moved", lambda: self.isr(topic=SLOT_TOPIC) == sorted(replicas))
+
+    def strand_leader(self):
+        """Broker 1 throttles followers that are out of sync so much that they make no progress."""
+        self.move_slot([4, 2, 3])
+        self.configure("--broker", 1, "--add-config", "leader.replication.throttled.rate=1")
+        self.configure("orders", "--add-config", "leader.replication.throttled.replicas=*")
+        self.addCleanup(self.configure, "orders", "--delete-config", "leader.replication.throttled.replicas")
+        for follower in (2, 3):
+            self.cluster[follower].stop()
+        c.wait_for("the leader is alone", lambda: self.isr() == [1])
+        with Link(self.cluster[1]) as link:
+            for partition in (0, 1, 2, 3) * 20:
+                link.produce("orders", kafka_wire.batch([bytes(500_000)]), acks=1, partition=partition)
+        for follower in (2, 3):
+            self.cluster[follower].start(wait=False)
+        c.wait_for("the followers replicate the slot", lambda: self.isr(topic=SLOT_TOPIC) == [2, 3, 4], 180)
+
+    def test_a_leader_that_serves_no_follower_stops_if_kafka_has_an_eligible_replica(self):
+        self.strand_leader()
+        self.assert_exit(self.begin_stop(1, restart=False), "not_serving")
+        self.cluster[1].stop()
+        c.wait_for("writes work again", lambda: len(metadata(self.cluster[2])["orders", 0]["isr"]) == 2)
+
+    def test_the_only_copy_of_records_may_restart_but_not_stop(self):
+        self.strand_leader()
+        # A change of min.insync.replicas makes Kafka forget the eligible replicas.
+        self.configure("orders", "--add-config", "min.insync.replicas=3")
+        self.configure("orders", "--add-config", "min.insync.replicas=2")
+        stop = self.begin_stop(1, restart=False)
+        c.wait_for("the records are named", lambda: self.cluster[1].status()["ruling_cause"] == "last_replica", 120)
+        self.assert_keeps_waiting(stop)
+        self.assert_exit(self.begin_stop(1), "not_serving")
+
+    def test_an_isolated_broker_stops(self):
+        for node in self.cluster.brokers[1:]:
+            node.signal(signal.SIGSTOP)
+        self.assert_exit(self.begin_stop(1), "isolated")
+
+    def fail_directory(self, node, partition):
+        [failed] = [node.dir / name for name in "ab" if (node.dir / name / f"orders-{partition}").exists()]
+        node.stop()
+        failed.rename(node.dir / "moved")
+        failed.touch()
+        self.addCleanup(shutil.move, node.dir / "moved", failed)
+        self.addCleanup(failed.unlink)
+        self.addCleanup(node.stop)
+        node.start()
+
+    def test_one_of_two_brokers_with_failed_disks_goes_first(self):
+        self.move_slot([4, 3])
+        self.addCleanup(self.move_slot, [4, 3, 1])
+        self.addCleanup(lambda: [self.cluster[i].start() for i in (1, 2)])
+        self.fail_directory(self.cluster[1], 0)
+        kept = c.wait_for("broker 1 has lost some", lambda: [i for i in range(4) if 1 in self.isr(i)])
+        self.fail_directory(self.cluster[2], kept[0])
+        c.wait_for("each lacks the other", lambda: {(1, 3), (2, 3)} <= {tuple(self.isr(i)) for i in range(4)})
+        stops = [self.begin_stop(i) for i in (1, 2)]
+        [first] = c.wait_for("one stop goes ahead", lambda: [s for s in stops if s.poll() is not None], 120)
+        self.assert_exit(first, "cycle")
+        self.assert_keeps_waiting(stops[1 - stops.index(first)])
+
+    def use_tls(self, authority):
+        path = write_properties(self.cluster.dir / "tls.properties",
+                                {"security.protocol": "SSL", "ssl.truststore.type": "PEM",
+                                 "ssl.truststore.location": authority.cert})
+        self.cluster.use_sidecars(lambda node: SETTINGS | {"client.properties": str(path),
+                                                           "bootstrap.servers": f"127.0.0.1:{node.settings['other']}"})
+
+    def test_an_expired_certificate_lets_only_a_restart_through(self):
+        self.use_tls(self.cluster.ca)
+        self.assert_keeps_waiting(self.begin_stop(2, restart=False))
+        record = result_of(self.begin_stop(1))
+        self.assertIn("certificate has expired", record["unprotected"])
+
+    def test_safe_stops_take_turns_without_the_slot(self):
+        self.cluster.add_topic("compacted", 1, cleanup_policy="compact")
+        self.addCleanup(self.cluster.client, "topics", "delete", "compacted", "--bootstrap", self.cluster.bootstrap)
+        self.addCleanup(self.cluster.use_sidecars)
+        self.cluster.use_sidecars(SETTINGS | {"drain.slot.topic": "compacted"})
+        stops = {i: self.begin_stop(i) for i in (1, 2, 3)}
+        [first] = c.wait_for("a stop has its turn", lambda: [i for i, s in stops.items() if s.poll() is not None], 240)
+        self.assert_exit(stops.pop(first), "slotless_turn")
+        self.cluster[first].stop()
+        for stop in stops.values():
+            self.assert_keeps_waiting(stop)
+
+    def test_the_slot_leaves_a_retired_broker(self):
+        self.move_slot([4, 1, 2])
+        self.cluster[4].stop()
+        c.wait_for("another broker has the replica", lambda: self.isr(topic=SLOT_TOPIC) == [1, 2, 3], 120)
+
+    def test_the_settings_of_the_slot_are_repaired(self):
+        self.configure(SLOT_TOPIC, "--add-config", "cleanup.policy=compact")
+        c.wait_for("the check fails", lambda: self.cluster.ask("check", 1).returncode == 80)
+        self.cluster.use_sidecars(SETTINGS)
+        record = result_of(self.begin_stop(1))
+        self.assertEqual((record["verdict"], record["unprotected"]), ("cleared", None), record)
