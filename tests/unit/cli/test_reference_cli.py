@@ -121,7 +121,8 @@ class Reference(ToolCase):
 
     def test_options_are_grouped_and_the_hooks_stand_apart(self):
         hooks = section(self.run_tool("drain", "--help").out, "for stop hooks and unit files")
-        self.assertEqual(re.findall(r"(?m)^  --(\S+)", hooks), ["before-stop", "clear-stale", "result-file", "record-exit"])
+        self.assertEqual(re.findall(r"(?m)^  --(\S+)", hooks),
+                         ["before-stop", "clear-stale", "result-file", "record-exit", "dry-run"])
         self.assertIn("--bootstrap-server", section(self.run_tool("roll", "--help").out, "cluster selection"))
 
     def test_common_options_are_described(self):
