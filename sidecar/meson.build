@@ -95,6 +95,7 @@ sidecar_lib = static_library('sidecar', files(
         'kube/gate_doctor_core.c',
         'kube/grant_core.c',
         'kube/k8s_events.c',
+        'kube/ordinal_core.c',
         'kube/peers_core.c',
         'kube/pod_core.c',
         'kube/renewal.c',

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "driver/check_facts_core.h"
+#include "kube/ordinal_core.h"
 
 #define OVERRIDE_HINT "to stop it unchecked, annotate the pod with " POD_OVERRIDE "=true"
 
@@ -42,23 +43,13 @@ static bool cleans_up(const char *user)
         return false;
 }
 
-static enum admission_action begin_by_ordinal(struct admission *a)
-{
-        int32_t ordinal = gate_broker(&a->review, a->policy.statefulset);
-
-        a->verdict.allow = ordinal < 0 || __builtin_add_overflow(ordinal, a->policy.id_offset, &a->node);
-        if (a->verdict.allow)
-                return answer(a, ADMISSION_FOREIGN);
-        return a->review.dry_run || a->policy.single != SINGLE_IGNORE ? ADMISSION_CHECK : ADMISSION_LOOK;
-}
-
 enum admission_action admission_begin(struct admission *a)
 {
         const struct gate_review *r = &a->review;
 
         a->node = -1;
         if (a->policy.statefulset)
-                return begin_by_ordinal(a);
+                return ordinal_begin(a);
         if ((!r->eviction && !r->deletion) || strcmp(r->namespace, a->policy.namespace) != 0 ||
             !kube_is_name(r->pod) || is_probe(a))
                 return answer(a, ADMISSION_FOREIGN);
@@ -192,8 +183,6 @@ static bool might_join(const struct admission *a, const struct cluster_doc *c, c
 
 static enum admission_action take_slot(const struct admission *a)
 {
-        if (a->policy.statefulset)
-                return ADMISSION_LOOK;
         return a->previous[0] ? ADMISSION_END_PREVIOUS : ADMISSION_DRAIN;
 }
 
@@ -408,34 +397,6 @@ bool admission_is_silence(const struct admission *a, const struct controller_res
         return !r->raw || r->raw->error < 0;
 }
 
-static enum admission_action conclude_by_ordinal(struct admission *a, const struct controller_result *r,
-                                                 bool give_up)
-{
-        const struct gate_heard heard = {.broker = a->node,
-                                         .result = admission_is_silence(a, r) ? NULL : r,
-                                         .patience_over = give_up,
-                                         .single = a->policy.single};
-
-        if (a->review.dry_run)
-                gate_decide_dry(&heard, &a->verdict);
-        else
-                gate_decide(&heard, &a->verdict);
-        return conclude(a, a->verdict.allow ? ADMISSION_CLEARED : ADMISSION_WAITS, "%s", a->verdict.message);
-}
-
-static enum admission_action reply_by_ordinal(struct admission *a, enum admission_action action,
-                                              const struct controller_result *r, bool give_up)
-{
-        if (admission_is_silence(a, r) || !r->doc || a->review.dry_run)
-                return conclude_by_ordinal(a, r, give_up);
-        if (action == ADMISSION_CHECK)
-                return admission_on_check(a, &r->doc->check);
-        if (action != ADMISSION_LOOK || gate_next(r) == GATE_ANSWER)
-                return conclude_by_ordinal(a, r, give_up);
-        text_copy(a->previous, sizeof(a->previous), r->drain->drain_id);
-        return gate_next(r) == GATE_RENEW ? ADMISSION_RENEW : ADMISSION_DRAIN;
-}
-
 /* These failures are immediate, so there is time for another query, unlike after a timeout. */
 static bool has_lost_its_broker(const struct controller_result *r)
 {
@@ -447,7 +408,7 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
 {
         assert(action >= ADMISSION_READ_CLUSTER);
         if (a->policy.statefulset)
-                return reply_by_ordinal(a, action, r, give_up);
+                return ordinal_on_reply(a, action, r, give_up);
         if (action == ADMISSION_REVOKE)
                 return r->http_status == DRIVER_OK
                                ? start_again(a)
