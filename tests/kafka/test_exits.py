@@ -82,7 +82,7 @@ class Exits(StockKafkaCase):
 
     def strand_leader(self):
         """Broker 1 throttles followers that are out of sync so much that they make no progress."""
-        self.move_slot([4, 2, 3])
+        self.move_slot([4, 1, 2])
         self.configure("--broker", 1, "--add-config", "leader.replication.throttled.rate=1")
         self.configure("orders", "--add-config", "leader.replication.throttled.replicas=*")
         self.addCleanup(self.configure, "orders", "--delete-config", "leader.replication.throttled.replicas")
@@ -94,7 +94,8 @@ class Exits(StockKafkaCase):
                 link.produce("orders", kafka_wire.batch([bytes(500_000)]), acks=1, partition=partition)
         for follower in (2, 3):
             self.cluster[follower].start(wait=False)
-        c.wait_for("the followers replicate the slot", lambda: self.isr(topic=SLOT_TOPIC) == [2, 3, 4], 180)
+        c.wait_for("broker 2 follows broker 4", lambda: self.isr(topic=SLOT_TOPIC) == [1, 2, 4], 180)
+        self.cluster[3].wait_running(180)
 
     def test_a_leader_that_serves_no_follower_stops_if_kafka_has_an_eligible_replica(self):
         self.strand_leader()

@@ -548,8 +548,7 @@ const struct cli_verb cli_verb_drain = {
                     "stepdown drain 2 --undo                      # let it lead again\n"
                     "stepdown drain --status                      # why does this stop wait?\n"
                     "stepdown drain --force --reason TEXT         # stop anyway\n"
-                    "stepdown drain --wait --restart --before-stop --deadline 10min &&\n"
-                    "    systemctl restart kafka                  # restart safely, or fail",
+                    "stepdown drain --wait --restart --before-stop --deadline 10min",
         .sections = sections,
         .options = options,
         .n_options = ARRAY_SIZE(options),
