@@ -32,6 +32,9 @@ static const struct {
                                     "the other nodes are learning of the cluster shutdown"},
         [CAUSE_VOTER_BEHIND] = {"voter_behind", GAP_UNCHECKED, SAFETY,
                                 "the node is behind the active controller, but may still be running"},
+        [CAUSE_UNLISTED] = {"unlisted", GAP_UNCHECKED, SAFETY,
+                            "the broker is in sync, but lacks the listener that Stepdown uses: run stepdown "
+                            "protect, or correct bootstrap.servers"},
         [CAUSE_SLOT_HELD] = {"slot_held", GAP_NO_SLOT, SLOT, "another node holds the drain slot"},
         [CAUSE_CONTROLLER_STOPPED] = {"controller_stopped", GAP_CONTROLLER_STOPPED, SAFETY, NULL},
         [CAUSE_ZOOKEEPER_STOPPED] = {"zookeeper_stopped", GAP_CONTROLLER_STOPPED, SAFETY,

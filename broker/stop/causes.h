@@ -19,6 +19,7 @@ enum stop_cause {
         CAUSE_LAST_REPLICA,     /* it closes every exit */
         CAUSE_SHUTDOWN_SPREADS, /* the other sidecars have yet to read of a cluster shutdown */
         CAUSE_VOTER_BEHIND,     /* the node looks offline, but may be a running controller */
+        CAUSE_UNLISTED,         /* Metadata omits the broker, but it is in sync */
         CAUSE_SLOT_HELD,
         CAUSE_CONTROLLER_STOPPED, /* the only controller has stopped with the broker's host */
         CAUSE_ZOOKEEPER_STOPPED,  /* the same for a server that ZooKeeper's quorum needs */

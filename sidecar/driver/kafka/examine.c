@@ -115,6 +115,11 @@ static void examine_node(struct exam *e, struct finding *f)
 
         if (!e->has_view || !v->controller_available)
                 return;
+        if (view_is_unlisted(v, view_node(v, id))) {
+                conclude(f, FAILED, "run stepdown protect, or correct bootstrap.servers",
+                         "node %" PRId32 " is in sync, but lacks the listener that Stepdown uses", id);
+                return;
+        }
         is_behind = step_facts(e->step).cure[CAUSE_VOTER_BEHIND] != STOP_WAIT_NOTHING;
         e->node = is_behind || node_is_up(view_node(v, id)) ? view_node(v, id) : NULL;
         /* Its stop would wait, so it is protected. */

@@ -33,8 +33,7 @@ void kafka_describe_login(const struct kafka_node *n, struct reason *ret)
 static bool describe_replica(const struct step *s, const struct kafka_partition *p,
                              const struct kafka_node *n, struct reason *ret)
 {
-        /* Metadata omits a broker that lacks the listener of the request. */
-        if (!n->registered && partition_has_in_sync(p, n->id) && p->m->n_isr > 1)
+        if (view_is_unlisted(s->view, n))
                 reason_format(ret,
                               "broker %" PRId32 " is in sync, but lacks the listener that Stepdown uses: run "
                               "stepdown protect, or correct bootstrap.servers",
@@ -163,6 +162,7 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                 reason_format(ret, "%s: %.600s", stop_cause_text(cause), k->round->slot_trouble.text);
                 break;
         case CAUSE_SLOTLESS_PEER:
+        case CAUSE_UNLISTED:
         case CAUSE_ISOLATED:
         case CAUSE_NOT_SERVING:
         case CAUSE_CYCLE:

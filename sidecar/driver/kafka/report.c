@@ -193,6 +193,8 @@ static int report_unregistered(struct kafka *k, int32_t broker)
 
         if (r < 0)
                 return r;
+        if (k->round->view.controller_available && view_is_unlisted(&k->round->view, n))
+                return kafka_fail(k, -EDESTADDRREQ, "%s", stop_cause_text(CAUSE_UNLISTED));
         if (n && n->voter && !node_is_broker(n) && !n->caught_up)
                 return kafka_fail(k, -EHOSTDOWN,
                                   "controller %" PRId32 " is offline, or behind the active controller",
@@ -433,6 +435,8 @@ int kafka_report_check(struct kafka *k)
         json_t *body;
         int r;
 
+        if (facts.cure[CAUSE_UNLISTED] != STOP_WAIT_NOTHING)
+                return kafka_fail(k, -EACCES, "%s", stop_cause_text(CAUSE_UNLISTED));
         if (!n || (!node_is_up(n) && facts.cure[CAUSE_VOTER_BEHIND] == STOP_WAIT_NOTHING))
                 return reject_absent(k, n);
         if (k->request->whole_rack)

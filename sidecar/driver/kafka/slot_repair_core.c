@@ -10,7 +10,7 @@
 
 static bool is_stranded(const struct step *s, const struct kafka_partition *p, const struct kafka_node *n)
 {
-        if (n->registered)
+        if (n->registered || view_is_unlisted(s->view, n))
                 return false;
         /* The topic rejects writes, so no stop can take the slot until a replica is replaced. */
         if (p->m->n_isr < 2)

@@ -252,7 +252,8 @@ static int rule_on_absent(struct step *s)
 {
         struct ruling ruling;
 
-        if (!s->view->controller_available || node_is_up(node_of(s)))
+        if (!s->view->controller_available ||
+            (node_is_up(node_of(s)) && !view_is_unlisted(s->view, node_of(s))))
                 return GO_ON;
         ruling = rule(s, false);
         if (ruling.cause == CAUSE_OFFLINE)

@@ -59,6 +59,9 @@ static bool voter_may_be_running(struct step *s, const struct kafka_node *n)
 /* CAUSE_NONE if the node is up, or if no controller can say that it is not. */
 static enum stop_cause find_absence(struct step *s, const struct kafka_node *n)
 {
+        /* Its absence from the list proves nothing, and neither it nor its leaders can be queried. */
+        if (s->view->controller_available && view_is_unlisted(s->view, n))
+                return CAUSE_UNLISTED;
         if (voter_may_be_running(s, n))
                 return CAUSE_VOTER_BEHIND;
         if (!s->view->controller_available || node_is_up(n))

@@ -225,6 +225,16 @@ struct kafka_partition *view_slot_partition(const struct kafka_view *v)
         return v->slot_topic ? view_partition(v, wire_str(v->slot_topic), 0) : NULL;
 }
 
+bool view_is_unlisted(const struct kafka_view *v, const struct kafka_node *n)
+{
+        if (!n || n->registered)
+                return false;
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
+                if (p->m->n_isr > 1 && partition_has_in_sync(p, n->id))
+                        return true;
+        return false;
+}
+
 bool view_stores_data(const struct kafka_view *v, const struct kafka_node *n)
 {
         const struct kafka_partition *slot = view_slot_partition(v);

@@ -107,6 +107,9 @@ static inline bool node_is_broker(const struct kafka_node *n)
         return n->registered || n->replicas > 0;
 }
 
+/* Metadata omits a running broker that lacks the request's listener. Unlike one that is fenced, it stays in
+ * ISRs that have other members. */
+bool view_is_unlisted(const struct kafka_view *v, const struct kafka_node *n);
 /* Whether @n has replicas of any topic but the slot's. */
 bool view_stores_data(const struct kafka_view *v, const struct kafka_node *n);
 
