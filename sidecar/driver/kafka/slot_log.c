@@ -32,6 +32,9 @@
         "message.timestamp.type=LogAppendTime, unclean.leader.election.enable=false and "                    \
         "compression.type=producer"
 
+#define FORMAT   "message.format.version"
+#define MAGIC_AT 16 /* in a batch of any format */
+
 static const struct {
         const char *name, *value;
         const char *accepted; /* NULL: any value */
@@ -44,6 +47,7 @@ static const struct {
         {"compression.type", "uncompressed", "uncompressed,producer"},
         {"max.message.bytes", "4194304", NULL},
         {"segment.bytes", "16777216", NULL},
+        {FORMAT, "0.11.0", NULL}, /* only for a repair, because Kafka 4 rejects the key */
 };
 
 static int malformed(struct kafka *k)
@@ -129,6 +133,11 @@ static int scan(struct kafka *k, int64_t from, int64_t to, struct slot_state *st
                 int64_t before = from;
                 int r = fetch(k, from, &arena, &records);
 
+                if (r == 0 && records.len > MAGIC_AT && ((const uint8_t *)records.data)[MAGIC_AT] < 2)
+                        return kafka_fail(k, -EACCES,
+                                          "topic %s has records in the message format of Kafka 0.10 or "
+                                          "older: delete the topic, and a sidecar creates it again",
+                                          k->topic);
                 it = record_batch_iter(records.data, (size_t)MAX(records.len, 0));
                 while (r >= 0 && from < to && record_batch_iter_next(&it, &b) > 0) {
                         r = parse_batch(k, &b, state, orders);
@@ -308,7 +317,7 @@ int slot_create(struct kafka *k, bool validate_only)
 {
         const struct kafka_node *controller = kafka_controller(k);
         const struct kafka_view *v = &k->round->view;
-        struct create_topics_request_config configs[ARRAY_SIZE(settings) + 1];
+        struct create_topics_request_config configs[ARRAY_SIZE(settings)];
         struct create_topics_request_topic topic = {
                 .name = wire_str(k->topic), .num_partitions = 1, .configs = {configs, ARRAY_SIZE(configs)}};
         const struct create_topics_request req = {.topics = {&topic, 1},
@@ -325,7 +334,8 @@ int slot_create(struct kafka *k, bool validate_only)
         for (size_t i = 0; i < ARRAY_SIZE(settings); i++)
                 configs[i] = (struct create_topics_request_config){wire_str(settings[i].name),
                                                                    wire_str(settings[i].value)};
-        configs[ARRAY_SIZE(settings)] = (struct create_topics_request_config){
+        /* It takes the place of the format. */
+        configs[ARRAY_SIZE(settings) - 1] = (struct create_topics_request_config){
                 wire_str("min.insync.replicas"), wire_str(topic.replication_factor == 3 ? "2" : "1")};
         r = v->n_topics > 0 ? kafka_probe_store(k, NULL, v->topics->name) : 0;
         /* A forwarded request waits in a queue, not on a thread. */
@@ -346,6 +356,9 @@ static bool is_acceptable(const struct describe_configs_response_config *c, char
         if (wire_str_equal(c->name, "retention.ms") &&
             parse_int64(value, RETENTION_MIN_MS, INT64_MAX, &ms) == 0)
                 return true;
+        /* Kafka 2 would convert the records to a format without the fields that a reader needs. */
+        if (wire_str_equal(c->name, FORMAT))
+                return strncmp(value, "0.", 2) != 0 || strncmp(value, "0.11", 4) == 0;
         for (size_t i = 0; i < ARRAY_SIZE(settings); i++)
                 if (settings[i].accepted && wire_str_equal(c->name, settings[i].name))
                         return list_has(settings[i].accepted, ',', value);
