@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -153,6 +154,21 @@ static int replace(const char *path, const json_t *o)
         return write_object(path, o);
 }
 
+/* It exists while a hook runs, and holds the unit's invocation. */
+static void marker_path(const char *path, char ret[PATH_MAX])
+{
+        (void)snprintf(ret, PATH_MAX, "%s.pending", path);
+}
+
+int drain_record_begin(const char *path)
+{
+        cleanup_with(json_decrefp) json_t *o = json_object();
+        char marker[PATH_MAX];
+
+        marker_path(path, marker);
+        return o ? set_env(o, "invocation_id", "INVOCATION_ID") ?: write_object(marker, o) : -ENOMEM;
+}
+
 int drain_record_write(const char *path, const struct drain_status *s)
 {
         cleanup_with(json_decrefp) json_t *o = drain_status_to_json(s);
@@ -243,16 +259,50 @@ static int add_exit(json_t *o)
         return set_env(o, "service_result", "SERVICE_RESULT") ?: set_env(o, "exit_code", "EXIT_CODE") ?: set_env(o, "exit_status", "EXIT_STATUS");
 }
 
+/* Removes the marker. Returns whether the hook of this invocation has begun to wait. */
+static bool hook_has_begun(const char *path)
+{
+        cleanup_with(json_decrefp) json_t *o = NULL;
+        char marker[PATH_MAX];
+
+        marker_path(path, marker);
+        o = read_object(marker);
+        (void)unlink(marker);
+        return is_of_this_invocation(o);
+}
+
+/* systemd has continued with the stop, whatever the hook was waiting for. */
+static json_t *record_dead_hook(void)
+{
+        cleanup_with(freep) struct drain_status *s = calloc(1, sizeof(*s));
+        cleanup_with(json_decrefp) json_t *o = NULL;
+
+        if (!s)
+                return NULL;
+        s->state = DRAIN_SKIPPED;
+        s->why = DRAIN_WHY_TERMINATED;
+        s->ruling.gap = GAP_UNCHECKED;
+        s->before_stop = s->local_stop = true;
+        s->epoch = s->broker = s->controller = s->remaining = s->initial = s->leaders = DRAIN_UNKNOWN;
+        s->ended_real_ms = clock_real_ms();
+        text_copy(s->message, sizeof(s->message),
+                  "the stop hook died without a verdict; run stepdown doctor as root");
+        drain_record_change(&(struct drain_record){0}, s, DRAIN_IDLE);
+        o = drain_status_to_json(s);
+        return o && set_env(o, "invocation_id", "INVOCATION_ID") == 0 ? TAKE_PTR(o) : NULL;
+}
+
 int drain_record_exit(const char *path)
 {
         cleanup_with(json_decrefp) json_t *o = read_object(path);
         bool has_verdict = json_get_text(o, "verdict")[0] && !json_has_text(o, "verdict", "none");
+        bool hook_has_run = hook_has_begun(path);
         json_t *start;
 
         if (is_of_this_invocation(o))
                 return add_exit(o) ?: write_object(path, o);
         /* The operator now needs to know how the broker last stopped. */
-        if (has_verdict && start_has_failed(path)) {
+        if (has_verdict && !hook_has_run && start_has_failed(path)) {
                 start = json_object();
                 if (json_object_set_new(o, "failed_start", start) < 0)
                         return -ENOMEM;
@@ -261,6 +311,6 @@ int drain_record_exit(const char *path)
         /* The record of an earlier stop must not pass for this one's, even if that cannot be written. */
         (void)unlink(path);
         json_decref(o);
-        o = no_drain("no_drain");
+        o = hook_has_run ? record_dead_hook() : no_drain("no_drain");
         return o ? add_exit(o) ?: write_object(path, o) : -ENOMEM;
 }

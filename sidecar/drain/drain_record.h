@@ -15,6 +15,8 @@ struct drain_record {        /* embed; zeroed */
 /* Report what changed since @from. Call on every change; progress is reported at most every 5 s. */
 void drain_record_change(struct drain_record *r, const struct drain_status *s, enum drain_phase from);
 
+/* A stop hook begins to wait. If it dies, drain_record_exit() then records an unprotected stop. -errno. */
+int drain_record_begin(const char *path) must_check;
 /* Write @s to @path, replacing it atomically; the unit's INVOCATION_ID goes with it. -errno. */
 int drain_record_write(const char *path, const struct drain_status *s) must_check;
 /* What drain_record_write() wrote. -ENOENT, -EBADMSG. */

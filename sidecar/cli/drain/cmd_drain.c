@@ -211,6 +211,14 @@ static void record_none(const char *path, const char *why)
                              SL_ERR(r));
 }
 
+static void record_begin(const struct options *o, const struct sidecar_config *config)
+{
+        AS_OPERATOR;
+
+        (void)!drain_record_begin(o->result_file
+                                          ?: config->result_file); /* the record itself will fail too */
+}
+
 static void fill_session(const struct options *o, const struct sidecar_config *config,
                          struct drain_session_options *ret)
 {
@@ -314,6 +322,8 @@ static int do_drain(const struct options *o, const struct sidecar_config *config
         session.request.host = host_scope_of(o, config);
         if (!session.request.local_stop)
                 slog_set_default_level(SLOG_ERROR); /* who asks is answered below */
+        if (session.request.local_stop && o->wait && !o->undo && getenv("INVOCATION_ID"))
+                record_begin(o, config);
         r = drain_session_run(&session, config, st, &by_sidecar);
         if (r == -EDESTADDRREQ)
                 return cli_fail(CLI_USAGE, "drain", "specify the broker with --broker N");

@@ -123,6 +123,20 @@ static void a_verdict_survives_failed_starts_but_not_a_later_crash(void **state)
         json_decref(o);
 }
 
+static void a_hook_that_dies_is_recorded_as_an_unprotected_stop(void **state)
+{
+        struct drain_status s = ended();
+
+        (void)state;
+        assert_int_equal(drain_record_write(path, &s), 0);
+        assert_int_equal(setenv("INVOCATION_ID", "eeee", 1), 0);
+        assert_int_equal(drain_record_begin(path), 0);
+        end_service("success", "exited", "0");
+        assert_int_equal(drain_record_read(path, &s), 0);
+        assert_int_equal(s.state, DRAIN_SKIPPED);
+        assert_non_null(strstr(drain_status_unprotected(&s), "died"));
+}
+
 static void a_record_of_an_earlier_stop_does_not_pass_for_this_ones(void **state)
 {
         struct drain_status s = ended();
@@ -193,6 +207,7 @@ int main(void)
                 cmocka_unit_test_setup(L6_a_record_holds_verdict_counts_and_times, set_up),
                 cmocka_unit_test_setup(the_services_end_is_added_to_this_invocations_record, set_up),
                 cmocka_unit_test_setup(a_record_of_an_earlier_stop_does_not_pass_for_this_ones, set_up),
+                cmocka_unit_test_setup(a_hook_that_dies_is_recorded_as_an_unprotected_stop, set_up),
                 cmocka_unit_test_setup(a_verdict_survives_failed_starts_but_not_a_later_crash, set_up),
                 cmocka_unit_test_setup(a_damaged_record_is_replaced, set_up),
                 cmocka_unit_test_setup(L10_the_active_drain_survives_a_crash_cut_at_any_byte, set_up),
