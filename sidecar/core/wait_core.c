@@ -167,7 +167,7 @@ void wait_override_apply(struct wait_override *o, struct stop_request *r, bool s
         if (r->force || r->cluster_stop) {
                 *o = (struct wait_override){r->cluster_stop ? OVERRIDE_SHUTDOWN : OVERRIDE_FORCE,
                                             now_ms + WAIT_OVERRIDE_MS};
-        } else if (r->before_stop) {
+        } else {
                 r->force = earlier == OVERRIDE_FORCE;
                 r->cluster_stop = earlier == OVERRIDE_SHUTDOWN;
         }
