@@ -56,7 +56,7 @@ struct stop_facts check_facts(const struct check_doc *c)
                 f.cure[CAUSE_BUDGET] = STOP_WAIT_NEVER;
         if (!c->needs_no_slot && (c->draining.n > 0 || c->waits_for_slot))
                 f.cure[has_rival ? CAUSE_SLOT_HELD : CAUSE_QUEUED] = STOP_WAIT_DRAINED;
-        if (c->common.cluster_shutdown && c->ruling.decision == RULING_NONE)
+        if (c->common.cluster_shutdown)
                 f.cure[CAUSE_CLUSTER_SHUTDOWN] = STOP_WAIT_DRAINED;
         for (size_t i = 0; i < c->conditions.n; i++) {
                 const struct doc_condition *k = &c->conditions.items[i];

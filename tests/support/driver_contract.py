@@ -77,8 +77,7 @@ class DriverContract(DriverCase):
             roll_dry_run     |     R | exit=1 error=failed
             doctor           | S K   | exit=80 protected=false failed=cluster_shutdown
             doctor           |     R | exit=0 protected=true
-            page             | S     | With an outage
-            page             |   K   | Yes
+            page             | S K   | With an outage
             gate_dry_run     |   K   | allowed=true
             gate_warn        |   K   | allowed=true
             sidecar_gate     | S K R | allowed=true
