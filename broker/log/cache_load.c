@@ -221,19 +221,6 @@ int cache_load_for_scan(int (*read)(void *userdata), void *userdata)
         return r;
 }
 
-void cache_load_tail(struct partition_log *l)
-{
-        int64_t next;
-        cleanup_with(segment_unrefp) struct segment *s = log_segment_for(l, INT64_MAX, &next);
-        int64_t size = s->size;
-        int fd = size > 0 ? cached_file_get(&s->file) : -1;
-
-        if (fd < 0)
-                return;
-        page_cache_touch(fd, size - 1);
-        cached_file_put(&s->file);
-}
-
 void cache_load_register_metrics(void)
 {
         metrics_register(&wait_time);

@@ -12,8 +12,4 @@ int cache_load_start(struct cache_miss *miss, void (*done)(void *userdata), void
  * between, and returns its last result. The records that had to be loaded leave the cache again. */
 int cache_load_for_scan(int (*read)(void *userdata), void *userdata) must_check;
 
-/* Keeps the log's last page cached, or starts to load it, if its file is open. The kernel would otherwise
- * read that page during the next append. It waits only for the file system's own metadata. */
-void cache_load_tail(struct partition_log *l);
-
 void cache_load_register_metrics(void);

@@ -88,14 +88,6 @@ void page_cache_request(int fd, int64_t position, int64_t len)
                 (void)posix_fadvise(fd, position + done, MIN(len - done, REQUEST_BYTES), POSIX_FADV_WILLNEED);
 }
 
-void page_cache_touch(int fd, int64_t position)
-{
-        uint8_t byte;
-
-        if (preadv2(fd, &(struct iovec){&byte, 1}, 1, position, RWF_NOWAIT) < 0)
-                page_cache_request(fd, position, 1);
-}
-
 int page_cache_await(int fd, int64_t position, int64_t len)
 {
         uint8_t scratch[SCRATCH_BYTES];

@@ -16,8 +16,6 @@ bool page_cache_is_populated(int fd, int64_t position, int64_t len);
 bool page_cache_is_cold(int fd, int64_t position);
 /* Starts reading the range, and does not wait for it. */
 void page_cache_request(int fd, int64_t position, int64_t len);
-/* Marks the page as recently used, or starts reading it. */
-void page_cache_touch(int fd, int64_t position);
 /* Reads the range, and so waits until it is cached. -ENODATA: the file is shorter. -errno. */
 int page_cache_await(int fd, int64_t position, int64_t len) must_check;
 /* Releases the clean pages that lie wholly inside [@from, @to). */

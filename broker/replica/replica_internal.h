@@ -51,7 +51,7 @@ struct replica_manager {
         atomic_bool offline_posted, disks_posted;
         bool all_dirs_failed; /* likewise; told */
         struct loop_timer *isr_tick, *isr_retry, *hw_checkpoint, *retention, *recovery_points, *compaction,
-                *flush_timer, *count, *producer_trim, *tails;
+                *flush_timer, *count, *producer_trim;
         struct purgatory *produce, *fetch, *deletions;
         struct purgatory_key
                 connection_keys[128]; /* consumer fetches also wait under that of their connection */

@@ -226,24 +226,6 @@ static int on_hw_checkpoint(struct loop *l, void *userdata)
         return 0;
 }
 
-static int on_tails(struct loop *l, void *userdata)
-{
-        struct replica_snapshot s;
-
-        (void)l;
-        if (replica_snapshot(userdata, &s) < 0)
-                return 0;
-        for (size_t i = 0; i < s.n; i++) {
-                struct partition_log *log = partition_ref_log(s.items[i]);
-
-                if (log)
-                        cache_load_tail(log);
-                (void)partition_log_unref(log);
-        }
-        replica_snapshot_free(&s);
-        return 0;
-}
-
 static int on_retention(struct loop *l, void *userdata)
 {
         struct replica_manager *m = userdata;
@@ -306,7 +288,6 @@ static int add_timers(struct replica_manager *m)
                  m->options.log_flush_offset_checkpoint_interval_ms, 0},
                 {m->housekeeping, replica_metrics_on_timer, &m->count, COUNT_MS, 0},
                 {m->housekeeping, replica_producers_on_timer, &m->producer_trim, COUNT_MS, 0},
-                {m->housekeeping, on_tails, &m->tails, COUNT_MS, 0},
                 {m->flusher, replica_flush_on_timer, &m->flush_timer, 0, 0},
                 {m->cleaner, replica_on_cleaner, &m->compaction, m->options.log_cleaner_backoff_ms, 0},
         };

@@ -41,12 +41,6 @@ class RealDisk(DiskCase):
         self.assertEqual(self.count_records("replayed"), self.count)
         self.assertLess(page_cache.cached_bytes(self.files(1, "replayed")), 12 * MIB)
 
-    def test_the_last_page_of_an_idle_log_returns_before_the_next_append(self):
-        self.fill("idle", [1])
-        segments = [path for path in self.files(1, "idle") if path.suffix == ".log"]
-        page_cache.evict(segments)
-        c.wait_for("the last page is cached", lambda: page_cache.cached_bytes(segments) > 0, 60)
-
     def test_the_verifier_leaves_little_in_the_cache(self):
         self.fill("verified", [1])
         broker = self.cluster[1]
