@@ -169,7 +169,9 @@ static int read_segment(struct segment *s, int64_t offset, int64_t next, struct 
         r = segment_require_records(s, b.position, MIN((int64_t)want + SEGMENT_WINDOW, s->size - b.position));
         if (r < 0)
                 return r;
-        if (rd->loan && !damaged && want >= MIN_LOAN_BYTES && lend(s, b.position, want, next, rd) == 0)
+        /* consumer_read() must see batches that may all be empty. */
+        if (rd->loan && !damaged && b.n_records > 0 && want >= MIN_LOAN_BYTES &&
+            lend(s, b.position, want, next, rd) == 0)
                 return 0;
         r = copy(s, b.position, offset, want, rd);  /* which says what is wrong, if anything is */
         if (r == -ENODATA && want > (size_t)b.size) /* the file may be truncated behind this batch */

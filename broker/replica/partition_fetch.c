@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "log/consumer_read.h"
 #include "log/log_damage.h"
 #include "log/log_purge.h"
 #include "log/newest_batch.h"
@@ -314,7 +315,7 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
                           struct buf *aborted, struct partition_fetch_state *ret)
 {
         struct cache_miss miss;
-        int64_t bound;
+        int64_t bound, offset = f->offset;
         int32_t leader_epoch;
         bool check, outcomes_unknown;
         int r;
@@ -329,6 +330,8 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         bound = read_bound(p, f);
         leader_epoch = p->leader_epoch;
         check = must_check_read(p, f);
+        if (check || f->replica_id >= 0 || !consumer_may_borrow(p->log, offset))
+                ret_loan = NULL;
         if (f->replica_id >= 0 && !check)
                 *ret_n = partition_log_copy_newest(p->log, f->offset, max_bytes, out);
         if (*ret_n > 0) {
@@ -342,9 +345,12 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         pthread_rwlock_rdlock(&p->reading);
         pthread_mutex_unlock(&p->lock);
         read_attempt_begin();
-        r = partition_log_read_or_lend(p->log, f->offset, bound, max_bytes, min_one, out, ret_n,
-                                       f->replica_id < 0 && !check ? ret_loan : NULL,
-                                       f->read_committed ? aborted : NULL);
+        if (f->replica_id == -1)
+                r = consumer_read(p->log, &offset, bound, max_bytes, min_one, out, ret_n, ret_loan,
+                                  f->read_committed ? aborted : NULL);
+        else
+                r = partition_log_read_or_lend(p->log, offset, bound, max_bytes, min_one, out, ret_n,
+                                               ret_loan, f->read_committed ? aborted : NULL);
         pthread_rwlock_unlock(&p->reading);
         ret->cold = read_attempt_end(&miss);
         if (ret->cold) {
@@ -355,7 +361,7 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         }
         if (r == 0 && *ret_n > 0 && check) {
                 pthread_mutex_lock(&p->lock);
-                r = partition_check_read(p, leader_epoch, f->offset, out, ret_n);
+                r = partition_check_read(p, leader_epoch, offset, out, ret_n);
                 pthread_mutex_unlock(&p->lock);
         } else if (r == 0 && f->replica_id < 0) {
                 note_consumed(p, f->offset);

@@ -8,7 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import cluster as c
-from downloads import directory_from, kafka_jars
+from downloads import confluent_kafka, directory_from, kafka_jars
 
 HERE = Path(__file__).resolve().parent
 PYTHON_CONSUMER = ["/usr/bin/python3", HERE / "consumer.py"]
@@ -21,6 +21,24 @@ def installed():
 def java(main):
     jars = kafka_jars("--4.4")
     return ["java", "-Xmx128m", "-XX:TieredStopAtLevel=1", "-cp", f"{jars}/*:{installed()}/java", main]
+
+
+def confluent():
+    package = confluent_kafka()
+    return ["env", f"PYTHONPATH={package}", *PYTHON_CONSUMER, "confluent-kafka"]
+
+
+def programs():
+    """The consumer of each client that docs/compatibility.md lists."""
+    node = ["sh", "-c", 'PATH=$PATH:$0/toolchains/bin NODE_PATH=$0/kafkajs/node_modules exec node "$@"']
+    python = ["env", f"PYTHONPATH={installed()}/python", *PYTHON_CONSUMER]
+    return {
+        "java": java("GroupConsumer"),
+        "confluent-kafka": confluent(),
+        "kafkajs": [*node, installed(), HERE / "consumer.js"],
+        **{n: [*python, n] for n in ("kafka-python", "aiokafka")},
+        **{n: [installed() / "go-consumer", n] for n in ("franz-go", "sarama", "kafka-go")},
+    }
 
 
 class Consumer:

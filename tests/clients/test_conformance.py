@@ -2,40 +2,17 @@
 
 import unittest
 
-from conformance import (
-    HERE,
-    PYTHON_CONSUMER,
-    Group,
-    assert_conform,
-    assert_roll_is_unnoticed,
-    installed,
-    java,
-)
-from downloads import confluent_kafka
+from conformance import Group, assert_conform, assert_roll_is_unnoticed, confluent, java, programs
 from harness import ClusterCase
 
 KIP_848 = "group.protocol=consumer"
-
-
-def confluent():
-    package = confluent_kafka()
-    return ["env", f"PYTHONPATH={package}", *PYTHON_CONSUMER, "confluent-kafka"]
 
 
 class Clients(ClusterCase):
     sidecars = False
 
     def test_clients_subscribe_rebalance_commit_and_resume(self):
-        node = ["sh", "-c", 'PATH=$PATH:$0/toolchains/bin NODE_PATH=$0/kafkajs/node_modules exec node "$@"']
-        python = ["env", f"PYTHONPATH={installed()}/python", *PYTHON_CONSUMER]
-        programs = {
-            "java": java("GroupConsumer"),
-            "confluent-kafka": confluent(),
-            "kafkajs": [*node, installed(), HERE / "consumer.js"],
-            **{n: [*python, n] for n in ("kafka-python", "aiokafka")},
-            **{n: [installed() / "go-consumer", n] for n in ("franz-go", "sarama", "kafka-go")},
-        }
-        assert_conform(self, [Group(self.cluster, name, program) for name, program in programs.items()])
+        assert_conform(self, [Group(self.cluster, name, program) for name, program in programs().items()])
 
     def test_other_protocols_and_assignors(self):
         assert_conform(self, [

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "log/consumer_read.h"
 #include "log/newest_batch.h"
 #include "log/segment.h"
 
@@ -37,6 +38,58 @@ static void a_read_begins_with_the_batch_that_contains_the_offset(void **state)
         }
         assert_int_equal(check_readable(l, 1), 300);
         assert_int_equal(check_readable(l, 1 << 20), 300);
+        partition_log_free(l);
+}
+
+/* Each in a batch of its own, as compaction leaves them. */
+static void follow_empty(struct partition_log *l, int n)
+{
+        for (int i = 0; i < n; i++) {
+                cleanup_with(buf_donep) struct buf full = {0}, empty = {0};
+                struct log_append_info info;
+                struct record_batch b;
+
+                make_batch(&full, &(struct made){.base_offset = partition_log_end_offset(l)});
+                assert_int_equal(record_batch_parse(full.data, full.len, &b), 0);
+                assert_int_equal(record_batch_append_changed(&b, &(struct record_batch_body){0}, &empty), 0);
+                assert_int_equal(partition_log_append_follower(l, empty.data, empty.len, &info), 0);
+        }
+}
+
+/* The records in a consumer's read from offset 1. *ret_end: behind its last batch. */
+static int consume(struct partition_log *l, int64_t bound, size_t max_bytes, int64_t *ret_end)
+{
+        cleanup_with(buf_donep) struct buf out = {0};
+        struct segment_loan loan = {0};
+        struct record_batch_iter it;
+        struct record_batch b;
+        int64_t offset = 1;
+        int n_records = 0;
+        size_t n;
+
+        assert_int_equal(consumer_read(l, &offset, bound, max_bytes, true, &out, &n, &loan, NULL), 0);
+        assert_int_equal(n, out.len);
+        for (it = record_batch_iter(out.data, out.len); record_batch_iter_next(&it, &b) > 0;) {
+                assert_true(b.n_records > 0 || it.pos == it.end);
+                n_records += b.n_records;
+                *ret_end = record_batch_last_offset(&b) + 1;
+        }
+        return n_records;
+}
+
+static void a_consumer_gets_only_empty_batches_just_at_the_end(void **state)
+{
+        struct partition_log *l = log_in_segments(state, 40000, 1, (struct made){0});
+        int64_t end = 0;
+
+        follow_empty(l, 2000);
+        assert_int_equal(follow_made(l, &(struct made){.base_offset = 2001}), 0);
+        for (size_t max_bytes = 1; max_bytes <= 1 << 20; max_bytes <<= 10) {
+                assert_int_equal(consume(l, 2002, max_bytes, &end), 1);
+                assert_int_equal(end, 2002);
+                assert_int_equal(consume(l, 2001, max_bytes, &end), 0);
+                assert_int_equal(end, 2001);
+        }
         partition_log_free(l);
 }
 
@@ -303,6 +356,8 @@ int main(void)
                         the_copy_of_the_newest_batch_is_served_only_while_the_log_ends_with_it, tmpdir_setup,
                         tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_read_begins_with_the_batch_that_contains_the_offset,
+                                                memdir_setup, tmpdir_teardown),
+                cmocka_unit_test_setup_teardown(a_consumer_gets_only_empty_batches_just_at_the_end,
                                                 memdir_setup, tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_read_gives_no_batch_that_reaches_beyond_the_bound,
                                                 memdir_setup, tmpdir_teardown),
