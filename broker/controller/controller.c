@@ -8,6 +8,7 @@
 #include "controller/drain/drains.h"
 #include "controller/engine/controller_internal.h"
 #include "controller/engine/recovery.h"
+#include "controller/engine/roll_call.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/leader_return.h"
 #include "controller/topics/topic_admin.h"
@@ -43,6 +44,7 @@ static void forget_cluster(struct controller *c)
         void *v;
 
         alter_forget(c);
+        roll_call_forget(c);
         topics_forget(c);
         growths_forget(c);
         elections_forget(c);
@@ -359,6 +361,7 @@ int controller_new(const struct controller_options *o, const struct controller_o
         list_init(&c->brokers.waiting);
         list_init(&c->brokers.waiting_next);
         list_init(&c->watched);
+        list_init(&c->roll_calls);
         r = slot_init(c);
         if (r < 0)
                 return r;

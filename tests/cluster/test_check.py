@@ -1,5 +1,6 @@
 """What a stop would mean (D10), whether a broker is back (rolling upgrades), and the record of drains (D12)."""
 
+import contextlib
 import json
 import unittest
 
@@ -132,6 +133,29 @@ class Check(Base):
 
     def hosted(self, broker_id):
         return sum(broker_id in p["replicas"] for p in self.cluster.partitions())
+
+
+class KilledPeer(Base):
+    def test_it_does_not_count_while_its_session_lasts(self):
+        self.place("t", [[1, 2, 3]])
+        self.cluster.wait_in_sync()
+        stopping, peer = (b for b in self.cluster.brokers if b is not self.cluster.controller())
+        c.wait_for("the stop is safe", lambda: self.check(stopping.id)[0] == SAFE)
+        peer.kill()
+        self.assertEqual(self.check(stopping.id)[0], WAIT)
+
+
+class StoppingController(Base):
+    config = {**Base.config, "controlled.shutdown.enable": "false"}
+
+    def test_a_check_that_waits_for_a_frozen_peer_does_not_hold_it_up(self):
+        controller = self.cluster.controller()
+        stopping, peer = (b for b in self.cluster.brokers if b is not controller)
+        peer.freeze()
+        with contextlib.closing(controller.connect_admin(controller.admin_port, 60)) as connection:
+            connection.request("GET", f"/v1/brokers/{stopping.id}/check")
+            controller.try_get("/v1/cluster")  # the controller has taken the check by now
+            self.assertEqual(controller.stop(), 0)
 
 
 class Records(Base):

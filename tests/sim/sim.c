@@ -334,10 +334,9 @@ static void reset(struct sim *s, uint64_t seed)
         s->slow_rate = 4U << sim_random(s, 4);
         s->loss_rate = 8U << sim_random(s, 4);
         s->first = 0;
-        s->n_messages = 0;
+        s->n_messages = s->n_led = 0;
         s->calls = s->produced = 0;
         s->committed = s->deleted = 0;
-        memset(s->led_by, -1, sizeof(s->led_by));
         memset(&s->zk, 0, sizeof(s->zk));
         memset(s->controllers, 0, sizeof(s->controllers));
         s->zk.leader = s->zk.leader_epoch = -1;

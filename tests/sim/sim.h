@@ -212,7 +212,10 @@ struct sim {
         int64_t committed, deleted; /* up to there; what is deleted before is committed */
         int32_t committed_epochs[SIM_RECORDS];
         uint32_t committed_values[SIM_RECORDS];
-        int8_t led_by[SIM_EPOCHS]; /* by leader epoch; -1: nobody yet */
+        struct sim_lead {
+                int32_t epoch, by;
+        } led[SIM_EPOCHS]; /* the latest leader epochs that a broker has led in */
+        int n_led;
         uint64_t acked, elected, joined, drained, losses, compared,
                 unleased; /* that something happens at all */
 };

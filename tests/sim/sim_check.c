@@ -10,10 +10,15 @@ void check_that(struct sim *s, bool holds, const char *invariant)
 
 void check_begins_leading(struct sim *s, struct sim_broker *b)
 {
-        int8_t *by = &s->led_by[b->leader_epoch % SIM_EPOCHS];
+        int i = 0;
 
-        check_that(s, *by < 0 || *by == b->id, "I5: two brokers lead in one leader epoch");
-        *by = (int8_t)b->id;
+        while (i < MIN(s->n_led, SIM_EPOCHS) && s->led[i].epoch != b->leader_epoch)
+                i++;
+        if (i == MIN(s->n_led, SIM_EPOCHS))
+                i = s->n_led++ % SIM_EPOCHS;
+        else
+                check_that(s, s->led[i].by == b->id, "I5: two brokers lead in one leader epoch");
+        s->led[i] = (struct sim_lead){b->leader_epoch, b->id};
         b->told_under = b->epoch;
 }
 

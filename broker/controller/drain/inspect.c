@@ -7,6 +7,7 @@
 #include "controller/drain/drain_history.h"
 #include "controller/drain/drain_internal.h"
 #include "controller/drain/stop_check.h"
+#include "controller/engine/roll_call.h"
 #include "wire/error.h"
 
 enum ask { ASK_CHECK, ASK_INFO, ASK_DRAINS };
@@ -314,6 +315,16 @@ static void serve(struct controller *c, struct inspect_call *q)
                 answer_check(c, b, q);
 }
 
+static void on_roll_called(struct controller *c, void *arg)
+{
+        serve(c, arg);
+}
+
+static void on_roll_call_dropped(void *arg)
+{
+        refuse(arg, KAFKA_NOT_CONTROLLER);
+}
+
 static void run(struct controller *c, struct ctl_call *call, bool active)
 {
         struct inspect_call *q = container_of(call, struct inspect_call, call);
@@ -322,8 +333,11 @@ static void run(struct controller *c, struct ctl_call *call, bool active)
                 refuse(q, KAFKA_NOT_CONTROLLER);
         else if (q->ask == ASK_DRAINS)
                 answer_drains(c, q);
-        else
+        else if (q->ask == ASK_INFO)
                 serve(c, q);
+        /* A drain would find a peer that has just been killed, and wait. So must its check. */
+        else if (roll_call(c, q->broker_id, on_roll_called, on_roll_call_dropped, q) < 0)
+                refuse(q, KAFKA_UNKNOWN_SERVER_ERROR);
 }
 
 static void post(struct controller *c, const struct inspect_call *what)

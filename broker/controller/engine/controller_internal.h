@@ -121,6 +121,7 @@ struct controller {
         int64_t elected_zk_ms; /* by ZooKeeper's clock */
         int64_t broker_epoch;
         bool watch_armed[N_CTL_WATCHES];
+        struct list roll_calls;
         struct list watched; /* armed watches of any term */
         struct loop_task resign_task;
         bool resign_posted;
@@ -193,6 +194,8 @@ int ctl_zk_get_topic(struct controller *c, const char *topic, ctl_zk_fn fn, void
         must_check;
 bool ctl_zk_topic_watched(const struct controller *c, const char *topic);
 int ctl_zk_sync(struct controller *c, ctl_zk_fn fn, void *arg) must_check;
+int ctl_zk_delay(struct controller *c, int64_t delay_ms, ctl_zk_fn fn, void *arg, ctl_drop_fn drop)
+        must_check;
 int ctl_zk_create(struct controller *c, const char *path, const char *data, ctl_zk_fn fn, void *arg)
         must_check;
 int ctl_zk_delete(struct controller *c, const char *path, int32_t version, ctl_zk_fn fn, void *arg)

@@ -223,6 +223,13 @@ int ctl_zk_sync(struct controller *c, ctl_zk_fn fn, void *arg)
         return call ? submitted(call, zk_sync(c->zk, c->loop, on_result, call)) : -ENOMEM;
 }
 
+int ctl_zk_delay(struct controller *c, int64_t delay_ms, ctl_zk_fn fn, void *arg, ctl_drop_fn drop)
+{
+        struct zk_call *call = call_new(c, fn, arg, drop);
+
+        return call ? submitted(call, zk_delay(c->zk, c->loop, delay_ms, on_result, call)) : -ENOMEM;
+}
+
 int ctl_zk_create(struct controller *c, const char *path, const char *data, ctl_zk_fn fn, void *arg)
 {
         struct zk_call *call = call_new(c, fn, arg, NULL);

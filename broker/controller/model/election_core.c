@@ -1,6 +1,7 @@
 /* Elections; see the header. Pure. */
 #include "controller/model/election_core.h"
 
+#include "controller/model/epoch_core.h"
 #include "controller/model/recovery_core.h"
 
 static const char *const kind_names[N_ELECTION_KINDS] = {
@@ -173,7 +174,7 @@ static bool recover(const struct election_input *in, struct election_result *ret
         ret->kind = kinds[recovery.verdict];
         ret->new_history = recovery.verdict == RECOVERY_SALVAGED || recovery.verdict == RECOVERY_FORCED;
         ret->leader = recovery.leader->id;
-        ret->leader_epoch = recovery.highest_epoch;
+        ret->leader_epoch = epoch_before_recovery(in, ret->leader, recovery.highest_epoch);
         if (recovery.verdict == RECOVERY_TRUSTED && in_isr(in, ret->leader)) {
                 shrink_isr(in, ret->leader, true, ret);
         } else {

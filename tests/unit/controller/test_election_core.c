@@ -10,6 +10,7 @@
 
 #include "base/util.h"
 #include "controller/model/election_core.h"
+#include "controller/model/epoch_core.h"
 
 /* Notation of the table: a replica is its id and letters: '-' dead, 'd' draining, 's' stopped, 'b' bounced,
  * 'l' leaving, 'm' mute, 'i' sick, 'p' (of the first) to be preferred,
@@ -107,6 +108,14 @@ static void check_row_at(const struct row *row, int32_t min_isr, bool unclean, b
             strcmp(ids_text(res.isr, res.n_isr), row->new_isr) != 0)
                 fail_msg("%s: %s leader %d isr %s", row->name, election_kind_name(res.kind), res.leader,
                          ids_text(res.isr, res.n_isr));
+        /* A leader that is no running ISR member comes from a recovery, which may open a block of epochs. */
+        for (int i = 0; i < in.n_replicas; i++)
+                if (has_state && replicas[i].id == res.leader && res.kind != ELECTION_NONE &&
+                    (replicas[i].bounced || !ids_contain(isr, in.n_isr, res.leader)) &&
+                    res.leader_epoch != 8) {
+                        assert_true(res.leader_epoch > EPOCH_BLOCK && res.leader_epoch % EPOCH_BLOCK == 0);
+                        return;
+                }
         if (has_state)
                 assert_int_equal(res.leader_epoch, res.kind == ELECTION_NONE ? 7 : 8);
 }

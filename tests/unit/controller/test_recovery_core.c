@@ -113,7 +113,7 @@ static void a_draining_replica_with_the_best_log_is_awaited(void **state)
         assert_int_equal(elected(&f), -1);
         f.in.unclean = true;
         assert_int_equal(elected(&f), 0);
-        assert_int_equal(f.out.eligibility.unclean_epoch, 10);
+        assert_int_equal(f.out.eligibility.unclean_epoch, f.out.leader_epoch);
 }
 
 static void a_state_older_than_a_log_is_not_trusted(void **state)
@@ -128,6 +128,24 @@ static void a_state_older_than_a_log_is_not_trusted(void **state)
         reports(&f, 2, LOG_UNVERIFIED, 16, 60, 0);
         assert_int_equal(elected(&f), 2);
         assert_int_equal(f.out.leader_epoch, 17);
+}
+
+static void without_all_replicas_each_leader_gets_epochs_of_its_own(void **state)
+{
+        static const int32_t expected[] = {3000, 4000, 2000};
+        struct fixture f;
+
+        (void)state;
+        for (int id = 0; id < 3; id++) {
+                given(&f);
+                f.replicas[id].eligible = true;
+                reports(&f, id, LOG_INTACT, 3, 30, 0);
+                assert_int_equal(elected(&f), id);
+                assert_int_equal(f.out.leader_epoch, expected[id]);
+        }
+        f.in.leader_epoch = ZNODE_MAX_EPOCH / 2;
+        assert_int_equal(elected(&f), 2);
+        assert_int_equal(f.out.leader_epoch, f.in.leader_epoch + 1);
 }
 
 static void the_minimum_of_the_leader_decides_which_replicas_stay_eligible(void **state)
@@ -215,6 +233,7 @@ int main(void)
                 cmocka_unit_test(a_later_epoch_beats_a_longer_log_only_among_eligible_replicas),
                 cmocka_unit_test(a_higher_watermark_outside_the_eligible_replicas_proves_their_loss),
                 cmocka_unit_test(a_draining_replica_with_the_best_log_is_awaited),
+                cmocka_unit_test(without_all_replicas_each_leader_gets_epochs_of_its_own),
                 cmocka_unit_test(a_state_older_than_a_log_is_not_trusted),
                 cmocka_unit_test(the_minimum_of_the_leader_decides_which_replicas_stay_eligible),
                 cmocka_unit_test(an_eligible_replica_replaces_a_leader_that_it_cannot_reach),
