@@ -161,11 +161,11 @@ static void check_partitions(struct api_request *r, struct txn_op *op, bool of_c
 void api_handle_add_partitions_to_txn(struct api_request *r)
 {
         const struct add_partitions_to_txn_request *req = r->body;
-        const struct add_partitions_to_txn_request_transaction only = {req->transactional_id,
-                                                                       req->producer_id,
-                                                                       req->producer_epoch,
-                                                                       false,
-                                                                       {req->topics.items, req->topics.n}};
+        const struct add_partitions_to_txn_request_transaction only = {
+                .transactional_id = req->transactional_id,
+                .producer_id = req->producer_id,
+                .producer_epoch = req->producer_epoch,
+                .topics = {req->topics.items, req->topics.n}};
         bool of_client = r->header.api_version < 4;
         struct txn_request *q =
                 api_txn_request_new(r, TXN_ADD, of_client ? 1 : req->transactions.n, on_partitions_added);
@@ -180,7 +180,9 @@ void api_handle_add_partitions_to_txn(struct api_request *r)
                 op->kind = t->verify_only ? TXN_VERIFY : TXN_ADD;
                 op->id = t->transactional_id;
                 op->producer = (struct txn_producer){t->producer_id, t->producer_epoch};
-                if (txn_list_from_topics(t->topics.items, t->topics.n, &r->arena, &op->partitions) < 0) {
+                op->observes = t->observes;
+                if (txn_list_from_topics(t->topics.items, t->topics.n, &r->arena, &op->partitions) < 0 ||
+                    txn_list_mark_suspects(op->partitions, t->suspects.items, t->suspects.n, &r->arena) < 0) {
                         api_abort(r);
                         return;
                 }
@@ -221,8 +223,8 @@ void api_handle_add_offsets_to_txn(struct api_request *r)
         if (q->ops->error == KAFKA_NONE && (!p || n <= 0))
                 q->ops->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
         if (q->ops->error == KAFKA_NONE) {
-                *p = (struct txn_partition){wire_str(OFFSETS_TOPIC),
-                                            internal_topic_partition_for(req->group_id, n), 0};
+                *p = (struct txn_partition){.topic = wire_str(OFFSETS_TOPIC),
+                                            .index = internal_topic_partition_for(req->group_id, n)};
                 q->ops->partitions = (struct txn_partition_list){p, 1};
         }
         txn_coordinator_submit(r->api->env.transactions, q);

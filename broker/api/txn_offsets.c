@@ -99,10 +99,13 @@ static bool needs_verification(struct api_request *r, struct txn_commit *c)
         c->group.guard.error = KAFKA_NOT_COORDINATOR;
         if (n <= 0)
                 return false;
-        c->partition = (struct txn_partition){
-                wire_str(OFFSETS_TOPIC), internal_topic_partition_for(c->commit.group_id, n), KAFKA_NONE};
-        return replica_manager_guard_txn(r->api->env.replicas, c->partition.topic, c->partition.index, &b,
-                                         &c->group.guard);
+        c->partition = (struct txn_partition){.topic = wire_str(OFFSETS_TOPIC),
+                                              .index = internal_topic_partition_for(c->commit.group_id, n)};
+        if (!replica_manager_guard_txn(r->api->env.replicas, c->partition.topic, c->partition.index, &b,
+                                       &c->group.guard))
+                return false;
+        c->partition.is_suspect = c->group.guard.is_suspect;
+        return true;
 }
 
 void api_handle_txn_offset_commit(struct api_request *r)

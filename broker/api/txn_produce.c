@@ -63,7 +63,8 @@ static void take_guard(struct guarded_produce *g, struct wire_str topic,
         }
         v->producer = (struct txn_producer){b.producer_id, b.producer_epoch};
         g->verified[v->partitions.n] = guard;
-        v->partitions.items[v->partitions.n++] = (struct txn_partition){topic, p->index, KAFKA_NONE};
+        v->partitions.items[v->partitions.n++] =
+                (struct txn_partition){.topic = topic, .index = p->index, .is_suspect = guard->is_suspect};
 }
 
 void api_guard_produce(struct api_request *r,

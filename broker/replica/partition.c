@@ -326,6 +326,8 @@ static void take_assignment(struct partition *p, const struct partition_assignme
         p->leader_id = a->leader;
         p->leader_epoch = a->leader_epoch;
         p->partition_epoch = a->partition_epoch;
+        if (a->unclean_epoch > p->unclean_epoch)
+                p->suspect_end_offset = partition_log_end_offset(p->log);
         p->unclean_epoch = MAX(p->unclean_epoch, a->unclean_epoch);
         p->adding = a->adding;
         if (!uuid_is_zero(&a->topic_id))
@@ -382,12 +384,12 @@ int16_t partition_apply(struct partition *p, const struct partition_assignment *
         return error;
 }
 
-bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id)
+bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id, int32_t leader_epoch)
 {
         bool unclaimed;
 
         pthread_mutex_lock(&p->lock);
-        unclaimed = p->log && p->role == REPLICA_NONE && p->leader_epoch < 0 &&
+        unclaimed = p->log && p->role == REPLICA_NONE && p->leader_epoch <= leader_epoch &&
                     (uuid_equal(&p->topic_id, topic_id) || partition_log_is_blank(p->log));
         pthread_mutex_unlock(&p->lock);
         return unclaimed;

@@ -99,6 +99,7 @@ struct partition {
         /* Truncation below the high watermark: follower_may_truncate(). */
         bool unclean_enabled, truncation_refused;
         int32_t unclean_epoch;
+        int64_t suspect_end_offset; /* transactions that began before it are suspect (txn_guard.h) */
 
         _Atomic bool flushes;   /* the topic asks for syncs */
         struct list flush_node; /* replica manager's flush_lock */
@@ -166,8 +167,9 @@ bool partition_set_aside_foreign(struct partition *p, const struct partition_ass
                                  struct uuid *ret_old_id);
 /* Deletes the log that a fresh copy has replaced, if it is time. Long. */
 void partition_drop_set_aside(struct partition *p);
-/* Loaded at start, of this topic or without anything in it, and not named by any LeaderAndIsr since. */
-bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id);
+/* Whether it neither leads nor follows, is of this topic or blank, and was named by no request of a later
+ * epoch than @leader_epoch. */
+bool partition_is_unclaimed(struct partition *p, const struct uuid *topic_id, int32_t leader_epoch);
 /* Whether it is a follower in an earlier epoch than @leader_epoch. */
 bool partition_follows_before(struct partition *p, int32_t leader_epoch);
 /* StopReplica: lead and follow nothing; the HW stays known (KAFKA-858). @leader_epoch -1, -2: always; else

@@ -485,9 +485,9 @@ static void say_metadata(struct replica_manager *m, const struct update_metadata
                   req->controller_id, req->controller_epoch);
 }
 
-/* A replica that was reassigned away while this broker was down: nobody waits for it to be deleted, and
- * LeaderAndIsr will not name it. It goes only by what is known, never for want of knowledge: no LeaderAndIsr
- * of this life has named it, and the topic of its own id has this partition, with a leader, on others. */
+/* A replica that was reassigned away while this broker was down or had no session: nobody waits for it to be
+ * deleted, and LeaderAndIsr will not name it. It goes only by what is known, never for want of knowledge: the
+ * topic of its own id has this partition, with a leader, on others, and no newer request has assigned it. */
 static void drop_stray(struct replica_manager *m, const struct update_metadata_request_topic_state *t,
                        const struct update_metadata_request_partition_state *s)
 {
@@ -501,7 +501,7 @@ static void drop_stray(struct replica_manager *m, const struct update_metadata_r
          * sync. */
         if (p && partition_follows_before(p, s->leader_epoch))
                 (void)stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, false});
-        if (!p || uuid_is_zero(&t->topic_id) || !partition_is_unclaimed(p, &t->topic_id))
+        if (!p || uuid_is_zero(&t->topic_id) || !partition_is_unclaimed(p, &t->topic_id, s->leader_epoch))
                 return;
         error = stop_one(m, &(struct stop){t->topic_name, s->partition_index, -1, true});
         slog_notice("stray-replica", "deleting a replica that was reassigned to other brokers",

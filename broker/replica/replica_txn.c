@@ -18,6 +18,15 @@ static bool is_open(const struct partition *p, const struct record_batch *b)
                known.txn_first_offset >= 0 && known.epoch == b->producer_epoch;
 }
 
+static bool is_suspect(const struct partition *p, const struct record_batch *b)
+{
+        struct producer_summary known;
+
+        return is_open(p, b) &&
+               producer_state_find(partition_log_producers(p->log), b->producer_id, &known) &&
+               known.txn_first_offset < p->suspect_end_offset;
+}
+
 bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic, int32_t partition,
                                const struct record_batch *b, struct txn_guard *ret)
 {
@@ -27,11 +36,11 @@ bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic,
         if (!p)
                 return false;
         pthread_mutex_lock(&p->lock);
-        if (p->role == REPLICA_LEADER && is_open(p, b))
+        if (p->role == REPLICA_LEADER && is_open(p, b) && !is_suspect(p, b))
                 ret->error = KAFKA_INVALID_TXN_STATE;
         else if (p->role == REPLICA_LEADER)
                 *ret = (struct txn_guard){partition_refused_before(p, b->data, b->size), p->term,
-                                          partition_log_end_offset(p->log)};
+                                          partition_log_end_offset(p->log), is_suspect(p, b)};
         pthread_mutex_unlock(&p->lock);
         return ret->error == KAFKA_NONE;
 }
@@ -41,8 +50,9 @@ int16_t partition_guard_error(const struct partition *p, const struct record_bat
 {
         struct producer_summary known = {.txn_first_offset = -1, .marker_offset = -1, .epoch = -1};
 
+        /* Without a verdict, the write of a suspect transaction waits: it may continue an orphan. */
         if (is_open(p, b))
-                return KAFKA_NONE;
+                return g->is_suspect ? g->error : KAFKA_NONE;
         (void)producer_state_find(partition_log_producers(p->log), b->producer_id, &known);
         if (b->producer_epoch < known.epoch)
                 return KAFKA_INVALID_PRODUCER_EPOCH;

@@ -25,6 +25,7 @@ struct txn_op {
         int64_t fresh_producer_id;    /* TXN_INIT; -1: none */
         int32_t timeout_ms;           /* TXN_INIT */
         bool commit;                  /* TXN_END */
+        bool observes;                /* TXN_VERIFY: no write is waiting for the result */
         struct txn_partition_list partitions;
         const int64_t *listed_ids; /* TXN_LIST: only these producer IDs, ascending; none: all */
         int32_t n_listed_ids;

@@ -106,11 +106,12 @@ static void on_verified(struct txn_verification *v)
 
 static void verify(struct open_txn *t)
 {
-        t->partition = (struct txn_partition){wire_str(t->place.topic), t->place.partition, KAFKA_NONE};
+        t->partition = (struct txn_partition){.topic = wire_str(t->place.topic), .index = t->place.partition};
         t->verification = (struct txn_verification){
                 .transactional_id = id_of(t),
                 .producer = {t->place.producer_id, t->abort_marker.marker.producer_epoch},
                 .partitions = {&t->partition, 1},
+                .observes = true,
                 .done = on_verified,
         };
         txn_verify_now(&t->all->verifier, &t->verification);

@@ -6,7 +6,10 @@
 struct txn_partition {
         struct wire_str topic;
         int32_t index;
-        int16_t error; /* a result, where the list belongs to a request */
+        int16_t error;     /* a result, where the list belongs to a request */
+        bool is_suspect;   /* in a verification: its leader has the transaction open since before a crash */
+        bool is_unwritten; /* in a shard's set: it was added since the shard was loaded, and no write was
+                              verified */
 };
 
 struct txn_partition_list {
@@ -21,6 +24,11 @@ int txn_list_to_topics(struct txn_partition_list l, struct arena *a, struct txn_
         must_check;
 int txn_list_to_results(struct txn_partition_list l, struct arena *a, struct txn_topic_result **ret,
                         int32_t *ret_n) must_check;
+/* The same for the suspect partitions only, and the reverse. */
+int txn_list_suspects_to_topics(struct txn_partition_list l, struct arena *a, struct txn_topic **ret,
+                                int32_t *ret_n) must_check;
+int txn_list_mark_suspects(struct txn_partition_list l, const struct txn_topic *topics, int32_t n,
+                           struct arena *a) must_check;
 void txn_list_set_error(struct txn_partition_list l, int16_t error);
 void txn_list_sort(struct txn_partition_list l);
 struct txn_partition *txn_list_find(struct txn_partition_list sorted, struct wire_str topic, int32_t index);
@@ -30,6 +38,7 @@ struct txn_partition_set {              /* all zero: empty */
         struct arena names;
 };
 
-/* Returns how many were new. -ENOMEM leaves a set that is only good for txn_set_done(). */
+/* Returns how many were new; they are unwritten. -ENOMEM leaves a set that is only good for txn_set_done().
+ */
 int txn_set_add(struct txn_partition_set *s, struct txn_partition_list more) must_check;
 void txn_set_done(struct txn_partition_set *s);

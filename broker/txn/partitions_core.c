@@ -15,8 +15,8 @@ int txn_list_from_topics(const struct txn_topic *topics, int32_t n, struct arena
                 return -ENOMEM;
         for (int32_t i = 0; i < n; i++)
                 for (int32_t k = 0; k < topics[i].partitions.n; k++)
-                        l.items[l.n++] =
-                                (struct txn_partition){topics[i].name, topics[i].partitions.items[k], 0};
+                        l.items[l.n++] = (struct txn_partition){.topic = topics[i].name,
+                                                                .index = topics[i].partitions.items[k]};
         *ret = l;
         return 0;
 }
@@ -73,6 +73,34 @@ int txn_list_to_results(struct txn_partition_list l, struct arena *a, struct txn
         return 0;
 }
 
+int txn_list_suspects_to_topics(struct txn_partition_list l, struct arena *a, struct txn_topic **ret,
+                                int32_t *ret_n)
+{
+        struct txn_partition_list suspects = {arena_alloc(a, (size_t)l.n + 1, sizeof(*l.items)), 0};
+
+        if (!suspects.items)
+                return -ENOMEM;
+        for (int32_t i = 0; i < l.n; i++)
+                if (l.items[i].is_suspect)
+                        suspects.items[suspects.n++] = l.items[i];
+        return txn_list_to_topics(suspects, a, ret, ret_n);
+}
+
+int txn_list_mark_suspects(struct txn_partition_list l, const struct txn_topic *topics, int32_t n,
+                           struct arena *a)
+{
+        struct txn_partition_list suspects;
+
+        if (n <= 0)
+                return 0;
+        if (txn_list_from_topics(topics, n, a, &suspects) < 0)
+                return -ENOMEM;
+        txn_list_sort(suspects);
+        for (int32_t i = 0; i < l.n; i++)
+                l.items[i].is_suspect = txn_list_find(suspects, l.items[i].topic, l.items[i].index);
+        return 0;
+}
+
 void txn_list_set_error(struct txn_partition_list l, int16_t error)
 {
         for (int32_t i = 0; i < l.n; i++)
@@ -95,7 +123,7 @@ void txn_list_sort(struct txn_partition_list l)
 
 struct txn_partition *txn_list_find(struct txn_partition_list sorted, struct wire_str topic, int32_t index)
 {
-        const struct txn_partition key = {topic, index, 0};
+        const struct txn_partition key = {.topic = topic, .index = index};
 
         return sorted.n > 0 ? bsearch(&key, sorted.items, (size_t)sorted.n, sizeof(key), compare) : NULL;
 }
@@ -136,8 +164,9 @@ int txn_set_add(struct txn_partition_set *s, struct txn_partition_list more)
         s->list.items = before.items;
         for (int32_t i = 0; i < more.n; i++)
                 if (!txn_list_find(before, more.items[i].topic, more.items[i].index))
-                        s->list.items[s->list.n++] =
-                                (struct txn_partition){more.items[i].topic, more.items[i].index, 0};
+                        s->list.items[s->list.n++] = (struct txn_partition){.topic = more.items[i].topic,
+                                                                            .index = more.items[i].index,
+                                                                            .is_unwritten = true};
         r = adopt(s, before.n);
         if (r < 0)
                 return r;

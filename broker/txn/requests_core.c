@@ -115,14 +115,37 @@ static int16_t handle_add(struct txn *t, const struct txn_op *op)
         return KAFKA_NONE;
 }
 
-static int16_t handle_verify(const struct txn *t, struct txn_op *op)
+/* Every first write is verified. So what the leader has open belongs to an earlier transaction of this epoch,
+ * whose marker it has lost, and a commit would publish those records. */
+static bool adopts_orphan(const struct txn *t, const struct txn_op *op)
 {
         for (int32_t i = 0; i < op->partitions.n; i++) {
-                struct txn_partition *p = &op->partitions.items[i];
+                const struct txn_partition *p = &op->partitions.items[i];
+                const struct txn_partition *member = txn_list_find(t->partitions.list, p->topic, p->index);
 
-                p->error = txn_list_find(t->partitions.list, p->topic, p->index)
-                                   ? KAFKA_NONE
-                                   : KAFKA_TRANSACTION_ABORTABLE;
+                if (p->is_suspect && member && member->is_unwritten)
+                        return true;
+        }
+        return false;
+}
+
+static int16_t handle_verify(struct txn *t, struct txn_op *op)
+{
+        /* The partition cannot abort the orphan alone: an earlier write may have joined it already. */
+        if (adopts_orphan(t, op)) {
+                slog_warning("txn-orphan-adopted",
+                             "aborting a transaction that continues an orphan, and fencing its producer",
+                             SL_STR("transactional_id", t->id.data));
+                fence_and_abort(t, t->producer);
+                return KAFKA_PRODUCER_FENCED;
+        }
+        for (int32_t i = 0; i < op->partitions.n; i++) {
+                struct txn_partition *p = &op->partitions.items[i];
+                struct txn_partition *member = txn_list_find(t->partitions.list, p->topic, p->index);
+
+                p->error = member ? KAFKA_NONE : KAFKA_TRANSACTION_ABORTABLE;
+                if (member && !op->observes)
+                        member->is_unwritten = false;
         }
         return KAFKA_NONE;
 }

@@ -191,7 +191,12 @@ static int apply(struct txn_shard *s, struct wire_str id, const struct txn_log_v
         t->updated_real_ms = v->last_update_ms;
         txn_set_done(&t->partitions);
         store_state(t, (enum txn_state)v->state);
-        return is_open(t) ? MIN(txn_set_add(&t->partitions, partitions), 0) : 0;
+        if (is_open(t) && txn_set_add(&t->partitions, partitions) < 0)
+                return -ENOMEM;
+        for (int32_t i = 0; i < t->partitions.list.n;
+             i++) /* an earlier coordinator may have verified a write */
+                t->partitions.list.items[i].is_unwritten = false;
+        return 0;
 }
 
 int txn_shard_replay(struct txn_shard *s, const struct record *r)

@@ -54,8 +54,9 @@ static void take_verdicts(struct txn_verification *v,
                 for (int32_t k = 0; k < t->topics.items[i].partitions.n; k++) {
                         const struct txn_partition_result *p = &t->topics.items[i].partitions.items[k];
 
-                        results.items[results.n++] = (struct txn_partition){
-                                t->topics.items[i].name, p->partition_index, p->error_code};
+                        results.items[results.n++] = (struct txn_partition){.topic = t->topics.items[i].name,
+                                                                            .index = p->partition_index,
+                                                                            .error = p->error_code};
                 }
         txn_list_sort(results);
         for (int32_t i = 0; i < v->partitions.n; i++) {
@@ -83,7 +84,8 @@ static int send_request(struct txn_verification *v)
         struct add_partitions_to_txn_request_transaction t = {.transactional_id = v->transactional_id,
                                                               .producer_id = v->producer.id,
                                                               .producer_epoch = v->producer.epoch,
-                                                              .verify_only = true};
+                                                              .verify_only = true,
+                                                              .observes = v->observes};
         int32_t n = atomic_load(v->verifier->n_partitions);
         struct metadata_leader coordinator;
 
@@ -91,7 +93,8 @@ static int send_request(struct txn_verification *v)
             !metadata_cache_leader(links->metadata, wire_str(TRANSACTIONS_TOPIC),
                                    internal_topic_partition_for(v->transactional_id, n), &coordinator))
                 return -ENOENT;
-        if (txn_list_to_topics(v->partitions, &a, &t.topics.items, &t.topics.n) < 0)
+        if (txn_list_to_topics(v->partitions, &a, &t.topics.items, &t.topics.n) < 0 ||
+            txn_list_suspects_to_topics(v->partitions, &a, &t.suspects.items, &t.suspects.n) < 0)
                 return -ENOMEM;
         return txn_links_request(links, coordinator.leader_id, KEY_ADD_PARTITIONS_TO_TXN, 4,
                                  &(struct add_partitions_to_txn_request){.transactions = {&t, 1}},

@@ -20,6 +20,7 @@ struct txn_verification {
         /* Their errors become NONE, TRANSACTION_ABORTABLE, PRODUCER_FENCED, INVALID_PRODUCER_ID_MAPPING, or
          * COORDINATOR_NOT_AVAILABLE if there is no verdict. The order is kept. */
         struct txn_partition_list partitions;
+        bool observes;                            /* no write is waiting for the result */
         void (*done)(struct txn_verification *v); /* once */
 
         /* private */

@@ -7,6 +7,9 @@ static const struct wire_field add_partitions_to_txn_request_transaction_fields[
         FIELD(add_partitions_to_txn_request_transaction, producer_epoch, INT16, 0, LAST),
         FIELD(add_partitions_to_txn_request_transaction, verify_only, BOOL, 0, LAST),
         ARRAY_OF(add_partitions_to_txn_request_transaction, topics, txn_topic, 0, LAST),
+        FIELD(add_partitions_to_txn_request_transaction, observes, BOOL, 4, LAST, TAG(7300), IGNORABLE),
+        ARRAY_OF(add_partitions_to_txn_request_transaction, suspects, txn_topic, 4, LAST, TAG(7301),
+                 IGNORABLE),
 };
 const struct wire_struct add_partitions_to_txn_request_transaction_wire =
         STRUCT_TABLE(add_partitions_to_txn_request_transaction);

@@ -9,6 +9,9 @@ struct add_partitions_to_txn_request_transaction {
         int16_t producer_epoch;
         bool verify_only;
         WIRE_ARRAY(struct txn_topic) topics;
+        /* Stepdown's tags of a verification; see txn/op.h and txn/partitions.h. */
+        bool observes;
+        WIRE_ARRAY(struct txn_topic) suspects;
 };
 
 struct add_partitions_to_txn_request {

@@ -1,6 +1,7 @@
 """Transactions in a cluster: their contract, and what moves, crashes and compaction do to them."""
 
 import json
+import os
 import shutil
 import unittest
 from unittest import mock
@@ -230,6 +231,25 @@ class LostState(TransactionCase):
         self.new_topic(flush_messages=1)
         c.wait_for("the state topic is synced", lambda: settings().get("flush.messages") == "1")
         c.wait_for("the offsets are synced", lambda: settings(OFFSETS_TOPIC).get("flush.messages") == "1")
+
+    def test_the_next_transaction_of_the_same_epoch_cannot_commit_an_orphan(self):
+        topic, broker = self.new_topic(2), self.cluster[1]
+        adopts, continues = self.producer("adopts"), self.producer("continues")
+        segment = broker.dir / "data" / f"{topic}-0" / f"{0:020}.log"
+        self.assertEqual([adopts.send(topic, b"aborted"), continues.send(topic, b"before", 1)], [0, 0])
+        size = segment.stat().st_size
+        self.assertEqual([adopts.end(False), adopts.add_group(self.id()), adopts.end(False)], [0, 0, 0])
+        broker.kill(missed=True)
+        os.truncate(segment, size)  # the power cut has taken the marker
+        broker.start()
+
+        self.assertEqual([continues.send(topic, b"after", 1), continues.end(True)], [0, 0])
+        t.wait_committed(self.cluster, topic, [b"before", b"after"], 1)
+        # On a stalled machine, the leader may have aborted the orphan already.
+        committed = adopts.send(topic, b"next") == 0 and adopts.end(True) == 0
+        self.assertEqual(adopts.init(resume=True), 0)
+        adopts.transact(topic, [b"last"])
+        t.wait_committed(self.cluster, topic, [b"next"] * committed + [b"last"])
 
     def test_transactions_that_the_coordinator_has_lost_are_aborted_and_others_stay_open(self):
         topic, broker, group = self.new_topic(5), self.cluster[1], self.id()

@@ -279,7 +279,7 @@ static void a_verification_is_void_after_a_marker_or_a_change_of_leader(void **s
         struct txn_guard guard;
 
         apply(f->p, 1, 5);
-        guard = (struct txn_guard){KAFKA_NONE, f->p->term, 0};
+        guard = (struct txn_guard){.term = f->p->term};
         assert_int_equal(txn_marker_build(&(struct txn_marker){.producer_id = 7}, 0, &marker), 0);
         assert_int_equal(partition_log_append_coordinator(f->p->log, marker.data, marker.len, 5, 0, &info),
                          0);
@@ -467,12 +467,25 @@ static void an_empty_replica_that_nobody_claims_belongs_to_no_topic(void **state
         struct fixture *f = *state;
         struct uuid id = topic_id_of("any");
 
-        assert_true(partition_is_unclaimed(f->p, &id));
+        assert_true(partition_is_unclaimed(f->p, &id, 0));
         apply(f->p, 1, 5);
-        assert_false(partition_is_unclaimed(f->p, &id));
+        assert_false(partition_is_unclaimed(f->p, &id, 0));
         (void)append(f->p);
         assert_int_equal(partition_stop(f->p, -1), KAFKA_NONE);
-        assert_false(partition_is_unclaimed(f->p, &id));
+        assert_false(partition_is_unclaimed(f->p, &id, 9));
+}
+
+static void a_replica_is_unclaimed_only_by_a_state_that_is_no_older_than_its_own(void **state)
+{
+        struct fixture *f = *state;
+
+        apply(f->p, 1, 5);
+        (void)append(f->p);
+        f->p->topic_id = topic_id_of("any");
+        assert_false(partition_is_unclaimed(f->p, &f->p->topic_id, 6));
+        assert_int_equal(partition_stop(f->p, -1), KAFKA_NONE);
+        assert_false(partition_is_unclaimed(f->p, &f->p->topic_id, 4));
+        assert_true(partition_is_unclaimed(f->p, &f->p->topic_id, 6));
 }
 
 static void what_the_leader_deleted_goes_here_too(void **state)
@@ -730,6 +743,7 @@ int main(void)
                 TEST(an_answer_of_another_epoch_changes_nothing),
                 TEST(a_full_follower_takes_the_high_watermark_so_that_retention_frees_space),
                 TEST(an_empty_replica_that_nobody_claims_belongs_to_no_topic),
+                TEST(a_replica_is_unclaimed_only_by_a_state_that_is_no_older_than_its_own),
                 TEST(what_the_leader_deleted_goes_here_too),
                 TEST(the_leaders_hw_is_not_taken_from_a_divergence),
                 TEST(the_hw_goes_down_with_the_log),

@@ -351,7 +351,7 @@ static void a_replica_that_went_to_others_during_its_absence_is_deleted(void **s
         assert_false(has_log(n));
 }
 
-/* What LeaderAndIsr has named in this life goes by StopReplica alone. */
+/* A leader's log goes by StopReplica alone. */
 static void metadata_alone_deletes_no_replica_in_use(void **state)
 {
         static const int32_t others[] = {2, 3};
@@ -363,7 +363,7 @@ static void metadata_alone_deletes_no_replica_in_use(void **state)
         assert_int_equal(produce_now(n, 1), KAFKA_NONE);
 }
 
-static void a_follower_that_was_reassigned_during_a_lost_session_stops_lagging(void **state)
+static void a_follower_that_was_reassigned_during_a_lost_session_is_deleted(void **state)
 {
         static const int32_t others[] = {2, 3};
         struct node *n = *state;
@@ -375,7 +375,7 @@ static void a_follower_that_was_reassigned_during_a_lost_session_stops_lagging(v
                 told_of_replicas(n, TOPIC, others, 2); /* in epoch 6: only a newer state counts */
                 replica_manager_get_counts(n->rm, &counts);
                 assert_int_equal(counts.lagging, epoch == 6);
-                assert_true(has_log(n));
+                assert_int_equal(has_log(n), epoch == 6);
         }
 }
 
@@ -856,7 +856,7 @@ int main(void)
                 TEST(a_stopped_replica_keeps_its_hw),
                 TEST(a_replica_that_went_to_others_during_its_absence_is_deleted),
                 TEST(metadata_alone_deletes_no_replica_in_use),
-                TEST(a_follower_that_was_reassigned_during_a_lost_session_stops_lagging),
+                TEST(a_follower_that_was_reassigned_during_a_lost_session_is_deleted),
                 TEST(a_lost_checkpoint_costs_no_record),
                 TEST(shutting_down_answers_everybody),
         };

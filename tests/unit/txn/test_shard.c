@@ -87,7 +87,8 @@ static int16_t outcome(struct fixture *f, struct txn_op *op)
 
 static struct txn_op *new_op(struct fixture *f, enum txn_op_kind kind, struct txn_producer producer)
 {
-        static struct txn_partition partitions[] = {{{"b", 1}, 1, 0}, {{"a", 1}, 0, 0}, {{"b", 1}, 1, 0}};
+        static struct txn_partition partitions[] = {
+                {.topic = {"b", 1}, .index = 1}, {.topic = {"a", 1}}, {.topic = {"b", 1}, .index = 1}};
         struct txn_op *op = arena_alloc(&f->arena, 1, sizeof(*op));
 
         *op = (struct txn_op){.kind = kind,
