@@ -37,6 +37,9 @@ enum backup_kind backup_kind_of(const char *path)
 void backup_done(struct backup *b)
 {
         json_decref(b->znodes);
+        json_decref(b->deleting);
+        json_decref(b->retired);
+        lineage_done(&b->lineage);
         *b = (struct backup){0};
 }
 
@@ -52,9 +55,14 @@ int backup_format(const struct backup *b, struct buf *out)
                                    (json_int_t)b->changed_ms, "controller_epoch", b->controller_epoch,
                                    "leader_epoch", b->leader_epoch, "producer_id", (json_int_t)b->producer_id,
                                    "recovery_id", (json_int_t)b->recovery_id, "znodes", b->znodes);
-        cleanup_with(freep) char *body = json_dumps(o, JSON_COMPACT);
+        cleanup_with(freep) char *body = NULL;
         char header[HEADER_BYTES + 1];
 
+        if ((b->lineage.writers && json_object_set_new(o, "lineage", lineage_to_json(&b->lineage)) < 0) ||
+            (b->deleting && json_object_set(o, "deleting", b->deleting) < 0) ||
+            (b->retired && json_object_set(o, "retired", b->retired) < 0))
+                return -ENOMEM;
+        body = json_dumps(o, JSON_COMPACT);
         if (!body)
                 return -ENOMEM;
         format_header(body, strlen(body), header);
@@ -67,6 +75,13 @@ static int64_t get_count(const json_t *o, const char *key, int64_t max, bool *va
 
         *valid &= value >= 0 && value <= max;
         return value;
+}
+
+static json_t *ref_object(const json_t *o, const char *key)
+{
+        json_t *member = json_object_get(o, key);
+
+        return json_is_object(member) ? json_incref(member) : NULL;
 }
 
 int backup_parse(const char *text, size_t len, struct backup *ret)
@@ -102,6 +117,9 @@ int backup_parse(const char *text, size_t len, struct backup *ret)
         if (!valid || !json_is_object(b.znodes))
                 return -EBADMSG;
         json_incref(b.znodes);
+        b.deleting = ref_object(o, "deleting");
+        b.retired = ref_object(o, "retired");
+        b.lineage = lineage_from_json(json_object_get(o, "lineage"));
         *ret = b;
         return 0;
 }
@@ -120,53 +138,70 @@ int64_t backup_digest(const json_t *znodes)
         return sum;
 }
 
-enum backup_standing backup_judge(const struct backup *b, const struct backup_marks *marks)
+int64_t backup_content_digest(const struct backup *b)
 {
-        /* A topic may exist without its settings or its ACLs yet. */
-        if (marks->recovering)
-                return ZOOKEEPER_RECOVERING;
-        if (marks->serial >= b->serial)
+        return backup_digest(b->znodes) + backup_digest(b->deleting);
+}
+
+bool backup_includes(const struct backup *b, const struct backup *other)
+{
+        return lineage_includes(&b->lineage, &other->lineage.change) ||
+               backup_content_digest(b) == backup_content_digest(other);
+}
+
+void backup_marks_done(struct backup_marks *m)
+{
+        json_decref(m->digests);
+        lineage_done(&m->lineage);
+        *m = (struct backup_marks){0};
+}
+
+void backup_marks_parse(const char *text, size_t len, struct backup_marks *m)
+{
+        json_auto_t *o = json_loadb(text, len, 0, NULL);
+        json_t *digests = json_object_get(o, "digests");
+
+        m->recovering = json_is_false(json_object_get(o, "complete"));
+        m->was_chosen = json_get_flag(o, "chosen");
+        m->recovery_id = MAX(MIN(json_get_int(o, "id", 0), INT64_MAX / 2), INT64_C(0));
+        json_decref(m->digests);
+        /* Release 0.3 names only the backup that it uses, and does so before it has written it. */
+        if (json_is_array(digests))
+                m->digests = json_incref(digests);
+        else
+                m->digests = m->recovering ? NULL : json_pack("[O]", json_object_get(o, "digest"));
+}
+
+static bool was_given(const struct backup *b, const struct backup_marks *marks)
+{
+        int64_t digest = backup_digest(b->znodes);
+
+        for (size_t i = 0; i < json_array_size(marks->digests); i++)
+                if (json_integer_value(json_array_get(marks->digests, i)) == digest)
+                        return true;
+        return false;
+}
+
+enum backup_standing backup_judge(const struct backup *b, int64_t serial, const struct backup_marks *marks)
+{
+        /* Only this broker raises its number, and it does so before it writes a backup. */
+        if (serial >= b->serial)
                 return ZOOKEEPER_CURRENT;
-        if (marks->recovery_id == 0)
-                return ZOOKEEPER_BEHIND;
-        /* A backup from after the recovery shows a later loss. */
+        /* Even with equal content, ZooKeeper's ISRs and leader epochs may be outdated. */
         if (b->recovery_id >= marks->recovery_id)
                 return ZOOKEEPER_BEHIND;
-        /* Brokers read the same change at different times, so the content counts as well as the time. */
-        if (b->changed_ms <= marks->recovered_ms || backup_digest(b->znodes) == marks->recovered_digest)
+        /* The recovery has replaced all partition states, so only the content matters. */
+        if (lineage_includes(&marks->lineage, &b->lineage.change) || was_given(b, marks))
                 return ZOOKEEPER_RECOVERED;
-        return ZOOKEEPER_BEHIND;
+        return ZOOKEEPER_INCOMPLETE;
 }
 
-/* An operator who has corrected a znode by hand may have formatted it differently. */
-static bool means_the_same(const json_t *a, const json_t *b)
+bool backup_is_displaced(const struct backup *b, const struct backup_marks *marks)
 {
-        json_auto_t *x = NULL, *y = NULL;
-
-        if (json_equal(a, b))
+        if (!b->znodes || lineage_records(&marks->lineage, backup_content_digest(b)))
+                return false;
+        /* The lineage of a recovery includes the backups that the operator has decided against. */
+        if (b->recovery_id != marks->recovery_id && (marks->was_chosen || !b->lineage.writers))
                 return true;
-        x = json_loads(json_string_value(a) ?: "", 0, NULL);
-        y = json_loads(json_string_value(b) ?: "", 0, NULL);
-        return json_equal(x, y);
-}
-
-const char *backup_find_loss(const struct backup *b, json_t *present)
-{
-        const char *path;
-        json_t *data;
-
-        json_object_foreach(b->znodes, path, data)
-        {
-                if (json_is_string(data) && !means_the_same(data, json_object_get(present, path)))
-                        return path;
-        }
-        /* A deleted topic that returns does no harm, but a deleted user or ACL opens access. */
-        json_object_foreach(present, path, data)
-        {
-                enum backup_kind kind = backup_kind_of(path);
-
-                if (kind != BACKUP_TOPIC && kind != BACKUP_TOPIC_CONFIG && !json_object_get(b->znodes, path))
-                        return path;
-        }
-        return NULL;
+        return b->lineage.writers && !lineage_includes(&marks->lineage, &b->lineage.change);
 }

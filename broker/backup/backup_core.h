@@ -2,7 +2,8 @@
  * Pure.
  *
  * The file is the CRC-32C of the rest in eight hexadecimal digits, a newline, and one JSON object with
- * "version": 1 and the members of struct backup.
+ * "version": 1 and the members of struct backup. Release 0.3 wrote none of `lineage`, `deleting` and
+ * `retired`, and ignores them.
  *
  * Before a broker writes a backup, it stores the backup's serial number in ZooKeeper. So a ZooKeeper with a
  * lower number has lost writes. Transaction IDs would not show that: they catch up after a restore. */
@@ -10,6 +11,7 @@
 
 #include <jansson.h>
 
+#include "backup/lineage_core.h"
 #include "base/buf.h"
 
 #define BACKUP_FILE      ".stepdown_metadata"
@@ -17,7 +19,7 @@
 /* A backup may lack the last elections, and clients reject a leader epoch below one that they have seen. */
 #define BACKUP_EPOCH_MARGIN 1000
 
-/* Zeroed: there is none. The times are ZooKeeper's. */
+/* Zeroed: there is none. The times are ZooKeeper's, and only release 0.3 decides by them. */
 struct backup {
         int64_t serial;
         int64_t read_ms;    /* it has every change before this time */
@@ -25,7 +27,10 @@ struct backup {
         int32_t controller_epoch, leader_epoch; /* the highest that the broker has seen */
         int64_t producer_id;                    /* the same */
         int64_t recovery_id;                    /* the same */
-        json_t *znodes; /* path -> data, or null if it is unreadable; without empty ones */
+        json_t *znodes;   /* path -> data, or null if it is unreadable; without empty ones */
+        json_t *deleting; /* topic -> "": its deletion is requested. May be NULL */
+        json_t *retired;  /* topic -> ID; see leftover_core.h. May be NULL */
+        struct lineage lineage;
 };
 
 void backup_done(struct backup *b);
@@ -34,6 +39,10 @@ int backup_format(const struct backup *b, struct buf *out) must_check;
 int backup_parse(const char *text, size_t len, struct backup *ret) must_check;
 /* Equal for equal znodes, in any order. */
 int64_t backup_digest(const json_t *znodes);
+/* Of the *content*, which is `znodes` and `deleting`. */
+int64_t backup_content_digest(const struct backup *b);
+/* Whether the content of @b is known to be that of @other, or to descend from it. */
+bool backup_includes(const struct backup *b, const struct backup *other);
 
 /* The trees that a backup covers. The list ends with a NULL path. */
 enum backup_kind { BACKUP_OTHER, BACKUP_TOPIC, BACKUP_TOPIC_CONFIG, BACKUP_CONFIG, BACKUP_ACL };
@@ -44,21 +53,27 @@ extern const struct backup_root {
 } backup_roots[];
 enum backup_kind backup_kind_of(const char *path);
 
-/* What ZooKeeper records about one broker's backups, and about the last recovery. */
+/* What ZooKeeper records about all brokers' backups, and about the last recovery. */
 struct backup_marks {
-        int64_t serial; /* 0: none */
         bool recovering;
-        int64_t recovery_id; /* rises with each recovery; 0: none */
-        int64_t recovered_ms,
-                recovered_digest; /* `read_ms` and digest of the backup that the recovery used */
+        bool was_chosen;     /* the operator has chosen among diverged backups */
+        int64_t recovery_id; /* rises with each completed recovery; 0: none */
+        json_t *digests;     /* of the znodes of the backups that the recovery was given; may be NULL */
+        struct lineage lineage;
+        int32_t lineage_version; /* of its znode; -1: there is none */
 };
 
+void backup_marks_done(struct backup_marks *m);
+/* Reads the recovery's members from its znode. Anything invalid counts as missing. */
+void backup_marks_parse(const char *text, size_t len, struct backup_marks *m);
+
 enum backup_standing {
-        ZOOKEEPER_CURRENT,    /* it has lost nothing that this broker knows of */
-        ZOOKEEPER_RECOVERING, /* a recovery has begun and not ended */
-        ZOOKEEPER_RECOVERED,  /* from this backup, or from a newer one */
-        ZOOKEEPER_BEHIND,
+        ZOOKEEPER_CURRENT,   /* it has lost nothing that this broker knows of */
+        ZOOKEEPER_RECOVERED, /* a recovery has taken this backup into account */
+        ZOOKEEPER_BEHIND, /* this broker has run since the last recovery, and ZooKeeper has lost that time */
+        ZOOKEEPER_INCOMPLETE, /* the last recovery was not given this backup, and may lack its content */
 };
-enum backup_standing backup_judge(const struct backup *b, const struct backup_marks *marks);
-/* A path at which the @present znodes would undo a change that @b has, or NULL. */
-const char *backup_find_loss(const struct backup *b, json_t *present);
+/* @serial: the number that ZooKeeper has for this broker; 0: none. It does not consider `recovering`. */
+enum backup_standing backup_judge(const struct backup *b, int64_t serial, const struct backup_marks *marks);
+/* Whether ZooKeeper's content may lack something of @b although the broker may start. */
+bool backup_is_displaced(const struct backup *b, const struct backup_marks *marks);

@@ -2,15 +2,15 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <string.h>
 
 #include "base/clock.h"
 #include "base/fs.h"
-#include "base/json_get.h"
 #include "base/parse.h"
 #include "zk/znode.h"
 
 #define ZNODE_SERIAL       "/stepdown/backups/%" PRId32
-#define ZNODE_RECOVERY     "/stepdown/recovery"
+#define ZNODE_LINEAGE      "/stepdown/lineage"
 #define PRODUCER_ID_MARGIN 1000000 /* for the blocks that were claimed after the backup */
 #define READ_BATCH         100     /* the controller's writes share the session, and wait behind one batch */
 
@@ -78,16 +78,37 @@ static int read_tree(struct zk_admin *z, const char *parent, int depth, json_t *
         return r;
 }
 
-int backup_read_znodes(struct zk_admin *z, json_t **ret)
+static int read_deleting(struct zk_admin *z, json_t *deleting)
 {
-        json_auto_t *znodes = json_object();
-        int r = znodes ? 0 : -ENOMEM;
+        cleanup_with(arena_donep) struct arena a = {0};
+        char **topics = NULL;
+        size_t n = 0;
+        int r = zk_admin_children(z, ZNODE_DELETE_TOPICS, &a, &topics, &n);
+
+        for (size_t i = 0; r == 0 && i < n; i++)
+                if (znode_text_valid(topics[i], strlen(topics[i])) &&
+                    json_object_set_new(deleting, topics[i], json_string("")) < 0)
+                        r = -ENOMEM;
+        return r == -ENOENT || r == -EPERM ? 0 : r;
+}
+
+/* The requests come last, so that none applies to a topic that was created again after it. */
+int backup_read_content(struct zk_admin *z, struct backup *b)
+{
+        json_auto_t *znodes = json_object(), *deleting = json_object();
+        int r = znodes && deleting ? 0 : -ENOMEM;
 
         for (const struct backup_root *root = backup_roots; r == 0 && root->path; root++)
                 r = read_tree(z, root->path, root->depth, znodes);
         if (r == 0)
-                *ret = TAKE_PTR(znodes);
-        return r;
+                r = read_deleting(z, deleting);
+        if (r < 0)
+                return r;
+        json_decref(b->znodes);
+        json_decref(b->deleting);
+        b->znodes = TAKE_PTR(znodes);
+        b->deleting = TAKE_PTR(deleting);
+        return 0;
 }
 
 int backup_read_counters(struct zk_admin *z, struct backup *b)
@@ -108,25 +129,38 @@ int backup_read_counters(struct zk_admin *z, struct backup *b)
         return 0;
 }
 
-int backup_read_marks(struct zk_admin *z, int32_t broker, struct backup_marks *ret)
+int backup_read_marks(struct zk_admin *z, struct backup_marks *m)
+{
+        static const char *const paths[] = {ZNODE_RECOVERY, ZNODE_LINEAGE};
+        cleanup_with(arena_donep) struct arena a = {0};
+        json_auto_t *lineage = NULL;
+        struct zk_value v[2] = {0};
+        int r = zk_admin_sync(z) ?: zk_admin_get_all(z, paths, 2, &a, v);
+
+        if (r < 0)
+                return r;
+        backup_marks_done(m);
+        if (v[0].r == 0)
+                backup_marks_parse(v[0].data, v[0].len, m);
+        lineage = v[1].r == 0 ? json_loadb(v[1].data, v[1].len, 0, NULL) : NULL;
+        m->lineage = lineage_from_json(lineage);
+        m->lineage_version = v[1].r == 0 ? v[1].version : -1;
+        return 0;
+}
+
+int backup_read_serial(struct zk_admin *z, int32_t broker, int64_t *ret)
 {
         cleanup_with(arena_donep) struct arena a = {0};
-        json_auto_t *recovery = NULL;
         char path[ZNODE_PATH_SIZE];
-        struct zk_value v[2] = {0};
+        struct zk_value v = {0};
         int r;
 
         (void)snprintf(path, sizeof(path), ZNODE_SERIAL, broker);
-        r = zk_admin_sync(z) ?: zk_admin_get_all(z, (const char *[]){path, ZNODE_RECOVERY}, 2, &a, v);
-        if (r < 0)
+        r = zk_admin_get(z, path, &a, &v);
+        if (r < 0 && r != -ENOENT)
                 return r;
-        recovery = v[1].r == 0 ? json_loadb(v[1].data, v[1].len, 0, NULL) : NULL;
-        *ret = (struct backup_marks){.recovering = json_is_false(json_object_get(recovery, "complete")),
-                                     .recovery_id = json_get_int(recovery, "id", 0),
-                                     .recovered_ms = json_get_int(recovery, "read_ms", 0),
-                                     .recovered_digest = json_get_int(recovery, "digest", -1)};
-        if (v[0].r < 0 || parse_int64(v[0].data, 0, INT64_MAX / 4, &ret->serial) < 0)
-                ret->serial = 0;
+        if (r < 0 || parse_int64(v.data, 0, INT64_MAX / 4, ret) < 0)
+                *ret = 0;
         return 0;
 }
 
@@ -154,15 +188,17 @@ int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t serial, int6
         return r;
 }
 
-int backup_write_recovery(struct zk_admin *z, const struct backup_marks *marks)
+int backup_write_lineage(struct zk_admin *z, const struct lineage *l, int32_t version)
 {
-        json_auto_t *o =
-                json_pack("{s:i, s:b, s:I, s:I, s:I}", "version", 1, "complete", !marks->recovering, "id",
-                          (json_int_t)marks->recovery_id, "read_ms", (json_int_t)marks->recovered_ms,
-                          "digest", (json_int_t)marks->recovered_digest);
+        json_auto_t *o = lineage_to_json(l);
         cleanup_with(freep) char *text = json_dumps(o, JSON_COMPACT);
+        int r;
 
-        return text ? backup_put(z, ZNODE_RECOVERY, text) : -ENOMEM;
+        if (!text)
+                return -ENOMEM;
+        r = version < 0 ? zk_admin_create(z, ZNODE_LINEAGE, text)
+                        : zk_admin_set(z, ZNODE_LINEAGE, text, version);
+        return r == -EEXIST ? -ESTALE : r;
 }
 
 int backup_raise_producer_ids(struct zk_admin *z, const struct backup *b)
@@ -180,52 +216,4 @@ int backup_raise_producer_ids(struct zk_admin *z, const struct backup *b)
         if (znode_producer_ids_decode(v.data, v.len, &old) == 0 && old.last >= id)
                 return 0;
         return zk_admin_set(z, ZNODE_PRODUCER_IDS, text, v.version);
-}
-
-static int write_state(struct zk_admin *z, const struct backup *b, const char *topic,
-                       const struct znode_assignment *p, bool replaces)
-{
-        struct znode_state old, state = {.controller_epoch = b->controller_epoch,
-                                         .leader = -1,
-                                         .leader_epoch = b->leader_epoch};
-        cleanup_with(arena_donep) struct arena a = {0};
-        char path[ZNODE_PATH_SIZE], text[ZNODE_STATE_SIZE];
-        struct zk_value v;
-        int r;
-
-        znode_path_state(topic, p->partition, path);
-        r = zk_admin_get(z, path, &a, &v);
-        if (r != -ENOENT && (r < 0 || !replaces))
-                return r;
-        if (r == 0 && znode_state_decode(v.data, v.len, &old) == 0)
-                state.leader_epoch = MAX(state.leader_epoch, old.leader_epoch);
-        state.leader_epoch += BACKUP_EPOCH_MARGIN;
-        while (state.n_isr < MIN(p->n_replicas, (size_t)ZNODE_MAX_REPLICAS)) {
-                state.isr[state.n_isr] = p->replicas[state.n_isr];
-                state.n_isr++;
-        }
-        (void)znode_state_encode(&state, text);
-        r = r == 0 ? zk_admin_set(z, path, text, v.version) : zk_admin_create(z, path, text);
-        return r == -EEXIST ? 0 : r; /* another broker that is starting was faster */
-}
-
-int backup_write_states(struct zk_admin *z, const struct backup *b, bool replaces)
-{
-        const char *path;
-        json_t *data;
-
-        json_object_foreach(b->znodes, path, data)
-        {
-                cleanup_with(znode_topic_done) struct znode_topic t = {0};
-                int r;
-
-                if (backup_kind_of(path) != BACKUP_TOPIC || !json_is_string(data))
-                        continue;
-                r = znode_topic_decode(json_string_value(data), json_string_length(data), &t);
-                for (size_t i = 0; r == 0 && i < t.n_partitions; i++)
-                        r = write_state(z, b, strrchr(path, '/') + 1, &t.partitions[i], replaces);
-                if (r < 0 && r != -EBADMSG) /* the controller ignores such a topic too */
-                        return r;
-        }
-        return 0;
 }

@@ -1,5 +1,7 @@
 #include "backup/file_writer.h"
 
+#include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <pthread.h>
 
@@ -16,6 +18,7 @@ struct file_writer {
         pthread_mutex_t lock; /* guards the members below */
         pthread_cond_t changed;
         struct buf waiting;
+        int64_t keeps_serial; /* 0: the present file may be overwritten */
         bool closing;
         int users; /* the owner and the thread */
 };
@@ -41,19 +44,37 @@ static void unlock_and_leave(struct file_writer *w)
         }
 }
 
+/* A copy, because not every file system has hard links. One that exists is from an earlier attempt. */
+static int keep_present(const struct file_writer *w, int64_t serial)
+{
+        cleanup_with(buf_donep) struct buf text = {0};
+        char path[PATH_MAX + 24];
+        int r = fs_read_file(w->path, BACKUP_MAX_BYTES, &text);
+
+        (void)snprintf(path, sizeof(path), "%s.%" PRId64, w->path, serial);
+        if (r == -ENOENT || access(path, F_OK) == 0)
+                return 0;
+        return r ?: fs_write_private(path, text.data, text.len);
+}
+
 /* Releases the lock meanwhile. */
 static int write_waiting(struct file_writer *w, bool logs_failure)
 {
         cleanup_with(buf_donep) struct buf text = buf_take(&w->waiting);
+        int64_t keeps_serial = w->keeps_serial;
         int r;
 
         pthread_mutex_unlock(&w->lock);
-        r = fs_write_private(w->path, text.data, text.len);
+        r = keeps_serial > 0 ? keep_present(w, keeps_serial) : 0;
+        if (r == 0)
+                r = fs_write_private(w->path, text.data, text.len);
         if (r < 0 && logs_failure)
                 slog_warning("metadata-backup-unwritten",
                              "cannot write the backup of ZooKeeper's metadata; retrying",
                              SL_STR("path", w->path), SL_ERR(r));
         pthread_mutex_lock(&w->lock);
+        if (r == 0 && w->keeps_serial == keeps_serial)
+                w->keeps_serial = 0;
         if (r < 0 && w->waiting.len == 0 && !w->closing) {
                 const struct timespec until = in_seconds(RETRY_S);
 
@@ -106,6 +127,13 @@ int file_writer_submit(struct file_writer *w, const struct buf *text)
         pthread_cond_broadcast(&w->changed);
         pthread_mutex_unlock(&w->lock);
         return r;
+}
+
+void file_writer_keep_present(struct file_writer *w, int64_t serial)
+{
+        pthread_mutex_lock(&w->lock);
+        w->keeps_serial = serial;
+        pthread_mutex_unlock(&w->lock);
 }
 
 struct file_writer *file_writer_free(struct file_writer *w)

@@ -8,28 +8,30 @@
 #include <string.h>
 
 #include "backup/file_writer.h"
+#include "backup/leftover_core.h"
 #include "base/clock.h"
 #include "base/slog.h"
 #include "security/acl_znodes.h"
 #include "zk/znode.h"
 
-#define PAUSE_MIN_MS 200
-#define PAUSE_MAX_MS 5000
-#define PAUSE_FACTOR 10 /* times the duration of the last pass */
-#define RETRY_MS     2000
-#define RUN_THE_COMMAND                                                                                      \
-        "stop all brokers, and run stepdown recover-metadata with this broker's log directories"
+#define PAUSE_MIN_MS    200
+#define PAUSE_MAX_MS    5000
+#define PAUSE_FACTOR    10 /* times the duration of the last pass */
+#define RETRY_MS        2000
+#define MAX_RACES       100 /* for the lineage, in one pass; another broker has won each */
+#define RUN_THE_COMMAND "run stepdown recover-metadata with every broker's log directories"
 
-static const char *const feed_paths[] = {ZNODE_TOPICS, ZNODE_CONFIG_CHANGES, ZNODE_ACL_CHANGES,
-                                         ZNODE_ACL_EXTENDED_CHANGES};
+static const char *const feed_paths[] = {ZNODE_TOPICS,      ZNODE_CONFIG_CHANGES,       ZNODE_DELETE_TOPICS,
+                                         ZNODE_ACL_CHANGES, ZNODE_ACL_EXTENDED_CHANGES, ZNODE_RECOVERY};
 
 struct keeper {
         struct keeper_options o;
         struct loop *loop;
         atomic_bool running, registered;
+        _Atomic int64_t recovery_id;
 
         /* From the control loop. */
-        uint64_t checks, assignments_version;
+        uint64_t checks, states_version, assignments_version;
         bool flushes;
         _Atomic int32_t leader_epoch;
         atomic_bool due, znodes_stale;
@@ -43,8 +45,8 @@ struct keeper {
                 bool watched;
         } feeds[ARRAY_SIZE(feed_paths)];
         struct backup last;
-        bool has_served;    /* the broker may remember epochs that a restored ZooKeeper lacks */
-        bool loss_accepted; /* until the next serial number, ZooKeeper is known to be behind `last` */
+        char writer[UUID_TEXT_SIZE]; /* of this process's steps in the lineage */
+        bool has_started;            /* the broker may remember epochs that a restored ZooKeeper lacks */
         bool failing;
         int64_t pause_until_ms;
         struct file_writer **writers;
@@ -74,59 +76,135 @@ void keeper_load(const struct keeper_options *o, struct backup *ret)
                 if (found.serial > ret->serial) {
                         backup_done(ret);
                         *ret = found;
-                        found.znodes = NULL;
+                        found = (struct backup){0};
                 }
         }
 }
 
-/* --- the check --- */
-
-/* The broker is starting, and ZooKeeper has lost writes that no recovery has brought back. */
-static int judge_loss(struct keeper *k, struct keeper_result *ret)
+static int save(struct keeper *k)
 {
-        cleanup_with(backup_done) struct backup present = {.leader_epoch = k->last.leader_epoch};
-        int r = backup_read_znodes(k->admin, &present.znodes);
-        const char *lost = r == 0 ? backup_find_loss(&k->last, present.znodes) : NULL;
+        cleanup_with(buf_donep) struct buf text = {0};
+        int r = backup_format(&k->last, &text);
 
-        /* An outdated assignment deletes replicas, an outdated setting expires records, an outdated ACL opens
-         * access. */
-        if (lost) {
-                ret->finding = KEEPER_UNUSABLE;
-                reason_format(&ret->why,
-                              "ZooKeeper has gone back in time, and its %.300s differs from this broker's "
-                              "backup: " RUN_THE_COMMAND,
-                              lost);
-                return 0;
-        }
-        ret->finding = KEEPER_RESTORED;
-        if (r == 0)
-                r = backup_raise_producer_ids(k->admin, &k->last);
-        /* The controller would take a partition without a state for a new one, with empty logs. */
-        return r ?: backup_write_states(k->admin, &present, false);
+        for (size_t i = 0; r == 0 && i < k->n_writers; i++)
+                if (k->writers[i] && k->o.dir(i, k->o.userdata)[0])
+                        r = file_writer_submit(k->writers[i], &text);
+        return r;
 }
 
-static int judge(struct keeper *k, struct backup_marks *marks, struct keeper_result *ret)
-{
-        int r = backup_read_marks(k->admin, k->o.broker_id, marks);
-        enum backup_standing standing;
+/* --- the check --- */
 
+struct reading { /* of ZooKeeper */
+        struct backup_marks marks;
+        int64_t serial;
+};
+
+static void reading_done(struct reading *z)
+{
+        backup_marks_done(&z->marks);
+}
+
+/* Why the broker must not use this ZooKeeper, or NULL. */
+static const char *objection(const struct keeper *k, const struct reading *z)
+{
+        enum backup_standing standing = backup_judge(&k->last, z->serial, &z->marks);
+
+        /* A topic may exist without its settings or its ACLs yet. */
+        if (z->marks.recovering)
+                return "stepdown recover-metadata has not finished: wait for it, or run it again";
+        /* The process remembers partition states and a controller epoch from before. */
+        if (k->has_started && z->marks.recovery_id > k->recovery_id)
+                return "stepdown recover-metadata has run while this broker was running: start the broker "
+                       "again";
+        if (k->has_started && standing != ZOOKEEPER_CURRENT)
+                return "ZooKeeper has gone back in time while this broker was running: " RUN_THE_COMMAND;
+        /* An outdated assignment deletes replicas, an outdated setting expires records, an outdated ACL opens
+         * access, and an outdated partition state elects a replica that lacks records. */
+        if (standing == ZOOKEEPER_BEHIND)
+                return "ZooKeeper has gone back in time: " RUN_THE_COMMAND;
+        if (standing == ZOOKEEPER_INCOMPLETE)
+                return "ZooKeeper has gone back in time, and was recovered without this broker's backup, "
+                       "which "
+                       "may have later changes: " RUN_THE_COMMAND;
+        return NULL;
+}
+
+static int judge(struct keeper *k, struct reading *z, struct keeper_result *ret)
+{
+        int r = backup_read_marks(k->admin, &z->marks)
+                        ?: backup_read_serial(k->admin, k->o.broker_id, &z->serial);
+        const char *why = r == 0 ? objection(k, z) : NULL;
+
+        ret->finding = why ? KEEPER_UNUSABLE : KEEPER_CURRENT;
+        if (why)
+                reason_format(&ret->why, "%s", why);
+        return r;
+}
+
+/* The serial number also rises when only partition states have changed, so that the broker notices a restore
+ * that brings back old ISRs. */
+static int raise_serial(struct keeper *k, const struct reading *z, int64_t *ret_ms)
+{
+        int64_t serial = MAX(z->serial, k->last.serial) + 1;
+        int r = backup_write_serial(k->admin, k->o.broker_id, serial, ret_ms);
+
+        if (r == 0)
+                k->last.serial = serial;
+        return r;
+}
+
+static void keep_displaced(struct keeper *k)
+{
+        slog_warning("metadata-backup-kept",
+                     "ZooKeeper's metadata may lack changes that this broker's backup has; keeping a copy of "
+                     "the backup in each log directory, with the serial number as its suffix",
+                     SL_STR("file", BACKUP_FILE), SL_INT("serial", k->last.serial));
+        for (size_t i = 0; i < k->n_writers; i++)
+                if (k->writers[i])
+                        file_writer_keep_present(k->writers[i], k->last.serial);
+}
+
+/* Before the broker can lead, both ZooKeeper and its backup show on which branch of the history it runs. A
+ * recovery needs that to tell which replicas can have the committed records. -ESTALE: check again. */
+static int record_start(struct keeper *k, struct reading *z)
+{
+        bool is_displaced = backup_is_displaced(&k->last, &z->marks);
+        int64_t written_ms;
+        int r = lineage_extend(&z->marks.lineage, k->writer)
+                        ?: backup_write_lineage(k->admin, &z->marks.lineage, z->marks.lineage_version);
+
+        if (r == -ENOENT && !k->last.znodes) /* a new cluster, whose chroot the registration creates */
+                r = 0;
+        if (r == 0 && is_displaced)
+                keep_displaced(k);
+        if (r == 0 && k->last.znodes)
+                r = raise_serial(k, z, &written_ms);
         if (r < 0)
                 return r;
-        standing = backup_judge(&k->last, marks);
-        ret->finding = KEEPER_UNUSABLE;
-        if (standing == ZOOKEEPER_RECOVERING) {
-                reason_format(&ret->why,
-                              "stepdown recover-metadata has not finished: wait for it, or run it again");
-        } else if (standing == ZOOKEEPER_CURRENT || (k->loss_accepted && k->registered)) {
-                ret->finding = KEEPER_CURRENT;
-        } else if (k->has_served) {
-                reason_format(
-                        &ret->why,
-                        "ZooKeeper has gone back in time while this broker was running: " RUN_THE_COMMAND);
-        } else {
-                ret->finding = KEEPER_CURRENT;
-                r = standing == ZOOKEEPER_BEHIND ? judge_loss(k, ret) : 0;
-                k->loss_accepted = r == 0 && ret->finding != KEEPER_UNUSABLE;
+        if (k->last.znodes && k->last.recovery_id != z->marks.recovery_id)
+                slog_warning("zookeeper-restore-accepted",
+                             "stepdown recover-metadata has rebuilt ZooKeeper since this "
+                             "broker last ran; the controller will compare the replicas instead of trusting "
+                             "their ISRs");
+        k->has_started = true;
+        k->recovery_id = k->last.recovery_id = z->marks.recovery_id;
+        if (!k->last.znodes)
+                return 0;
+        if (lineage_records(&z->marks.lineage, backup_content_digest(&k->last)))
+                lineage_assign(&k->last.lineage, &z->marks.lineage);
+        return save(k);
+}
+
+static int run_check(struct keeper *k, struct keeper_result *ret)
+{
+        int r = -ESTALE;
+
+        for (int i = 0; r == -ESTALE && i < MAX_RACES && k->running; i++) {
+                cleanup_with(reading_done) struct reading z = {0};
+
+                r = judge(k, &z, ret);
+                if (r == 0 && ret->finding == KEEPER_CURRENT && !k->has_started)
+                        r = record_start(k, &z);
         }
         return r;
 }
@@ -151,9 +229,8 @@ static void post(struct message *m, struct loop *to, void (*fn)(void *))
 static void check(void *userdata)
 {
         struct message *m = userdata;
-        struct backup_marks marks;
 
-        m->result.error = m->keeper->running ? judge(m->keeper, &marks, &m->result) : -ECANCELED;
+        m->result.error = run_check(m->keeper, &m->result);
         if (m->result.error < 0)
                 m->result.finding = KEEPER_UNKNOWN;
         post(m, m->keeper->o.loop, deliver);
@@ -207,6 +284,12 @@ static void on_watching(const struct zk_result *res, void *userdata)
                 on_changed(NULL, f);
 }
 
+static void on_recovery_watched(const struct zk_result *res, void *userdata)
+{
+        if (res->r != 0 && res->r != -ENOENT && res->r != -EPERM)
+                on_changed(NULL, userdata);
+}
+
 /* A session's requests run in order, so the watches are set before the reads that follow. */
 static int watch_feeds(struct keeper *k)
 {
@@ -215,51 +298,79 @@ static int watch_feeds(struct keeper *k)
         for (struct feed *f = k->feeds; r == 0 && f < k->feeds + ARRAY_SIZE(k->feeds); f++) {
                 if (f->watched)
                         continue;
-                r = zk_children(k->o.zk, k->loop, f->path, on_changed, on_watching, f);
+                if (strcmp(f->path, ZNODE_RECOVERY) == 0)
+                        r = zk_exists(k->o.zk, k->loop, f->path, on_changed, on_recovery_watched, f);
+                else
+                        r = zk_children(k->o.zk, k->loop, f->path, on_changed, on_watching, f);
                 f->watched = r == 0;
                 k->znodes_stale = true;
         }
         return r;
 }
 
-static int save(struct keeper *k)
+/* Makes @marks a lineage that records the content of @read, which was read after @marks. The write succeeds
+ * only if no other broker has recorded anything meanwhile, so a later step never has older content. -ESTALE:
+ * one has recorded other content, which may be newer. */
+static int record_content(struct keeper *k, struct backup_marks *marks, const struct backup *read)
 {
-        cleanup_with(buf_donep) struct buf text = {0};
-        int r = backup_format(&k->last, &text);
+        const int64_t digest = backup_content_digest(read), change = marks->lineage.change.number;
 
-        for (size_t i = 0; r == 0 && i < k->n_writers; i++)
-                if (k->writers[i] && k->o.dir(i, k->o.userdata)[0])
-                        r = file_writer_submit(k->writers[i], &text);
-        return r;
+        for (int i = 0; !lineage_records(&marks->lineage, digest); i++) {
+                int r;
+
+                if (marks->lineage.change.number != change || marks->recovering || i == MAX_RACES)
+                        return -ESTALE;
+                r = lineage_record(&marks->lineage, k->writer, digest)
+                            ?: backup_write_lineage(k->admin, &marks->lineage, marks->lineage_version);
+                if (r == -ESTALE)
+                        r = backup_read_marks(k->admin, marks);
+                if (r < 0)
+                        return r;
+        }
+        return 0;
 }
 
-/* The serial number also rises when only partition states have changed, so that the broker notices a restore
- * that brings back old ISRs. */
-static int renew(struct keeper *k, const struct backup_marks *marks, int64_t began_ms)
+static int take_content(struct keeper *k, struct backup *read, int64_t read_ms)
 {
-        int64_t serial = MAX(marks->serial, k->last.serial) + 1, written_ms = 0;
-        json_auto_t *znodes = NULL;
-        int r = watch_feeds(k);
+        int r = leftover_note_retired(&k->last, k->o.broker_id, read->znodes);
 
-        if (r == 0 && atomic_exchange(&k->znodes_stale, false))
-                r = zk_admin_sync(k->admin) ?: backup_read_znodes(k->admin, &znodes);
-        if (r == 0)
-                r = backup_read_counters(k->admin, &k->last);
-        if (r == 0)
-                r = backup_write_serial(k->admin, k->o.broker_id, serial, &written_ms);
         if (r < 0)
                 return r;
-        k->loss_accepted = false;
-        k->last.serial = serial;
-        k->last.recovery_id = MAX(k->last.recovery_id, marks->recovery_id);
-        k->last.leader_epoch = MAX(k->last.leader_epoch, atomic_load(&k->leader_epoch));
-        if (znodes)
-                k->last.read_ms = MAX(written_ms - (clock_mono_ms() - began_ms), INT64_C(0));
-        if (znodes && !json_equal(znodes, k->last.znodes)) {
-                json_decref(k->last.znodes);
-                k->last.znodes = TAKE_PTR(znodes);
+        k->last.read_ms = MAX(read_ms, INT64_C(0));
+        if (!json_equal(read->znodes, k->last.znodes))
                 k->last.changed_ms = k->last.read_ms;
+        json_decref(k->last.znodes);
+        json_decref(k->last.deleting);
+        k->last.znodes = TAKE_PTR(read->znodes);
+        k->last.deleting = TAKE_PTR(read->deleting);
+        return 0;
+}
+
+/* The content and the lineage of a backup change together. */
+static int renew(struct keeper *k, struct reading *z, int64_t began_ms)
+{
+        cleanup_with(backup_done) struct backup read = {0};
+        bool is_stale = atomic_exchange(&k->znodes_stale, false) || !k->last.lineage.writers ||
+                        !lineage_records(&z->marks.lineage, k->last.lineage.digest);
+        int r = is_stale ? backup_read_content(k->admin, &read) ?: record_content(k, &z->marks, &read) : 0;
+        bool is_overtaken = r == -ESTALE;
+        int64_t written_ms = 0;
+
+        if (is_overtaken) {
+                k->znodes_stale = true;
+                schedule(k);
+                if (!k->last.znodes)
+                        return 0;
+                r = 0;
         }
+        r = r ?: backup_read_counters(k->admin, &k->last) ?: raise_serial(k, z, &written_ms);
+        if (r == 0 && is_stale && !is_overtaken)
+                r = take_content(k, &read, written_ms - (clock_mono_ms() - began_ms));
+        if (r < 0)
+                return r;
+        if (!is_overtaken)
+                lineage_assign(&k->last.lineage, &z->marks.lineage);
+        k->last.leader_epoch = MAX(k->last.leader_epoch, atomic_load(&k->leader_epoch));
         return save(k);
 }
 
@@ -267,15 +378,13 @@ static int renew(struct keeper *k, const struct backup_marks *marks, int64_t beg
 static int run_pass(struct keeper *k, int64_t began_ms)
 {
         cleanup_with(freep) struct message *m = calloc(1, sizeof(*m));
-        struct backup_marks marks = {0};
-        int r;
+        cleanup_with(reading_done) struct reading z = {0};
+        int r = m ? watch_feeds(k) ?: judge(k, &z, &m->result) : -ENOMEM;
 
-        k->has_served = true;
-        r = m ? judge(k, &marks, &m->result) : -ENOMEM;
         if (r < 0)
                 return r;
         if (m->result.finding == KEEPER_CURRENT)
-                return renew(k, &marks, began_ms);
+                return renew(k, &z, began_ms);
         m->keeper = k;
         post(TAKE_PTR(m), k->o.loop, deliver);
         return 0;
@@ -318,8 +427,17 @@ void keeper_resume(struct keeper *k)
         request_pass(k);
 }
 
-void keeper_note_states(struct keeper *k, uint64_t assignments_version, int32_t highest_leader_epoch)
+int64_t keeper_recovery_id(const struct keeper *k)
 {
+        return k->recovery_id;
+}
+
+void keeper_note_states(struct keeper *k, uint64_t states_version, uint64_t assignments_version,
+                        int32_t highest_leader_epoch)
+{
+        if (states_version == k->states_version)
+                return;
+        k->states_version = states_version;
         if (assignments_version != k->assignments_version)
                 k->znodes_stale = true;
         k->assignments_version = assignments_version;
@@ -351,6 +469,7 @@ static int add_writers(struct keeper *k)
 int keeper_new(const struct keeper_options *o, struct backup *last, struct keeper **ret)
 {
         struct keeper *k = malloc(sizeof(*k));
+        struct uuid writer = {0};
         int r;
 
         if (!k)
@@ -359,7 +478,8 @@ int keeper_new(const struct keeper_options *o, struct backup *last, struct keepe
         *last = (struct backup){0};
         for (size_t i = 0; i < ARRAY_SIZE(k->feeds); i++)
                 k->feeds[i] = (struct feed){.keeper = k, .path = feed_paths[i]};
-        r = add_writers(k);
+        r = uuid_random(&writer) ?: add_writers(k);
+        uuid_format(&writer, k->writer);
         if (r == 0)
                 r = zk_admin_attach(o->zk, &k->admin);
         if (r == 0)

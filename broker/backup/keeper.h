@@ -11,8 +11,6 @@ struct keeper;
 
 enum keeper_finding {
         KEEPER_CURRENT,
-        KEEPER_RESTORED, /* ZooKeeper went back, but has the same topics and settings; its ISRs prove nothing
-                          */
         KEEPER_UNUSABLE, /* `why` */
         KEEPER_UNKNOWN,  /* `error`: ZooKeeper could not be read */
 };
@@ -45,9 +43,13 @@ void keeper_stop(struct keeper *k, bool flushes);
 /* After the client is freed, in a later task of the loop. */
 struct keeper *keeper_free(struct keeper *k);
 
-/* Call it before each registration. It suspends the backups. Only the latest check reports. -ENOMEM. */
+/* Call it before each registration. It suspends the backups. The first check that finds ZooKeeper current
+ * records there that this broker has started. Only the latest check reports. -ENOMEM. */
 int keeper_check(struct keeper *k) must_check;
 /* The broker has registered, or has reconnected in the same session. */
 void keeper_resume(struct keeper *k);
-/* The controller has sent partition states. */
-void keeper_note_states(struct keeper *k, uint64_t assignments_version, int32_t highest_leader_epoch);
+/* Of the recovery that the first successful check has found; 0: none. */
+int64_t keeper_recovery_id(const struct keeper *k);
+/* The controller has sent metadata. It has partition states if @states_version has changed. */
+void keeper_note_states(struct keeper *k, uint64_t states_version, uint64_t assignments_version,
+                        int32_t highest_leader_epoch);

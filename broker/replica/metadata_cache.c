@@ -364,6 +364,7 @@ static void note_progress(struct metadata_cache *m, const struct cached_partitio
         for (int32_t i = 0; same && i < s->replicas.n; i++)
                 same = old->ids[i] == s->replicas.items[i];
         m->progress.assignments_version += !same;
+        m->progress.states_version++;
         m->progress.highest_leader_epoch = MAX(m->progress.highest_leader_epoch, s->leader_epoch);
 }
 

@@ -120,6 +120,7 @@ void metadata_cache_each(struct metadata_cache *m,
 uint64_t metadata_cache_topics_version(struct metadata_cache *m);
 struct metadata_progress {
         uint64_t assignments_version; /* rises when a partition is new, or its replicas change */
+        uint64_t states_version;      /* rises with each partition state that the controller sends */
         int32_t highest_leader_epoch;
 };
 struct metadata_progress metadata_cache_progress(struct metadata_cache *m);

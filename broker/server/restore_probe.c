@@ -3,12 +3,14 @@
 
 #include <errno.h>
 
+#include "backup/backup_store.h"
 #include "base/metrics.h"
 #include "base/slog.h"
 #include "zk/zk.h"
 
 /* The broker's own session gets at least this long to reach a server that the probe has reached. */
 #define MIN_WAIT_MS INT64_C(10000)
+#define POLL_MS     1000
 
 METRIC_GAUGE(restored, "stepdown_zookeeper_restored",
              "1 while ZooKeeper rejects this broker because its data is older than what the broker has seen");
@@ -18,13 +20,32 @@ struct restore_probe {
         struct loop_timer *timer;
         struct zk *session;
         bool was_connected; /* at the previous check */
+        bool has_detected;
+        bool is_reading; /* the callback then frees a probe without a timer */
 };
 
 static void stop(struct restore_probe *p)
 {
         loop_timer_disarm(p->timer);
         p->session = zk_free(p->session);
-        p->was_connected = false;
+        p->was_connected = p->has_detected = false;
+}
+
+static void on_recovery_read(const struct zk_result *res, void *userdata)
+{
+        cleanup_with(backup_marks_done) struct backup_marks marks = {0};
+        struct restore_probe *p = userdata;
+
+        p->is_reading = false;
+        if (!p->timer) {
+                free(p);
+                return;
+        }
+        if (res->r < 0 || !res->data || !p->has_detected)
+                return;
+        backup_marks_parse(res->data, res->data_len, &marks);
+        if (!marks.recovering)
+                p->o.on_recovery(marks.recovery_id, p->o.userdata);
 }
 
 static int on_check(struct loop *l, void *userdata)
@@ -34,13 +55,16 @@ static int on_check(struct loop *l, void *userdata)
                 .connect = p->o.connect, .session_timeout_ms = p->o.session_timeout_ms, .event_loop = l};
         bool connected = p->session && zk_is_connected(p->session);
 
-        if (connected && p->was_connected) {
+        if (connected && p->has_detected && !p->is_reading)
+                p->is_reading = zk_get(p->session, l, ZNODE_RECOVERY, NULL, on_recovery_read, p) == 0;
+        if (connected && p->was_connected && !p->has_detected) {
                 slog_error("zookeeper-restored",
                            "ZooKeeper accepts new sessions but rejects this broker's: it was probably "
-                           "restored from a backup. Stop all brokers, and run stepdown recover-metadata",
+                           "restored from a backup. Run stepdown recover-metadata",
                            SL_STR("zookeeper", p->o.connect));
                 metric_set(&restored, 1);
-                stop(p);
+                p->has_detected = true;
+                loop_timer_arm(p->timer, POLL_MS, POLL_MS);
                 p->o.on_restored(p->o.userdata);
                 return 0;
         }
@@ -83,7 +107,8 @@ struct restore_probe *restore_probe_free(struct restore_probe *p)
         if (!p)
                 return NULL;
         stop(p);
-        (void)loop_timer_remove(p->timer);
-        free(p);
+        (void)loop_timer_remove(TAKE_PTR(p->timer));
+        if (!p->is_reading)
+                free(p);
         return NULL;
 }

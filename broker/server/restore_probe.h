@@ -4,7 +4,7 @@
  * expired, so the broker cannot tell it from an outage. After a long disconnection the probe opens a second,
  * new session: if that one stays connected while the broker's own cannot connect, the server's data is older.
  * The broker does not switch to a new session, because outdated assignments would delete replicas; an
- * operator decides.
+ * operator decides. From then on, the probe polls for the end of a recovery.
  *
  * All calls and the callback run on the loop's thread. */
 #pragma once
@@ -17,6 +17,8 @@ struct restore_probe_options {
         const char *connect; /* borrowed */
         int64_t session_timeout_ms;
         void (*on_restored)(void *userdata); /* at most once per disconnection */
+        void (*on_recovery)(int64_t recovery_id,
+                            void *userdata); /* after it, repeatedly; the last completed one */
         void *userdata;
 };
 

@@ -178,7 +178,8 @@ static void metadata_changed(void *userdata)
         for (int i = 0; i < N_INTERNAL_TOPICS; i++)
                 coordinator_topic_on_metadata(s->coordinator_topics[i]);
         internal_hosts_notify(s->coordinators[INTERNAL_OFFSETS], -1);
-        keeper_note_states(s->keeper, progress.assignments_version, progress.highest_leader_epoch);
+        keeper_note_states(s->keeper, progress.states_version, progress.assignments_version,
+                           progress.highest_leader_epoch);
 }
 
 static void on_disks_lost(void *userdata)

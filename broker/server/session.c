@@ -305,12 +305,6 @@ static void on_zookeeper_checked(const struct keeper_result *result, void *userd
                 loop_timer_arm(s->retry_timer, RETRY_MS, 0);
                 return;
         }
-        if (result->finding == KEEPER_RESTORED) {
-                slog_warning("zookeeper-restore-accepted",
-                             "ZooKeeper has gone back in time, but has the same topics and settings; the "
-                             "controller will compare the replicas instead of trusting their ISRs");
-                log_manager_distrust_all(s->logs);
-        }
         /* Dynamic defaults must hold before the first replica or election. */
         s->registering = s->awaits_settings = true;
         broker_configs_changed(s->broker_configs, NULL);
@@ -522,9 +516,17 @@ static void on_zookeeper_restored(void *userdata)
         struct server *s = userdata;
 
         log_manager_distrust_all(s->logs);
-        server_status(
-                s,
-                "ZooKeeper was restored from a backup: stop all brokers, and run stepdown recover-metadata");
+        server_status(s, "ZooKeeper was restored from a backup: run stepdown recover-metadata");
+}
+
+/* The recovered partitions wait for this broker's logs, and only a new process may register. */
+static void on_recovery_found(int64_t recovery_id, void *userdata)
+{
+        struct server *s = userdata;
+
+        if (s->state < SERVER_STOPPING && recovery_id > keeper_recovery_id(s->keeper))
+                server_fail(s, "stepdown recover-metadata has rebuilt ZooKeeper: start this broker again",
+                            -ESTALE);
 }
 
 int server_init_session(struct server *s)
@@ -533,6 +535,7 @@ int server_init_session(struct server *s)
                                                     .session_timeout_ms =
                                                             s->config->zookeeper_session_timeout_ms,
                                                     .on_restored = on_zookeeper_restored,
+                                                    .on_recovery = on_recovery_found,
                                                     .userdata = s};
         int r;
 

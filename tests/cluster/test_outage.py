@@ -74,7 +74,7 @@ class Fence(OutageCase):
 class Restore(OutageCase):
     config = {**PATIENT, "zookeeper.session.timeout.ms": 8000}
 
-    def test_brokers_name_the_cause_and_a_cluster_restart_loses_nothing(self):
+    def test_brokers_name_the_cause_and_serve_until_the_recovery_ends_them(self):
         zookeeper = self.cluster.dir / "zk"
         for name in ("data", "log"):
             shutil.copytree(zookeeper / name, self.dir / "backup" / name)
@@ -93,9 +93,11 @@ class Restore(OutageCase):
             c.wait_for("it reports the restore", lambda b=b: b.metric("stepdown_zookeeper_restored") == 1)
             self.assertIn("restored from a backup", b.log)
         self.assert_complete()
-        for b in self.cluster.brokers[:2]:
-            b.signal(signal.SIGTERM)
-        c.wait_for("they have stopped", lambda: not any(b.running() for b in self.cluster.brokers))
+        r = self.cluster.client("recover-metadata", "--zookeeper", self.cluster.zookeeper, "--execute",
+                                *map(self.data, (1, 2, 3)))
+        self.assertEqual(r.returncode, 0, r.stderr)
+        c.wait_for("they have exited", lambda: not any(b.running() for b in self.cluster.brokers))
+        self.assertEqual([b.process.wait() for b in self.cluster.brokers[:2]], [1, 1])  # so systemd restarts them
         self.start(1, 2)
         self.wait_state(leader=-1, awaited_brokers=[3])
         self.start_stopped()

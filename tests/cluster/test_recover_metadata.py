@@ -119,7 +119,7 @@ class DataDeleted(LossCase):
         self.stop_all()
         self.lose_zookeeper()
         self.recover("--execute", dirs=[self.data(1)])
-        self.assert_start_fails(2, f"/config/topics/{self.topic} differs")
+        self.assert_start_fails(2, "recovered without this broker's backup")
         self.assertEqual(self.recover("--execute")["changes"], {f"/config/topics/{self.topic}": "update"})
         self.start(1)
         self.wait_state(leader=-1, awaited_brokers=[3, 2])
@@ -179,14 +179,15 @@ class Restored(LossCase):
             zk.create("/brokers/ids/9", ephemeral=True)
             self.recover("--execute", "--timeout", "5s", status=75)
             zk.delete("/brokers/ids/9")
-            zk.make("/stepdown/recovery", b'{"complete": false}')
+            write = zk.set if "recovery" in zk.children("/stepdown") else zk.create
+            write("/stepdown/recovery", b'{"complete": false}')
         self.assert_start_fails(1, "has not finished")
         self.assertEqual(self.recover("--execute")["changes"][f"/admin/delete_topics/{self.topic}"], "withdraw")
         self.assertEqual(self.znode("/kafka-acl/Topic/revoked")["acls"], [])
         self.start_stopped()
         self.assert_complete()
 
-    def test_without_the_command_no_producer_id_and_no_old_isr_is_used_again(self):
+    def test_with_equal_metadata_no_producer_id_and_no_old_isr_is_used_again(self):
         self.back_up_zookeeper()
         self.stop_all()
         self.start_stopped()
@@ -195,6 +196,8 @@ class Restored(LossCase):
             self.write()
         self.stop_all()
         self.lose_zookeeper()
+        self.assert_start_fails(3, "ZooKeeper has gone back in time")
+        self.assertEqual(self.recover("--execute")["changes"], {})
         self.start(3)
         self.wait_state(leader=-1, awaited_brokers=[2, 1])
         self.start_stopped()
@@ -215,6 +218,9 @@ class Restored(LossCase):
         self.await_backups()
         c.wait_for("it has exited", set_back, interval=1)  # a backup in progress overwrites the number
         self.assertIn("gone back in time while this broker was running", broker.log)
+        self.assert_start_fails(broker.id, "ZooKeeper has gone back in time")
+        self.recover("--execute")
+        c.wait_for("the others have exited", lambda: not any(b.running() for b in self.cluster.brokers))
         self.start_stopped()
         self.assert_complete()
 
@@ -225,3 +231,101 @@ class Restored(LossCase):
         (other / "meta.properties").write_text("version=0\nbroker.id=1\ncluster.id=another\n")
         self.assertIn("holds another cluster", self.recover("--execute", dirs=[other], status=1)["message"])
         self.assertIn("belongs to cluster another", self.recover(dirs=[self.data(1), other], status=1)["message"])
+
+
+class Branches(LossCase):
+    """Broker 3 is down from ZooKeeper's backup until after the restore, which it therefore cannot notice."""
+
+    def retention(self):
+        return self.znode(f"/config/topics/{self.topic}")["config"].get("retention.ms")
+
+    def set_retention(self, ms):
+        self.configure_topic({"retention.ms": ms, "min.insync.replicas": "2"})
+        self.await_backups(lambda znodes: ms in znodes[f"/config/topics/{self.topic}"])
+
+    def start_broker_3_on_a_restore(self):
+        self.await_backups()
+        for broker in (1, 2):
+            self.cluster[broker].stop()
+            self.wait_left_isr(broker)
+        self.cluster[3].stop()
+        self.back_up_zookeeper()
+        self.start(2, 1)
+        self.set_retention("987654321")
+        self.write()
+        self.stop_all()
+        self.lose_zookeeper()
+        self.start(3)
+        self.wait_state(leader=3)
+
+    def restart_and_compare(self):
+        c.wait_for("broker 3 has exited", lambda: not self.cluster[3].running())
+        self.start_stopped()
+        self.assert_complete()
+        c.wait_for("the logs are equal", lambda: len({self.segment(b).read_bytes() for b in (1, 2, 3)}) == 1)
+
+    def test_its_later_backup_and_its_longer_log_do_not_win(self):
+        self.start_broker_3_on_a_restore()
+        self.kcat("-P", "-X", "acks=1", text="uncommitted\n" * 200)
+        self.assert_start_fails(1, "run stepdown recover-metadata")
+        self.assertEqual(self.recover("--execute")["changes"], {f"/config/topics/{self.topic}": "update"})
+        self.restart_and_compare()
+        self.assertEqual(self.retention(), "987654321")
+
+    def test_the_operator_chooses_between_changes_and_the_other_backup_is_kept(self):
+        self.start_broker_3_on_a_restore()
+        self.set_retention("123456789")
+        r = self.cluster.client("recover-metadata", "--zookeeper", self.cluster.zookeeper, "--execute",
+                                *map(self.data, (1, 2, 3)))
+        self.assertEqual(r.returncode, 1)
+        self.assertRegex(r.stdout, r"broker \d .*987654321.*\n +ZooKeeper .*123456789")
+        self.assertIn("--from-broker", r.stderr)
+        self.assertEqual((self.retention(), self.cluster[3].running()), ("123456789", True))
+        self.assertIn("no directory has a backup of broker 7", self.recover("--from-broker", "7", status=1)["message"])
+        self.recover("--execute", "--from-broker", "1")
+        self.restart_and_compare()
+        self.assertEqual(self.retention(), "987654321")
+        self.await_backups(lambda znodes: "987654321" in znodes[f"/config/topics/{self.topic}"])
+        self.assertIn("123456789", "".join(f.read_text() for f in self.data(3).glob(f"{BACKUP}.[0-9]*")))
+
+
+class EarlierTopics(LossCase):
+    config = {**LossCase.config, "auto.create.topics.enable": "false"}
+
+    def delete(self, topic):
+        self.cli("topics", "delete", topic)
+        c.wait_for("it is deleted", lambda: self.cluster.partitions(topic) == [])
+
+    def test_old_directories_and_old_states_add_no_partition(self):
+        self.place("again", [[1, 3]] * 3, 1)
+        self.await_backups(lambda znodes: "/brokers/topics/again" in znodes)
+        self.back_up_zookeeper()
+        self.cluster[3].stop()
+        plan = [{"topic": "again", "partition": p, "replicas": [1]} for p in range(3)]
+        (self.dir / "plan.json").write_text(json.dumps({"partitions": plan}))
+        self.cli("reassign", "--reassignment-json-file", self.dir / "plan.json", "--execute")
+        c.wait_for("it has moved", lambda: all(p["replicas"] == [1] for p in self.cluster.partitions("again")))
+        self.delete("again")
+        self.place("again", [[2]], 1)
+        self.start(3)
+        topic_id = self.znode("/brokers/topics/again")["topic_id"]
+        self.await_backups(lambda znodes: topic_id in znodes.get("/brokers/topics/again", ""))
+        self.stop_all()
+        self.lose_zookeeper()
+        self.assertIn("again-2 of broker 3 is left over", str(self.recover("--execute")["notices"]))
+        self.start_stopped()
+        self.assertEqual([p["replicas"] for p in self.cluster.partitions("again")], [[2]])
+        self.cli("partitions", "add", "again", "--total", 3, "--replica-assignment-list", "2,2")
+        c.wait_for("broker 2 leads", lambda: [p["leader"] for p in self.cluster.partitions("again")] == [2] * 3)
+
+    def test_an_unfinished_deletion_is_completed(self):
+        self.cluster[3].stop()
+        with self.zk() as zk:
+            zk.create(f"/admin/delete_topics/{self.topic}")
+        c.wait_for("a backup has the request",
+                   lambda: self.topic in json.loads((self.data(1) / BACKUP).read_text()[9:])["deleting"])
+        self.stop_all()
+        self.lose_zookeeper()
+        self.assertIn(f"Topic {self.topic} was being deleted", str(self.recover("--execute")["notices"]))
+        self.start_stopped()
+        c.wait_for("it is deleted", lambda: not self.segment(3).exists() and self.cluster.partitions(self.topic) == [])

@@ -146,6 +146,9 @@ class Tunnel(ClusterCase):
             shutil.copytree(backup, cluster.dir / f"zk{n}/version-2")
             cluster.start_server(n)
         cluster.await_ensemble()
+        r = cluster.client("recover-metadata", "--zookeeper", cluster.zookeeper, "--execute", "--timeout", "2min",
+                           *(b.dir / "data" for b in cluster.brokers), timeout=300)
+        self.assertEqual(r.returncode, 0, r.stderr)
         self.start_stopped()
         self.assertEqual(self.count_records("kept"), 100)
 

@@ -65,6 +65,7 @@ def concurrently(action, brokers):
 
 class Faults:
     brokers = None  # the seed decides
+    has_one_history = True  # in ZooKeeper
 
     def __init__(self, loaded, seed, note):
         self.loaded, self.cluster, self.note = loaded, loaded.cluster, note

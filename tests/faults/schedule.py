@@ -18,6 +18,7 @@ from life import Elections
 from loaded_cluster import LoadedCluster, require
 from network import NamespacedCluster
 from racks import RACKS, RackedCluster, RackFaults
+from restores import RESTORES, Orders, RestoredCluster, RestoreFaults
 from sickness import SICKNESS, Sickness, VulnerableCluster
 from storage import LEDGERS, STORAGE, StorageCluster, StorageFaults
 from transactions import Transactions
@@ -31,6 +32,7 @@ MODES = {
     "planned": (PLANNED, Faults, NamespacedCluster, (*WORKLOADS, LeaderAcks)),
     "racks": (RACKS, RackFaults, RackedCluster, WORKLOADS),
     "storage": (STORAGE, StorageFaults, StorageCluster, LEDGERS),
+    "restores": (RESTORES, RestoreFaults, RestoredCluster, (Orders,)),
 }
 
 
@@ -78,7 +80,10 @@ class Schedule:
         elections = Elections(self.cluster, "state-change.log")
         elections.read()
         self.leader_changes = elections.changes()
-        wrong = elections.doubles + History(self.cluster).wrong
+        if self.faults_class.has_one_history:
+            wrong = elections.doubles + History(self.cluster).wrong
+        else:  # a broker that cannot notice a restore may reuse an epoch for a state without a leader
+            wrong = [double for double in elections.doubles if "by -1" not in double]
         require(not wrong, f"invalid leadership history: {wrong[:3]}")
 
     def run(self, seed, length):

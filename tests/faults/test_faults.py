@@ -16,6 +16,7 @@ from harness import ClusterCase
 from ledgers import Compacted, Kept
 from loaded_cluster import LoadedCluster
 from racks import RACKS
+from restores import RESTORES
 from sickness import SICKNESS
 from storage import STORAGE
 from transactions import Transactions
@@ -26,6 +27,7 @@ SICK_SEEDS = (16, 17, 53, 74, 147, 196)
 PLANNED_SEEDS = (2, 3, 9)
 RACK_SEEDS = (1, 6, 14)
 STORAGE_SEEDS = (1, 4, 9, 12, 19, 27, 66)
+RESTORE_SEEDS = (50, 78, 1)
 STEPS = 3
 QUICK = 3  # ./check runs only the first schedules, and ./check --all also the others
 
@@ -33,7 +35,7 @@ QUICK = 3  # ./check runs only the first schedules, and ./check --all also the o
 class FixedSchedules(unittest.TestCase):
     def test_seeds_cover_every_choice_of_every_fault(self):
         for table, seeds in ((FAULTS, SEEDS), (SICKNESS, SICK_SEEDS), (PLANNED, PLANNED_SEEDS), (RACKS, RACK_SEEDS),
-                             (STORAGE, STORAGE_SEEDS)):
+                             (STORAGE, STORAGE_SEEDS), (RESTORES, RESTORE_SEEDS)):
             wanted = {(name, key, value) for name, (_, choices) in table.items() for key in choices
                       for value in choices[key]}
             covered = {(name, *choice) for seed in seeds for name, chosen in plan(seed, STEPS, table)[1]
@@ -61,6 +63,12 @@ class FixedSchedules(unittest.TestCase):
 
     def test_the_other_storage_schedules(self):
         self.run_schedules(STORAGE_SEEDS[2:], "--storage")
+
+    def test_a_restored_zookeeper_costs_no_record_and_opens_no_access(self):
+        self.run_schedules(RESTORE_SEEDS[:1], "--restores")
+
+    def test_the_other_restores(self):
+        self.run_schedules(RESTORE_SEEDS[1:], "--restores")
 
     def run_schedules(self, seeds, *flags):
         if why := network.unavailable():

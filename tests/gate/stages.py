@@ -86,6 +86,7 @@ DEFERRED = {
     "faults/test_faults": [
         "FixedSchedules.test_the_other_schedules",
         "FixedSchedules.test_the_other_storage_schedules",
+        "FixedSchedules.test_the_other_restores",
         "FixedSchedules.test_demotions_and_concurrent_stops_keep_every_partition_writable",
         "FixedSchedules.test_planned_operations_lose_no_record_written_with_acks_1",
         "FixedSchedules.test_one_sick_broker_costs_no_record_and_the_cluster_heals",
@@ -106,9 +107,11 @@ DEFERRED = {
         "RestartAll.test_concurrent_reboots_drain_one_at_a_time",
         "RestartAll.test_concurrent_restarts_without_execstop_are_no_cluster_shutdown",
     ],
+    "systemd/test_restore": [],
     "systemd/test_roll": ["Roll.test_three_hosts_are_upgraded_under_load_by_a_roll_that_is_killed_on_the_way"],
     "systemd/test_stop": ["NobodyElse.test_a_drain_of_thirty_seconds_outlives_timeout_stop_sec_of_five"],
     "systemd/test_waiting": ["Operator", "Reboot", "SickBroker", "WaysOutOfAnOutage", "WholeCluster"],
+    "upgrade/test_backups": [],
     "upgrade/test_fleet": [],
 }
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.

@@ -48,6 +48,9 @@ CONTENT_GUARDS = re.findall(r"#ifdef (NO_\w+)", CONTENT.read_text())
 TRANSFER = MODEL.with_name("transfer.pml")
 TRANSFER_GUARDS = re.findall(r"#ifdef (NO_\w+)", TRANSFER.read_text())
 
+RESTORE = MODEL.with_name("restore.pml")
+RESTORE_GUARDS = re.findall(r"#ifn?def (NO_\w+)", RESTORE.read_text())
+
 
 def check(name, defines, breadth_first=False, model=MODEL):
     """(errors, states, the checker's words) of one run."""
@@ -122,6 +125,9 @@ class Model(unittest.TestCase):
     def test_a_planned_leader_change_loses_nothing_and_needs_every_guard(self):
         self.assert_needs_every_guard(TRANSFER, TRANSFER_GUARDS, [])
 
+    def test_a_restored_zookeeper_costs_no_record_and_needs_every_guard(self):
+        self.assert_needs_every_guard(RESTORE, RESTORE_GUARDS, [])
+
     def test_the_model_and_this_file_know_the_same_guards(self):
         self.assertEqual(set(re.findall(r"#\s*(?:ifdef|if defined\() ?\(?(NO_\w+)", MODEL.read_text())), set(BREAKS))
 
@@ -129,7 +135,7 @@ class Model(unittest.TestCase):
 class Document(unittest.TestCase):
     def test_what_the_document_names_exists(self):
         text = DOCUMENT.read_text()
-        for guard in [*BREAKS, *RECOVERY_GUARDS, *DAMAGE_GUARDS, *CONTENT_GUARDS, *TRANSFER_GUARDS]:
+        for guard in [*BREAKS, *RECOVERY_GUARDS, *DAMAGE_GUARDS, *CONTENT_GUARDS, *TRANSFER_GUARDS, *RESTORE_GUARDS]:
             self.assertIn(f"`{guard}`", text)
         named = re.findall(r"`([\w./]+\.(?:c|h|py|pml|md))`((?:\s+`\w+(?:\(\))?`)*)", text)
         self.assertGreater(len(named), 30)

@@ -14,36 +14,53 @@ struct scan {
 
 void disks_done(struct disks *d)
 {
+        struct broker_backup *all = (void *)d->backups.data;
+
+        for (size_t i = 0; i < d->backups.len / sizeof(*all); i++)
+                backup_done(&all[i].backup);
         buf_done(&d->brokers);
         buf_done(&d->replicas);
-        buf_done(&d->marks);
-        backup_done(&d->newest);
+        buf_done(&d->backups);
+}
+
+struct broker_backup *disks_find_backup(const struct disks *d, int32_t broker)
+{
+        struct broker_backup *all = (void *)d->backups.data;
+
+        for (size_t i = 0; i < d->backups.len / sizeof(*all); i++)
+                if (all[i].broker == broker)
+                        return &all[i];
+        return NULL;
 }
 
 static int on_log(const struct surveyed_log *log, void *userdata)
 {
         const struct scan *s = userdata;
-        const struct found_replica found = {s->broker, *log};
+        const struct found_replica found = {.broker = s->broker, .log = *log};
 
         /* The checkpoint has no checksum, and a damaged one must not use up the epochs. */
         if (log->leader_epoch < ZNODE_MAX_EPOCH / 2)
-                s->disks->newest.leader_epoch = MAX(s->disks->newest.leader_epoch, log->leader_epoch);
+                s->disks->highest.leader_epoch = MAX(s->disks->highest.leader_epoch, log->leader_epoch);
         return buf_append(&s->disks->replicas, &found, sizeof(found));
 }
 
-static void merge_backup(struct disks *d, int32_t broker, struct backup *b)
+/* Takes the content of @b, unless another directory of that broker has a later backup. */
+static int add_backup(struct disks *d, int32_t broker, struct backup *b)
 {
-        struct backup *n = &d->newest;
+        struct broker_backup *known = disks_find_backup(d, broker);
 
-        n->controller_epoch = b->controller_epoch = MAX(n->controller_epoch, b->controller_epoch);
-        n->leader_epoch = b->leader_epoch = MAX(n->leader_epoch, b->leader_epoch);
-        n->producer_id = b->producer_id = MAX(n->producer_id, b->producer_id);
-        if (n->znodes && b->read_ms <= n->read_ms)
-                return;
-        backup_done(n);
-        *n = *b;
-        b->znodes = NULL;
-        d->newest_broker = broker;
+        d->highest.controller_epoch = MAX(d->highest.controller_epoch, b->controller_epoch);
+        d->highest.leader_epoch = MAX(d->highest.leader_epoch, b->leader_epoch);
+        d->highest.producer_id = MAX(d->highest.producer_id, b->producer_id);
+        if (!known && buf_append(&d->backups, &(struct broker_backup){.broker = broker}, sizeof(*known)) < 0)
+                return -ENOMEM;
+        known = disks_find_backup(d, broker);
+        if (known->backup.znodes && known->backup.serial >= b->serial)
+                return 0;
+        backup_done(&known->backup);
+        known->backup = *b;
+        *b = (struct backup){0};
+        return 0;
 }
 
 int disks_add(struct disks *d, const char *dir, struct reason *why)
@@ -69,9 +86,7 @@ int disks_add(struct disks *d, const char *dir, struct reason *why)
                                   dir, cluster_id, d->cluster_id);
         memcpy(d->cluster_id, cluster_id, sizeof(cluster_id));
         r = backup_load(dir, &b);
-        if (buf_append(&d->brokers, &scan.broker, sizeof(scan.broker)) < 0 ||
-            buf_append(&d->marks, &(struct disk_marks){b.serial, b.recovery_id}, sizeof(struct disk_marks)) <
-                    0)
+        if (buf_append(&d->brokers, &scan.broker, sizeof(scan.broker)) < 0)
                 return reason_set(why, "out of memory");
         if (r == -ENOENT || r == -EBADMSG) {
                 reason_format(why, "%s/" BACKUP_FILE " is %s", dir, r == -ENOENT ? "missing" : "damaged");
@@ -84,6 +99,5 @@ int disks_add(struct disks *d, const char *dir, struct reason *why)
         if (r < 0)
                 return reason_set(why, "cannot read %s/" BACKUP_FILE ": %s%s", dir, strerror(-r),
                                   r == -EACCES ? "; run the command as the broker's user" : "");
-        merge_backup(d, scan.broker, &b);
-        return 0;
+        return add_backup(d, scan.broker, &b) < 0 ? reason_set(why, "out of memory") : 0;
 }

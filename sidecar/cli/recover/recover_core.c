@@ -29,7 +29,9 @@ struct planner {
 void recover_plan_done(struct recover_plan *p)
 {
         json_decref(p->znodes);
+        json_decref(p->deleting);
         json_decref(p->notices);
+        *p = (struct recover_plan){0};
 }
 
 static printf_like(2, 3) void notice(struct planner *p, const char *format, ...)
@@ -245,11 +247,24 @@ static struct uuid choose_id(const struct uuid *assigned, bool is_recent, const 
         return leading;
 }
 
+/* Partitions are never removed, so a directory with the topic's ID proves those up to its own. */
+static size_t count_proven_partitions(const struct znode_topic *t, const struct found_replica *found,
+                                      size_t n)
+{
+        size_t count = t->n_partitions;
+
+        for (const struct found_replica *f = found; f < found + n; f++)
+                if (uuid_equal(&f->log.topic_id, &t->id) && f->log.partition < PARTITIONS_MAX)
+                        count = MAX(count, (size_t)f->log.partition + 1);
+        return count;
+}
+
 /* A broker deletes a replica that is assigned to others, so every replica on a disk must be assigned. */
 static bool add_found_replicas(struct planner *p, struct znode_topic *t, const struct found_replica *found,
                                size_t n)
 {
-        size_t n_known = t->n_partitions;
+        size_t n_known = t->n_partitions, n_proven = count_proven_partitions(t, found, n);
+        bool is_backed_up = p->in->backup && n_known > 0 && !uuid_is_zero(&t->id);
         bool changed = false;
 
         for (const struct found_replica *f = found; f < found + n; f++) {
@@ -260,6 +275,15 @@ static bool add_found_replicas(struct planner *p, struct znode_topic *t, const s
                                "Directory %s-%" PRId32 " of broker %" PRId32
                                " does not belong to the present topic of that name, and "
                                "can keep its partition offline. Move it out of log.dirs.",
+                               f->log.topic, f->log.partition, f->broker);
+                        continue;
+                }
+                /* Without an ID it may be an earlier topic's, and another partition count would move keys. */
+                if (is_backed_up && uuid_is_zero(&f->log.topic_id) && (size_t)f->log.partition >= n_proven) {
+                        notice(p,
+                               "Directory %s-%" PRId32 " of broker %" PRId32
+                               " has no topic ID, and the backup has "
+                               "no such partition. It is ignored.",
                                f->log.topic, f->log.partition, f->broker);
                         continue;
                 }
@@ -333,33 +357,96 @@ static void for_each_topic(struct planner *p, void (*fn)(struct planner *p, cons
         }
 }
 
+/* --- unfinished deletions --- */
+
+static bool has_other_topic(const struct planner *p, const char *topic, const struct uuid *id)
+{
+        for (const struct found_replica *f = p->in->replicas; f < p->in->replicas + p->in->n_replicas; f++)
+                if (!f->is_leftover && strcmp(f->log.topic, topic) == 0 && !uuid_is_zero(&f->log.topic_id) &&
+                    !uuid_equal(&f->log.topic_id, id))
+                        return true;
+        return false;
+}
+
+static void resume_deletion(struct planner *p, const char *topic)
+{
+        cleanup_with(znode_topic_done) struct znode_topic t = {0};
+        char path[ZNODE_PATH_SIZE];
+        const char *text;
+
+        znode_path_topic(topic, path);
+        text = json_get_text(p->in->backup, path);
+        if (znode_topic_decode(text, strlen(text), &t) < 0)
+                return;
+        /* The request names no ID, and would delete a successor that is too new for the backups. */
+        if (has_other_topic(p, topic, &t.id)) {
+                notice(p,
+                       "Topic %s was being deleted, but a disk has another topic of that name. It stays "
+                       "until "
+                       "you delete it again.",
+                       topic);
+                return;
+        }
+        p->failed |= json_object_set_new(p->plan->deleting, topic, json_string("")) < 0;
+        notice(p, "Topic %s was being deleted. The controller completes that.", topic);
+}
+
+static void resume_deletions(struct planner *p)
+{
+        const char *topic;
+        json_t *unused;
+
+        json_object_foreach(p->in->deleting, topic, unused)
+        {
+                resume_deletion(p, topic);
+        }
+}
+
+/* --- the plan --- */
+
+/* Leftovers come last. */
 static int compare_replicas(const void *a, const void *b)
 {
         const struct found_replica *x = a, *y = b;
 
+        if (x->is_leftover != y->is_leftover)
+                return x->is_leftover ? 1 : -1;
         return strcmp(x->log.topic, y->log.topic) ?: compare_int32(&x->broker, &y->broker);
+}
+
+static void apply_all_disks(struct planner *p)
+{
+        struct found_replica *all = p->in->replicas;
+        size_t n = p->in->n_replicas;
+
+        if (n > 0)
+                qsort(all, n, sizeof(*all), compare_replicas);
+        for (; n > 0 && all[n - 1].is_leftover; n--)
+                notice(p,
+                       "Directory %s-%" PRId32 " of broker %" PRId32 " is left over from a reassignment or a "
+                       "deleted topic. It is ignored.",
+                       all[n - 1].log.topic, all[n - 1].log.partition, all[n - 1].broker);
+        for (size_t first = 0, end = 0; first < n; first = end) {
+                while (end < n && strcmp(all[end].log.topic, all[first].log.topic) == 0)
+                        end++;
+                apply_disks(p, all + first, end - first);
+        }
 }
 
 int recover_plan_make(const struct recover_input *in, struct recover_plan *ret)
 {
         struct planner p = {.in = in, .plan = ret};
 
-        *ret = (struct recover_plan){json_copy(in->present), json_array()};
-        if (!ret->znodes || !ret->notices)
+        *ret = (struct recover_plan){json_copy(in->present), json_object(), json_array()};
+        if (!ret->znodes || !ret->deleting || !ret->notices)
                 return -ENOMEM;
         if (in->backup)
                 apply_backup(&p);
         else
                 do_without_backup(&p);
         for_each_topic(&p, review_topic);
-        if (in->n_replicas > 0)
-                qsort(in->replicas, in->n_replicas, sizeof(*in->replicas), compare_replicas);
-        for (size_t first = 0, end = 0; first < in->n_replicas; first = end) {
-                while (end < in->n_replicas &&
-                       strcmp(in->replicas[end].log.topic, in->replicas[first].log.topic) == 0)
-                        end++;
-                apply_disks(&p, in->replicas + first, end - first);
-        }
+        apply_all_disks(&p);
+        resume_deletions(&p);
         for_each_topic(&p, ensure_settings);
         note_open_znodes(&p);
         return p.failed ? -ENOMEM : 0;

@@ -1,7 +1,7 @@
 /* What ZooKeeper should hold after a recovery. Pure.
  *
- * The newest of the brokers' backups decides, and otherwise what ZooKeeper holds. The log directories then
- * add what neither knows. Where the sources leave a doubt, the plan keeps records and denies access, and has
+ * The source (source_core.h) decides, and otherwise what ZooKeeper holds. The log directories then add what
+ * is too new for either. Where the sources leave a doubt, the plan keeps records and denies access, and has
  * a notice for the operator. */
 #pragma once
 
@@ -11,10 +11,11 @@
 struct found_replica {
         int32_t broker;
         struct surveyed_log log;
+        bool is_leftover; /* see backup/leftover_core.h */
 };
 
 struct recover_input {
-        json_t *backup;          /* the znodes of the newest backup; NULL if no directory has one */
+        json_t *backup;          /* the source's znodes; NULL if no directory has one */
         json_t *present;         /* ZooKeeper's, in the same form */
         bool zookeeper_is_empty; /* it was not restored from a backup of its own */
         const int32_t *brokers;  /* whose log directories were given */
@@ -22,11 +23,13 @@ struct recover_input {
         struct found_replica *replicas; /* the plan sorts them */
         size_t n_replicas;
         bool protects_znodes; /* the command has a ZooKeeper password, and creates znodes with ACLs */
+        json_t *deleting;     /* the source's; may be NULL */
 };
 
 struct recover_plan {
-        json_t *znodes;  /* path -> data: those that are present, and those to create */
-        json_t *notices; /* sentences */
+        json_t *znodes;   /* path -> data: those that are present, and those to create */
+        json_t *deleting; /* topic -> "": its deletion is to be requested */
+        json_t *notices;  /* sentences */
 };
 
 /* *@ret starts zeroed, and needs recover_plan_done() after a failure too. -ENOMEM. */

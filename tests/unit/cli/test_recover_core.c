@@ -19,10 +19,11 @@ enum { NO_ID, OLD, NEW };
 static struct recover_plan plan;
 static struct found_replica replicas[8];
 static size_t n_replicas;
+static json_t *deleting;
 
 static void on_disk(int32_t broker, int32_t partition, uint8_t id)
 {
-        replicas[n_replicas++] = (struct found_replica){broker, {"t", partition, {{id}}, 0}};
+        replicas[n_replicas++] = (struct found_replica){broker, {"t", partition, {{id}}, 0}, false};
 }
 
 static json_t *with_topic(const char *assignment)
@@ -33,13 +34,14 @@ static json_t *with_topic(const char *assignment)
 /* The directories of brokers 1 to 3 are given. */
 static void make(json_t *backup, json_t *present)
 {
-        const struct recover_input in = {backup, present,  false,      (int32_t[]){1, 2, 3},
-                                         3,      replicas, n_replicas, true};
+        const struct recover_input in = {backup,     present, false,   (int32_t[]){1, 2, 3}, 3, replicas,
+                                         n_replicas, true,    deleting};
 
         recover_plan_done(&plan);
         assert_int_equal(recover_plan_make(&in, &plan), 0);
         json_decref(backup);
         json_decref(present);
+        json_decref(TAKE_PTR(deleting));
         n_replicas = 0;
 }
 
@@ -112,6 +114,43 @@ static void what_the_broker_could_not_read_is_neither_emptied_nor_opened(void **
         assert_true(has("/config/users/a", "secret") && has("/kafka-acl/Topic/*", "Deny"));
 }
 
+static void a_directory_without_an_id_adds_no_partition(void **state)
+{
+        (void)state;
+        on_disk(3, 5, NO_ID);
+        make(with_topic(ASSIGNED("{\"0\":[1,2]}")), json_object());
+        assert_false(has(TOPIC, "\"1\":"));
+        on_disk(3, 1, NO_ID);
+        on_disk(2, 2, OLD);
+        make(with_topic(ASSIGNED("{\"0\":[1,2]}")), json_object());
+        assert_true(has(TOPIC, "\"1\":[3]") && has(TOPIC, "\"2\":[2]"));
+}
+
+static void a_leftover_neither_revives_nor_replaces_a_topic(void **state)
+{
+        (void)state;
+        on_disk(3, 0, OLD);
+        replicas[0].is_leftover = true;
+        make(json_object(), json_object());
+        assert_null(json_object_get(plan.znodes, TOPIC));
+        on_disk(3, 0, NEW);
+        replicas[0].is_leftover = true;
+        make(with_topic(ASSIGNED("{\"0\":[1,2]}")), json_object());
+        assert_true(has(TOPIC, OLD_ID) && has(TOPIC, "\"0\":[1,2]"));
+}
+
+static void a_deletion_resumes_unless_the_topic_may_have_a_successor(void **state)
+{
+        (void)state;
+        for (int id = OLD; id <= NEW; id++) {
+                on_disk(1, 0, (uint8_t)id);
+                on_disk(3, 0, OLD);
+                deleting = json_pack("{s:s, s:s}", "t", "", "unknown", "");
+                make(with_topic(ASSIGNED("{\"0\":[1,3]}")), json_object());
+                assert_int_equal(json_object_size(plan.deleting), id == OLD);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -122,6 +161,9 @@ int main(void)
                 cmocka_unit_test(one_foreign_replica_does_not_take_over_an_empty_topic),
                 cmocka_unit_test(a_deleted_user_loses_its_credentials_and_a_deleted_topic_stays),
                 cmocka_unit_test(what_the_broker_could_not_read_is_neither_emptied_nor_opened),
+                cmocka_unit_test(a_directory_without_an_id_adds_no_partition),
+                cmocka_unit_test(a_leftover_neither_revives_nor_replaces_a_topic),
+                cmocka_unit_test(a_deletion_resumes_unless_the_topic_may_have_a_successor),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

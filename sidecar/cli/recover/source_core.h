@@ -1,0 +1,48 @@
+/* Which history a recovery continues. Pure.
+ *
+ * The *source* is the content that the recovery writes: the one that includes all others, among ZooKeeper's
+ * and the backups that ZooKeeper lacks. If there is none, the operator chooses. No clock takes part.
+ *
+ * A broker that was down since ZooKeeper's own backup cannot notice the restore, and may have run on it. Its
+ * logs then belong to a *branch* beside the *lost history*, and leader epochs do not say which of the two is
+ * newer. */
+#pragma once
+
+#include "backup/backup_core.h"
+#include "zk/znode.h"
+
+#define NO_CHOICE (-1)
+
+struct broker_backup { /* the newest of one broker's directories */
+        int32_t broker;
+        struct backup backup;
+        enum backup_standing standing;
+};
+
+struct source_input {
+        const struct broker_backup *backups;
+        size_t n_backups;
+        const struct backup *present; /* ZooKeeper's content and lineage */
+        bool zookeeper_is_empty;
+        int32_t choice; /* the broker whose backup the operator has chosen, or NO_CHOICE */
+};
+
+struct source {
+        const struct source_input *in;
+        const struct broker_backup *from; /* NULL: ZooKeeper's content stays */
+        const struct broker_backup *lost; /* the end of the lost history; NULL if none is known */
+        bool has_branch;
+        /* If `diverged`, nothing may be written: `from` conflicts with `rival`, or with ZooKeeper if that is
+         * NULL. */
+        bool diverged;
+        const struct broker_backup *rival;
+};
+
+/* -ENOENT: the chosen broker has no backup. */
+int source_choose(const struct source_input *in, struct source *ret) must_check;
+
+/* Fills in the ISR of *@ret with the replicas of @a that the controller must compare. @old: the partition's
+ * state in ZooKeeper, or NULL. Returns false if both histories may have committed records, and none was
+ * chosen. */
+bool source_select_replicas(const struct source *s, const struct znode_assignment *a,
+                            const struct znode_state *old, struct znode_state *ret);
