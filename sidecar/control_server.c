@@ -223,6 +223,14 @@ void control_subscribe(struct control_peer *p)
         p->subscribed = true;
 }
 
+bool control_has_subscribers(const struct control_server *s)
+{
+        list_for_each (it, &s->peers)
+                if (list_entry(it, struct control_peer, node)->subscribed)
+                        return true;
+        return false;
+}
+
 void control_publish(struct control_server *s, const json_t *line)
 {
         list_for_each (it, &s->peers) {

@@ -23,5 +23,6 @@ struct control_server *control_server_free(struct control_server *s); /* removes
 DEFINE_FREEP(struct control_server, control_server_free)
 
 void control_reply(struct control_peer *p, json_t *line); /* takes the reference over; NULL: out of memory */
-void control_subscribe(struct control_peer *p);           /* gets what is published from now on */
+bool control_has_subscribers(const struct control_server *s);
+void control_subscribe(struct control_peer *p); /* gets what is published from now on */
 void control_publish(struct control_server *s, const json_t *line);

@@ -219,6 +219,9 @@ static int on_heartbeat(struct loop *l, void *userdata)
 
         (void)l;
         (void)sd_notify(0, "WATCHDOG=1"); /* ignored where no watchdog is set */
+        /* The command that would have restarted the broker has been killed. */
+        if (drain_phase_is_active(st->state) && st->terms.declines && !control_has_subscribers(s->control))
+                drain_run_withdraw(s->run);
         if (drain_phase_is_active(st->state)) {
                 drain_metrics_note(st, st->state);
                 if (s->events)
@@ -531,6 +534,9 @@ static int resume(struct sidecar *s)
         left_ms = r < 0 ? 0 : active_drain_left_ms(&a, clock_real_ms());
         if (r == 0 && left_ms <= 0)
                 r = -ETIME;
+        /* Its command has continued without a sidecar, and would have its drain withdrawn. */
+        if (r == 0 && a.request.terms.declines)
+                return active_drain_remove(s->active_path);
         /* D2: which incarnation was to be drained is not known, and this may be the next one. */
         if (r == 0 && a.request.epoch == DRAIN_UNKNOWN)
                 r = -ESTALE;

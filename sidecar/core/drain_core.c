@@ -152,9 +152,9 @@ static void start_undo(struct drain *d, enum drain_why why, int64_t now_ms, stru
 static void end(struct drain *d, enum drain_phase verdict, enum drain_why why, int64_t now_ms,
                 struct drain_effects *fx)
 {
-        /* A drain of another host's broker has requested nothing, and must not undo that broker's own. */
-        bool must_withdraw =
-                d->params.terms.declines && (BIT(verdict) & FAILURES) && why != DRAIN_WHY_WRONG_HOST;
+        /* An undo would end another host's drain, or call a cluster shutdown off. */
+        bool undo_harms = why == DRAIN_WHY_WRONG_HOST || d->ruling.cause == CAUSE_CLUSTER_SHUTDOWN;
+        bool must_withdraw = d->params.terms.declines && (BIT(verdict) & FAILURES) && !undo_harms;
 
         if (d->declined != DRAIN_IDLE) {
                 /* If the undo has failed, the lease and the place expire, because nobody renews them. */
@@ -525,6 +525,15 @@ static void on_wait(struct drain *d, const struct drain_event *ev, int64_t now_m
                 start_call(d, DRAIN_CALL_PUT, fx);
 }
 
+static void on_cluster_stop(struct drain *d, int64_t now_ms, struct drain_effects *fx)
+{
+        /* No stop takes its turn now, so no restart is safe. The stop of a single node has no such cause. */
+        if (d->params.terms.declines && d->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
+                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_UNSAFE, now_ms, fx);
+        else
+                end(d, DRAIN_CLUSTER_STOP, DRAIN_WHY_NONE, now_ms, fx);
+}
+
 static void on_look(struct drain *d, const struct drain_event *ev, int64_t now_ms, struct drain_effects *fx)
 {
         d->rf1_led = ev->controller.rf1_led;
@@ -551,7 +560,7 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
                    (d->epoch != DRAIN_UNKNOWN && ev->controller.epoch > d->epoch)) {
                 on_epoch_over(d, DRAIN_STALE, now_ms, fx);
         } else if (state == CONTROLLER_CLUSTER_STOP) {
-                end(d, DRAIN_CLUSTER_STOP, DRAIN_WHY_NONE, now_ms, fx);
+                on_cluster_stop(d, now_ms, fx);
         } else if (call == DRAIN_CALL_LOOK) {
                 on_look(d, ev, now_ms, fx);
         } else if (was_cancelled(d, call, ev)) {

@@ -39,6 +39,11 @@ void stop_request_merge(struct stop_request *r, const struct stop_request *next)
         r->terms = merge_terms(r, next);
         /* The service's job can change: `systemctl start` turns a stop that waits into a restart. */
         r->intent = r->local_stop && next->local_stop ? next->intent : MAX(r->intent, next->intent);
+        /* Only the service's own job says whether the broker returns. */
+        if (next->local_stop)
+                r->keeps_disk = next->keeps_disk;
+        else if (!r->local_stop)
+                r->keeps_disk &= next->keeps_disk;
         r->host = MAX(r->host, next->host);
         r->deadline_ms = next->deadline_ms;
         r->replace |= next->replace;

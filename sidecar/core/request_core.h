@@ -46,6 +46,8 @@ struct stop_request {
         bool force;              /* skip the safety check; requires a reason */
         bool cluster_stop;       /* the whole cluster is shutting down */
         bool before_stop; /* SIGTERM follows, so a broker that moves its own leaders needs only clearance */
+        bool keeps_disk;  /* it starts again with the same log directories. Each process derives this itself.
+                           */
 
         /* The service on this host, or the container in this pod, is being stopped, whatever its ID. */
         bool local_stop;
@@ -57,7 +59,6 @@ struct stop_request {
         bool strict;           /* also reject a stop that is unsafe for good */
         bool queues;           /* the client is waiting, and polls steadily enough to keep a place */
         bool renew_only;       /* a poll after the verdict, which must not start a drain */
-        bool keeps_disk;       /* the broker starts again with the same log directories */
         enum stop_stall stall; /* only a stall opens the exits of causes.h */
 };
 

@@ -74,6 +74,12 @@ static uint32_t fresh_random(void)
         return n;
 }
 
+/* Whether the node that will stop is this host's, whatever ID the configuration gives it. */
+static bool concerns_this_host(const struct drain_run *run)
+{
+        return run->request.local_stop || (run->request.terms.declines && run->request.host != HOST_STAYS);
+}
+
 static int send_request(struct drain_run *run, enum driver_op op, int endpoint,
                         const struct stop_request *ask, query_fn fn, struct query **ret)
 {
@@ -86,6 +92,8 @@ static int send_request(struct drain_run *run, enum driver_op op, int endpoint,
         }
         if (endpoint != ANY_ENDPOINT)
                 request.endpoint = endpoints_get(&run->client->endpoints, endpoint);
+        if (op == DRIVER_OWN_STATUS)
+                request.local_stop = concerns_this_host(run);
         if (run->identifying && op == DRIVER_OWN_STATUS)
                 request.broker = -1;
         return query_send(run->client, &request, fn, run, ret);
@@ -404,7 +412,7 @@ static bool is_wrong_host(const struct drain_run *run, const struct broker_answe
         if (run->request.main_pid > 0 && run->request.invocation_id[0] && a->invocation_id[0])
                 whose = strcmp(run->request.invocation_id, a->invocation_id) == 0 ? MAIN_PROCESS_OWN
                                                                                   : MAIN_PROCESS_OTHER;
-        if (run->request.local_stop && a->on_this_host)
+        if (concerns_this_host(run) && a->on_this_host)
                 whose = MAIN_PROCESS_OWN;
         return whose == (a->broker == run->broker ? MAIN_PROCESS_OTHER : MAIN_PROCESS_OWN);
 }
@@ -632,16 +640,12 @@ static struct stop_request complete_request(struct drain_run *run, const struct 
         wait_complete_terms(&run->config->limits, &r);
         if (!driver_has(run->config->broker_kind, DRIVER_JUDGES_HOSTS))
                 r.host = HOST_STAYS;
+        /* A pod that is deleted may come back with another volume. */
+        r.keeps_disk = r.intent == STOP_INTENT_RESTART && !getenv("KUBERNETES_SERVICE_HOST");
         wait_override_apply(&run->override, &r, service_waits, clock_mono_ms());
         if (r.force && !r.reason[0])
                 memcpy(r.reason, run->request.reason, sizeof(r.reason));
         return r;
-}
-
-/* A pod that is deleted may come back with another volume. */
-static bool keeps_disk(const struct stop_request *r)
-{
-        return r->intent == STOP_INTENT_RESTART && !getenv("KUBERNETES_SERVICE_HOST");
 }
 
 /* D1: the drain in progress is the one that is asked for; but it may be asked for with more force now, or
@@ -652,7 +656,6 @@ static void join(struct drain_run *run, const struct stop_request *next)
         struct drain_params params;
 
         stop_request_merge(&run->request, next);
-        run->request.keeps_disk = keeps_disk(&run->request);
         run->status.before_stop |= next->before_stop;
         run->core.ask_anew |=
                 run->request.cluster_stop != before.cluster_stop || run->request.intent != before.intent;
@@ -670,7 +673,6 @@ static void join(struct drain_run *run, const struct stop_request *next)
 static void begin(struct drain_run *run, const struct stop_request *request, bool in_shutdown)
 {
         run->request = *request;
-        run->request.keeps_disk = keeps_disk(request);
         run->status = (struct drain_status){.controller = -1, .before_stop = request->before_stop};
         run->has_cause = false;
         run->survey = host_survey_free(run->survey);
@@ -775,6 +777,8 @@ static void describe(struct drain_run *run, struct drain_status *s)
         if (s->state == DRAIN_CLUSTER_STOP && s->ruling.gap != GAP_NONE)
                 text_copy(s->message, sizeof(s->message),
                           "the cluster cannot record the shutdown, so declare it on each host");
+        else if (s->state == DRAIN_INCOMPLETE && s->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
+                text_copy(s->message, sizeof(s->message), stop_cause_text(s->ruling.cause));
         else if (s->why == DRAIN_WHY_BROKER_SILENT)
                 (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
                                run->broker_message);

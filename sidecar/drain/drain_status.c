@@ -281,6 +281,10 @@ static void add_holder(struct line *l, const struct slot_info *s)
 
 static void add_waiting(struct line *l, const struct drain_status *s)
 {
+        if (s->ruling.cause == CAUSE_SHUTDOWN_SPREADS) {
+                add(l, "Waiting a few seconds: %s", stop_cause_text(s->ruling.cause));
+                return;
+        }
         add(l, "Waiting for the drain slot");
         if (s->slot.held)
                 add(l, ", ");

@@ -80,8 +80,16 @@ class Exits(StockKafkaCase):
         self.succeed(self.cluster.ask("reassign", "--reassignment-json-file", plan, "--execute"))
         c.wait_for("the slot has moved", lambda: self.isr(topic=SLOT_TOPIC) == sorted(replicas))
 
+    def add_backlog(self, batches):
+        with Link(self.cluster[1]) as link:
+            for partition in (0, 1, 2, 3) * batches:
+                link.produce("orders", kafka_wire.batch([bytes(500_000)]), acks=1, partition=partition)
+
+    def outrun_followers(self, what, condition):
+        c.wait_for(what, lambda: self.add_backlog(1) or condition(), 180, 1)
+
     def strand_leader(self):
-        """Broker 1 throttles followers that are out of sync so much that they make no progress."""
+        """Broker 1 throttles followers that are out of sync. They make no progress during outrun_followers()."""
         self.move_slot([4, 1, 2])
         self.configure("--broker", 1, "--add-config", "leader.replication.throttled.rate=1")
         self.configure("orders", "--add-config", "leader.replication.throttled.replicas=*")
@@ -89,9 +97,7 @@ class Exits(StockKafkaCase):
         for follower in (2, 3):
             self.cluster[follower].stop()
         c.wait_for("the leader is alone", lambda: self.isr() == [1])
-        with Link(self.cluster[1]) as link:
-            for partition in (0, 1, 2, 3) * 20:
-                link.produce("orders", kafka_wire.batch([bytes(500_000)]), acks=1, partition=partition)
+        self.add_backlog(20)
         for follower in (2, 3):
             self.cluster[follower].start(wait=False)
         c.wait_for("broker 2 follows broker 4", lambda: self.isr(topic=SLOT_TOPIC) == [1, 2, 4], 180)
@@ -99,7 +105,9 @@ class Exits(StockKafkaCase):
 
     def test_a_leader_that_serves_no_follower_stops_if_kafka_has_an_eligible_replica(self):
         self.strand_leader()
-        self.assert_exit(self.begin_stop(1, restart=False), "not_serving")
+        stop = self.begin_stop(1, restart=False)
+        self.outrun_followers("the stop goes ahead", lambda: stop.poll() is not None)
+        self.assert_exit(stop, "not_serving")
         self.cluster[1].stop()
         c.wait_for("writes work again", lambda: len(metadata(self.cluster[2])["orders", 0]["isr"]) == 2)
 
@@ -109,14 +117,25 @@ class Exits(StockKafkaCase):
         self.configure("orders", "--add-config", "min.insync.replicas=3")
         self.configure("orders", "--add-config", "min.insync.replicas=2")
         stop = self.begin_stop(1, restart=False)
-        c.wait_for("the records are named", lambda: self.cluster[1].status()["ruling_cause"] == "last_replica", 120)
-        self.assert_keeps_waiting(stop)
-        self.assert_exit(self.begin_stop(1), "not_serving")
+        self.outrun_followers("the records are named", lambda: self.cluster[1].status()["ruling_cause"] == "last_replica")
+        self.assertIsNone(stop.poll())
+        restart = self.begin_stop(1)
+        self.outrun_followers("the restart goes ahead", lambda: restart.poll() is not None)
+        self.assert_exit(restart, "not_serving")
 
     def test_an_isolated_broker_stops(self):
         for node in self.cluster.brokers[1:]:
             node.signal(signal.SIGSTOP)
         self.assert_exit(self.begin_stop(1), "isolated")
+
+    def test_an_isolated_broker_that_the_cluster_needed_waits(self):
+        self.cluster[3].stop()
+        c.wait_for("broker 3 has left the ISR", lambda: self.isr() == [1, 2])
+        for node in (self.cluster[i] for i in (2, 4, 11)):
+            node.signal(signal.SIGSTOP)
+        stop = self.begin_stop(1)
+        with self.assertRaises(subprocess.TimeoutExpired):
+            stop.wait(90)  # each request to another node must time out
 
     def fail_directory(self, node, partition):
         [failed] = [node.dir / name for name in "ab" if (node.dir / name / f"orders-{partition}").exists()]
@@ -148,11 +167,22 @@ class Exits(StockKafkaCase):
         self.cluster.use_sidecars(lambda node: SETTINGS | {"client.properties": str(path),
                                                            "bootstrap.servers": f"127.0.0.1:{node.settings['other']}"})
 
-    def test_an_expired_certificate_lets_only_a_restart_through(self):
+    def test_only_an_expired_inter_broker_certificate_lets_a_restart_through(self):
         self.use_tls(self.cluster.ca)
-        self.assert_keeps_waiting(self.begin_stop(2, restart=False))
-        record = result_of(self.begin_stop(1))
-        self.assertIn("certificate has expired", record["unprotected"])
+        restart, stop = self.begin_stop(1), self.begin_stop(2, restart=False)
+        self.assert_keeps_waiting(restart)
+        # Kafka would not start with such a listener, so only the files say that it is the inter-broker one.
+        for path in (self.cluster[1].config, self.cluster[2].config):
+            self.addCleanup(path.write_text, path.read_text())
+            path.write_text(path.read_text().replace("listener.name=CLIENT", "listener.name=TLS"))
+        self.assertIn("certificate has expired", result_of(restart)["unprotected"])
+        self.assert_keeps_waiting(stop)
+
+    def test_a_restart_declines_if_the_configured_id_is_not_the_local_brokers(self):
+        for wrong in (2, 9):
+            self.cluster.use_sidecars(lambda node, wrong=wrong: {"broker.id": wrong} if node.id == 1 else {})
+            r = self.cluster[1].stepdown("drain", "--wait", "--restart", "--before-stop", "--deadline", "1min", "--json")
+            self.assertEqual((r.returncode, json.loads(r.stdout)["why"]), (75, "wrong_host"), r)
 
     def test_safe_stops_take_turns_without_the_slot(self):
         self.cluster.add_topic("compacted", 1, cleanup_policy="compact")

@@ -190,12 +190,12 @@ static void request(const char *name)
                 overrides[i] = scene.settings[i];
         require(sidecar_config_load(NULL, overrides, &config, NULL) == 0, "invalid settings");
         next = caller->request;
+        next.keeps_disk = next.intent == STOP_INTENT_RESTART;
         wait_set_terms(&config.limits, config.deadline_policy, caller->bound, &next);
         if (drain_phase_is_active(scene.core.state))
                 stop_request_merge(&scene.request, &next);
         else
                 scene.request = next;
-        scene.request.keeps_disk = scene.request.intent == STOP_INTENT_RESTART;
         sidecar_config_params(&config, scene.request.deadline_ms, &p);
         wait_apply_request(&scene.request, 0, &p);
         if (drain_phase_is_active(scene.core.state)) {

@@ -163,18 +163,18 @@ static struct stop_request request_of(int32_t id)
                                  .main_pid = 1,
                                  .drain_id = {(char)('a' + id)}};
 
+        r.keeps_disk = r.intent == STOP_INTENT_RESTART;
         wait_set_terms(&limits, DRAIN_BLOCK, BOUND_NONE, &r);
         return r;
 }
 
-static struct drain_params params_of(struct stop_request *r)
+static struct drain_params params_of(const struct stop_request *r)
 {
         struct drain_params p = {.poll_ms = POLL_MS,
                                  .backoff_min_ms = POLL_MS,
                                  .backoff_max_ms = 2 * POLL_MS,
                                  .single = incident.single};
 
-        r->keeps_disk = r->intent == STOP_INTENT_RESTART;
         wait_set_times(&limits, 0, &p);
         wait_apply_request(r, 0, &p);
         return p;

@@ -215,7 +215,7 @@ static void a_voter_that_has_not_fetched_since_an_election_does_not_stop_beside_
 
                 given(separate ? FAKE_SEPARATE : FAKE_COMBINED);
                 assert_cleared(stop(holder), GAP_NONE);
-                kafka.now.nodes[voter].listed = false;
+                fake_fence(&kafka, voter);
                 assert_int_equal(stop(voter).ruling.cause, CAUSE_VOTER_BEHIND);
                 assert_int_equal(evict(voter), CAUSE_VOTER_BEHIND);
                 kafka.now.nodes[voter].listed = true;
@@ -313,6 +313,17 @@ static void a_slow_clock_does_not_extend_a_cluster_shutdown(void **state)
         assert_cleared(stop(3), GAP_NONE);
 }
 
+static void an_undo_ends_a_declaration_that_is_still_spreading(void **state)
+{
+        (void)state;
+        given(FAKE_COMBINED);
+        options.cluster_stop = true;
+        assert_int_equal(stop(1).ruling.cause, CAUSE_SHUTDOWN_SPREADS);
+        assert_int_equal(request(2, DRIVER_DRAIN_UNDO).kind, REPLY_DONE);
+        assert_int_equal(stop(1).kind, REPLY_UNDONE);
+        assert_int_equal(kafka.slot.cluster_stop_ms, 0);
+}
+
 static void stops_of_all_brokers_are_a_cluster_shutdown(void **state)
 {
         (void)state;
@@ -379,6 +390,7 @@ int main(void)
                 cmocka_unit_test(a_broker_does_not_wait_for_the_controller_that_stopped_with_its_host),
                 cmocka_unit_test(a_wrong_clock_neither_shortens_nor_extends_a_lease),
                 cmocka_unit_test(a_slow_clock_does_not_extend_a_cluster_shutdown),
+                cmocka_unit_test(an_undo_ends_a_declaration_that_is_still_spreading),
                 cmocka_unit_test(stops_of_all_brokers_are_a_cluster_shutdown),
                 cmocka_unit_test(an_undo_keeps_another_clients_order_and_ends_the_drain_for_good),
                 cmocka_unit_test(a_sidecar_records_its_presence_once_per_interval),

@@ -343,6 +343,22 @@ class TopicContract(DriverContract):
         self.until(a, ["drain", "--status"], lambda _, s: (s["ruling"], s["ruling_cause"]) == ("wait", "single_replica"))
         self.assertEqual(self.cli(a, "cluster")[1]["slot_holders"], [])
 
+    def test_a_restart_declines_during_a_cluster_shutdown(self):
+        a, b, _ = self.ids
+        self.addCleanup(self.undo, b)
+        self.assertEqual(self.cli(b, "drain", "--wait", "--cluster-shutdown")[1]["verdict"], "cluster-stop")
+        status, record = self.cli(a, "drain", "--wait", "--restart", "--before-stop", "--deadline", "1min")
+        self.assertEqual((status, record["ruling_cause"], record["unprotected"]), (75, "cluster_shutdown", None), record)
+        self.assertTrue(self.cli(a, "cluster")[1]["cluster_shutdown"])
+
+    def test_the_sidecar_withdraws_the_request_of_a_restart_that_was_killed(self):
+        a, b, _ = self.ids
+        self.hold_slot(b)
+        restart = self.spawn(*self.command(a, "drain", "--wait", "--restart", "--before-stop", "--deadline", "5min"))
+        self.until(a, ["cluster"], lambda _, v: v["queue"]["length"] == 1)
+        restart.kill()
+        self.until(a, ["cluster"], lambda _, v: v["queue"]["length"] == 0)
+
     def test_a_check_obeys_its_deadline(self):
         a = self.ids[0]
         self.until(a, ["check", a, "--deadline", "10min"], lambda status, _: status == 0)

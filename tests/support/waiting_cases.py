@@ -271,7 +271,7 @@ class WholeCluster:
         for i in (1, 2):
             self.systemctl(i, "stop")
         for i in (1, 2):
-            self.wait("the stop may be a shutdown", lambda i=i: self.drain_status(i)["queue"]["all_stopping"])
+            self.wait("the stop may be a shutdown", lambda i=i: (self.drain_status(i)["queue"] or {}).get("all_stopping"))
         for i in (1, 2):
             self.systemctl(i, "start")
         self.assert_keep_waiting((1, 2), DEADLINE_S + 10)

@@ -134,7 +134,8 @@ static void see_verdict(struct session *s, enum drain_phase verdict, enum drain_
 
         if (drain_phase_is_ended(st.state) && !s->starts_again)
                 return;
-        st.before_stop |= s->request.before_stop && !s->o->undo && !s->request.terms.declines;
+        st.before_stop =
+                !s->request.terms.declines && (st.before_stop || (s->request.before_stop && !s->o->undo));
         st.terms.blocks = false;
         st.state = verdict;
         st.why = why;

@@ -126,7 +126,8 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret) must_check;
 /* A setting of the broker @n, which describes it from memory. NULL if it has none, or the optional ACL
  * DescribeConfigs on the cluster is missing. */
 const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, const char *name);
-/* Whether a new connection to @n fails because its certificate has expired. Old connections outlive that. */
+/* Whether a new connection to @n fails because its inter-broker certificate has expired. Old connections
+ * outlive that. */
 bool kafka_has_expired(struct kafka *k, const struct kafka_node *n);
 /* Whether this host's broker responds at its own inter-broker address, although no bootstrap server does. */
 bool kafka_listens_elsewhere(struct kafka *k);

@@ -178,6 +178,25 @@ const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, co
         return value.len > 0 ? arena_strndup(&k->arena, value.data, (size_t)value.len) : NULL;
 }
 
+/* Only on that listener does an expired certificate keep a restarted broker from rejoining its peers. Another
+ * one may be Stepdown's alone. */
+static bool is_inter_broker_port(int32_t broker, uint16_t port)
+{
+        char address[HOST_PORT_SIZE], host[256];
+        uint16_t own_port;
+
+        return listener_of_kafka(broker, address) && parse_host_port(address, host, &own_port) == 0 &&
+               own_port == port;
+}
+
+static bool has_met_expiry(const struct kafka *k, const struct kpool_call *call)
+{
+        if (call->result != -EKEYREJECTED || !kclient_peer_has_expired())
+                return false;
+        return k->request->op == DRIVER_OWN_STATUS && k->request->local_stop &&
+               is_inter_broker_port(k->request->broker, call->port);
+}
+
 bool kafka_has_expired(struct kafka *k, const struct kafka_node *n)
 {
         static const struct api_versions_request request;
@@ -187,7 +206,7 @@ bool kafka_has_expired(struct kafka *k, const struct kafka_node *n)
         if (!login_is_needed() || clock_mono_ms() < k->probe_after_ms)
                 return k->has_expired;
         kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
-        k->has_expired = call.result == -EKEYREJECTED && kclient_peer_has_expired();
+        k->has_expired = has_met_expiry(k, &call);
         k->probe_after_ms = k->has_expired ? 0 : clock_mono_ms() + PROBE_MS;
         kpool_close_idle(k->probe_pool);
         (void)!kafka_result(k, &call); /* sets the message */
@@ -324,7 +343,7 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
                 if (r == 0 && ret->brokers.n == 0)
                         r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
                 if (k->next_address == 0)
-                        first_error = r == -EKEYREJECTED && kclient_peer_has_expired() ? DRIVER_EXPIRED : r;
+                        first_error = has_met_expiry(k, &call) ? DRIVER_EXPIRED : r;
                 if (r < 0)
                         k->next_address = (k->next_address + 1) % k->n_addresses;
         }

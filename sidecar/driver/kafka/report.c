@@ -204,6 +204,16 @@ static int report_unregistered(struct kafka *k, int32_t broker)
         return respond_own(k, broker, node_is_broker(n) ? "starting" : "running", &tally, !node_is_broker(n));
 }
 
+/* The cluster knows no such node, while the broker at this host's address is running. */
+static bool is_mistaken_id(const struct kafka *k, int32_t broker)
+{
+        const struct kafka_view *v = &k->round->view;
+
+        if (!k->request->local_stop || !v->controller_available || v->migrating)
+                return false;
+        return !view_node(v, broker) && node_is_up(view_node(v, k->local_id));
+}
+
 int kafka_report_own(struct kafka *k)
 {
         int32_t broker = k->request->broker;
@@ -231,7 +241,11 @@ int kafka_report_own(struct kafka *k)
         n = view_node(&k->round->view, broker);
         if (!n) {
                 shared_own_forget();
-                return report_unregistered(k, broker);
+                r = report_unregistered(k, broker);
+                if (r != -EHOSTDOWN || !is_mistaken_id(k, broker))
+                        return r;
+                own = view_tally(&k->round->view, k->local_id);
+                return respond_own(k, k->local_id, "running", &own, own.behind == 0 && own.lost == 0);
         }
         if (k->request->local_stop && kafka_has_expired(k, n))
                 return DRIVER_EXPIRED;

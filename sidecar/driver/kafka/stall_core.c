@@ -19,9 +19,11 @@ bool stall_is_isolated(const struct kafka_view *v, int32_t id)
                         return false;
                 unreachable++;
         }
-        /* A leader that needs no follower still serves the clients on its side of the network. */
+        /* The cluster needed this broker when it was last seen, so the others cannot be serving in its place.
+         * It will be needed again as soon as the network is back. */
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
-                if (partition_depends_on(p, id) && !view_is_under_min_isr(v, p))
+                if (partition_has_in_sync(p, id) && partition_is_under_replicated(p) &&
+                    p != view_slot_partition(v))
                         return false;
         return unreachable > 0;
 }

@@ -7,7 +7,8 @@
 
 #include "driver/kafka/view_core.h"
 
-/* Broker @id responds, but is cut off from the controller and from every other broker. */
+/* Broker @id responds, but is cut off from the controller and from every other broker, which could spare it.
+ */
 bool stall_is_isolated(const struct kafka_view *v, int32_t id);
 /* The stop of @id waits only for its own followers, and the fault is not theirs. */
 bool stall_is_not_serving(const struct kafka_view *v, int32_t id);

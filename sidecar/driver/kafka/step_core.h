@@ -141,10 +141,11 @@ struct step_client {
         int64_t log_offset_until_ms;
         /* The cluster shutdown that it has last read, and when that began by its own clock. 0: none. */
         int64_t shutdown_record_ms, shutdown_began_ms;
-        int64_t repair_after_ms;         /* of the slot's topic */
-        int64_t force_waits_until_ms;    /* for the slot; 0 after each successful write */
-        char noted_stop[DRAIN_TEXT_MAX]; /* the last drain recorded as a stop without a restart */
-        int32_t most_voters;             /* the largest quorum that it has seen recently, and when */
+        char declared_stop[DRAIN_TEXT_MAX]; /* the last drain whose declaration was recorded */
+        int64_t repair_after_ms;            /* of the slot's topic */
+        int64_t force_waits_until_ms;       /* for the slot; 0 after each successful write */
+        char noted_stop[DRAIN_TEXT_MAX];    /* the last drain recorded as a stop without a restart */
+        int32_t most_voters;                /* the largest quorum that it has seen recently, and when */
         int64_t most_voters_ms;
         struct step_patience {
                 int32_t node;

@@ -162,6 +162,13 @@ static int go_without_slot(struct step *s)
 
 /* --- a cluster shutdown --- */
 
+static int reply_shutdown(struct step *s, enum stop_gap gap)
+{
+        return step_reply(s, (struct step_reply){.kind = REPLY_STATE,
+                                                 .state = STATE_CLUSTER_STOP,
+                                                 .ruling = {RULING_GO, CAUSE_CLUSTER_SHUTDOWN, gap}});
+}
+
 /* Brokers that stop at once would take the slot's topic away from the other sidecars before they read it. */
 static int join_shutdown(struct step *s)
 {
@@ -169,28 +176,32 @@ static int join_shutdown(struct step *s)
 
         if (spreads && !ask_of(s)->hurried && !is_forced(s))
                 return wait_for(s, CAUSE_SHUTDOWN_SPREADS, GAP_NONE);
-        return step_reply(s, state_reply(STATE_CLUSTER_STOP));
+        return reply_shutdown(s, GAP_NONE);
 }
 
 static int declare_shutdown(struct step *s)
 {
+        struct step_client *c = s->client;
+        bool has_declared = c->declared_stop[0] && strcmp(c->declared_stop, ask_of(s)->drain_id) == 0;
         bool is_recent;
 
         if (!s->did[STEP_READ])
                 return STEP_READ;
         step_note_shutdown(s);
+        /* Somebody has called it off while this client waited for the others to read it. */
+        if (has_declared && !step_cluster_stops(s))
+                return step_end(s, REPLY_UNDONE);
         /* A new record would make every stop wait again, and a play declares the shutdown on each host. */
-        is_recent = step_cluster_stops(s) && s->now_ms - s->client->shutdown_began_ms < REDECLARE_MS;
+        is_recent = step_cluster_stops(s) && s->now_ms - c->shutdown_began_ms < REDECLARE_MS;
         if (!is_recent && s->access == SLOT_READ && !s->did[STEP_WRITE_SHUTDOWN]) {
                 s->slot->cluster_stop_ms = SLOT_NOW;
                 return STEP_WRITE_SHUTDOWN;
         }
-        if (step_cluster_stops(s))
-                return join_shutdown(s);
         /* The declaration holds for this stop, and its gap says that the other nodes do not know of it. */
-        return step_reply(s, (struct step_reply){.kind = REPLY_STATE,
-                                                 .state = STATE_CLUSTER_STOP,
-                                                 .ruling = {RULING_GO, CAUSE_CLUSTER_SHUTDOWN, GAP_NO_SLOT}});
+        if (!step_cluster_stops(s))
+                return reply_shutdown(s, GAP_NO_SLOT);
+        text_copy(c->declared_stop, sizeof(c->declared_stop), ask_of(s)->drain_id);
+        return join_shutdown(s);
 }
 
 /* A broker that will not start again would hold the slot until its lease expires. */
