@@ -57,7 +57,8 @@ class References(unittest.TestCase):
         self.assert_all(cited, lambda _, path: resolves(ROOT, path))
 
     def test_the_reference_lists_exactly_the_causes_of_the_table(self):
-        table = re.findall(r'\[CAUSE_\w+\] =\s*\{\s*"(\w+)"', (ROOT / "broker/stop/causes.c").read_text(encoding="utf-8"))
+        source = (ROOT / "broker/stop/causes.c").read_text(encoding="utf-8")
+        table = re.findall(r'\[CAUSE_\w+\] =\s*\{\s*"(\w+)"', source)
         page = pages()["docs/reference/causes.md"]
         first_cells = re.findall(r"(?m)^\| (`[a-z_]+`(?:, `[a-z_]+`)*)[: ]", page)
         self.assertEqual(set(re.findall(r"\w+", " ".join(first_cells))), set(table))

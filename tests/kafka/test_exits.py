@@ -35,8 +35,10 @@ class SickKafka(StockKafka):
         if not node.is_broker:
             return {}
         return {"log.dirs": f"{node.dir}/a,{node.dir}/b", "metadata.log.dir": f"{node.dir}/data",
-                "listeners": f"CLIENT://{node.address},TLS://127.0.0.1:{node.settings['other']}",
-                "listener.security.protocol.map": "CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,TLS:SSL",
+                "listeners": f"CLIENT://{node.address},TLS://127.0.0.1:{node.settings['other']},"
+                             f"PEERS://127.0.0.1:{node.settings['gate']}",
+                "listener.security.protocol.map": "CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,PEERS:PLAINTEXT,TLS:SSL",
+                "inter.broker.listener.name": "PEERS", "replica.lag.time.max.ms": 10000,
                 "ssl.keystore.type": "PEM", "ssl.keystore.location": self.store}
 
 
@@ -80,34 +82,29 @@ class Exits(StockKafkaCase):
         self.succeed(self.cluster.ask("reassign", "--reassignment-json-file", plan, "--execute"))
         c.wait_for("the slot has moved", lambda: self.isr(topic=SLOT_TOPIC) == sorted(replicas))
 
-    def add_backlog(self, batches):
-        with Link(self.cluster[1]) as link:
-            for partition in (0, 1, 2, 3) * batches:
-                link.produce("orders", kafka_wire.batch([bytes(500_000)]), acks=1, partition=partition)
-
-    def outrun_followers(self, what, condition):
-        c.wait_for(what, lambda: self.add_backlog(1) or condition(), 180, 1)
-
     def strand_leader(self):
-        """Broker 1 throttles followers that are out of sync. They make no progress during outrun_followers()."""
-        self.move_slot([4, 1, 2])
-        self.configure("--broker", 1, "--add-config", "leader.replication.throttled.rate=1")
-        self.configure("orders", "--add-config", "leader.replication.throttled.replicas=*")
-        self.addCleanup(self.configure, "orders", "--delete-config", "leader.replication.throttled.replicas")
-        for follower in (2, 3):
-            self.cluster[follower].stop()
-        c.wait_for("the leader is alone", lambda: self.isr() == [1])
-        self.add_backlog(20)
-        for follower in (2, 3):
-            self.cluster[follower].start(wait=False)
-        c.wait_for("broker 2 follows broker 4", lambda: self.isr(topic=SLOT_TOPIC) == [1, 2, 4], 180)
-        self.cluster[3].wait_running(180)
+        """Broker 1 serves clients and follows other leaders, but advertises a closed port to its followers."""
+        node = self.cluster[1]
+        self.move_slot([4, 2, 3])
+        self.addCleanup(node.config.write_text, node.config.read_text())
+        self.addCleanup(node.stop)
+        node.stop()
+        node.config.write_text(node.config.read_text() + f"advertised.listeners=CLIENT://{node.address},"
+                               f"PEERS://127.0.0.1:{c.free_port()}\n")
+        node.start()
+        c.wait_for("broker 1 is in sync", lambda: all(self.isr(i) == [1, 2, 3] for i in range(4)))
+        self.cluster.rebalance()
+
+        def is_alone():
+            with Link(node) as link:
+                link.produce("orders", kafka_wire.batch([b"x"]), acks=1)
+            return self.isr() == [1]
+
+        c.wait_for("the leader is alone", is_alone, interval=1)
 
     def test_a_leader_that_serves_no_follower_stops_if_kafka_has_an_eligible_replica(self):
         self.strand_leader()
-        stop = self.begin_stop(1, restart=False)
-        self.outrun_followers("the stop goes ahead", lambda: stop.poll() is not None)
-        self.assert_exit(stop, "not_serving")
+        self.assert_exit(self.begin_stop(1, restart=False), "not_serving")
         self.cluster[1].stop()
         c.wait_for("writes work again", lambda: len(metadata(self.cluster[2])["orders", 0]["isr"]) == 2)
 
@@ -117,11 +114,9 @@ class Exits(StockKafkaCase):
         self.configure("orders", "--add-config", "min.insync.replicas=3")
         self.configure("orders", "--add-config", "min.insync.replicas=2")
         stop = self.begin_stop(1, restart=False)
-        self.outrun_followers("the records are named", lambda: self.cluster[1].status()["ruling_cause"] == "last_replica")
-        self.assertIsNone(stop.poll())
-        restart = self.begin_stop(1)
-        self.outrun_followers("the restart goes ahead", lambda: restart.poll() is not None)
-        self.assert_exit(restart, "not_serving")
+        c.wait_for("the records are named", lambda: self.cluster[1].status()["ruling_cause"] == "last_replica", 120)
+        self.assert_keeps_waiting(stop)
+        self.assert_exit(self.begin_stop(1), "not_serving")
 
     def test_an_isolated_broker_stops(self):
         for node in self.cluster.brokers[1:]:
@@ -174,14 +169,14 @@ class Exits(StockKafkaCase):
         # Kafka would not start with such a listener, so only the files say that it is the inter-broker one.
         for path in (self.cluster[1].config, self.cluster[2].config):
             self.addCleanup(path.write_text, path.read_text())
-            path.write_text(path.read_text().replace("listener.name=CLIENT", "listener.name=TLS"))
+            path.write_text(path.read_text().replace("listener.name=PEERS", "listener.name=TLS"))
         self.assertIn("certificate has expired", result_of(restart)["unprotected"])
         self.assert_keeps_waiting(stop)
 
     def test_a_restart_declines_if_the_configured_id_is_not_the_local_brokers(self):
         for wrong in (2, 9):
             self.cluster.use_sidecars(lambda node, wrong=wrong: {"broker.id": wrong} if node.id == 1 else {})
-            r = self.cluster[1].stepdown("drain", "--wait", "--restart", "--before-stop", "--deadline", "1min", "--json")
+            r = self.cluster[1].stepdown("drain", "--wait", "--restart", "--before-stop", "--json", "--deadline", "60s")
             self.assertEqual((r.returncode, json.loads(r.stdout)["why"]), (75, "wrong_host"), r)
 
     def test_safe_stops_take_turns_without_the_slot(self):

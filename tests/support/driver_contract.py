@@ -340,7 +340,8 @@ class TopicContract(DriverContract):
         self.add_topic("lonely", replicas=1, min_insync_replicas=1)
         self.addCleanup(self.undo, a)
         self.begin_drain(a)
-        self.until(a, ["drain", "--status"], lambda _, s: (s["ruling"], s["ruling_cause"]) == ("wait", "single_replica"))
+        status = self.until(a, ["drain", "--status"], lambda _, s: s["ruling_cause"] == "single_replica")
+        self.assertEqual(status["ruling"], "wait")
         self.assertEqual(self.cli(a, "cluster")[1]["slot_holders"], [])
 
     def test_a_restart_declines_during_a_cluster_shutdown(self):
@@ -348,7 +349,7 @@ class TopicContract(DriverContract):
         self.addCleanup(self.undo, b)
         self.assertEqual(self.cli(b, "drain", "--wait", "--cluster-shutdown")[1]["verdict"], "cluster-stop")
         status, record = self.cli(a, "drain", "--wait", "--restart", "--before-stop", "--deadline", "1min")
-        self.assertEqual((status, record["ruling_cause"], record["unprotected"]), (75, "cluster_shutdown", None), record)
+        self.assertEqual((status, record["ruling_cause"], record["unprotected"]), (75, "cluster_shutdown", None))
         self.assertTrue(self.cli(a, "cluster")[1]["cluster_shutdown"])
 
     def test_the_sidecar_withdraws_the_request_of_a_restart_that_was_killed(self):

@@ -1,5 +1,5 @@
-"""What docs/operating/waiting.md and reboots.md promise for systemd. Each class is mixed into a WaitingHosts, once for Stepdown's
-broker and once for Apache Kafka."""
+"""What docs/operating/waiting.md and reboots.md promise for systemd. Each class is mixed into a WaitingHosts, once for
+Stepdown's broker and once for Apache Kafka."""
 
 import json
 import re
@@ -196,7 +196,7 @@ class Operator:
         command = from_page(r"^(stepdown drain [^\n]*) && systemctl restart kafka$")
         self.lose_broker(3)
         self.sh(1, f"systemd-run --unit=play {command}")
-        self.wait("it has a place", lambda: self.drain_status(1)["queue"]["position"] == 1)
+        self.wait("it has a place", lambda: self.queue(1).get("position") == 1)
         self.sh(1, "systemctl stop play; systemctl reset-failed play")
         self.assertEqual(json.loads(self.sh(2, "stepdown cluster --json", check=False))["queue"]["length"], 0)
         self.assertIn("stepdown_stop_blocked_seconds 0", self.sh(1, "curl -sf http://127.0.0.1:9645/metrics"))
@@ -271,7 +271,7 @@ class WholeCluster:
         for i in (1, 2):
             self.systemctl(i, "stop")
         for i in (1, 2):
-            self.wait("the stop may be a shutdown", lambda i=i: (self.drain_status(i)["queue"] or {}).get("all_stopping"))
+            self.wait("the stop may be a shutdown", lambda i=i: self.queue(i).get("all_stopping"))
         for i in (1, 2):
             self.systemctl(i, "start")
         self.assert_keep_waiting((1, 2), DEADLINE_S + 10)

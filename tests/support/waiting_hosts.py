@@ -160,6 +160,9 @@ class WaitingHosts(unittest.TestCase):
     def drain_status(self, i):
         return json.loads(self.sh(i, "stepdown drain --status --json"))
 
+    def queue(self, i):
+        return self.drain_status(i)["queue"] or {}
+
     def blocked_seconds(self, i):
         lines = self.sh(i, "curl -sf http://127.0.0.1:9645/metrics").splitlines()
         return next(float(line.split()[1]) for line in lines if line.startswith("stepdown_stop_blocked_seconds "))
