@@ -195,9 +195,10 @@ class Operator:
     def test_an_interrupted_restart_gives_up_its_place(self):
         command = from_page(r"^(stepdown drain [^\n]*) && systemctl restart kafka$")
         self.lose_broker(3)
+        self.addCleanup(self.sh, 1, "systemctl stop play; systemctl reset-failed play", check=False)
         self.sh(1, f"systemd-run --unit=play {command}")
         self.wait("it has a place", lambda: self.queue(1).get("position") == 1)
-        self.sh(1, "systemctl stop play; systemctl reset-failed play")
+        self.sh(1, "systemctl stop play")
         self.assertEqual(json.loads(self.sh(2, "stepdown cluster --json", check=False))["queue"]["length"], 0)
         self.assertIn("stepdown_stop_blocked_seconds 0", self.sh(1, "curl -sf http://127.0.0.1:9645/metrics"))
 
