@@ -61,6 +61,11 @@ class RestoredBroker(network.NamespacedBroker):
     def configure(self, extra):
         super().configure({**extra, **CONFIG})
 
+    def start(self, wait=True, config=None):
+        if self.process and not self.running():
+            wrong_clock.clean_up_after(self.process.pid)
+        super().start(wait, config)
+
 
 class RestoredCluster(network.NamespacedCluster):
     broker_class = RestoredBroker
@@ -119,7 +124,13 @@ class RestoreFaults(Faults):
             shutil.rmtree(self.cluster.dir / "zk" / part)
             if backup != "none":
                 shutil.copytree(self.cluster.dir / backup / part, self.cluster.dir / "zk" / part)
-        with mock.patch.dict(os.environ, self.env.get("zookeeper", {})):
+        # Only the JVM gets libfaketime, whose shared memory would go with the script that starts it.
+        java = self.cluster.dir / "bin" / "java"
+        java.parent.mkdir(exist_ok=True)
+        settings = " ".join(f"{key}={value}" for key, value in self.env["zookeeper"].items())
+        java.write_text(f'#!/bin/sh\nexec env {settings} {shutil.which("java")} "$@"\n')
+        java.chmod(0o755)
+        with mock.patch.dict(os.environ, PATH=f"{java.parent}:{os.environ['PATH']}"):
             self.cluster.start_zookeeper()
         for broker in self.cluster.brokers:
             broker.end_session()

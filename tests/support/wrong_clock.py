@@ -18,3 +18,9 @@ def set_offset(file, seconds):
     draft = file.with_suffix(".new")
     draft.write_text(f"{seconds:+}\n")
     draft.replace(file)
+
+
+def clean_up_after(pid):
+    """libfaketime leaves its shared memory behind unless the process returns from main()."""
+    for name in ("faketime_shm", "sem.faketime_sem"):
+        Path(f"/dev/shm/{name}_{pid}").unlink(missing_ok=True)

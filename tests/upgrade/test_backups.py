@@ -12,7 +12,7 @@ import test_recover_metadata
 import test_upgrade
 
 
-class Backups(test_upgrade.UpgradeCase, test_recover_metadata.LossCase):
+class BackupCase(test_upgrade.UpgradeCase, test_recover_metadata.LossCase):
     commit, config, sidecars = release.FOURTH, test_recover_metadata.LossCase.config, False
 
     def backup(self, broker):
@@ -33,8 +33,9 @@ class Backups(test_upgrade.UpgradeCase, test_recover_metadata.LossCase):
         self.assert_complete()
         self.assertEqual(self.znode(f"/config/topics/{self.topic}")["config"]["retention.ms"], retention)
 
+
+class OldBackups(BackupCase):
     def test_old_backups_recover_a_restore_for_brokers_of_both_versions(self):
-        self.use(self.old, self.old, self.old)
         self.back_up_zookeeper()
         self.set_retention("987654321")
         self.stop_all()
@@ -45,6 +46,8 @@ class Backups(test_upgrade.UpgradeCase, test_recover_metadata.LossCase):
         self.recover("--execute")
         self.assert_recovered("987654321")
 
+
+class MixedBackups(BackupCase):
     def test_an_old_backup_that_differs_needs_a_choice(self):
         self.use(self.new, self.old, self.old)
         self.await_backups()
@@ -56,6 +59,8 @@ class Backups(test_upgrade.UpgradeCase, test_recover_metadata.LossCase):
         self.recover("--execute", "--from-broker", "1")
         self.assert_recovered("876543210")
 
+
+class NewBackups(BackupCase):
     def test_the_old_command_and_old_brokers_read_new_backups(self):
         self.use(self.new, self.new, self.new)
         self.set_retention("765432109")
@@ -63,7 +68,6 @@ class Backups(test_upgrade.UpgradeCase, test_recover_metadata.LossCase):
         self.assertIn("lineage", self.backup(1))
         self.lose_zookeeper()
         self.cluster.build, self.cluster[3].build = self.old, self.old
-        self.addCleanup(setattr, self.cluster, "build", self.new)
         self.recover("--execute")
         self.assert_recovered("765432109")
         self.assertNotIn("metadata-backup-unreadable", self.cluster[3].log)
