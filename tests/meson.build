@@ -10,7 +10,7 @@ subdir('support')
 subdir('bench')
 subdir('fuzz')
 subdir('lint')
-subdir('gate')
+subdir('runner')
 
 # What ./demo needs: everything that is installed, and the load generator.
 alias_target('demo', broker_exe, sidecar_exe, hook_exe, generator_exe, cli_link, completion, loadgen_link)

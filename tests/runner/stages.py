@@ -148,7 +148,7 @@ def python(folder, only=None, without=(), directory="build", env=None, in_memory
     names = only or sorted(path.stem for path in (ROOT / "tests" / folder).glob("test_*.py"))
     env = {"STEPDOWN_BUILD": str(ROOT / directory), "PYTHONPATH": str(ROOT / "tests/support"), **(env or {})}
     classes = Parts(lambda names: [f"--only={name}" for name in names], results.failed_classes)
-    return [Job(name, [PYTHON, "tests/gate/run_unittest.py", f"tests/{folder}/{name}.py"], env, results.from_unittest,
+    return [Job(name, [PYTHON, "tests/runner/run_unittest.py", f"tests/{folder}/{name}.py"], env, results.from_unittest,
                 in_memory=in_memory, slots=SLOTS.get(f"{folder}/{name}", SLOTS.get(folder, 1)), parts=classes)
             for name in names if name not in without]
 
@@ -194,7 +194,8 @@ def build_stages():
         return Stage(name, title, Phase.BUILD, (), jobs, needs=())
 
     sanitized = ["-Doptimization=1", "-Dc_args=-g1"]  # reports need only line numbers
-    prepare, support = [PYTHON, "tests/gate/prepare.py"], {"PYTHONPATH": "tests/support:tests/upgrade:tests/kubernetes"}
+    prepare = [PYTHON, "tests/runner/prepare.py"]
+    support = {"PYTHONPATH": "tests/support:tests/upgrade:tests/kubernetes"}
     return [
         stage("build-gcc", "gcc with -Werror", build("build", "-Doptimization=2", "-Dwerror=true")),
         # Sanitizers make gcc report false warnings.
@@ -230,7 +231,7 @@ def program_stages():
     compute, unit, asan, tsan = Phase.COMPUTE, Phase.UNIT, ("build-asan",), ("build-tsan",)
     lint_needs = ("build-gcc", "fetch-promtool")
     tidy = Job("files", [PYTHON, "tests/lint/tidy.py", "build"])
-    coverage = Job("unit", ["tests/gate/coverage"], slots=2,
+    coverage = Job("unit", ["tests/runner/coverage"], slots=2,
                    parts=Parts(partial(meson_tests, "build-coverage"), lambda _: []))
     fuzz = Job("fuzz", [PYTHON, "tests/support/fuzzing.py"], count=results.from_fuzzers, slots=0, timeout_s=3600)
     # Like the fuzzers, these builds use only the CPU time that the long tests leave.

@@ -123,7 +123,7 @@ COVERAGE = {
     "docs/operating/zookeeper.md": ["end-to-end-rest/cluster-test_zookeeper_tls"],
     "docs/man/*": unit("cli/reference"),
     "docs/operating/*": jobs("systemd", "installed") + jobs("kubernetes", "manifests"),
-    "tests/lint/* tests/gate/* check .clang-* ruff.toml": ["clang-tidy", *unit("gate/*")],
+    "tests/lint/* tests/runner/* check .clang-* ruff.toml": ["clang-tidy", *unit("runner/*")],
     "tests/unit/zk/*": unit("controller/*"),
     "tests/unit/group/*": ["sim", *unit("fuzz/group")],
     "tests/unit/sidecar/fake_controller": unit("cli/drain"),

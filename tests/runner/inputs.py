@@ -21,7 +21,7 @@ def settings(prefix):
 def models(root):
     """The checker that Spin generates is compiled with gcc."""
     tools = [result_cache.tool("spin", "-V"), result_cache.tool("gcc")]
-    return [*files(root, "tests/model/*", "tests/gate/run_unittest.py"), *tools, *settings("STEPDOWN_MODEL")]
+    return [*files(root, "tests/model/*", "tests/runner/run_unittest.py"), *tools, *settings("STEPDOWN_MODEL")]
 
 
 def machine_code(program):

@@ -146,7 +146,7 @@ class Running(unittest.TestCase):
     def file_stage(self, source, *arguments):
         path = self.dir / "test_x.py"
         path.write_text(textwrap.dedent(source))
-        (job,) = stages.python("gate", ["test_x"], in_memory=False)
+        (job,) = stages.python("runner", ["test_x"], in_memory=False)
         job.command[2:] = [str(path), *arguments]
         return Stage("file", "", Phase.UNIT, (), [job], ())
 

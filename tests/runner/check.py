@@ -9,7 +9,7 @@
   ./check STAGE...  only these stages and the builds they need; STAGE/JOB runs one job
 
 Results of clang-tidy, the models and the simulators are reused while their inputs stay the same, except with --all.
-With CI=true, a skipped test fails unless tests/gate/allowed_skips.txt names it.
+With CI=true, a skipped test fails unless tests/runner/allowed_skips.txt names it.
 Logs are in build/check/STAGE/, and each starts with the command that repeats it.
 The last line of output is "N passed, N failed". The exit status is 1 if a test failed.
 """
@@ -179,7 +179,7 @@ def make_parser():
     p.add_argument("--since", metavar="COMMIT", help="what `changed` compares with (default: the upstream branch)")
     p.add_argument("--list", action="store_true", help="list the stages and the modes that include them")
     p.add_argument("--dry-run", action="store_true", help="print the selected jobs instead of running them")
-    p.add_argument("--record", action="store_true", help="write the jobs' durations to tests/gate/durations.txt")
+    p.add_argument("--record", action="store_true", help="write the jobs' durations to tests/runner/durations.txt")
     # End-to-end tests mostly wait, so the pool is larger than the number of CPUs.
     p.add_argument("--jobs", type=int, default=min(len(os.sched_getaffinity(0)) + 4, 8), metavar="N",
                    help="run up to N test files concurrently (default: %(default)s)")
