@@ -74,7 +74,7 @@ COVERAGE = {
     "sidecar/core/* broker/stop/* tests/scenarios/*": ["sim", *unit("scenarios/*")],
     "sidecar/kube/* sidecar/core/* sidecar/doctor/* sidecar/driver/[!k]* sidecar/cli/drain/*": CONTRACT,
     "sidecar/cli/roll/roll_check* broker/*/stop_check_core* broker/http/status*": CONTRACT,
-    "tests/support/driver_c* tests/support/entry_points.py tests/support/released_members*": CONTRACT,
+    "tests/*/driver_c* tests/support/entry_points.py tests/support/released_members*": CONTRACT,
     "sidecar/driver/[!k]*": unit("sidecar/* cli/drain fuzz/admin_answer") + cluster("drain_output driver_contract"),
     "sidecar/[!cdk]* sidecar/co* sidecar/drain*":
         unit("sidecar/* cli/drain") + cluster("driver_contract hurry restart_intent") + jobs("systemd", "together"),

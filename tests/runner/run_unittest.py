@@ -37,7 +37,7 @@ def named(tests, names):
 
 def main(args):
     path = args.file.resolve()
-    sys.path[0] = str(path.parent)
+    sys.path[:1] = [str(path.parent), str(Path(__file__).resolve().parents[1] / "contracts")]
     if os.environ.get("STEPDOWN_FIXED_RANDOM"):
         random.seed(path.stem)
     tests = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(importlib.import_module(path.stem))))
