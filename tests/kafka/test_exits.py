@@ -107,6 +107,7 @@ class Exits(StockKafkaCase):
         self.assert_exit(self.begin_stop(1, restart=False), "not_serving")
         self.cluster[1].stop()
         c.wait_for("writes work again", lambda: len(metadata(self.cluster[2])["orders", 0]["isr"]) == 2)
+        self.cluster[1].start()
 
     def test_the_only_copy_of_records_may_restart_but_not_stop(self):
         self.strand_leader()
