@@ -112,6 +112,20 @@ static bool waiting_would_help(int32_t id)
         return helps;
 }
 
+/* Whether every follower of a partition that @id leads is stuck there. */
+static bool looks_wedged(int32_t id)
+{
+        for_each_data_partition (p) {
+                int32_t stuck = 0;
+
+                for (int32_t r = 0; r < p->n_replicas; r++)
+                        stuck += world.hosts[p->order[r]].stuck >> (p - cluster.now.partitions) & 1;
+                if (p->leader == id && stuck > 0 && stuck == p->n_replicas - 1)
+                        return true;
+        }
+        return false;
+}
+
 static void check_turn(int32_t id)
 {
         for_each_node (other) {
@@ -148,7 +162,8 @@ void judge_stop(int32_t id, const struct drain *d)
                         expect(id, false, "a stop does not wait for a second replica");
         if (incident.fault == FAULT_RETIRED && cluster.may_reassign)
                 expect(id, is_protected, "the slot stays on retired brokers");
-        if (!is_harmless(id) && !serves_nobody)
+        /* Exception: Kafka reports such followers exactly as it reports a leader that serves none of them. */
+        if (!is_harmless(id) && !serves_nobody && !(d->ruling.cause == CAUSE_NOT_SERVING && looks_wedged(id)))
                 expect(id, !waiting_would_help(id), "waiting would have avoided an outage");
         /* Exception: while no broker accepts a connection, nobody can read the topics' settings. */
         for_each_data_partition (p)

@@ -63,6 +63,7 @@ WRAP(stall_is_not_serving);
 WRAP(stall_is_cycle);
 WRAP(stall_has_turn);
 WRAP(stall_measure_absence);
+WRAP(stall_needs_successor);
 WRAP(stall_risks_records);
 WRAP(step_repair_slot);
 WRAP(stop_request_merge);
@@ -110,6 +111,12 @@ bool __wrap_stall_has_turn(const struct kafka_view *v, int32_t id, int64_t time_
 int32_t __wrap_stall_measure_absence(const struct kafka_view *v, int32_t id)
 {
         return removed.kind == ABSENTEE ? 0 : __real_stall_measure_absence(v, id);
+}
+
+bool __wrap_stall_needs_successor(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
+                                  bool keeps_disk)
+{
+        return __real_stall_needs_successor(v, p, id, keeps_disk && removed.kind != SAME_DISK);
 }
 
 bool __wrap_stall_risks_records(const struct kafka_view *v, int32_t id, bool has_successors, bool keeps_disk)

@@ -47,8 +47,8 @@ test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
 
 wrapped = []
 foreach name : ['stop_ruling', 'wait_stall', 'wait_note_broker', 'wait_looks_first', 'stall_is_not_serving',
-                'stall_is_cycle', 'stall_has_turn', 'stall_measure_absence', 'stall_risks_records', 'step_repair_slot',
-                'stop_request_merge']
+                'stall_is_cycle', 'stall_has_turn', 'stall_measure_absence', 'stall_needs_successor',
+                'stall_risks_records', 'step_repair_slot', 'stop_request_merge']
         wrapped += '-Wl,--wrap=' + name
 endforeach
 exe = executable('test_sim_incidents',
