@@ -373,8 +373,7 @@ static void renew_terms(struct session *s)
                 s->started_ms = clock_mono_ms();
                 s->limited_real_ms = clock_real_ms();
         }
-        if (was_open || drain_terms_are_open(s->params.terms))
-                arm_watchdog(s);
+        arm_watchdog(s);
         ask_again_later(s);
 }
 
