@@ -302,7 +302,8 @@ static void add_unsafe(struct line *l, const struct drain_status *s)
         if (s->blocked_total > 0 || !s->message[0])
                 add(l, "%" PRId32 " partition%s would go offline or below min.insync.replicas",
                     s->blocked_total, s->blocked_total == 1 ? "" : "s");
-        if (s->leaders >= 0 && !s->before_stop)
+        /* A wait without a limit needs the space for the command that ends it. */
+        if (s->leaders >= 0 && !s->terms.blocks)
                 add(l, "; %" PRId32 " leader partition%s left", s->leaders, s->leaders == 1 ? "" : "s");
         add_deadline(l, s);
         if (s->n_blocked > 0)
