@@ -77,8 +77,9 @@ class Racks(ClusterCase):
         self.cluster.wait_in_sync()
         self.cluster[3].stop()
         self.addCleanup(self.start_stopped)
-        r = c.wait_for("the check fails",
-                       lambda: (r := self.admin("check", "--rack", "b", "--json")).returncode == 80 and r)
+        # Broker 3 holds the drain slot and is expected back, so the caller should retry.
+        r = self.admin("check", "--rack", "b", "--json")
+        self.assertEqual(r.returncode, 75, r.stdout + r.stderr)
         document = json.loads(r.stdout)
         self.assertEqual((document["rack"], document["brokers"]), ("b", [2, 5]))
         self.assertEqual(document["risks"]["below_min_isr"]["partitions"], 1)
