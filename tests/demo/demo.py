@@ -376,6 +376,9 @@ class Demo:
                 self.roll(i)
         self.note("all brokers restarted; consuming the remaining messages")
         totals, *others = (load.finish() for load in self.loads)
+        for load, result in zip(self.loads, (totals, *others), strict=True):
+            if result["lost"] != "0":
+                self.note(f"topic {load.stats_file.stem} has lost messages:\n{load.output()[-2000:]}")
         for key in ("acked", "lost", "failed"):
             totals[key] = str(sum(int(t[key]) for t in (totals, *others)))
         return self.conclude(totals)
