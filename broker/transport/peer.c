@@ -6,6 +6,14 @@
 
 #include "base/util.h"
 
+static const char leaf_has_expired[] = "has expired; renew it";
+static const char issuer_has_expired[] = "depends on a CA certificate that has expired; renew that one";
+
+bool peer_problem_is_expiry(const char *problem)
+{
+        return problem == leaf_has_expired || problem == issuer_has_expired;
+}
+
 static void certificate_freep(gnutls_x509_crt_t *c)
 {
         gnutls_x509_crt_deinit(*c);
@@ -59,8 +67,11 @@ static const char *chain_problem(gnutls_session_t s, gnutls_x509_crt_t leaf, boo
         if (status & GNUTLS_CERT_INSECURE_ALGORITHM)
                 return "or its chain has an insecure signature or key, such as SHA-1, which Stepdown rejects "
                        "even where Java does not; reissue it with SHA-256";
-        if (status & (GNUTLS_CERT_EXPIRED | GNUTLS_CERT_NOT_ACTIVATED))
-                return "depends on a CA certificate that has expired or is not valid yet; renew that one";
+        /* Like Java, the trust list ignores the dates of its own certificates, so this is an intermediate. */
+        if (status & GNUTLS_CERT_EXPIRED)
+                return issuer_has_expired;
+        if (status & GNUTLS_CERT_NOT_ACTIVATED)
+                return "depends on a CA certificate that is not valid yet; check the clocks";
         if (status & GNUTLS_CERT_PURPOSE_MISMATCH)
                 return "is from a CA that lacks the extended key usage clientAuth, which Stepdown requires "
                        "although Java does not";
@@ -69,8 +80,6 @@ static const char *chain_problem(gnutls_session_t s, gnutls_x509_crt_t leaf, boo
                        "of a trusted root too";
         return status != 0 ? "has an invalid or insecure signature" : NULL;
 }
-
-const char peer_has_expired[] = "has expired; renew it";
 
 const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_credentials_t trust,
                                      bool is_client, const char *host)
@@ -88,7 +97,7 @@ const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_cred
 
                 return java_may_accept ? "has expired; renew it (unlike Java, Stepdown checks this even if "
                                          "it is in the trust store)"
-                                       : peer_has_expired;
+                                       : leaf_has_expired;
         }
         if (gnutls_x509_crt_get_activation_time(leaf) > time(NULL))
                 return "is not valid yet; check the clocks";

@@ -9,5 +9,5 @@
  * name is accepted. */
 const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_credentials_t trust,
                                      bool is_client, const char *host);
-/* The result for an expired certificate that Java rejects too. Compare the pointer. */
-extern const char peer_has_expired[];
+/* Whether such a result is an expiry for which Java rejects the certificate too. */
+bool peer_problem_is_expiry(const char *problem);

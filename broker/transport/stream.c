@@ -69,7 +69,7 @@ static bool is_disconnect(int error)
 
 bool tls_stream_peer_has_expired(const struct tls_stream *t)
 {
-        return t && tls_session_problem(t->session) == peer_has_expired;
+        return t && peer_problem_is_expiry(tls_session_problem(t->session));
 }
 
 void tls_stream_explain(const struct tls_stream *t, struct reason *why)
