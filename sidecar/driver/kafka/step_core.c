@@ -627,6 +627,7 @@ static int undo(struct step *s)
                 return restore_after_undo(s);
         h = slot_held_by(s->slot, s->broker);
         /* A gate revokes one grant, and the node may have received another since. */
+        assert(!s->request->of_drain || s->request->ask);
         if (s->request->of_drain && (!h || h->left_ms != 0 || strcmp(h->id, s->request->ask->drain_id) != 0))
                 return done(s, false);
         if (!h && s->view->controller_available && !view_node(s->view, s->broker))
