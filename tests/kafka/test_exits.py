@@ -133,6 +133,16 @@ class Exits(StockKafkaCase):
         with self.assertRaises(subprocess.TimeoutExpired):
             stop.wait(90)  # each request to another node must time out
 
+    def test_an_isolated_broker_waits_if_an_unrelated_broker_was_down_already(self):
+        self.succeed(self.cluster.ask("topics", "create", "apart", "--replica-assignment-list", "4"))
+        self.addCleanup(self.cluster.ask, "topics", "delete", "apart")
+        self.cluster[4].stop()
+        c.wait_for("broker 4 is fenced", lambda: metadata(self.cluster[1])["apart", 0]["leader"] < 0)
+        for node in (self.cluster[i] for i in (2, 3, 11)):
+            node.signal(signal.SIGSTOP)
+        with self.assertRaises(subprocess.TimeoutExpired):
+            self.begin_stop(1).wait(90)
+
     def fail_directory(self, node, partition):
         [failed] = [node.dir / name for name in "ab" if (node.dir / name / f"orders-{partition}").exists()]
         node.stop()

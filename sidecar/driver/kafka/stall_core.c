@@ -12,6 +12,9 @@ bool stall_is_isolated(const struct kafka_view *v, int32_t id)
         if (v->controller_available || !own || !own->responds)
                 return false;
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
+                /* A broker was down already, perhaps from the configuration that this restart applies. */
+                if (n != own && !n->registered && view_stores_data(v, n))
+                        return false;
                 if (n == own || !n->registered)
                         continue;
                 /* A peer that refuses the connection is reachable, and may be about to start. */
@@ -25,7 +28,8 @@ bool stall_is_isolated(const struct kafka_view *v, int32_t id)
                 if (partition_has_in_sync(p, id) && partition_is_under_replicated(p) &&
                     p != view_slot_partition(v))
                         return false;
-        return unreachable > 0;
+        /* If two brokers lose each other, both see the same, although only one may be cut off. */
+        return unreachable >= 2;
 }
 
 /* Whether @follower is in sync with a leader other than @id, which shows that it can replicate. */
