@@ -1,8 +1,10 @@
 #include "host/listener.h"
 
+#include <arpa/inet.h>
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -29,20 +31,20 @@ static bool describe_broker(const json_t *process, struct server_node *ret)
         return server_node_derive(settings, hostname, ret, &why) == 0 && ret->is_broker;
 }
 
-bool listener_of_kafka(int32_t id, char ret[HOST_PORT_SIZE])
+int64_t listener_of_kafka(int32_t id, char ret[HOST_PORT_SIZE])
 {
         json_auto_t *processes = host_processes();
 
         for (size_t i = 0; i < json_array_size(processes); i++) {
+                const json_t *process = json_array_get(processes, i);
                 struct server_node node;
 
-                if (describe_broker(json_array_get(processes, i), &node) &&
-                    (id < 0 || node.id < 0 || node.id == id)) {
+                if (describe_broker(process, &node) && (id < 0 || node.id < 0 || node.id == id)) {
                         memcpy(ret, node.address, HOST_PORT_SIZE);
-                        return true;
+                        return json_get_int(process, "pid", 0);
                 }
         }
-        return false;
+        return 0;
 }
 
 static bool has_descriptor(int64_t pid, const char *inode)
@@ -65,26 +67,56 @@ static bool has_descriptor(int64_t pid, const char *inode)
         return found;
 }
 
-/* @table: a file in the format of /proc/net/tcp, see proc(5). */
-static bool listens_in(int64_t pid, const char *table)
+/* @hex: one or four 32-bit words of an address, each printed in the host's byte order. */
+static struct listener_socket parse_socket(const char *hex, const char *port)
 {
-        char path[64], line[512], state[3], inode[21];
-        bool found = false;
+        struct listener_socket ret = {.port = (uint16_t)strtoul(port, NULL, 16)};
+        size_t n = MIN(strlen(hex) / 8, (size_t)4);
+        uint32_t words[4] = {0}, any = 0;
+
+        for (size_t i = 0; i < n; i++) {
+                char word[9] = "";
+
+                memcpy(word, hex + 8 * i, 8);
+                words[i] = (uint32_t)strtoul(word, NULL, 16);
+                any |= words[i];
+        }
+        if (any == 0)
+                (void)snprintf(ret.host, sizeof(ret.host), "127.0.0.1");
+        else
+                (void)inet_ntop(n == 1 ? AF_INET : AF_INET6, words, ret.host, sizeof(ret.host));
+        return ret;
+}
+
+/* @table: a file in the format of /proc/net/tcp, see proc(5). Returns the new number of sockets. */
+static size_t add_sockets(int64_t pid, const char *table, struct listener_socket *sockets, size_t n)
+{
+        char path[64], line[512], hex[33], port[5], state[3], inode[21];
         FILE *f;
 
         (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/net/%s", pid, table);
         f = fopen(path, "re");
         if (!f)
-                return false;
-        while (!found && fgets(line, sizeof(line), f))
-                if (sscanf(line, "%*s %*s %*s %2s %*s %*s %*s %*s %*s %20s", state, inode) == 2 &&
-                    strcmp(state, TCP_LISTEN) == 0)
-                        found = has_descriptor(pid, inode);
+                return n;
+        while (n < LISTENER_SOCKETS_MAX && fgets(line, sizeof(line), f)) {
+                int fields = sscanf(line, "%*s %32[^:]:%4s %*s %2s %*s %*s %*s %*s %*s %20s", hex, port,
+                                    state, inode);
+
+                if (fields == 4 && strcmp(state, TCP_LISTEN) == 0 && has_descriptor(pid, inode))
+                        sockets[n++] = parse_socket(hex, port);
+        }
         (void)fclose(f);
-        return found;
+        return n;
+}
+
+size_t listener_sockets(int64_t pid, struct listener_socket ret[LISTENER_SOCKETS_MAX])
+{
+        return pid > 0 ? add_sockets(pid, "tcp6", ret, add_sockets(pid, "tcp", ret, 0)) : 0;
 }
 
 bool listener_is_open(int64_t pid)
 {
-        return pid > 0 && (listens_in(pid, "tcp") || listens_in(pid, "tcp6"));
+        struct listener_socket sockets[LISTENER_SOCKETS_MAX];
+
+        return listener_sockets(pid, sockets) > 0;
 }

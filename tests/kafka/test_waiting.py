@@ -43,7 +43,18 @@ class WaysOutOfAnOutage(cases.WaysOutOfAnOutage, Kafka):
 
 
 class Operator(cases.Operator, Kafka):
-    pass
+    def test_a_port_that_has_changed_in_both_files_does_not_pass_for_a_dead_broker(self):
+        self.lose_broker(3)
+        for name in (self.broker_config, "etc/stepdown/sidecar.yaml"):
+            path = self.cluster.root(1) / name
+            self.addCleanup(path.write_text, path.read_text())
+            path.write_text(path.read_text().replace(":9092", ":9095"))
+        self.sh(1, f"systemctl restart {cases.SIDECAR}")
+        self.blocked_restart(1)
+        self.assert_keep_waiting([1], 2 * cases.BUDGET_S + 5)
+        self.sh(1, f"sed -i s/:9095/:9092/g /{self.broker_config} /etc/stepdown/sidecar.yaml")
+        self.systemctl(3, "start")
+        self.assert_protected(1)
 
 
 class SickBroker(cases.SickBroker, Kafka):

@@ -129,8 +129,9 @@ const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, co
 /* Whether a new connection to @n fails because its inter-broker certificate has expired. Old connections
  * outlive that. */
 bool kafka_has_expired(struct kafka *k, const struct kafka_node *n);
-/* Whether this host's broker responds at its own inter-broker address, although no bootstrap server does. */
-bool kafka_listens_elsewhere(struct kafka *k);
+/* Whether this host's broker responds at an address of its own, although the bootstrap has failed with
+ * @error. */
+bool kafka_listens_elsewhere(struct kafka *k, int error);
 /* Logs a warning unless it repeats the last one. */
 void kafka_warn(struct kafka *k, const char *consequence);
 

@@ -185,7 +185,7 @@ static bool is_inter_broker_port(int32_t broker, uint16_t port)
         char address[HOST_PORT_SIZE], host[256];
         uint16_t own_port;
 
-        return listener_of_kafka(broker, address) && parse_host_port(address, host, &own_port) == 0 &&
+        return listener_of_kafka(broker, address) > 0 && parse_host_port(address, host, &own_port) == 0 &&
                own_port == port;
 }
 
@@ -213,30 +213,68 @@ bool kafka_has_expired(struct kafka *k, const struct kafka_node *n)
         return k->has_expired;
 }
 
-bool kafka_listens_elsewhere(struct kafka *k)
+static bool responds_at(struct kafka *k, const char *host, uint16_t port)
 {
         static const struct api_versions_request request;
         struct api_versions_response ignored;
-        char address[HOST_PORT_SIZE], host[256];
-        struct kpool_call call;
-        uint16_t port;
+        struct kpool_call call = call_at(host, port, KEY_API_VERSIONS, &request, &ignored);
 
-        if (!listener_of_kafka(k->request->broker, address) || parse_host_port(address, host, &port) < 0)
-                return false;
         if (port == k->addresses[0].port && strcmp(host, k->addresses[0].host) == 0)
                 return false;
-        call = call_at(host, port, KEY_API_VERSIONS, &request, &ignored);
         kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
-        kpool_close_idle(k->probe_pool);
         /* A broker that rejects the login, or the protocol, has responded too. */
-        if (call.result != 0 && call.result != -EKEYREJECTED && call.result != -ECONNRESET &&
-            call.result != -EBADMSG && call.result != -EMSGSIZE)
+        return call.result == 0 || call.result == -EKEYREJECTED || call.result == -ECONNRESET ||
+               call.result == -EBADMSG || call.result == -EMSGSIZE;
+}
+
+/* Finds a broker whose file no longer says where it listens. Its JVM may also listen as a controller, or for
+ * JMX, so only a response that offers Produce counts. A certificate may require the name @host. */
+static bool serves_on_a_socket(struct kafka *k, int64_t pid, const char *host, char ret[HOST_PORT_SIZE])
+{
+        static const struct api_versions_request request;
+        struct listener_socket sockets[LISTENER_SOCKETS_MAX];
+        struct api_versions_response responses[2 * LISTENER_SOCKETS_MAX];
+        struct kpool_call calls[2 * LISTENER_SOCKETS_MAX];
+        size_t n_sockets = listener_sockets(pid, sockets), n = 0;
+
+        for (const struct listener_socket *s = sockets; s < sockets + n_sockets; s++) {
+                calls[n] = call_at(s->host, s->port, KEY_API_VERSIONS, &request, &responses[n]);
+                n++;
+                if (strcmp(host, s->host) == 0)
+                        continue;
+                calls[n] = call_at(host, s->port, KEY_API_VERSIONS, &request, &responses[n]);
+                n++;
+        }
+        kpool_run(k->probe_pool, calls, n, k->timeout_ms, &k->arena);
+        for (size_t i = 0; i < n; i++) {
+                if (calls[i].result == 0 && versions_offer(&responses[i], KEY_PRODUCE)) {
+                        (void)snprintf(ret, HOST_PORT_SIZE, "port %d", calls[i].port);
+                        return true;
+                }
+        }
+        return false;
+}
+
+bool kafka_listens_elsewhere(struct kafka *k, int error)
+{
+        char address[HOST_PORT_SIZE], host[256];
+        int64_t pid = listener_of_kafka(k->request->broker, address);
+        uint16_t port;
+        bool found;
+
+        if (pid == 0 || parse_host_port(address, host, &port) < 0)
                 return false;
-        reason_format(&k->reply->why,
-                      "Kafka responds at %s, but not at bootstrap.servers: run stepdown protect, or correct "
-                      "that key",
-                      address);
-        return true;
+        found = responds_at(k, host, port);
+        /* A broker that is cut off still responds on the loopback address. */
+        if (!found && error == -ECONNREFUSED)
+                found = serves_on_a_socket(k, pid, host, address);
+        kpool_close_idle(k->probe_pool);
+        if (found)
+                reason_format(&k->reply->why,
+                              "Kafka responds at %s, but not at bootstrap.servers: run stepdown protect, or "
+                              "correct that key",
+                              address);
+        return found;
 }
 
 /* A broker describes only its own configuration. */

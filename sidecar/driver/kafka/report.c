@@ -224,7 +224,7 @@ int kafka_report_own(struct kafka *k)
 
         /* Stepdown's own address may be wrong on every host, so it must not pass for a dead broker. */
         if (r < 0 && r != -EKEYREJECTED && k->request->local_stop && r != DRIVER_EXPIRED &&
-            kafka_listens_elsewhere(k))
+            kafka_listens_elsewhere(k, r))
                 return -EDESTADDRREQ;
         /* An address that has never worked may simply be wrong. */
         if ((r == -EHOSTUNREACH || r == -ENETUNREACH) && k->has_connected)
