@@ -372,6 +372,7 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
         struct kafka_view *v = &k->round->view;
         bool seeks_local = k->next_address == 0 && k->request->broker < 0 && k->local_id < 0;
         struct kpool_call call;
+        struct reason rejection = {0};
         int r = -EHOSTUNREACH, first_error = r;
 
         for (int tried = 0; r < 0 && tried < k->n_addresses; tried++) {
@@ -382,9 +383,14 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
                         r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
                 if (k->next_address == 0)
                         first_error = has_met_expiry(k, &call) ? DRIVER_EXPIRED : r;
+                if (r == -EKEYREJECTED)
+                        rejection = k->reply->why;
                 if (r < 0)
                         k->next_address = (k->next_address + 1) % k->n_addresses;
         }
+        /* Another host's closed port must not hide a wrong password. */
+        if (r < 0 && rejection.text[0])
+                k->reply->why = rejection;
         /* The first address is the local broker's, and its error tells a dead broker from a failed login. */
         if (r < 0)
                 return first_error;
