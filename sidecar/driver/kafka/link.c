@@ -130,12 +130,18 @@ int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const v
         return run(k, &call);
 }
 
+/* Kafka lists no API for a client without a name. */
+static struct api_versions_request versions_request(void)
+{
+        return (struct api_versions_request){.client_software_name = wire_str("stepdown"),
+                                             .client_software_version = wire_str("1"),
+                                             .cluster_id = WIRE_NULL_STR,
+                                             .node_id = -1};
+}
+
 int kafka_ask_versions(struct kafka *k, const struct kafka_node *n, struct api_versions_response *ret)
 {
-        const struct api_versions_request req = {.client_software_name = wire_str("stepdown"),
-                                                 .client_software_version = wire_str("1"),
-                                                 .cluster_id = WIRE_NULL_STR,
-                                                 .node_id = -1};
+        const struct api_versions_request req = versions_request();
         int r = kafka_ask(k, n, KEY_API_VERSIONS, &req, ret);
 
         return r < 0 ? r : kafka_error(k, ret->error_code, "ApiVersions", "Describe", NULL);
@@ -231,7 +237,7 @@ static bool responds_at(struct kafka *k, const char *host, uint16_t port)
  * JMX, so only a response that offers Produce counts. A certificate may require the name @host. */
 static bool serves_on_a_socket(struct kafka *k, int64_t pid, const char *host, char ret[HOST_PORT_SIZE])
 {
-        static const struct api_versions_request request;
+        const struct api_versions_request request = versions_request();
         struct listener_socket sockets[LISTENER_SOCKETS_MAX];
         struct api_versions_response responses[2 * LISTENER_SOCKETS_MAX];
         struct kpool_call calls[2 * LISTENER_SOCKETS_MAX];
