@@ -10,9 +10,9 @@
 struct kpool;
 
 struct kpool_call {
+        const struct wire_api *api;
         const char *host;
         uint16_t port;
-        const struct wire_api *api;
         int16_t min_version, max_version;
         bool skips_negotiation; /* send max_version, for an API that the broker does not advertise */
         const void *body;
