@@ -45,6 +45,7 @@ sidecar_lib = static_library('sidecar', files(
         'driver/kafka/monitoring.c',
         'driver/kafka/orders.c',
         'driver/kafka/orders_core.c',
+        'driver/kafka/own_broker.c',
         'driver/kafka/pace_core.c',
         'driver/kafka/reply.c',
         'driver/kafka/report.c',

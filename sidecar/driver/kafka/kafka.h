@@ -112,6 +112,10 @@ int kafka_parse_bootstrap(struct kafka *k, const char *list) must_check;
 int kafka_error(struct kafka *k, int16_t code, const char *request, const char *operation, const char *topic);
 struct kpool_call kafka_call(const struct kafka *k, const struct kafka_node *to, int16_t key,
                              const void *body, void *response);
+struct kpool_call kafka_call_at(const char *host, uint16_t port, int16_t key, const void *body,
+                                void *response);
+/* It names the client, without which Kafka lists no API. */
+struct api_versions_request kafka_versions_request(void);
 /* The result of a call that has run, with its reason. */
 int kafka_result(struct kafka *k, const struct kpool_call *call) must_check;
 int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const void *body, void *response)
@@ -126,14 +130,19 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret) must_check;
 /* A setting of the broker @n, which describes it from memory. NULL if it has none, or the optional ACL
  * DescribeConfigs on the cluster is missing. */
 const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, const char *name);
+/* Logs a warning unless it repeats the last one. */
+void kafka_warn(struct kafka *k, const char *consequence);
+
+/* --- own_broker.c: why this host's broker is out of reach --- */
+
+/* Whether @call has failed because the broker's inter-broker certificate has expired. */
+bool kafka_met_expiry(const struct kafka *k, const struct kpool_call *call);
 /* Whether a new connection to @n fails because its inter-broker certificate has expired. Old connections
  * outlive that. */
 bool kafka_has_expired(struct kafka *k, const struct kafka_node *n);
 /* Whether this host's broker responds at an address of its own, although the bootstrap has failed with
  * @error. */
 bool kafka_listens_elsewhere(struct kafka *k, int error);
-/* Logs a warning unless it repeats the last one. */
-void kafka_warn(struct kafka *k, const char *consequence);
 
 /* --- blocking.c: requests that can occupy one of a broker's request threads indefinitely --- */
 

@@ -2,17 +2,12 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "base/parse.h"
 #include "base/slog.h"
-#include "client/login.h"
 #include "driver/kafka/kafka.h"
-#include "host/listener.h"
 #include "wire/api_versions.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
-
-#define PROBE_MS 5000
 
 /* A minimum is the first version with a guarantee that the driver relies on. */
 static const struct {
@@ -75,8 +70,8 @@ void kafka_warn(struct kafka *k, const char *consequence)
         k->warned = k->reply->why;
 }
 
-static struct kpool_call call_at(const char *host, uint16_t port, int16_t key, const void *body,
-                                 void *response)
+struct kpool_call kafka_call_at(const char *host, uint16_t port, int16_t key, const void *body,
+                                void *response)
 {
         struct kpool_call call = {.host = host, .port = port, .body = body, .response = response};
 
@@ -95,8 +90,8 @@ struct kpool_call kafka_call(const struct kafka *k, const struct kafka_node *to,
                              const void *body, void *response)
 {
         if (to->id == k->local_id)
-                return call_at(k->addresses[0].host, k->addresses[0].port, key, body, response);
-        return call_at(to->host, to->port, key, body, response);
+                return kafka_call_at(k->addresses[0].host, k->addresses[0].port, key, body, response);
+        return kafka_call_at(to->host, to->port, key, body, response);
 }
 
 int kafka_result(struct kafka *k, const struct kpool_call *call)
@@ -130,8 +125,7 @@ int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const v
         return run(k, &call);
 }
 
-/* Kafka lists no API for a client without a name. */
-static struct api_versions_request versions_request(void)
+struct api_versions_request kafka_versions_request(void)
 {
         return (struct api_versions_request){.client_software_name = wire_str("stepdown"),
                                              .client_software_version = wire_str("1"),
@@ -141,7 +135,7 @@ static struct api_versions_request versions_request(void)
 
 int kafka_ask_versions(struct kafka *k, const struct kafka_node *n, struct api_versions_response *ret)
 {
-        const struct api_versions_request req = versions_request();
+        const struct api_versions_request req = kafka_versions_request();
         int r = kafka_ask(k, n, KEY_API_VERSIONS, &req, ret);
 
         return r < 0 ? r : kafka_error(k, ret->error_code, "ApiVersions", "Describe", NULL);
@@ -184,105 +178,6 @@ const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, co
         return value.len > 0 ? arena_strndup(&k->arena, value.data, (size_t)value.len) : NULL;
 }
 
-/* Only on that listener does an expired certificate keep a restarted broker from rejoining its peers. Another
- * one may be Stepdown's alone. */
-static bool is_inter_broker_port(int32_t broker, uint16_t port)
-{
-        char address[HOST_PORT_SIZE], host[256];
-        uint16_t own_port;
-
-        return listener_of_kafka(broker, address) > 0 && parse_host_port(address, host, &own_port) == 0 &&
-               own_port == port;
-}
-
-static bool has_met_expiry(const struct kafka *k, const struct kpool_call *call)
-{
-        if (call->result != -EKEYREJECTED || !kclient_peer_has_expired())
-                return false;
-        return k->request->op == DRIVER_OWN_STATUS && k->request->local_stop &&
-               is_inter_broker_port(k->request->broker, call->port);
-}
-
-bool kafka_has_expired(struct kafka *k, const struct kafka_node *n)
-{
-        static const struct api_versions_request request;
-        struct api_versions_response ignored;
-        struct kpool_call call = kafka_call(k, n, KEY_API_VERSIONS, &request, &ignored);
-
-        if (!login_is_needed() || clock_mono_ms() < k->probe_after_ms)
-                return k->has_expired;
-        kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
-        k->has_expired = has_met_expiry(k, &call);
-        k->probe_after_ms = k->has_expired ? 0 : clock_mono_ms() + PROBE_MS;
-        kpool_close_idle(k->probe_pool);
-        (void)!kafka_result(k, &call); /* sets the message */
-        return k->has_expired;
-}
-
-static bool responds_at(struct kafka *k, const char *host, uint16_t port)
-{
-        static const struct api_versions_request request;
-        struct api_versions_response ignored;
-        struct kpool_call call = call_at(host, port, KEY_API_VERSIONS, &request, &ignored);
-
-        if (port == k->addresses[0].port && strcmp(host, k->addresses[0].host) == 0)
-                return false;
-        kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
-        /* A broker that rejects the login, or the protocol, has responded too. */
-        return call.result == 0 || call.result == -EKEYREJECTED || call.result == -ECONNRESET ||
-               call.result == -EBADMSG || call.result == -EMSGSIZE;
-}
-
-/* Finds a broker whose file no longer says where it listens. Its JVM may also listen as a controller, or for
- * JMX, so only a response that offers Produce counts. A certificate may require the name @host. */
-static bool serves_on_a_socket(struct kafka *k, int64_t pid, const char *host, char ret[HOST_PORT_SIZE])
-{
-        const struct api_versions_request request = versions_request();
-        struct listener_socket sockets[LISTENER_SOCKETS_MAX];
-        struct api_versions_response responses[2 * LISTENER_SOCKETS_MAX];
-        struct kpool_call calls[2 * LISTENER_SOCKETS_MAX];
-        size_t n_sockets = listener_sockets(pid, sockets), n = 0;
-
-        for (const struct listener_socket *s = sockets; s < sockets + n_sockets; s++) {
-                calls[n] = call_at(s->host, s->port, KEY_API_VERSIONS, &request, &responses[n]);
-                n++;
-                if (strcmp(host, s->host) == 0)
-                        continue;
-                calls[n] = call_at(host, s->port, KEY_API_VERSIONS, &request, &responses[n]);
-                n++;
-        }
-        kpool_run(k->probe_pool, calls, n, k->timeout_ms, &k->arena);
-        for (size_t i = 0; i < n; i++) {
-                if (calls[i].result == 0 && versions_offer(&responses[i], KEY_PRODUCE)) {
-                        (void)snprintf(ret, HOST_PORT_SIZE, "port %d", calls[i].port);
-                        return true;
-                }
-        }
-        return false;
-}
-
-bool kafka_listens_elsewhere(struct kafka *k, int error)
-{
-        char address[HOST_PORT_SIZE], host[256];
-        int64_t pid = listener_of_kafka(k->request->broker, address);
-        uint16_t port;
-        bool found;
-
-        if (pid == 0 || parse_host_port(address, host, &port) < 0)
-                return false;
-        found = responds_at(k, host, port);
-        /* A broker that is cut off still responds on the loopback address. */
-        if (!found && error == -ECONNREFUSED)
-                found = serves_on_a_socket(k, pid, host, address);
-        kpool_close_idle(k->probe_pool);
-        if (found)
-                reason_format(&k->reply->why,
-                              "Kafka responds at %s, but not at bootstrap.servers: run stepdown protect, or "
-                              "correct that key",
-                              address);
-        return found;
-}
-
 /* A broker describes only its own configuration. */
 static int probe_local_id(struct kafka *k)
 {
@@ -291,7 +186,7 @@ static int probe_local_id(struct kafka *k)
         struct describe_configs_request req = {.resources = {resources, v->n_nodes}};
         struct describe_configs_response res;
         struct kpool_call call =
-                call_at(k->addresses[0].host, k->addresses[0].port, KEY_DESCRIBE_CONFIGS, &req, &res);
+                kafka_call_at(k->addresses[0].host, k->addresses[0].port, KEY_DESCRIBE_CONFIGS, &req, &res);
         struct wire_str key = wire_str("broker.id");
         char names[KAFKA_NODES_MAX][12];
         int r;
@@ -346,14 +241,14 @@ static void find_local_id_by_advertised_name(struct kafka *k)
         struct kpool_call *calls = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*calls));
         struct api_versions_response *responses = arena_alloc(&k->arena, KAFKA_NODES_MAX, sizeof(*responses));
         const struct kafka_node *asked[KAFKA_NODES_MAX], *found = NULL;
-        static const struct api_versions_request request;
+        const struct api_versions_request request = kafka_versions_request();
         size_t n = 0, n_local = 0;
 
         for (const struct kafka_node *node = v->nodes; calls && responses && node < v->nodes + v->n_nodes;
              node++) {
                 if (!node->registered || node->port != k->addresses[0].port)
                         continue;
-                calls[n] = call_at(node->host, node->port, KEY_API_VERSIONS, &request, &responses[n]);
+                calls[n] = kafka_call_at(node->host, node->port, KEY_API_VERSIONS, &request, &responses[n]);
                 asked[n++] = node;
         }
         if (n > 0)
@@ -382,13 +277,13 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
         int r = -EHOSTUNREACH, first_error = r;
 
         for (int tried = 0; r < 0 && tried < k->n_addresses; tried++) {
-                call = call_at(k->addresses[k->next_address].host, k->addresses[k->next_address].port,
-                               KEY_METADATA, &req, ret);
+                call = kafka_call_at(k->addresses[k->next_address].host, k->addresses[k->next_address].port,
+                                     KEY_METADATA, &req, ret);
                 r = run(k, &call);
                 if (r == 0 && ret->brokers.n == 0)
                         r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
                 if (k->next_address == 0)
-                        first_error = has_met_expiry(k, &call) ? DRIVER_EXPIRED : r;
+                        first_error = kafka_met_expiry(k, &call) ? DRIVER_EXPIRED : r;
                 if (r == -EKEYREJECTED)
                         rejection = k->reply->why;
                 if (r < 0)
