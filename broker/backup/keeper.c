@@ -45,8 +45,8 @@ struct keeper {
                 bool watched;
         } feeds[ARRAY_SIZE(feed_paths)];
         struct backup last;
-        char writer[UUID_TEXT_SIZE]; /* of this process's steps in the lineage */
-        bool has_started;            /* the broker may remember epochs that a restored ZooKeeper lacks */
+        char writer[LINEAGE_WRITER_SIZE]; /* of this process's steps in the lineage */
+        bool has_started;                 /* the broker may remember epochs that a restored ZooKeeper lacks */
         bool failing;
         int64_t pause_until_ms;
         struct file_writer **writers;
@@ -479,7 +479,7 @@ int keeper_new(const struct keeper_options *o, struct backup *last, struct keepe
         for (size_t i = 0; i < ARRAY_SIZE(k->feeds); i++)
                 k->feeds[i] = (struct feed){.keeper = k, .path = feed_paths[i]};
         r = uuid_random(&writer) ?: add_writers(k);
-        uuid_format(&writer, k->writer);
+        lineage_name_writer(o->broker_id, &writer, k->writer);
         if (r == 0)
                 r = zk_admin_attach(o->zk, &k->admin);
         if (r == 0)

@@ -2,10 +2,19 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <inttypes.h>
 
 #include "base/json_get.h"
 
 #define NUMBER_MAX (INT64_MAX / 2)
+
+void lineage_name_writer(int32_t broker, const struct uuid *random, char ret[LINEAGE_WRITER_SIZE])
+{
+        char text[UUID_TEXT_SIZE];
+
+        uuid_format(random, text);
+        (void)snprintf(ret, LINEAGE_WRITER_SIZE, "%" PRId32 ":%.11s", broker, text);
+}
 
 void lineage_done(struct lineage *l)
 {
@@ -66,6 +75,22 @@ struct lineage lineage_from_json(const json_t *o)
 bool lineage_includes(const struct lineage *l, const struct lineage_step *step)
 {
         return step->number > 0 && json_get_int(l->writers, step->writer, 0) >= step->number;
+}
+
+bool lineage_has_own_step(const struct lineage *l, int32_t broker, const struct lineage *other)
+{
+        char prefix[LINEAGE_WRITER_SIZE];
+        const size_t len = (size_t)snprintf(prefix, sizeof(prefix), "%" PRId32 ":", broker);
+        const char *writer;
+        json_t *number;
+
+        json_object_foreach(l->writers, writer, number)
+        {
+                if (strncmp(writer, prefix, len) == 0 &&
+                    json_get_int(other->writers, writer, 0) < json_integer_value(number))
+                        return true;
+        }
+        return false;
 }
 
 bool lineage_records(const struct lineage *l, int64_t digest)

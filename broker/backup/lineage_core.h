@@ -6,7 +6,8 @@
  *
  * Steps are numbered in order. Their *writer* is a random ID of one process, which exits when ZooKeeper goes
  * back in time, so the steps of a writer lie on one branch. The last step of each writer thus describes the
- * ancestry completely. Only the latest LINEAGE_MAX_WRITERS are kept: older steps count as not included. */
+ * ancestry completely. Only the latest LINEAGE_MAX_WRITERS are kept: older steps count as not included.
+ * A broker's writer begins with the broker's ID and a colon. */
 #pragma once
 
 #include <jansson.h>
@@ -29,6 +30,8 @@ struct lineage {
         int64_t digest;             /* of that content */
 };
 
+void lineage_name_writer(int32_t broker, const struct uuid *random, char ret[LINEAGE_WRITER_SIZE]);
+
 void lineage_done(struct lineage *l);
 void lineage_assign(struct lineage *to, const struct lineage *from);
 /* NULL if it is unknown, or without memory. */
@@ -38,6 +41,8 @@ struct lineage lineage_from_json(const json_t *o);
 
 /* Whether @step is known to be an ancestor of @l's head, or that head. */
 bool lineage_includes(const struct lineage *l, const struct lineage_step *step);
+/* Whether @broker has made a step in @l that @other is not known to include. */
+bool lineage_has_own_step(const struct lineage *l, int32_t broker, const struct lineage *other);
 /* Whether @digest is that of the content which @l has recorded. */
 bool lineage_records(const struct lineage *l, int64_t digest);
 

@@ -243,7 +243,7 @@ class Branches(LossCase):
         self.configure_topic({"retention.ms": ms, "min.insync.replicas": "2"})
         self.await_backups(lambda znodes: ms in znodes[f"/config/topics/{self.topic}"])
 
-    def start_broker_3_on_a_restore(self):
+    def start_broker_3_on_a_restore(self, changes=True):
         self.await_backups()
         for broker in (1, 2):
             self.cluster[broker].stop()
@@ -251,7 +251,8 @@ class Branches(LossCase):
         self.cluster[3].stop()
         self.back_up_zookeeper()
         self.start(2, 1)
-        self.set_retention("987654321")
+        if changes:
+            self.set_retention("987654321")
         self.write()
         self.stop_all()
         self.lose_zookeeper()
@@ -271,6 +272,23 @@ class Branches(LossCase):
         self.assertEqual(self.recover("--execute")["changes"], {f"/config/topics/{self.topic}": "update"})
         self.restart_and_compare()
         self.assertEqual(self.retention(), "987654321")
+
+    def test_it_does_not_win_if_its_directory_is_left_out(self):
+        self.start_broker_3_on_a_restore()
+        self.kcat("-P", "-X", "acks=1", text="uncommitted\n" * 200)
+        self.recover("--execute", dirs=[self.data(1), self.data(2)])
+        self.assertEqual(sorted(self.znode(f"/brokers/topics/{self.topic}/partitions/0/state")["isr"]), [1, 2])
+        self.restart_and_compare()
+
+    def test_a_reassignment_to_it_deletes_no_records_without_a_choice(self):
+        self.start_broker_3_on_a_restore(changes=False)
+        plan = [{"topic": self.topic, "partition": 0, "replicas": [3]}]
+        (self.dir / "plan.json").write_text(json.dumps({"partitions": plan}))
+        self.cli("reassign", "--reassignment-json-file", self.dir / "plan.json", "--execute")
+        self.wait_state(replicas=[3])
+        self.assertIn("diverged", self.recover("--execute", status=1)["message"])
+        self.recover("--execute", "--from-broker", "1")
+        self.restart_and_compare()
 
     def test_the_operator_chooses_between_changes_and_the_other_backup_is_kept(self):
         self.start_broker_3_on_a_restore()

@@ -104,8 +104,13 @@ static enum side side_of(const struct source *s, int32_t broker)
 {
         const struct broker_backup *b = find(s->in, broker);
 
-        if (!b || !s->has_branch)
+        if (!s->has_branch)
                 return SIDE_UNKNOWN;
+        /* ZooKeeper shows who has started on it, also without that broker's directories. */
+        if (!b)
+                return lineage_has_own_step(&s->in->present->lineage, broker, &s->lost->backup.lineage)
+                               ? SIDE_BRANCH
+                               : SIDE_UNKNOWN;
         return b->standing == ZOOKEEPER_BEHIND && !ran_apart(s->lost, b) ? SIDE_LOST : SIDE_BRANCH;
 }
 
@@ -138,20 +143,41 @@ static bool any_lost_broker(const struct source *s, const struct znode_state *ol
 
 static bool has_side(const struct source *s, const struct znode_assignment *a, enum side side)
 {
-        for (size_t i = 0; i < a->n_replicas; i++)
+        for (size_t i = 0; a && i < a->n_replicas; i++)
                 if (side_of(s, a->replicas[i]) == side)
+                        return true;
+        return false;
+}
+
+static bool involves_side(const struct source *s, const struct source_partition *p, enum side side)
+{
+        return has_side(s, p->planned, side) || has_side(s, p->lost, side) || has_side(s, p->present, side);
+}
+
+/* The branch has reassigned the partition without the records of the lost history. The replica that the plan
+ * deletes may be the only one that has them. */
+static bool drops_lost_replica(const struct source *s, const struct source_partition *p)
+{
+        for (size_t i = 0; p->lost && i < p->lost->n_replicas; i++)
+                if (side_of(s, p->lost->replicas[i]) != SIDE_BRANCH &&
+                    !ids_contain(p->planned->replicas, (int64_t)p->planned->n_replicas, p->lost->replicas[i]))
                         return true;
         return false;
 }
 
 enum selection { SELECT_ALL, SELECT_LOST, SELECT_LOST_AND_ELIGIBLE, SELECT_BRANCH, SELECT_CONTESTED };
 
-static enum selection select_side(const struct source *s, const struct znode_assignment *a,
-                                  const struct znode_state *old)
+static enum selection select_side(const struct source *s, const struct source_partition *p)
 {
-        /* Within one history, the controller's comparison of epochs holds. */
-        if (!has_side(s, a, SIDE_LOST) || !has_side(s, a, SIDE_BRANCH))
+        const struct znode_state *old = p->old;
+
+        /* Within one history, the controller's comparison of epochs holds. A broker whose side is unknown may
+         * belong to the lost one, unless only the branch has the partition. */
+        if (!involves_side(s, p, SIDE_BRANCH) ||
+            !(involves_side(s, p, SIDE_LOST) || has_side(s, p->lost, SIDE_UNKNOWN)))
                 return SELECT_ALL;
+        if (s->in->choice == NO_CHOICE && drops_lost_replica(s, p))
+                return SELECT_CONTESTED;
         /* Nothing is committed without an eligible replica. If the branch still counts on one that has never
          * run there, it has committed nothing, and that replica has the records of the common past. */
         if (!old || any_lost_broker(s, old, was_in_sync))
@@ -175,17 +201,28 @@ static bool is_selected(enum selection selection, enum side side, bool eligible)
         return selection == SELECT_BRANCH || (selection == SELECT_LOST_AND_ELIGIBLE && eligible);
 }
 
-bool source_select_replicas(const struct source *s, const struct znode_assignment *a,
-                            const struct znode_state *old, struct znode_state *ret)
+static void fill_isr(const struct source *s, const struct source_partition *p, enum selection selection,
+                     struct znode_state *ret)
 {
-        const enum selection selection = select_side(s, a, old);
+        const struct znode_assignment *a = p->planned;
 
-        if (selection == SELECT_CONTESTED)
-                return false;
         ret->n_isr = 0;
         for (size_t i = 0; i < MIN(a->n_replicas, (size_t)ZNODE_MAX_REPLICAS); i++)
                 if (is_selected(selection, side_of(s, a->replicas[i]),
-                                old && is_eligible(old, a->replicas[i])))
+                                p->old && is_eligible(p->old, a->replicas[i])))
                         ret->isr[ret->n_isr++] = a->replicas[i];
+}
+
+bool source_select_replicas(const struct source *s, const struct source_partition *p, struct znode_state *ret)
+{
+        const enum selection selection = select_side(s, p);
+
+        if (selection == SELECT_CONTESTED)
+                return false;
+        fill_isr(s, p, selection, ret);
+        /* The selected side has no planned replica, and a partition without an ISR would never get a leader.
+         */
+        if (ret->n_isr == 0)
+                fill_isr(s, p, SELECT_ALL, ret);
         return true;
 }

@@ -41,8 +41,14 @@ struct source {
 /* -ENOENT: the chosen broker has no backup. */
 int source_choose(const struct source_input *in, struct source *ret) must_check;
 
-/* Fills in the ISR of *@ret with the replicas of @a that the controller must compare. @old: the partition's
- * state in ZooKeeper, or NULL. Returns false if both histories may have committed records, and none was
- * chosen. */
-bool source_select_replicas(const struct source *s, const struct znode_assignment *a,
-                            const struct znode_state *old, struct znode_state *ret);
+/* One partition. Either history may have reassigned it, so `planned` does not show who has its records. */
+struct source_partition {
+        const struct znode_assignment *planned;
+        const struct znode_assignment *lost, *present; /* in the lost history and in ZooKeeper, or NULL */
+        const struct znode_state *old;                 /* in ZooKeeper, or NULL */
+};
+
+/* Fills in the ISR of *@ret with the planned replicas that the controller must compare. Returns false if both
+ * histories may have committed records, and none was chosen. */
+bool source_select_replicas(const struct source *s, const struct source_partition *p,
+                            struct znode_state *ret);

@@ -68,22 +68,32 @@ static int32_t choose(void)
 
 static void broker_3_starts_on_the_restore(void)
 {
-        start(&zookeeper, "three");
+        start(&zookeeper, "3:three");
         copy(&brokers[2].backup, &zookeeper);
 }
 
 /* The replicas as decimal digits; 0: the operator must choose. */
-static int compared(const struct znode_state *old)
+static int selected(const struct source_partition *p)
 {
-        const struct znode_assignment a = {.replicas = (int32_t[]){3, 1, 2, 4}, .n_replicas = 4};
         struct znode_state state;
         int digits = 0;
 
-        if (!source_select_replicas(&source, &a, old, &state))
+        if (!source_select_replicas(&source, p, &state))
                 return 0;
         for (size_t i = 0; i < state.n_isr; i++)
                 digits = digits * 10 + state.isr[i];
         return digits;
+}
+
+#define ASSIGNMENT(...)                                                                                      \
+        (&(struct znode_assignment){.replicas = (int32_t[]){__VA_ARGS__},                                    \
+                                    .n_replicas = sizeof((int32_t[]){__VA_ARGS__}) / sizeof(int32_t)})
+
+static int compared(const struct znode_state *old)
+{
+        const struct znode_assignment *a = ASSIGNMENT(3, 1, 2, 4);
+
+        return selected(&(struct source_partition){a, a, a, old});
 }
 
 static void the_descendant_wins_whatever_the_dates(void **state)
@@ -178,6 +188,38 @@ static void a_branch_that_may_have_committed_needs_a_choice(void **state)
         assert_int_equal(compared(&old), 34);
 }
 
+static void a_reassignment_hides_neither_history(void **state)
+{
+        struct znode_state old = {.leader = 3, .n_isr = 1, .isr = {3}};
+        const struct znode_assignment *lost = ASSIGNMENT(1, 2), *branch = ASSIGNMENT(3),
+                                      *both = ASSIGNMENT(2, 3);
+
+        (void)state;
+        broker_3_starts_on_the_restore();
+        assert_int_equal(choose(), 1);
+        assert_int_equal(selected(&(struct source_partition){lost, lost, branch, &old}), 0);
+        assert_int_equal(selected(&(struct source_partition){branch, both, branch, &old}), 0);
+        assert_int_equal(selected(&(struct source_partition){branch, NULL, branch, &old}), 3);
+        old.eligibility = (struct znode_eligibility){.n = 1, .replicas = {{2, 9}}};
+        assert_int_equal(selected(&(struct source_partition){lost, lost, both, &old}), 12);
+        assert_int_equal(selected(&(struct source_partition){both, ASSIGNMENT(1, 2, 3), both, &old}), 0);
+}
+
+static void a_broker_that_was_left_out_hides_neither_history(void **state)
+{
+        const struct znode_state old = {
+                .leader = 3, .n_isr = 1, .isr = {3}, .eligibility = {.n = 1, .replicas = {{2, 9}}}};
+        const struct znode_assignment *a = ASSIGNMENT(3, 4);
+
+        (void)state;
+        broker_3_starts_on_the_restore();
+        in.n_backups = 2;
+        assert_int_equal(choose(), 1);
+        assert_int_equal(compared(&old), 124);
+        assert_int_equal(selected(&(struct source_partition){a, a, a, &(struct znode_state){.leader = 3}}),
+                         0);
+}
+
 static void a_recovery_covers_only_the_backups_that_it_includes(void **state)
 {
         cleanup_with(backup_marks_done) struct backup_marks marks = {0};
@@ -249,6 +291,8 @@ int main(void)
                 TEST(backups_without_a_lineage_are_ordered_only_by_equality),
                 TEST(a_branch_that_committed_nothing_is_not_compared),
                 TEST(a_branch_that_may_have_committed_needs_a_choice),
+                TEST(a_reassignment_hides_neither_history),
+                TEST(a_broker_that_was_left_out_hides_neither_history),
                 TEST(a_recovery_covers_only_the_backups_that_it_includes),
                 TEST(a_lineage_forgets_old_starts_but_not_its_content),
                 TEST(a_directory_is_a_leftover_only_if_it_was_once_assigned),
