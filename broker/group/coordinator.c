@@ -9,6 +9,7 @@
 #include "group/group_metrics.h"
 #include "group/host.h"
 #include "replica/metadata_cache.h"
+#include "replica/replica_manager.h"
 #include "wire/internal_topics.h"
 #include "wire/list_groups.h"
 
@@ -200,7 +201,10 @@ static void on_marker_done(struct group_request *r)
         bool final = m->error == KAFKA_NONE || m->error == KAFKA_INVALID_PRODUCER_EPOCH ||
                      m->error == KAFKA_TRANSACTION_COORDINATOR_FENCED;
 
-        m->write->done(m->write, final ? m->error : KAFKA_NOT_LEADER_OR_FOLLOWER);
+        if (m->error == KAFKA_NONE && !m->write->marker.commit)
+                replica_manager_sync_marker(r->coordinator->hosts.replicas, m->write);
+        else
+                m->write->done(m->write, final ? m->error : KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
 static void on_marker(void *userdata)

@@ -65,6 +65,7 @@ void partition_set_role(struct partition *p, enum replica_role role)
         partition_changed(p);
         if (role == REPLICA_LEADER && old != REPLICA_LEADER) {
                 p->term++;
+                p->term_start_offset = partition_log_end_offset(p->log);
                 note_refusal(p, KAFKA_NOT_LEADER_OR_FOLLOWER); /* by us or the leader before */
                 transfer_begin_term(&p->transfer, partition_log_end_offset(p->log));
                 partition_log_limit_purge(p->log);

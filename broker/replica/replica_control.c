@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "wire/error.h"
+#include "wire/internal_topics.h"
 #include "wire/leader_and_isr.h"
 #include "wire/stop_replica.h"
 #include "wire/update_metadata.h"
@@ -543,6 +544,8 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
         for (int32_t i = 0; i < req->topic_states.n; i++) {
                 const struct update_metadata_request_topic_state *t = &req->topic_states.items[i];
 
+                if (wire_str_equal(t->topic_name, TRANSACTIONS_TOPIC))
+                        atomic_fetch_add(&m->coordinator_changes, 1);
                 for (int32_t j = 0; j < t->partition_states.n; j++) {
                         say_metadata(m, req, t->topic_name, &t->partition_states.items[j]);
                         drop_stray(m, t, &t->partition_states.items[j]);

@@ -85,6 +85,8 @@ struct replica_manager {
         struct loop_task flush_task;
         atomic_bool any_flushes; /* some topic asks for them */
 
+        _Atomic uint32_t coordinator_changes; /* updates that have named a partition of __transaction_state */
+
         pthread_mutex_t isr_lock; /* the ISR queues: partitions (a reference each) with a proposal to send */
         struct list isr_ready, isr_delayed;
         bool isr_task_posted;

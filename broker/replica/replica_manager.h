@@ -217,6 +217,8 @@ bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic,
                                const struct record_batch *b, struct txn_guard *ret);
 /* Not for internal topics. @w lives until its callback. */
 void replica_manager_write_marker(struct replica_manager *m, struct marker_write *w);
+/* Completes @w, an abort that a coordinator has appended to its internal log, when that log is on disk. */
+void replica_manager_sync_marker(struct replica_manager *m, struct marker_write *w);
 /* Passes @fn the marker that would abort each open transaction of the led partitions, under the partition's
  * lock. */
 void replica_manager_each_open_txn(struct replica_manager *m,

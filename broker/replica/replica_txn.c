@@ -22,9 +22,21 @@ static bool is_suspect(const struct partition *p, const struct record_batch *b)
 {
         struct producer_summary known;
 
-        return is_open(p, b) &&
-               producer_state_find(partition_log_producers(p->log), b->producer_id, &known) &&
-               known.txn_first_offset < p->suspect_end_offset;
+        if (!is_open(p, b) || !producer_state_find(partition_log_producers(p->log), b->producer_id, &known))
+                return false;
+        /* An earlier leader may be a Kafka that verifies nothing. The coordinator would then mistake the
+         * second write for an adoption, and fence a sound producer. */
+        return known.txn_first_offset < p->suspect_end_offset ||
+               (known.txn_first_offset >= p->term_start_offset &&
+                known.txn_first_offset < p->coordinator_change_offset);
+}
+
+/* Every transactional write takes a guard first, so no transaction has begun here since the change. */
+static void note_coordinator_changes(struct partition *p, uint32_t changes)
+{
+        if (p->coordinator_changes != changes)
+                p->coordinator_change_offset = partition_log_end_offset(p->log);
+        p->coordinator_changes = changes;
 }
 
 bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic, int32_t partition,
@@ -36,6 +48,8 @@ bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic,
         if (!p)
                 return false;
         pthread_mutex_lock(&p->lock);
+        if (p->role == REPLICA_LEADER)
+                note_coordinator_changes(p, atomic_load(&m->coordinator_changes));
         if (p->role == REPLICA_LEADER && is_open(p, b) && !is_suspect(p, b))
                 ret->error = KAFKA_INVALID_TXN_STATE;
         else if (p->role == REPLICA_LEADER)
@@ -91,6 +105,22 @@ struct marker_op {
         bool pending;
 };
 
+/* The producer begins its next transaction when the abort is complete. If a power cut then took the marker,
+ * that transaction would commit the aborted records. The leader's copy is enough, because the most complete
+ * log leads after a power cut. */
+static bool awaits_sync(const struct marker_op *op)
+{
+        struct partition *p = op->p;
+        bool waits;
+
+        if (op->write->marker.commit || op->append.error != KAFKA_NONE)
+                return false;
+        pthread_mutex_lock(&p->lock);
+        waits = !p->log || partition_log_recovery_point(p->log) < op->append.required_offset;
+        pthread_mutex_unlock(&p->lock);
+        return waits;
+}
+
 static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key *hint)
 {
         struct marker_op *op = container_of(base, struct marker_op, base);
@@ -98,7 +128,8 @@ static bool op_is_satisfied(struct delayed_op *base, const struct purgatory_key 
         (void)hint;
         if (op->pending)
                 op->pending = !partition_ack_state(op->p, op->append.term, op->append.required_offset,
-                                                   &op->append.error);
+                                                   &op->append.error) ||
+                              awaits_sync(op);
         return !op->pending;
 }
 
@@ -121,6 +152,7 @@ static void op_free(struct delayed_op *base)
 static const struct delayed_op_ops marker_ops = {
         .is_satisfied = op_is_satisfied, .complete = op_complete, .free = op_free, .max_waits = MAX_WAITS};
 
+/* @batch: NULL if the marker is in the log already. */
 static void append_marker(struct replica_manager *m, struct marker_op *op, struct buf *batch)
 {
         struct partition_effects effects = {0};
@@ -130,19 +162,22 @@ static void append_marker(struct replica_manager *m, struct marker_op *op, struc
         pthread_mutex_lock(&p->lock);
         op->append.term = p->term;
         op->append.error = partition_write_error(p, lease, -1);
-        if (op->append.error == KAFKA_NONE)
+        if (op->append.error == KAFKA_NONE && batch)
                 op->append.error = partition_marker_error(p, op->write);
-        if (op->append.error == KAFKA_NONE) {
+        if (op->append.error == KAFKA_NONE && batch) {
                 p->leader.may_commit = lease;
                 partition_append_locked(p, partition_log_append_coordinator, batch->data, batch->len,
                                         &op->append, &effects);
+        } else if (op->append.error == KAFKA_NONE) {
+                op->append.required_offset = partition_log_end_offset(p->log);
         }
         pthread_mutex_unlock(&p->lock);
         op->pending = op->append.error == KAFKA_NONE;
+        effects.flush |= op->pending && !op->write->marker.commit;
         replica_perform(m, p, &effects);
 }
 
-void replica_manager_write_marker(struct replica_manager *m, struct marker_write *w)
+static void start_marker(struct replica_manager *m, struct marker_write *w, bool appends)
 {
         cleanup_with(partition_unrefp) struct partition *p = replica_find(m, w->topic, w->partition);
         cleanup_with(buf_donep) struct buf batch = {0};
@@ -154,7 +189,7 @@ void replica_manager_write_marker(struct replica_manager *m, struct marker_write
                 return;
         }
         op = calloc(1, sizeof(*op));
-        if (!op || txn_marker_build(&w->marker, clock_real_ms(), &batch) < 0 ||
+        if (!op || (appends && txn_marker_build(&w->marker, clock_real_ms(), &batch) < 0) ||
             delayed_op_init(&op->base, &marker_ops) < 0) {
                 free(op);
                 w->done(w, KAFKA_REQUEST_TIMED_OUT); /* coordinators retry that */
@@ -163,8 +198,18 @@ void replica_manager_write_marker(struct replica_manager *m, struct marker_write
         op->p = TAKE_PTR(p);
         op->write = w;
         op->wait.key = &op->p->produce_key;
-        append_marker(m, op, &batch);
+        append_marker(m, op, appends ? &batch : NULL);
         purgatory_try_or_wait(m->produce, &op->base, &op->wait, 1, MARKER_TIMEOUT_MS);
+}
+
+void replica_manager_write_marker(struct replica_manager *m, struct marker_write *w)
+{
+        start_marker(m, w, true);
+}
+
+void replica_manager_sync_marker(struct replica_manager *m, struct marker_write *w)
+{
+        start_marker(m, w, false);
 }
 
 struct open_txn_walk {

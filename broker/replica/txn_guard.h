@@ -5,7 +5,8 @@
  *
  * A transaction that was open when the broker crashed, or at an unclean election, is *suspect*: the log may
  * have lost its marker, and the producer may be in its next transaction. Its writes are verified too, so that
- * the coordinator can abort both. */
+ * the coordinator can abort both. So is one that was open when a coordinator may have changed: the new one
+ * may lack the transaction, and end it without a marker. */
 #pragma once
 
 #include <stdbool.h>

@@ -216,6 +216,51 @@ class OneBroker(TransactionCase):
         c.wait_for("the ID has expired", lambda: t.Producer(self.cluster, "second").init() == 0)
 
 
+class Aborts(TransactionCase):
+    brokers = 1
+    config = {**TransactionCase.config, "offsets.topic.num.partitions": 1, "log.flush.offset.checkpoint.interval.ms": 100}
+
+    def test_abort_markers_are_synced(self):
+        def synced():
+            file = self.cluster[1].dir / "data" / "recovery-point-offset-checkpoint"
+            rows = map(str.split, file.read_text().splitlines()[2:]) if file.exists() else ()
+            return {topic, OFFSETS_TOPIC} <= {name for name, _, offset in rows if int(offset) >= 2}
+
+        topic, producer = self.new_topic(), self.producer()
+        self.assertEqual([producer.send(topic, b"aborted"), producer.add_group("g"), producer.commit_offset("g", topic, 1),
+                          producer.end(False)], [0] * 4)
+        c.wait_for("both partitions are on disk up to the marker", synced)
+
+
+class LostCoordinatorState(TransactionCase):
+    brokers = 2
+    config = {**TransactionCase.config, "transaction.state.log.num.partitions": 1, "min.insync.replicas": 1,
+              "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+
+    def test_a_leader_that_kept_running_lets_no_transaction_commit_an_orphan(self):
+        adopts, continues = self.producer("adopts"), self.producer("continues")
+        topic, broker = "t", adopts.coordinator()
+        with Link(self.cluster.controller(), 60) as link:
+            placement = [(partition, [3 - broker.id]) for partition in (0, 1)]
+            self.assertEqual(link.create([(topic, -1, -1, placement, [])], timeout_ms=60000)[0][1], 0)
+        adopts.transact(topic, [b"first"], commit=False)
+        c.wait_for("the abort is complete", lambda: adopts.end(False) == 0)
+        self.assertEqual(continues.send(topic, b"before", 1), 0)
+        segment = broker.dir / "data" / f"{t.STATE_TOPIC}-0" / f"{0:020}.log"
+        size = segment.stat().st_size
+        self.assertEqual(adopts.send(topic, b"aborted"), 0)
+        broker.kill(missed=True)
+        os.truncate(segment, size)  # the power cut has taken the transaction
+        broker.start()
+
+        self.assertEqual(adopts.end(False), 0)  # taken for a retry of the first abort
+        # On a stalled machine, the leader may have aborted the orphan already.
+        committed = adopts.send(topic, b"next") == 0 and adopts.end(True) == 0
+        t.wait_committed(self.cluster, topic, [b"next"] * committed)
+        self.assertEqual([continues.send(topic, b"after", 1), continues.end(True)], [0, 0])
+        t.wait_committed(self.cluster, topic, [b"before", b"after"], 1)
+
+
 class LostState(TransactionCase):
     brokers = 1
     config = {**TransactionCase.config, "transaction.state.log.num.partitions": 1}
