@@ -129,6 +129,7 @@ static int kclient_end_login(struct kclient *c)
         c->renew_ms = res.lifetime_ms > 0 ? clock_mono_ms() + res.lifetime_ms * 4 / 5 + 1 : 0;
         if (res.error == 0)
                 return loop_add_fd(c->loop, c->fd, c->events, kclient_on_ready, c, &c->source);
+        c->denied = res.denied;
         login_error = res.why;
         login_met_expiry = res.peer_has_expired;
         if (!c->options.fail_fast && slog_gate_pass(&gate, clock_mono_ms(), &suppressed))
@@ -141,16 +142,18 @@ static int kclient_end_login(struct kclient *c)
 static int kclient_finish_connect(struct kclient *c)
 {
         socklen_t len = sizeof(int);
+        bool has_logged_in = c->login;
         int error = 0;
 
-        if (c->login)
+        if (has_logged_in)
                 error = -kclient_end_login(c);
         else if (getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0)
                 return -errno;
-        else if (error == 0 && login_is_needed())
-                return kclient_start_login(c);
         if (error != 0)
                 return -error;
+        c->accepted = true;
+        if (!has_logged_in && login_is_needed())
+                return kclient_start_login(c);
         kclient_set_state(c, KC_CONNECTED);
         kclient_forget_addrs(c);
         c->last_error = 0;
@@ -241,6 +244,7 @@ static void kclient_connect(struct kclient *c, struct addrinfo *found)
 {
         kclient_set_state(c, KC_CONNECTING);
         c->addrs = c->addr = found;
+        c->accepted = c->denied = false;
         kclient_connect_next(c);
 }
 

@@ -125,6 +125,8 @@ static bool is_local(int fd)
 static void finish(struct exchange *x, int result)
 {
         x->call->result = result;
+        x->call->hangs = result == -ETIMEDOUT && x->connection->client->accepted;
+        x->call->denied = result == -EKEYREJECTED && x->connection->client->denied;
         if (--x->pool->pending == 0)
                 loop_stop(x->pool->loop);
 }

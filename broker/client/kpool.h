@@ -21,6 +21,8 @@ struct kpool_call {
         int result;      /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
         int16_t version; /* that was sent */
         bool local;      /* the broker runs on this host */
+        bool hangs;  /* it has timed out although the connection was accepted, which rules out a firewall */
+        bool denied; /* the broker has responded, but rejects this client's credentials */
 };
 
 /* Another thread interrupts a call by setting *@cancelled and then stopping the loop. NULL: out of memory. */

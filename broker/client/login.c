@@ -148,6 +148,7 @@ static int exchange(struct sasl_channel *ch, struct wire_bytes token, struct wir
                            ? arena_strndup(&l->arena, res.error_message.data, (size_t)res.error_message.len)
                            : NULL)
                           ?: "no reason given");
+        l->result.denied = true;
         reason_format(&ch->why, "the broker rejected the %s login: %s", l->mechanism, message);
         return -EACCES;
 }
@@ -227,6 +228,7 @@ static int log_in(struct login *l)
         for (size_t i = 0; i < candidates.n && (i == 0 || reconnect(l, &peer, peer_len)); i++) {
                 int r = log_in_as(l, candidates.items[i]);
 
+                l->result.denied |= tls_stream_was_rejected(l->result.tls);
                 /* A timeout counts too: the new settings may name a token endpoint that does not respond. */
                 identity_record(candidates.items[i], r >= 0);
                 if (r >= 0 || l->channel.cancelled)

@@ -18,6 +18,7 @@ struct login_result {
         int error; /* 0 or -EKEYREJECTED */
         struct reason why;
         bool peer_has_expired;  /* see tls_stream_peer_has_expired() */
+        bool denied;            /* the broker itself has rejected the credentials */
         struct tls_stream *tls; /* the caller's */
         int64_t lifetime_ms;    /* of the SASL session; 0: unlimited */
 };

@@ -72,6 +72,11 @@ bool tls_stream_peer_has_expired(const struct tls_stream *t)
         return t && peer_problem_is_expiry(tls_session_problem(t->session));
 }
 
+bool tls_stream_was_rejected(const struct tls_stream *t)
+{
+        return t && t->error == GNUTLS_E_FATAL_ALERT_RECEIVED;
+}
+
 void tls_stream_explain(const struct tls_stream *t, struct reason *why)
 {
         const char *alert = gnutls_alert_get_name(gnutls_alert_get(t->session));

@@ -21,6 +21,8 @@ const struct tls_subject *tls_stream_subject(const struct tls_stream *t);
 void tls_stream_explain(const struct tls_stream *t, struct reason *why);
 /* Whether the handshake has failed for a certificate that every client rejects as expired. @t may be NULL. */
 bool tls_stream_peer_has_expired(const struct tls_stream *t);
+/* Whether the peer has ended the connection with an alert, as for a client certificate. @t may be NULL. */
+bool tls_stream_was_rejected(const struct tls_stream *t);
 
 /* With room for 16 KiB or more, no decrypted data stays behind. */
 ssize_t stream_read(int fd, struct tls_stream *t, const struct iovec *iov, int n) must_check;
