@@ -153,6 +153,11 @@ int64_t wait_no_controller_ms(const struct wait_limits *l)
         return l->budgets.no_controller_ms;
 }
 
+bool wait_has_lasted(const struct wait_limits *l, int64_t since_ms, int64_t now_ms)
+{
+        return now_ms - since_ms >= l->budgets.silent_ms;
+}
+
 /* --- an operator's decision that precedes the stop --- */
 
 enum override_kind wait_override_now(const struct wait_override *o, int64_t now_ms)
@@ -347,7 +352,7 @@ bool wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_
 
 enum stop_stall wait_stall(const struct drain *d, int64_t now_ms)
 {
-        /* A gate, a roll or a script with a deadline reports the obstacle to somebody who can decide. */
+        /* A roll or a script with a deadline reports the obstacle to somebody who can decide. */
         if (!d->params.stops_anyway)
                 return STALL_NONE;
         if (d->broker_silent && d->failure == BROKER_HAS_EXPIRED)

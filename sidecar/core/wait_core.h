@@ -55,6 +55,8 @@ int64_t wait_queue_limit_ms(const struct wait_limits *l, enum drain_policy polic
 int64_t wait_eviction_ms(const struct wait_limits *l, bool has_hook);
 /* How long a gate awaits a cluster that does not respond. */
 int64_t wait_no_controller_ms(const struct wait_limits *l);
+/* Whether evidence, or a lack of progress, that began at @since_ms is old enough to open an exit. */
+bool wait_has_lasted(const struct wait_limits *l, int64_t since_ms, int64_t now_ms);
 
 /* --- an operator's decision that precedes the stop --- */
 

@@ -301,12 +301,7 @@ static struct progress observe_wait(const struct controller_result *res, const s
                 p.turn = res->slot->since_ms + res->slot->broker + 1;
                 p.left[PROGRESS_STAGES] = stages_left(res->slot->state);
         }
-        if (f->phase != FORECAST_NONE && f->broker < INT32_MAX) {
-                p.awaited = f->broker + 1;
-                p.left[PROGRESS_LEADERS] = f->leaders;
-                p.left[PROGRESS_BACKLOG] = f->catch_up.bytes;
-                p.left[PROGRESS_SETTLING] = f->settle_left_ms;
-        }
+        forecast_add_progress(f, &p);
         return p;
 }
 

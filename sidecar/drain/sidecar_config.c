@@ -121,6 +121,9 @@ const struct config_row sidecar_config_rows[] = {
         {"gate.pod.pattern", CONFIG_STRING, AT(gate_pod_pattern), "", .reloadable = true,
          .help = "Stand-alone gate: the extended regular expression for the pod names for which the webhook "
                  "fails closed. `stepdown doctor` fails if it misses a selected pod; empty: no test."},
+        {"gate.deletions", CONFIG_BOOL, AT(gate_deletions), "true", .reloadable = true,
+         .help = "Stand-alone gate: whether the webhook also covers pod deletions. If it does not, `stepdown "
+                 "doctor` warns."},
         {"gate.tls.cert.file", CONFIG_STRING, AT(gate_cert_file), "",
          .help = "PEM certificate chain of the gate."},
         {"gate.tls.key.file", CONFIG_STRING, AT(gate_key_file), "",
@@ -476,6 +479,7 @@ struct driver_config sidecar_config_driver(const struct sidecar_config *c)
                 .slot_leaders_wait_ms = c->slot_leaders_wait_ms,
                 .slot_max_holders = c->slot_max_unavailable,
                 .drain_on_stop = c->stop_mode == STOP_MODE_DRAIN,
+                .for_gate = sidecar_is_gate(c),
                 .slot_topic = c->slot_topic,
                 .state_dir = c->state_dir,
                 .budgets = c->limits.budgets,

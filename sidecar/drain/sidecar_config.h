@@ -47,6 +47,7 @@ struct sidecar_config {
         char *gate_leaving_taints;
         char *gate_selector, *gate_namespace, *gate_id_label, *gate_id_names, *gate_token_file,
                 *gate_probe_pod, *gate_pod_pattern;
+        bool gate_deletions;
         int gate_mode;                                                  /* enum gate_mode */
         int gate_failure_policy;                                        /* enum gate_failure_policy */
         char *kubernetes_pod, *kubernetes_api, *kubernetes_credentials; /* kubernetes_pod "": no events */

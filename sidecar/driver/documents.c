@@ -276,6 +276,7 @@ static void read_member(struct reader *r, const json_t *o, void *ret)
                                                         .behind = count(r, o, "catching_up_total"),
                                                         .failed = count(r, o, "replicas_failed"),
                                                         .silent = flag(r, o, "silent"),
+                                                        .unresponsive = flag(r, o, "unresponsive"),
                                                         .epoch = number(r, o, "epoch", INT64_MAX),
                                                         .host = text(r, o, "host"),
                                                         .rack = text(r, o, "rack"),

@@ -84,6 +84,7 @@ struct doc_member {
         const char *host, *rack, *drain_state;
         const char *admin, *roles; /* NULL if missing */
         bool draining, silent;
+        bool unresponsive; /* Kafka: it is silent, and not because a login has failed */
         struct doc_health health;
 };
 

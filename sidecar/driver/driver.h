@@ -69,6 +69,8 @@ static inline bool driver_op_is_demotion(enum driver_op op)
 /* Errors of DRIVER_OWN_STATUS that say something about the broker, beside those of the network. */
 #define DRIVER_EXPIRED (-EKEYREVOKED) /* its certificate */
 #define DRIVER_CUT_OFF (-ENONET)      /* no route leads to the addresses that used to work */
+/* An error of DRIVER_CLUSTER: Kafka's brokers accept connections, but none responds. */
+#define DRIVER_HANGS (-ETIME)
 
 /* The HTTP statuses of replies. */
 enum driver_status {
@@ -85,7 +87,8 @@ struct driver_request {
         enum driver_op op;
         const char *endpoint;           /* the admin listener to query; the Kafka driver chooses its own */
         int32_t broker;                 /* -1: the local broker, or all brokers */
-        const struct stop_request *ask; /* required for DRIVER_DRAIN_START; with a poll it renews the lease */
+        const struct stop_request *ask; /* required for DRIVER_DRAIN_START; with a poll it renews the lease,
+                                           and with a check it times the exits */
         int64_t budget_ms;              /* DRIVER_CHECK: the time available for the drain; 0: not stated */
         bool whole_rack; /* DRIVER_CHECK: the broker's rack would stop; if understood, the reply names it */
         bool leaving; /* DRIVER_DEMOTE: the broker is about to go away. DRIVER_DEMOTE_UNDO: end only that */
@@ -111,6 +114,7 @@ struct driver_config { /* copied when the driver opens */
         int64_t slot_settle_ms, slot_leaders_wait_ms; /* Kafka: struct return_policy */
         int32_t slot_max_holders;                     /* Kafka */
         bool drain_on_stop;                           /* Kafka: move leaders before a stop too */
+        bool for_gate;                                /* Kafka: the client is the stand-alone gate */
         const char *slot_topic;                       /* Kafka; NULL: the default */
         const char *state_dir;       /* Kafka: where processes share their unanswered requests; may be NULL */
         struct wait_budgets budgets; /* Kafka */

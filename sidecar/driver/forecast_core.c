@@ -102,6 +102,16 @@ struct forecast forecast_of_risks(const struct cluster_doc *c, const struct chec
         return most > 0 ? forecast_of_broker(c, worst) : (struct forecast){.phase = FORECAST_NONE};
 }
 
+void forecast_add_progress(const struct forecast *f, struct progress *p)
+{
+        if (f->phase != FORECAST_NONE && f->broker < INT32_MAX) {
+                p->awaited = f->broker + 1;
+                p->left[PROGRESS_LEADERS] = f->leaders;
+                p->left[PROGRESS_BACKLOG] = f->catch_up.bytes;
+                p->left[PROGRESS_SETTLING] = f->settle_left_ms;
+        }
+}
+
 int64_t forecast_left_ms(const struct forecast *f)
 {
         if (f->phase == FORECAST_SETTLING)

@@ -32,6 +32,8 @@ struct forecast forecast_of_holder(const struct cluster_doc *c, int32_t waiter);
 /* The broker whose replicas make the stop of @check unsafe: one that is down, or else the one that the most
  * listed partitions lack. */
 struct forecast forecast_of_risks(const struct cluster_doc *c, const struct check_doc *check);
+/* Adds the measures of the awaited broker to @p. */
+void forecast_add_progress(const struct forecast *f, struct progress *p);
 
 /* CATCH_UP_UNKNOWN unless the broker is making measurable progress. */
 int64_t forecast_left_ms(const struct forecast *f);

@@ -150,7 +150,8 @@ static int create(struct loop *loop, const atomic_bool *closing, const struct dr
                                          .budgets = config->budgets,
                                          .back = {config->slot_settle_ms, config->slot_leaders_wait_ms},
                                          .max_holders = config->slot_max_holders,
-                                         .drain_on_stop = config->drain_on_stop};
+                                         .drain_on_stop = config->drain_on_stop,
+                                         .is_gate = config->for_gate};
         if (gethostname(host, sizeof(host) - 1) == 0)
                 text_copy(k->client.host, sizeof(k->client.host), host);
         text_copy(k->topic, sizeof(k->topic), config->slot_topic ? config->slot_topic : DRIVER_SLOT_TOPIC);

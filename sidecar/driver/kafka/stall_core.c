@@ -181,7 +181,7 @@ int32_t stall_measure_absence(const struct kafka_view *v, int32_t id)
         const struct kafka_partition *slot = view_slot_partition(v);
 
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
-                bool lacks_broker = view_stores_data(v, n) && !(n->registered && n->responds);
+                bool lacks_broker = view_stores_data(v, n) && !(n->registered && node_shows_life(n));
 
                 n_down += n->id != id && (lacks_broker || (n->voter && !n->caught_up));
         }

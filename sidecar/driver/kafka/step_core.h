@@ -135,6 +135,7 @@ struct step_client {
         struct return_policy back; /* of the drains that it requests */
         int32_t max_holders;
         bool drain_on_stop;
+        bool is_gate; /* the stand-alone one */
         char host[SLOT_HOST_SIZE];
 
         int64_t log_offset_ms; /* the slot leader's clock minus the monotonic one */

@@ -73,10 +73,12 @@ static enum stop_cause find_absence(struct step *s, const struct kafka_node *n)
 static bool is_silent(struct step *s, const struct kafka_node *n)
 {
         bool silent = n && n->registered && !n->responds;
+        bool is_assessed = s->did[STEP_ASSESS] || s->judged;
 
-        /* A check predicts a stop that begins now. Before STEP_ASSESS, a response proves too little to end
-         * the count, except behind a rival, where no assessment follows. */
-        if (s->request->op == DRIVER_CHECK || (!silent && !s->did[STEP_ASSESS] && !step_rival(s, s->broker)))
+        /* A check predicts a stop that begins now, unless it continues a gate's wait. Before STEP_ASSESS, a
+         * response proves too little to end the count, except behind a rival, where no assessment follows. */
+        if ((s->request->op == DRIVER_CHECK && !s->request->ask) ||
+            (!silent && !is_assessed && !step_rival(s, s->broker)))
                 return silent;
         /* With an old view, the assessment has not touched the broker's disks. */
         if (!silent && s->view_age != VIEW_FRESH)
@@ -274,7 +276,8 @@ static bool has_slotless_turn(const struct step *s)
                 needed_ms = MAX(needed_ms, s->client->lease_ms);
         if (s->now_ms - w->since_ms < needed_ms)
                 return false;
-        return stall_has_turn(s->view, s->broker, s->view->controller_ms ?: s->wall_ms);
+        /* A gate's callers would miss their turns by the clock, so it takes them in Kubernetes. */
+        return s->client->is_gate || stall_has_turn(s->view, s->broker, s->view->controller_ms ?: s->wall_ms);
 }
 
 /* The evidence is timed from the first poll, but only a client that has seen no progress may use it. */
@@ -323,6 +326,9 @@ struct stop_facts step_facts(struct step *s)
                 add_cause(&f, CAUSE_BROKER_SILENT);
         add_controllers(s, &f);
         host_stop_add_facts(&s->request->host, &f);
+        /* A check takes a first look before it has judged the stop, which must not end the evidence. */
+        if (s->request->op == DRIVER_CHECK && !s->judged)
+                return f;
         if (n && s->request->ask && s->request->ask->before_stop && !s->request->ask->renew_only)
                 add_exits(s, &f);
         return f;

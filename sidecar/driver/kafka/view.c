@@ -47,6 +47,8 @@ static int ping_brokers(struct kafka *k)
                 asked[i]->responds = kafka_result(k, &calls[i]) == 0;
                 asked[i]->unreachable = calls[i].result == -ETIMEDOUT || calls[i].result == -EHOSTUNREACH ||
                                         calls[i].result == -ENETUNREACH;
+                /* On a host, the login is the broker's own, and a peer that rejects it is misconfigured. */
+                asked[i]->denies_login = calls[i].denied && k->client.is_gate;
                 if (calls[i].result == -EKEYREJECTED)
                         asked[i]->login_failure = arena_strndup(&k->arena, kclient_login_error(),
                                                                 strlen(kclient_login_error()));
@@ -497,13 +499,15 @@ int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n)
         int r = v->controller_ms != 0 && (n->voter || v->n_group > 0) ? confirm_voters(k, n->id) : 0;
 
         for (int32_t i = 0; i < v->n_nodes; i++) {
-                responded[i] = v->nodes[i].responds;
+                responded[i] = node_shows_life(&v->nodes[i]);
                 v->nodes[i].responds = false;
         }
         if (r == 0)
                 r = ping_brokers(k);
         /* The view's ISRs say nothing about a broker that has started since. */
-        for (int32_t i = 0; i < v->n_nodes; i++)
+        for (int32_t i = 0; i < v->n_nodes; i++) {
                 v->nodes[i].responds &= responded[i];
+                v->nodes[i].denies_login &= responded[i];
+        }
         return r;
 }

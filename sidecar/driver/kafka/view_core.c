@@ -335,7 +335,7 @@ static bool replica_is_alive(const struct kafka_view *v, const struct kafka_part
 {
         const struct kafka_node *n = view_node(v, id);
 
-        return n && n->registered && n->responds && !is_offline(p, id);
+        return n && n->registered && node_shows_life(n) && !is_offline(p, id);
 }
 
 void view_group_rack(struct kafka_view *v, const struct kafka_node *n)
@@ -453,7 +453,7 @@ static bool is_opaque(const struct kafka_view *v, const struct kafka_node *n)
 static bool voter_is_alive(const struct kafka_view *v, const struct kafka_node *n)
 {
         if (n->registered)
-                return n->caught_up && n->responds;
+                return n->caught_up && node_shows_life(n);
         return n->caught_up && (v->controller_ms != 0 || n->id == v->controller);
 }
 

@@ -24,6 +24,8 @@ struct kafka_node {
         bool responds;             /* it answered a request during this operation */
         const char *login_failure; /* why this client could not log in to it; usually NULL */
         bool unreachable;          /* a request has timed out, or found no route */
+        bool denies_login;         /* it is alive, and may merely not have restarted with this client's new
+                                      credentials */
         bool voter, caught_up;
         bool departing;  /* view_check() counts it as gone */
         bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
@@ -100,6 +102,11 @@ struct kafka_partition *view_slot_partition(const struct kafka_view *v);
 static inline bool node_is_up(const struct kafka_node *n)
 {
         return n && (n->registered || n->caught_up);
+}
+
+static inline bool node_shows_life(const struct kafka_node *n)
+{
+        return n->responds || n->denies_login;
 }
 
 static inline bool node_is_broker(const struct kafka_node *n)
