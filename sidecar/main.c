@@ -5,10 +5,12 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/parse.h"
 #include "base/process_metrics.h"
 #include "base/slog.h"
 #include "drain/unused_keys.h"
 #include "kube/gate.h"
+#include "kube/gate_verify.h"
 #include "kube/taint_watch.h"
 #include "platform.h"
 #include "probes.h"
@@ -21,6 +23,7 @@ struct options {
         const char *config;
         bool config_given, check, help, version;
         bool help_config;
+        const char *verify_limit; /* NULL: do not verify */
         const char *overrides[OVERRIDES_MAX + 1];
         size_t n_overrides;
 };
@@ -46,10 +49,18 @@ static int set_override(struct options *o, const char *value)
         return 0;
 }
 
+static int set_verify(struct options *o, const char *value)
+{
+        o->verify_limit = value;
+        return 0;
+}
+
 static const struct option_row option_rows[] = {
         {"--config", "FILE", "configuration file (default " SIDECAR_CONFIG_DEFAULT ")", set_config, 0},
         {"--set", "KEY=VALUE", "override one key; may be repeated", set_override, 0},
         {"--check-config", NULL, "check the configuration and exit", NULL, offsetof(struct options, check)},
+        {"--verify-gate", "LIMIT", "test the stand-alone gate's configuration until it works, and exit",
+         set_verify, 0},
         {"--help", NULL, "print this help and every configuration key", NULL, offsetof(struct options, help)},
         {"--help-config", NULL, "list every key with its default", NULL,
          offsetof(struct options, help_config)},
@@ -109,8 +120,10 @@ static int load(const struct options *o, struct sidecar_config *config, char **e
         static int (*const checks[])(const struct sidecar_config *, char **) = {
                 sidecar_config_log_in, probes_check, gate_check, taint_watch_check, platform_check};
         int r = sidecar_config_load(o->config, o->overrides, config, error);
+        /* A verification only logs in. It serves nothing, and has no certificate to serve with. */
+        size_t n_checks = o->verify_limit ? 1 : ARRAY_SIZE(checks);
 
-        for (size_t i = 0; config->filled && i < ARRAY_SIZE(checks); i++) {
+        for (size_t i = 0; config->filled && i < n_checks; i++) {
                 cleanup_with(freep) char *problem = NULL;
 
                 if (checks[i](config, &problem) < 0)
@@ -136,6 +149,22 @@ static int run(struct sidecar_config *config, const struct sidecar_source *from)
         r = sidecar_run(s);
         s = sidecar_free(s);
         return r < 0 ? 1 : 0;
+}
+
+static int verify(const struct sidecar_config *config, const char *limit)
+{
+        int64_t limit_ms;
+
+        if (parse_duration_ms(limit, 1000, &limit_ms) < 0) {
+                (void)usage_error("--verify-gate needs a duration such as 30s, not", limit);
+                return 64;
+        }
+        if (!sidecar_is_gate(config)) {
+                (void)fputs("stepdown-sidecar: --verify-gate needs the key gate.selector\n", stderr);
+                return 78;
+        }
+        (void)signal(SIGPIPE, SIG_IGN);
+        return gate_verify(config, limit_ms);
 }
 
 int main(int argc, char **argv)
@@ -167,6 +196,8 @@ int main(int argc, char **argv)
                 return 78; /* EX_CONFIG */
         }
         unused_keys_warn(&config);
+        if (o.verify_limit)
+                return verify(&config, o.verify_limit);
         if (o.check) {
                 printf("configuration is valid\n");
                 return 0;

@@ -68,8 +68,8 @@ static void on_broker(const struct controller_result *res, void *userdata)
                 answer_all(p, res->message[0] ? res->message : "the broker is not responding");
 }
 
-/* The gate must also answer while Kafka is down, to allow repairs, so it never becomes unready again. But a
- * new replica with a wrong address must not replace a working one. */
+/* The gate is ready as soon as it can answer, because Kafka's repair needs it. Chart 0.3.0 has no hook, and
+ * keeps a replica with a wrong address from replacing a working one by this parameter. */
 static const char *why_gate_is_not_ready(struct probes *p, struct http_request *r)
 {
         if (!http_query(r, "verified") || gate_doctor_has_verified(p->config))

@@ -8,17 +8,33 @@
 #include "driver/check_facts_core.h"
 #include "kube/ordinal_core.h"
 
-#define OVERRIDE_HINT "to stop it unchecked, annotate the pod with " POD_OVERRIDE "=true"
+#define LATE    "Kafka has given no verdict within 10 s"
+#define TURN_MS 15000 /* outlasts an admission, so the next one sees this pod terminate */
 
 #define conclude(a, outcome_, ...) (reason_format(&(a)->why, __VA_ARGS__), answer((a), (outcome_)))
 
 static bool only_observes(const struct admission *a)
 {
-        return a->policy.warn_only || a->review.dry_run;
+        return a->policy.warn_only || a->review.dry_run || a->policy.follows;
+}
+
+static struct pod_wait *wait_of(const struct admission *a)
+{
+        return a->pod_json ? waits_find(a->policy.waits, a->pod.uid) : NULL;
 }
 
 static enum admission_action answer(struct admission *a, enum admission_outcome outcome)
 {
+        const char *force =
+                a->pod_json ? caller_force(&a->review, &a->pod, wait_of(a), a->policy.now_ms) : NULL;
+
+        /* A forced deletion takes the slot if it can, but does not wait for it. */
+        if (outcome == ADMISSION_WAITS && force) {
+                const struct reason obstacle = a->why;
+
+                reason_format(&a->why, "%s; %.600s", force, obstacle.text);
+                outcome = ADMISSION_UNGUARDED;
+        }
         a->outcome = outcome == ADMISSION_WAITS && only_observes(a) ? ADMISSION_WARNED : outcome;
         return ADMISSION_ANSWER;
 }
@@ -26,21 +42,6 @@ static enum admission_action answer(struct admission *a, enum admission_outcome 
 static bool is_probe(const struct admission *a)
 {
         return a->review.eviction && a->review.dry_run && strcmp(a->review.pod, a->policy.probe_pod) == 0;
-}
-
-/* These delete a pod only when its namespace or its owner is gone, which the pod's state does not show. The
- * chart lists them too. The node controller is not among them: it also deletes healthy pods, for a taint. */
-static bool cleans_up(const char *user)
-{
-        static const char *const controllers[] = {"namespace-controller", "generic-garbage-collector"};
-        static const char prefix[] = "system:serviceaccount:kube-system:";
-
-        if (strncmp(user, prefix, strlen(prefix)) != 0)
-                return false;
-        for (size_t i = 0; i < ARRAY_SIZE(controllers); i++)
-                if (strcmp(user + strlen(prefix), controllers[i]) == 0)
-                        return true;
-        return false;
 }
 
 enum admission_action admission_begin(struct admission *a)
@@ -53,7 +54,7 @@ enum admission_action admission_begin(struct admission *a)
         if ((!r->eviction && !r->deletion) || strcmp(r->namespace, a->policy.namespace) != 0 ||
             !kube_is_name(r->pod) || is_probe(a))
                 return answer(a, ADMISSION_FOREIGN);
-        if (r->deletion && cleans_up(r->user))
+        if (caller_cleans_up(r))
                 return conclude(a, ADMISSION_EXEMPT, "Kubernetes is removing the pod's namespace or owner");
         return ADMISSION_READ_POD;
 }
@@ -65,7 +66,8 @@ enum admission_action admission_on_pods(struct admission *a, const json_t *list)
 
         assert(!a->pod_json);
         if (json_is_array(items) && json_array_size(items) == 0)
-                return answer(a, ADMISSION_FOREIGN);
+                return a->review.eviction && !a->policy.warn_only ? ADMISSION_READ_GATE
+                                                                  : answer(a, ADMISSION_FOREIGN);
         if (pod_parse(json_array_get(items, 0), &a->pod) < 0 || strcmp(p->name, a->review.pod) != 0)
                 return admission_on_failure(a, "the API server returned an invalid pod", false);
         a->pod_json = json_incref(json_array_get(items, 0));
@@ -78,6 +80,32 @@ enum admission_action admission_on_pods(struct admission *a, const json_t *list)
         if (p->overridden)
                 return conclude(a, ADMISSION_UNGUARDED, "the pod has the annotation " POD_OVERRIDE);
         return ADMISSION_READ_PEERS;
+}
+
+enum admission_action admission_on_gate(struct admission *a, const json_t *list)
+{
+        json_t *item = json_array_get(json_object_get(list, "items"), 0);
+
+        assert(!a->pod_json);
+        if (pod_parse(item, &a->pod) < 0 || !a->pod.ready || a->pod.terminating || a->pod.overridden)
+                return answer(a, ADMISSION_FOREIGN);
+        a->pod_json = json_incref(item);
+        a->is_gate = true;
+        return ADMISSION_READ_PEERS;
+}
+
+/* Without a replica, Kafka's evictions fail, and on a cluster's only node no other replica can start. Unlike
+ * a disruption budget, this holds the gate's pod only while one of Kafka's delays the same drain. */
+static enum admission_action judge_gate(struct admission *a)
+{
+        const char *neighbour = peers_find_neighbour(&a->peers);
+        const struct pod_wait *wait = wait_of(a);
+        bool drain_is_new = !wait || !wait_has_lasted(a->policy.limits, wait->since_ms, a->policy.now_ms);
+
+        if (neighbour &&
+            (drain_is_new || waits_drain_node(a->policy.waits, a->pod.node, a->pod.uid, a->policy.now_ms)))
+                return conclude(a, ADMISSION_WAITS, "the gate leaves this node after pod %s", neighbour);
+        return answer(a, ADMISSION_FOREIGN);
 }
 
 enum admission_action admission_on_peers(struct admission *a, const json_t *page)
@@ -93,9 +121,11 @@ enum admission_action admission_on_peers(struct admission *a, const json_t *page
         a->next_page = json_incref(json_object_get(json_object_get(page, "metadata"), "continue"));
         if (json_string_length(a->next_page) > 0)
                 return ADMISSION_READ_PEERS;
+        if (a->is_gate)
+                return judge_gate(a);
         if (a->review.deletion)
                 return a->pod.statefulset[0] ? ADMISSION_READ_OWNER : ADMISSION_READ_CLUSTER;
-        return only_observes(a) ? ADMISSION_READ_CLUSTER : ADMISSION_READ_BUDGETS;
+        return only_observes(a) && !a->policy.follows ? ADMISSION_READ_CLUSTER : ADMISSION_READ_BUDGETS;
 }
 
 /* No replacement will come, so the remaining pods would wait forever. */
@@ -111,15 +141,13 @@ enum admission_action admission_on_owner(struct admission *a, const json_t *o, b
  * slot, or it would keep the slot from the one pod that may go. */
 enum admission_action admission_on_budgets(struct admission *a, const json_t *list)
 {
-        if (pod_budgets_forbid(&a->pod, list, &a->why))
-                return answer(a, ADMISSION_WAITS);
-        return ADMISSION_READ_CLUSTER;
+        a->held_by_budget = pod_budgets_forbid(&a->pod, list, &a->why);
+        return a->held_by_budget ? answer(a, ADMISSION_WAITS) : ADMISSION_READ_CLUSTER;
 }
 
 static enum admission_action reject_with_hint(struct admission *a, const char *problem, const char *detail)
 {
-        return conclude(a, ADMISSION_WAITS,
-                        "%s: %.300s; run stepdown doctor in the gate's pod, or, " OVERRIDE_HINT, problem,
+        return conclude(a, ADMISSION_WAITS, "%s: %.300s; run stepdown doctor in the gate's pod", problem,
                         detail);
 }
 
@@ -136,6 +164,42 @@ static enum admission_action reject_if_ready(struct admission *a, const char *pr
 static enum admission_action reject_as_denied(struct admission *a, const char *why)
 {
         return reject_with_hint(a, "the stop cannot be checked", why);
+}
+
+static void note_outage(const struct admission *a, enum outage outage)
+{
+        struct pod_wait *wait = wait_of(a);
+
+        if (wait)
+                pod_wait_note_outage(wait, outage, a->policy.began_ms, a->policy.now_ms);
+}
+
+/* Kafka gives no verdict. Waiting for one protects nobody once the evidence for that has lasted. */
+static enum admission_action judge_outage(struct admission *a, enum outage seen, const char *why,
+                                          bool give_up)
+{
+        const char *proven = outage_text(pod_wait_outage(wait_of(a), a->policy.limits, a->policy.now_ms));
+
+        if (proven) {
+                a->gap = GAP_UNCHECKED;
+                return conclude(a, ADMISSION_CLEARED, "waiting protects no client: %s", proven);
+        }
+        if (seen != OUTAGE_UNPROVEN && a->pod.ready && !give_up)
+                return conclude(a, ADMISSION_WAITS, "%s; if that lasts, a retry passes in about a minute",
+                                outage_text(seen));
+        return admission_on_failure(a, why, give_up);
+}
+
+enum admission_action admission_on_timeout(struct admission *a, bool has_failed, bool give_up)
+{
+        const struct pod_wait *wait = wait_of(a);
+        enum outage seen = wait ? wait->outage : OUTAGE_UNPROVEN;
+
+        /* A slow cluster is not an unreachable one, so only failed requests start the policy's clock or let
+         * an unready pod go. */
+        if (!has_failed && seen == OUTAGE_UNPROVEN)
+                return admission_defer(a, LATE);
+        return judge_outage(a, seen, LATE, give_up);
 }
 
 enum admission_action admission_on_failure(struct admission *a, const char *why, bool give_up)
@@ -160,6 +224,7 @@ enum admission_action admission_defer(struct admission *a, const char *why)
 
 static enum admission_action wait_for_holder(struct admission *a, const struct doc_drain *h)
 {
+        a->ahead.turn = (int64_t)h->broker + 1;
         return conclude(a, ADMISSION_WAITS, "node %" PRId32 " holds the drain slot (%s); %s", h->broker,
                         h->state,
                         a->policy.max_holders > 1 ? "only brokers of its rack may join it, if that is safe"
@@ -204,18 +269,23 @@ static const struct doc_drain *find_revocable(const struct admission *a, const s
 }
 
 /* An eviction may be part of a node's drain. A deletion restarts only its own pod. */
-static void describe_host(struct admission *a, const struct cluster_doc *c)
+static void find_stranded_holders(struct admission *a, const struct cluster_doc *c)
 {
         a->host = (struct host_stop){0};
-        if (!a->review.eviction)
-                return;
-        for (size_t i = 0; i < c->common.holders.n; i++) {
+        for (size_t i = 0; a->review.eviction && i < c->common.holders.n; i++) {
                 const struct doc_drain *h = &c->common.holders.items[i];
 
-                if (peers_holder_is_stranded(&a->peers, &a->pod, h) &&
+                if (peers_holder_is_stranded(&a->peers, &a->pod, &a->policy.rules, h) &&
                     host_stop_add_neighbour(&a->host, h->broker))
                         a->host.scope = HOST_GOES_DOWN;
         }
+}
+
+static void describe_host(struct admission *a, const struct cluster_doc *c)
+{
+        find_stranded_holders(a, c);
+        if (!a->review.eviction)
+                return;
         /* A repair and a leaving broker cannot wait for their neighbours, and a rack's brokers stop together
          * anyway. */
         if (a->host.scope == HOST_GOES_DOWN || !a->pod.ready || a->policy.max_holders > 1 ||
@@ -285,6 +355,32 @@ static enum admission_action start_again(struct admission *a)
         return ADMISSION_READ_PEERS;
 }
 
+static bool is_voter(const struct doc_member *m)
+{
+        return m && m->roles && strstr(m->roles, "controller");
+}
+
+/* Any node that is down may be a voter. */
+static size_t count_possible_voters(const struct cluster_doc *c)
+{
+        size_t n = c->down.n;
+
+        for (size_t i = 0; i < c->brokers.n; i++)
+                n += is_voter(&c->brokers.items[i]);
+        return n;
+}
+
+static enum admission_action judge_without_controller(struct admission *a, const struct cluster_doc *c,
+                                                      const struct mapping *m)
+{
+        enum outage seen;
+
+        find_stranded_holders(a, c);
+        seen = outage_without_controller(m, a->host.scope == HOST_GOES_DOWN);
+        note_outage(a, seen);
+        return judge_outage(a, seen, "Kafka has no active controller", false);
+}
+
 enum admission_action admission_on_cluster(struct admission *a, const struct cluster_doc *c)
 {
         struct mapping m;
@@ -292,15 +388,17 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
         assert(a->pod_json);
         if (c->common.cluster_shutdown)
                 return conclude(a, ADMISSION_EXEMPT, "a cluster shutdown has been declared");
-        if (c->common.freshness != DOC_CURRENT)
-                return admission_on_failure(a, "Kafka has no active controller", false);
         pod_map(&a->pod, &a->policy.rules, c, &m);
         a->node = m.node;
+        if (c->common.freshness != DOC_CURRENT)
+                return judge_without_controller(a, c, &m);
+        note_outage(a, OUTAGE_UNPROVEN);
+        a->lacks_spare_voter = is_voter(m.member) && count_possible_voters(c) < 3;
         /* An unready pod may still be a serving node, so a conflict is no reason to let it go. */
         if (m.result == MAPPING_CONFLICT)
                 return conclude(a, ADMISSION_WAITS,
                                 "the pod's node ID is ambiguous: %.300s; run stepdown doctor in the gate's "
-                                "pod, or, " OVERRIDE_HINT,
+                                "pod",
                                 m.why.text);
         if (m.result == MAPPING_NONE || m.result == MAPPING_STRANGER)
                 return reject_if_ready(a, "the pod's node ID is unknown", m.why.text);
@@ -313,6 +411,9 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
 /* A reboot has to accept such a layout. The drain of a Kubernetes node can be called off instead. */
 static bool outnumbers_the_rest(const struct admission *a, enum stop_gap gap)
 {
+        /* The neighbour's return would not make this stop any safer. */
+        if (gap == GAP_TOO_FEW_VOTERS && a->lacks_spare_voter)
+                return false;
         return a->host.scope == HOST_GOES_DOWN && stop_gap_concerns_cluster(gap);
 }
 
@@ -338,6 +439,7 @@ static enum admission_action clear(struct admission *a, enum stop_gap gap, const
 static enum admission_action wait_for_replicas(struct admission *a, int64_t count, const char *topic,
                                                int32_t partition, const char *cause)
 {
+        a->ahead.left[PROGRESS_UNSAFE] = count;
         return conclude(a, ADMISSION_WAITS,
                         "without node %" PRId32 ", %" PRId64 " partition%s would be offline or below "
                         "min.insync.replicas, such as %.249s-%" PRId32 "; %.300s",
@@ -360,6 +462,9 @@ enum admission_action admission_on_check(struct admission *a, const struct check
                 return take_slot(a);
         if (ruling.decision == RULING_GO)
                 return clear(a, ruling.gap, "");
+        /* The facts in a check omit the exits, which only a check with the gate's request opens. */
+        if (c->ruling.decision == RULING_GO && stop_cause_is_exit(c->ruling.cause))
+                return clear(a, c->ruling.gap, stop_cause_text(c->ruling.cause));
         if (ruling.cause == CAUSE_SLOT_HELD && c->common.holders.n > 0)
                 return wait_for_holder(a, c->common.holders.items);
         check_explain(c, ruling.cause, &why);
@@ -367,6 +472,26 @@ enum admission_action admission_on_check(struct admission *a, const struct check
         if (ruling.decision == RULING_REJECT)
                 return reject_as_denied(a, why.text);
         return conclude(a, ADMISSION_WAITS, "node %" PRId32 " cannot stop yet: %.500s", a->node, why.text);
+}
+
+/* Without the slot, the replicas' common store is the API server, which accepts each name only once. A stop
+ * claims the present period and the next, which keeps any two a whole period apart. */
+static enum admission_action claim_turn(struct admission *a)
+{
+        a->turn = a->policy.wall_ms / TURN_MS;
+        a->last_turn = a->turn + 1;
+        return ADMISSION_CLAIM_TURN;
+}
+
+enum admission_action admission_on_turn(struct admission *a, bool exists, const char *why)
+{
+        assert(a->turn <= a->last_turn);
+        if (why)
+                return conclude(a, ADMISSION_WAITS, "%s, and %.500s", stop_cause_text(CAUSE_SLOT_UNAVAILABLE),
+                                exists ? "another pod has just been allowed to stop" : why);
+        if (a->turn++ < a->last_turn)
+                return ADMISSION_CLAIM_TURN;
+        return clear(a, a->drain_gap, "");
 }
 
 enum admission_action admission_on_drain(struct admission *a, const struct controller_result *r)
@@ -385,6 +510,9 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
                 return wait_for_holder(
                         a, &(struct doc_drain){.broker = r->slot->broker, .state = r->slot->state});
         gate_decide(&(struct gate_heard){.broker = a->node, .result = r}, &v);
+        a->drain_gap = r->ruling.gap;
+        if (v.allow && r->drain && !r->drain->drain_id[0] && stop_cause_is_exit(r->ruling.cause))
+                return claim_turn(a);
         return v.allow ? clear(a, r->ruling.gap, r->has_cause ? r->message : "")
                        : admission_defer(a, v.message);
 }
@@ -428,10 +556,73 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
                 return exempt_offline(a);
         if (r->http_status == DRIVER_DENIED)
                 return reject_as_denied(a, r->message);
+        if (!r->doc && action == ADMISSION_READ_CLUSTER) {
+                enum outage seen = outage_without_response(r->error, &a->peers);
+
+                note_outage(a, seen);
+                return judge_outage(a, seen, r->message, give_up);
+        }
         if (!r->doc)
                 return admission_on_failure(a, r->message, give_up);
         return action == ADMISSION_CHECK ? admission_on_check(a, &r->doc->check)
                                          : admission_on_cluster(a, &r->doc->cluster);
+}
+
+enum stop_stall admission_stall(const struct admission *a)
+{
+        const struct pod_wait *wait = wait_of(a);
+
+        if (wait && wait_has_lasted(a->policy.limits, wait->progress_ms, a->policy.now_ms))
+                return STALL_NO_PROGRESS;
+        return STALL_NONE;
+}
+
+/* The gate's own judgement finds another pod of that name, or none, or one that no longer runs. */
+static bool has_gone(const struct admission *a)
+{
+        if (a->outcome == ADMISSION_FOREIGN)
+                return !a->is_gate;
+        return a->pod_json && (strcmp(a->pod.uid, a->review.pod_uid) != 0 || a->pod.terminating);
+}
+
+void admission_remember(const struct admission *a)
+{
+        const struct admission_policy *p = &a->policy;
+        bool passes = a->outcome != ADMISSION_WAITS && a->outcome != ADMISSION_WARNED;
+        struct progress seen = a->ahead;
+        struct pod_wait *wait = NULL;
+
+        if (!p->waits || a->review.dry_run || p->warn_only)
+                return;
+        if (p->follows && has_gone(a))
+                waits_remove(p->waits, a->review.pod_uid);
+        else if (p->follows)
+                wait = waits_find(p->waits, a->review.pod_uid);
+        else if (a->pod_json && passes)
+                waits_remove(p->waits, a->pod.uid);
+        else if (a->pod_json)
+                wait = waits_note_rejection(p->waits, &a->review, &a->pod, caller_of(&a->review, &a->pod),
+                                            p->now_ms);
+        forecast_add_progress(&a->forecast, &seen);
+        if (wait)
+                pod_wait_note_verdict(wait, passes, &seen, p->now_ms);
+}
+
+/* The API server applies a budget after the gate, and skips the gate for the deletion of an annotated pod. */
+static void add_way_out(const struct admission *a, struct gate_verdict *v)
+{
+        const char *namespace = a->review.namespace, *pod = a->review.pod;
+        size_t len = strlen(v->message);
+
+        if (a->held_by_budget)
+                (void)snprintf(v->message + len, sizeof(v->message) - len,
+                               "; to stop it despite the budget, run kubectl -n %s delete pod %s", namespace,
+                               pod);
+        else
+                (void)snprintf(v->message + len, sizeof(v->message) - len,
+                               "; to stop it unchecked, run kubectl -n %s annotate pod %s " POD_OVERRIDE
+                               "=true%s",
+                               namespace, pod, a->pod_json ? "" : ", and delete it");
 }
 
 void admission_verdict(const struct admission *a, struct gate_verdict *ret)
@@ -440,6 +631,7 @@ void admission_verdict(const struct admission *a, struct gate_verdict *ret)
 
         if (a->policy.statefulset) {
                 *ret = a->verdict;
+                gate_add_forecast(ret, a->forecast);
                 return;
         }
         *ret = (struct gate_verdict){.allow = a->outcome != ADMISSION_WAITS && !is_probe(a),
@@ -459,6 +651,12 @@ void admission_verdict(const struct admission *a, struct gate_verdict *ret)
                                                              : "Stepdown did not check this",
                               a->why.text);
         text_copy(ret->message, sizeof(ret->message), text.text);
+        if (a->outcome != ADMISSION_WAITS)
+                return;
+        gate_add_forecast(ret, a->forecast);
+        add_way_out(a, ret);
+        if (a->pod_json)
+                ret->retry_after_s = caller_retry_after_s(caller_of(&a->review, &a->pod));
 }
 
 const char *admission_outcome_name(enum admission_outcome outcome)

@@ -3,26 +3,31 @@
  * Each function takes the result of one action and returns the next action, until ADMISSION_ANSWER:
  *
  *   begin -> READ_POD -> READ_PEERS... -> [READ_OWNER | READ_BUDGETS]
- *         -> READ_CLUSTER -> [CHECK] -> [END_PREVIOUS] -> DRAIN     (a dry run or a warning ends with CHECK)
+ *         -> READ_CLUSTER -> [CHECK] -> [END_PREVIOUS] -> DRAIN -> [CLAIM_TURN...]
+ *
+ * A dry run or a warning ends with CHECK. For one of the gate's own pods:
+ *
+ *   begin -> READ_POD -> READ_GATE -> READ_PEERS...
  *
  * A sidecar's gate has a preStop hook behind it, and reads nothing from Kubernetes:
  *
  *   begin -> [CHECK] -> LOOK -> [RENEW | DRAIN]
  *
- * Only the age of grants is kept between admissions, because the drain slot is in Kafka. The stand-alone gate
+ * Only grants and waits are kept between admissions, because the drain slot is in Kafka. The stand-alone gate
  * rejects only with code 429: any other ends `kubectl drain`. */
 #pragma once
 
-#include "kube/gate_core.h"
+#include "kube/caller_core.h"
 #include "kube/grant_core.h"
-#include "kube/peers_core.h"
 
 enum admission_action {
         ADMISSION_ANSWER,
         ADMISSION_READ_POD,   /* list it with the gate's selector */
+        ADMISSION_READ_GATE,  /* list it with ADMISSION_GATE_SELECTOR */
         ADMISSION_READ_PEERS, /* list all selected pods, from the page `next_page` on */
         ADMISSION_READ_OWNER,
         ADMISSION_READ_BUDGETS,
+        ADMISSION_CLAIM_TURN, /* create an Event whose name contains `turn` */
         ADMISSION_READ_CLUSTER,
         ADMISSION_REVOKE,       /* undo the drain `previous` of node `revoked`; READ_PEERS follows */
         ADMISSION_END_PREVIOUS, /* report that the process of drain `previous` has exited */
@@ -38,7 +43,7 @@ enum admission_outcome {
         ADMISSION_CLEARED,   /* the ruling is to go */
         ADMISSION_WAITS,     /* rejected */
         ADMISSION_WARNED,    /* it would wait, but this is a dry run or the gate only warns */
-        ADMISSION_UNGUARDED, /* allowed by the override annotation or the failure policy */
+        ADMISSION_UNGUARDED, /* allowed by the override annotation, the failure policy or a forced deletion */
         N_ADMISSION_OUTCOMES
 };
 
@@ -48,11 +53,17 @@ struct admission_policy {
         const char *namespace, *probe_pod;
         struct id_rules rules;
         const struct grants *grants;
+        struct waits *waits;              /* may be NULL */
+        const struct wait_limits *limits; /* with `waits` */
+        int64_t began_ms, now_ms;         /* of the request; monotonic */
+        int64_t wall_ms;
+        bool follows; /* nobody has sent the request: the gate judges one of its waits again */
         bool warn_only;
         int32_t max_holders; /* drain.slot.max.unavailable */
         enum single_replica_policy single;
 };
 
+#define ADMISSION_GATE_SELECTOR "app.kubernetes.io/name=stepdown-gate"
 /* What the gate answers to an eviction of the probe's pod. */
 #define ADMISSION_PROBE_MESSAGE "the probe has reached the gate"
 
@@ -65,12 +76,20 @@ struct admission {
         json_t *next_page; /* a string; NULL: the first */
         struct peers peers;
         bool peers_unknown;
-        bool has_repeated;     /* a query that had lost its broker */
-        struct host_stop host; /* for CHECK and DRAIN */
+        bool is_gate; /* the pod is one of the gate's own */
+        bool held_by_budget;
+        bool lacks_spare_voter;   /* the quorum would be too small for this stop even if all nodes were online
+                                   */
+        bool has_repeated;        /* a query that had lost its broker */
+        struct host_stop host;    /* for CHECK and DRAIN */
+        struct progress ahead;    /* of what the stop waits for */
+        struct forecast forecast; /* the same; the caller sets it after ADMISSION_ANSWER */
+        int64_t turn, last_turn;  /* periods of the wall clock, for a stop without the slot */
         int32_t revoked;
         int32_t node; /* -1: unknown */
         char previous[DRAIN_TEXT_MAX];
         enum admission_outcome outcome;
+        enum stop_gap drain_gap;     /* during ADMISSION_CLAIM_TURN */
         enum stop_gap gap;           /* of ADMISSION_CLEARED */
         struct reason why;           /* with every outcome but ADMISSION_FOREIGN */
         struct gate_verdict verdict; /* of a sidecar's gate, whose codes and warnings are released */
@@ -80,6 +99,8 @@ void admission_done(struct admission *a);
 
 enum admission_action admission_begin(struct admission *a);
 enum admission_action admission_on_pods(struct admission *a, const json_t *list);
+/* @list is NULL if it is unreadable. */
+enum admission_action admission_on_gate(struct admission *a, const json_t *list);
 /* @page is NULL if it is unreadable. */
 enum admission_action admission_on_peers(struct admission *a, const json_t *page);
 /* @o is NULL if the StatefulSet is deleted or unreadable. */
@@ -90,6 +111,8 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
 enum admission_action admission_on_check(struct admission *a, const struct check_doc *c);
 /* @r is a response of the cluster, not the lack of one. */
 enum admission_action admission_on_drain(struct admission *a, const struct controller_result *r);
+/* @why is NULL if the Event was created. */
+enum admission_action admission_on_turn(struct admission *a, bool exists, const char *why);
 /* Whether @r counts toward the time after which the failure policy applies. */
 bool admission_is_silence(const struct admission *a, const struct controller_result *r);
 /* The result of any @action from ADMISSION_READ_CLUSTER on. It calls the functions above and below. */
@@ -97,8 +120,14 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
                                          const struct controller_result *r, bool give_up);
 /* The gate cannot judge the stop. @give_up: the failure policy now allows it. */
 enum admission_action admission_on_failure(struct admission *a, const char *why, bool give_up);
+/* Kafka has not responded in time. @has_failed: nor to the last query that ended. */
+enum admission_action admission_on_timeout(struct admission *a, bool has_failed, bool give_up);
 /* Rejects it for a passing reason that says nothing about the cluster. */
 enum admission_action admission_defer(struct admission *a, const char *why);
 
+/* Whether a request to Kafka opens the exits of stop/causes.h. */
+enum stop_stall admission_stall(const struct admission *a);
+/* Updates the policy's waits after ADMISSION_ANSWER. */
+void admission_remember(const struct admission *a);
 void admission_verdict(const struct admission *a, struct gate_verdict *ret);
 const char *admission_outcome_name(enum admission_outcome outcome);

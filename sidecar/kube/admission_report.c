@@ -1,5 +1,6 @@
 #include "kube/admission_report.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -11,6 +12,7 @@
 /* Clients retry many times a minute, so a pod gets a repeated outcome only this often. */
 #define NEW_REASON_MS  10000
 #define SAME_REASON_MS 60000
+#define REMIND_MS      60000 /* most callers retry sooner */
 
 #define DECISIONS(outcome)                                                                                   \
         {                                                                                                    \
@@ -24,6 +26,11 @@ static struct metric decisions[N_ADMISSION_OUTCOMES] = {
         [ADMISSION_CLEARED] = DECISIONS("cleared"), [ADMISSION_WAITS] = DECISIONS("rejected"),
         [ADMISSION_WARNED] = DECISIONS("warned"),   [ADMISSION_UNGUARDED] = DECISIONS("unguarded"),
 };
+
+METRIC_TABLE(blocked, "stepdown_gate_stop_blocked_seconds",
+             "How long a rejected stop has been unsafe without progress ahead of it");
+METRIC_TABLE(unretried, "stepdown_gate_stop_unretried_seconds",
+             "How long a controller's rejected deletion has been safe without being repeated");
 
 static const struct {
         const char *reason, *type;
@@ -75,24 +82,74 @@ static void on_posted(const struct api_reply *reply, void *userdata)
         r->failing = !reply->object;
 }
 
-static void post_event(struct admission_report *r, const struct admission *a)
+static void post_event(struct admission_report *r, const struct admission *a, const char *reason,
+                       const char *type, const char *what)
 {
-        char text[sizeof(a->why.text) + 16], message[sizeof(text)];
+        char text[sizeof(a->verdict.message) + 16], message[sizeof(text)];
         const struct pod_event event = {.component = "stepdown-gate",
                                         .namespace = a->review.namespace,
                                         .pod = a->pod.name,
                                         .uid = a->pod.uid,
-                                        .reason = events[a->outcome].reason,
-                                        .type = a->gap != GAP_NONE ? "Warning" : events[a->outcome].type,
+                                        .reason = reason,
+                                        .type = type,
                                         .message = message};
 
-        (void)snprintf(text, sizeof(text), "%s: %s", gate_review_operation(&a->review), a->why.text);
+        (void)snprintf(text, sizeof(text), "%s: %s", gate_review_operation(&a->review), what);
         text_copy(message, sizeof(message), text);
-        (void)!api_server_post_event(r->api, &event, on_posted, r); /* the log has the same facts */
+        (void)!api_server_post_event(r->api, &event, on_posted, r, NULL); /* the log has the same facts */
+}
+
+static void post_decision(struct admission_report *r, const struct admission *a)
+{
+        struct gate_verdict verdict;
+
+        admission_verdict(a, &verdict);
+        post_event(r, a, events[a->outcome].reason, a->gap != GAP_NONE ? "Warning" : events[a->outcome].type,
+                   a->outcome == ADMISSION_WAITS ? verdict.message : a->why.text);
+}
+
+static void remind(struct admission_report *r, const struct admission *a)
+{
+        struct pod_wait *wait = a->pod_json ? waits_find(a->policy.waits, a->pod.uid) : NULL;
+        struct reason advice;
+
+        if (!wait || wait->reminded || pod_wait_unretried_ms(wait, a->policy.now_ms) < REMIND_MS)
+                return;
+        wait->reminded = true;
+        reason_format(
+                &advice,
+                "the stop can go ahead now, but its caller has not retried; run kubectl -n %s delete pod %s",
+                a->review.namespace, a->review.pod);
+        slog_warning("gate-stop-unretried", advice.text, SL_STR("pod", a->review.pod),
+                     SL_STR("user", a->review.user));
+        post_event(r, a, "StopNotRetried", "Warning", advice.text);
+}
+
+static void export_waits(struct metric *m, const struct waits *w,
+                         int64_t (*measure_ms)(const struct pod_wait *, int64_t), int64_t now_ms)
+{
+        cleanup_with(buf_donep) struct buf rows = {0};
+
+        /* Only valid Kubernetes names get a wait, so they need no escaping. */
+        for (const struct pod_wait *p = w->items; p < w->items + w->n; p++)
+                if (buf_printf(&rows, "%s{kafka_pod=\"%s\",uid=\"%s\"} %" PRId64 "\n", m->name, p->review.pod,
+                               p->review.pod_uid, measure_ms(p, now_ms) / 1000) < 0)
+                        break;
+        metric_set_rows(m, &rows);
+}
+
+void admission_report_waits(const struct waits *w, int64_t now_ms)
+{
+        export_waits(&blocked, w, pod_wait_blocked_ms, now_ms);
+        export_waits(&unretried, w, pod_wait_unretried_ms, now_ms);
 }
 
 void admission_report(struct admission_report *r, const struct admission *a)
 {
+        if (a->policy.follows) {
+                remind(r, a);
+                return;
+        }
         if (a->policy.statefulset && a->outcome != ADMISSION_FOREIGN)
                 slog_info("eviction-asked", a->verdict.allow ? "eviction allowed" : "eviction deferred",
                           SL_STR("pod", a->review.pod), SL_INT("broker", a->node),
@@ -107,7 +164,7 @@ void admission_report(struct admission_report *r, const struct admission *a)
                   SL_STR("operation", gate_review_operation(&a->review)), SL_STR("pod", a->review.pod),
                   SL_INT("broker", a->node), SL_STR("user", a->review.user));
         if (a->pod_json && events[a->outcome].reason)
-                post_event(r, a);
+                post_decision(r, a);
 }
 
 int admission_report_new(struct api_server *api, struct admission_report **ret)
@@ -119,6 +176,8 @@ int admission_report_new(struct api_server *api, struct admission_report **ret)
         r->api = api;
         for (size_t i = 0; i < ARRAY_SIZE(decisions); i++)
                 metrics_register(&decisions[i]);
+        metrics_register(&blocked);
+        metrics_register(&unretried);
         *ret = r;
         return 0;
 }

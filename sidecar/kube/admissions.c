@@ -1,5 +1,6 @@
 #include "kube/admissions.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -18,7 +19,7 @@
 
 #define RETRY_MS    1000 /* as the API server requests when it sheds load */
 #define RETRIES_MAX 2
-#define LATE        "Kafka has given no verdict within 10 s"
+#define FOLLOW_MS   2000
 #define STOPPING    "this replica of the gate is stopping"
 
 struct admissions {
@@ -33,20 +34,21 @@ struct admissions {
         struct list requests;
         struct gate_silence api_silence, kafka_silence;
         struct grants grants;
+        struct waits *waits; /* NULL for a sidecar's gate */
+        struct loop_timer *follow_timer;
         bool stopping;
 };
 
 struct request {
         struct list node;
         struct admissions *set;
-        struct http_request *http;
+        struct http_request *http; /* NULL if the gate follows one of its waits */
         struct admission core;
         enum admission_action action;
         struct loop_timer *deadline, *read_timer;
         int retries;
         struct api_call *api_call;
         struct query *query;
-        int64_t began_ms;
         bool has_forecast; /* the wait may be for a broker that is catching up */
 };
 
@@ -62,19 +64,27 @@ static struct admission *core_of(struct request *q)
         q->core.policy.namespace = c->gate_namespace;
         q->core.policy.probe_pod = c->gate_probe_pod;
         q->core.policy.rules = (struct id_rules){c->gate_id_label, c->gate_id_names};
+        q->core.policy.limits = &c->limits;
+        q->core.policy.now_ms = clock_mono_ms();
+        q->core.policy.wall_ms = clock_real_ms();
         return &q->core;
 }
 
 static void respond(struct request *q)
 {
+        struct admission *a = core_of(q);
+        bool waits = a->outcome == ADMISSION_WAITS || (a->outcome == ADMISSION_WARNED && a->policy.follows);
         struct gate_verdict verdict;
 
-        admission_verdict(core_of(q), &verdict);
-        if (q->core.outcome == ADMISSION_WAITS && (q->has_forecast || !q->core.policy.statefulset))
-                gate_add_forecast(&verdict,
-                                  forecaster_ask(q->set->forecaster, FORECAST_FOR_STOP, q->core.node));
-        admission_report(q->set->report, &q->core);
-        http_reply_json(q->http, MHD_HTTP_OK, gate_answer(&q->core.review, &verdict));
+        if (waits && (q->has_forecast || !a->policy.statefulset))
+                a->forecast = forecaster_ask(q->set->forecaster, FORECAST_FOR_STOP, a->node);
+        admission_remember(a);
+        if (q->set->waits && !loop_timer_armed(q->set->follow_timer))
+                loop_timer_arm(q->set->follow_timer, FOLLOW_MS, 0);
+        admission_report(q->set->report, a);
+        admission_verdict(a, &verdict);
+        if (q->http)
+                http_reply_json(q->http, MHD_HTTP_OK, gate_answer(&a->review, &verdict));
         (void)api_call_cancel(q->api_call);
         (void)query_cancel(q->query);
         (void)loop_timer_remove(q->deadline);
@@ -104,6 +114,8 @@ static void take_object(struct request *q, const struct api_reply *reply)
                 proceed(q, admission_on_owner(a, reply->object, reply->status == MHD_HTTP_NOT_FOUND));
         else if (q->action == ADMISSION_READ_BUDGETS)
                 proceed(q, admission_on_budgets(a, reply->object));
+        else if (q->action == ADMISSION_READ_GATE)
+                proceed(q, admission_on_gate(a, reply->object));
         else if (q->action == ADMISSION_READ_PEERS)
                 proceed(q, admission_on_peers(a, reply->object));
         else if (reply->object)
@@ -114,7 +126,7 @@ static void take_object(struct request *q, const struct api_reply *reply)
 
 static int64_t reads_left_ms(const struct request *q)
 {
-        return q->began_ms + READS_MS - clock_mono_ms();
+        return q->core.policy.began_ms + READS_MS - clock_mono_ms();
 }
 
 static void on_object(const struct api_reply *reply, void *userdata)
@@ -153,6 +165,9 @@ static int read_object(struct request *q)
         if (q->action == ADMISSION_READ_POD)
                 return api_server_list_pods(q->set->api, q->core.review.pod, NULL, on_object, q,
                                             &q->api_call);
+        if (q->action == ADMISSION_READ_GATE)
+                return api_server_select_pods(q->set->api, ADMISSION_GATE_SELECTOR, q->core.review.pod, NULL,
+                                              on_object, q, &q->api_call);
         if (q->action == ADMISSION_READ_PEERS)
                 return api_server_list_pods(q->set->api, NULL, json_string_value(q->core.next_page),
                                             on_object, q, &q->api_call);
@@ -163,6 +178,33 @@ static int read_object(struct request *q)
                 (void)snprintf(path, sizeof(path), "/apis/policy/v1/namespaces/%s/poddisruptionbudgets",
                                namespace);
         return api_server_call(q->set->api, "GET", path, NULL, on_object, q, &q->api_call);
+}
+
+static void on_turn(const struct api_reply *reply, void *userdata)
+{
+        struct request *q = userdata;
+
+        proceed(q, admission_on_turn(core_of(q), reply->status == MHD_HTTP_CONFLICT,
+                                     reply->object ? NULL : reply->why.text));
+}
+
+static int claim_turn(struct request *q)
+{
+        const struct admission *a = core_of(q);
+        char name[GATE_NAME_MAX];
+        const struct pod_event event = {
+                .name = name,
+                .component = "stepdown-gate",
+                .namespace = a->review.namespace,
+                .pod = a->pod.name,
+                .uid = a->pod.uid,
+                .reason = "TurnTaken",
+                .type = "Normal",
+                .message = "the drain slot is unavailable, so this Event keeps other stops apart"};
+
+        (void)snprintf(name, sizeof(name), "turn-%" PRId64 ".%.200s", a->turn,
+                       a->policy.probe_pod[0] ? a->policy.probe_pod : "stepdown");
+        return api_server_post_event(q->set->api, &event, on_turn, q, &q->api_call);
 }
 
 /* --- Kafka --- */
@@ -199,7 +241,7 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
 static int ask_cluster(struct request *q, enum driver_op op)
 {
         const struct sidecar_config *c = q->set->config;
-        const struct admission *a = &q->core;
+        const struct admission *a = core_of(q);
         char reason[DRAIN_TEXT_MAX];
         struct stop_request ask = {
                 .epoch = DRAIN_UNKNOWN,
@@ -208,12 +250,15 @@ static int ask_cluster(struct request *q, enum driver_op op)
                 .lease_ms = c->gate_lease_ms + a->pod.grace_ms,
                 .intent = STOP_INTENT_RESTART,
                 .before_stop = true,
+                .stall = admission_stall(a),
         };
-        const struct driver_request request = {
-                .op = op, .broker = a->node, .host = a->host, .ask = op == DRIVER_CHECK ? NULL : &ask};
-        const struct query_policy policy = {.rejection_is_final = true,
-                                            .last_start_ms =
-                                                    a->policy.statefulset ? q->began_ms + WALK_MS : 0};
+        const struct driver_request request = {.op = op,
+                                               .broker = a->node,
+                                               .host = a->host,
+                                               .ask = op == DRIVER_CHECK && !a->policy.follows ? NULL : &ask};
+        const struct query_policy policy = {
+                .rejection_is_final = true,
+                .last_start_ms = a->policy.statefulset ? q->core.policy.began_ms + WALK_MS : 0};
 
         if (q->action == ADMISSION_RENEW)
                 text_copy(ask.drain_id, sizeof(ask.drain_id), a->previous);
@@ -239,6 +284,8 @@ static int start_action(struct request *q)
         switch (q->action) {
         case ADMISSION_READ_CLUSTER:
                 return s->cluster_call ? 0 : query_send(d, &cluster, on_cluster, s, &s->cluster_call);
+        case ADMISSION_CLAIM_TURN:
+                return claim_turn(q);
         case ADMISSION_CHECK:
                 return ask_cluster(q, DRIVER_CHECK);
         case ADMISSION_LOOK:
@@ -276,20 +323,18 @@ static int on_deadline(struct loop *l, void *userdata)
 {
         struct request *q = userdata;
         struct gate_silence *silence = &q->set->kafka_silence;
+        bool has_failed = silence->last_ms != 0;
 
         (void)l;
-        /* A slow cluster is not an unreachable one, so only failed requests start the policy's clock or let
-         * an unready pod go. */
         if (q->action < ADMISSION_READ_CLUSTER)
-                proceed(q, admission_defer(core_of(q), "the API server has not listed the pods within 10 s"));
-        else if (silence->last_ms == 0)
-                proceed(q, admission_defer(core_of(q), LATE));
+                proceed(q, admission_defer(core_of(q), "the API server has not responded within 10 s"));
         else
-                proceed(q, admission_on_failure(core_of(q), LATE, note(q->set, silence, false)));
+                proceed(q, admission_on_timeout(core_of(q), has_failed,
+                                                has_failed && note(q->set, silence, false)));
         return 0;
 }
 
-void admissions_serve(struct admissions *s, struct http_request *r, const struct gate_review *review)
+static struct request *request_new(struct admissions *s, const struct gate_review *review)
 {
         struct request *q = calloc(1, sizeof(*q));
 
@@ -297,24 +342,73 @@ void admissions_serve(struct admissions *s, struct http_request *r, const struct
             loop_add_timer(s->loop, on_read_timer, q, &q->read_timer) < 0) {
                 (void)loop_timer_remove(q ? q->deadline : NULL);
                 free(q);
+                return NULL;
+        }
+        q->set = s;
+        q->core.review = *review;
+        q->core.policy =
+                (struct admission_policy){.grants = &s->grants,
+                                          .waits = s->waits,
+                                          .began_ms = clock_mono_ms(),
+                                          .warn_only = s->config->gate_mode == GATE_MODE_WARN,
+                                          .max_holders = s->config->slot_max_unavailable,
+                                          .single = (enum single_replica_policy)s->config->single_policy};
+        list_push_back(&s->requests, &q->node);
+        return q;
+}
+
+void admissions_serve(struct admissions *s, struct http_request *r, const struct gate_review *review)
+{
+        struct request *q = request_new(s, review);
+
+        if (!q) {
                 http_reply_json(r, MHD_HTTP_OK,
                                 gate_answer(review, &(struct gate_verdict){.code = DRIVER_WAIT,
                                                                            .message = "out of memory"}));
                 return;
         }
-        q->set = s;
         q->http = r;
-        q->began_ms = clock_mono_ms();
-        q->core.review = *review;
-        q->core.policy.grants = &s->grants;
-        q->core.policy.warn_only = s->config->gate_mode == GATE_MODE_WARN;
-        q->core.policy.max_holders = s->config->slot_max_unavailable;
-        q->core.policy.single = (enum single_replica_policy)s->config->single_policy;
-        list_push_back(&s->requests, &q->node);
         if (sidecar_is_gate(s->config))
                 loop_timer_arm(q->deadline, ANSWER_MS, 0);
         http_wait_begin(r);
         proceed(q, admission_begin(core_of(q)));
+}
+
+static bool is_followed(const struct admissions *s, const struct pod_wait *wait)
+{
+        list_for_each (it, &s->requests) {
+                const struct request *q = list_entry(it, struct request, node);
+
+                if (!q->http && strcmp(q->core.review.pod_uid, wait->review.pod_uid) == 0)
+                        return true;
+        }
+        return false;
+}
+
+/* These judgements have no deadline, because a query takes longer than a webhook may while brokers hang. */
+static int on_follow_timer(struct loop *l, void *userdata)
+{
+        struct admissions *s = userdata;
+        int64_t now_ms = clock_mono_ms();
+
+        (void)l;
+        waits_expire(s->waits, now_ms);
+        /* A judgement that ends immediately may remove its wait, which moves the last one. */
+        for (size_t i = s->waits->n; i > 0 && !s->stopping; i--) {
+                struct pod_wait *wait = &s->waits->items[i - 1];
+                bool is_due = now_ms - wait->judged_ms >= WAITS_REVIEW_MS && !is_followed(s, wait);
+                struct request *q = is_due ? request_new(s, &wait->review) : NULL;
+
+                if (!q)
+                        continue;
+                wait->judged_ms = now_ms;
+                q->core.policy.follows = true;
+                proceed(q, admission_begin(core_of(q)));
+        }
+        admission_report_waits(s->waits, now_ms);
+        if (s->waits->n > 0)
+                loop_timer_arm(s->follow_timer, FOLLOW_MS, 0);
+        return 0;
 }
 
 static void defer_from(struct admissions *s, enum admission_action first)
@@ -361,6 +455,10 @@ static int open_stand_alone(struct admissions *s, char **ret_error)
 
         if (r == 0)
                 r = admission_report_new(s->api, &s->report);
+        if (r == 0) {
+                s->waits = calloc(1, sizeof(*s->waits));
+                r = s->waits ? loop_add_timer(s->loop, on_follow_timer, s, &s->follow_timer) : -ENOMEM;
+        }
         return r ?: slot_watch_new(s->loop, s->config, s->client, s->api, on_contact, s, &s->watch);
 }
 
@@ -397,6 +495,8 @@ struct admissions *admissions_free(struct admissions *s)
         (void)slot_watch_free(s->watch);
         (void)querier_free(s->client);
         (void)api_server_free(s->api);
+        (void)loop_timer_remove(s->follow_timer);
+        free(s->waits);
         free(s->report);
         free(s);
         return NULL;

@@ -139,21 +139,28 @@ static int add_argument(struct buf *path, const char *prefix, const char *value)
 }
 
 /* The API server evaluates the selector, so it has the same syntax and meaning as for kubectl. */
-int api_server_list_pods(struct api_server *s, const char *name, const char *next, api_reply_fn fn,
-                         void *userdata, struct api_call **handle)
+int api_server_select_pods(struct api_server *s, const char *selector, const char *name, const char *next,
+                           api_reply_fn fn, void *userdata, struct api_call **handle)
 {
         cleanup_with(buf_donep) struct buf path = {0};
 
         if (buf_printf(&path, "/api/v1/namespaces/%s/pods?limit=%d", s->config->gate_namespace, PAGE_PODS) <
                     0 ||
-            add_argument(&path, "&labelSelector=", s->config->gate_selector) < 0 ||
+            add_argument(&path, "&labelSelector=", selector) < 0 ||
             add_argument(&path, "&fieldSelector=metadata.name%3D", name) < 0 ||
             add_argument(&path, "&continue=", next) < 0 || !buf_cstr(&path))
                 return -ENOMEM;
         return api_server_call(s, "GET", buf_cstr(&path), NULL, fn, userdata, handle);
 }
 
-int api_server_post_event(struct api_server *s, const struct pod_event *e, api_reply_fn fn, void *userdata)
+int api_server_list_pods(struct api_server *s, const char *name, const char *next, api_reply_fn fn,
+                         void *userdata, struct api_call **handle)
+{
+        return api_server_select_pods(s, s->config->gate_selector, name, next, fn, userdata, handle);
+}
+
+int api_server_post_event(struct api_server *s, const struct pod_event *e, api_reply_fn fn, void *userdata,
+                          struct api_call **handle)
 {
         json_auto_t *o = NULL;
         char now[32], path[320];
@@ -169,7 +176,9 @@ int api_server_post_event(struct api_server *s, const struct pod_event *e, api_r
                       e->type, "message", e->message, "source", "component", e->component, "firstTimestamp",
                       now, "lastTimestamp", now, "count", 1, "reportingComponent", e->component,
                       "reportingInstance", e->pod);
-        return o ? api_server_call(s, "POST", path, o, fn, userdata, NULL) : -ENOMEM;
+        if (e->name && json_object_set_new(json_object_get(o, "metadata"), "name", json_string(e->name)) < 0)
+                return -ENOMEM;
+        return o ? api_server_call(s, "POST", path, o, fn, userdata, handle) : -ENOMEM;
 }
 
 const char *api_server_url(const struct api_server *s)

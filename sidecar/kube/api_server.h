@@ -39,6 +39,7 @@ int api_read_line(const char *path, char *out, size_t size) must_check;
 int api_server_open(struct loop *loop, const struct api_access *access, struct api_server **ret) must_check;
 
 struct pod_event {
+        const char *name; /* NULL: a new one */
         const char *component, *namespace, *pod, *uid;
         const char *reason, *type, *message;
 };
@@ -61,5 +62,8 @@ struct api_call *api_call_cancel(struct api_call *c); /* accepts and returns NUL
  */
 int api_server_list_pods(struct api_server *s, const char *name, const char *next, api_reply_fn fn,
                          void *userdata, struct api_call **handle) must_check;
-int api_server_post_event(struct api_server *s, const struct pod_event *e, api_reply_fn fn, void *userdata)
-        must_check;
+/* The same for another @selector. */
+int api_server_select_pods(struct api_server *s, const char *selector, const char *name, const char *next,
+                           api_reply_fn fn, void *userdata, struct api_call **handle) must_check;
+int api_server_post_event(struct api_server *s, const struct pod_event *e, api_reply_fn fn, void *userdata,
+                          struct api_call **handle) must_check;

@@ -75,6 +75,8 @@ static int take_request(const json_t *o, struct gate_review *ret, char error[128
         if (json_is_string(json_object_get(json_object_get(o, "userInfo"), "username")))
                 text_copy(ret->user, sizeof(ret->user),
                           json_string_value(json_object_get(json_object_get(o, "userInfo"), "username")));
+        ret->grace_s = json_get_int(delete_options(o, deletion), "gracePeriodSeconds", -1);
+        ret->has_grace = ret->grace_s >= 0;
         ret->deletion = deletion;
         ret->dry_run = is_dry_run(o);
         ret->eviction = json_has_text(o, "operation", "CREATE") &&
@@ -304,13 +306,16 @@ void gate_add_forecast(struct gate_verdict *v, struct forecast f)
                 (void)snprintf(v->message + len, sizeof(v->message) - len, "; %s", text);
 }
 
-/* Without details.retryAfterSeconds: the API server would make Retry-After of it, and kubectl then repeats
- * the request by itself, ten times, without showing anybody why. */
+/* The API server turns details.retryAfterSeconds into Retry-After. A client then repeats the request by
+ * itself, ten times, without showing anybody why. */
 static json_t *status_of(const struct gate_verdict *v)
 {
-        return json_pack("{s:s, s:i, s:s, s:s}", "status", "Failure", "code", v->code, "reason",
+        json_t *details =
+                v->retry_after_s > 0 ? json_pack("{s:i}", "retryAfterSeconds", v->retry_after_s) : NULL;
+
+        return json_pack("{s:s, s:i, s:s, s:s, s:o*}", "status", "Failure", "code", v->code, "reason",
                          v->code == TOO_MANY_REQUESTS ? "TooManyRequests" : "Forbidden", "message",
-                         v->message);
+                         v->message, "details", details);
 }
 
 json_t *gate_answer(const struct gate_review *r, const struct gate_verdict *v)

@@ -16,7 +16,9 @@
 struct gate_review {
         char uid[129]; /* of the request; the answer carries it */
         char namespace[64], pod[GATE_NAME_MAX], user[DRAIN_TEXT_MAX];
-        char pod_uid[129];       /* the pod that the client means; "": whichever has the name */
+        char pod_uid[129]; /* the pod that the client means; "": whichever has the name */
+        int64_t grace_s;   /* that the request sets, if `has_grace` */
+        bool has_grace;
         bool eviction, deletion; /* of a pod; the gate ignores anything else */
         bool dry_run;
 };
@@ -44,8 +46,9 @@ struct gate_heard {
 
 struct gate_verdict {
         bool allow;
-        int code;          /* of a refusal: 429 asks to come again */
-        char message[512]; /* why not, or a warning */
+        int code;           /* of a refusal: 429 asks to come again */
+        int retry_after_s;  /* of a refusal that the client's library is to repeat by itself; usually 0 */
+        char message[1400]; /* why not, or a warning */
 };
 
 enum gate_next { GATE_ANSWER, GATE_RENEW, GATE_START };

@@ -173,6 +173,7 @@ int gate_doctor_start(struct gate_doctor *d)
                              "upgrade the release with --set failurePolicy=Fail",
                              "a stop goes ahead unchecked if one replica of the gate does not respond, or "
                              "Kafka is unreachable");
+        gate_doctor_judge_scope(c->gate_deletions, &d->findings);
         return ask_kafka(d, DRIVER_CLUSTER, -1, on_cluster);
 }
 

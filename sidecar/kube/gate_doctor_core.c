@@ -151,7 +151,48 @@ void gate_doctor_judge_names(const json_t *rows, const char *pattern, struct fin
                              pattern);
                 break;
         }
+        if (regexec(&names, "any-other-application-0", 0, NULL, 0) == 0)
+                findings_add(f, "failure_policy", FINDING_WARNING,
+                             "set the chart's podPattern to match only Kafka's pods",
+                             "while the gate is down, no pod of the namespace whose name matches %s can be "
+                             "evicted, even if it is not Kafka's",
+                             pattern);
         regfree(&names);
+}
+
+void gate_doctor_judge_scope(bool checks_deletions, struct findings *f)
+{
+        static const char unseen[] =
+                "No webhook sees a crash, a failed liveness probe, an eviction by the kubelet, a node's "
+                "shutdown, an in-place resize that restarts the container, or a patch of a pod's image";
+
+        if (checks_deletions)
+                findings_add(f, "scope", FINDING_OK, "", "the gate checks evictions and deletions. %s",
+                             unseen);
+        else
+                findings_add(f, "scope", FINDING_WARNING, "upgrade the release with --set deletions=true",
+                             "pod deletions are NOT checked, so rolling updates and operators restart Kafka "
+                             "unprotected. %s",
+                             unseen);
+}
+
+static enum finding_result result_of(const struct findings *f, const char *name)
+{
+        for (const struct finding *item = f->items; item < f->items + f->n; item++)
+                if (strcmp(item->name, name) == 0)
+                        return item->result;
+        return FINDING_UNKNOWN;
+}
+
+bool gate_doctor_proves_installation(const struct findings *f, bool probed)
+{
+        bool reaches_its_cluster =
+                result_of(f, "credentials") == FINDING_OK && result_of(f, "mapping") == FINDING_OK;
+        bool is_reached = !probed || result_of(f, "webhook") == FINDING_OK;
+        bool is_misconfigured =
+                result_of(f, "rights") == FINDING_FAILED || result_of(f, "failure_policy") == FINDING_FAILED;
+
+        return reaches_its_cluster && is_reached && !is_misconfigured;
 }
 
 bool gate_doctor_rows_match(const json_t *rows)
@@ -188,8 +229,7 @@ void gate_doctor_judge_probe(int status, const char *message, struct findings *f
         /* The API server has not tried to connect, so neither a firewall nor a certificate is at fault. */
         else if (strstr(message, "no endpoints available for service"))
                 findings_add(f, "webhook", FINDING_FAILED,
-                             "fix the other failed checks first: a replica of the gate becomes ready once it "
-                             "has found its cluster",
+                             "find out why the gate's pods do not start or are not ready",
                              "a webhook has no ready replica: %s", after_url(message));
         else if (strstr(message, "failed calling webhook"))
                 findings_add(f, "webhook", FINDING_FAILED, fix, "the API server cannot call a webhook: %s",

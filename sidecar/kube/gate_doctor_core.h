@@ -11,8 +11,14 @@ int gate_doctor_add_pods(json_t *rows, const json_t *list, const struct id_rules
 /* Adds "pods" and "mapping". */
 void gate_doctor_judge_pods(const json_t *rows, const char *selector, const struct cluster_doc *c,
                             struct findings *f);
-/* Adds a failed "failure_policy" unless @pattern is empty or matches the name of every pod. */
+/* Adds a failed "failure_policy" unless @pattern is empty or matches the name of every pod, and a warning if
+ * it matches any StatefulSet's. */
 void gate_doctor_judge_names(const json_t *rows, const char *pattern, struct findings *f);
+/* Adds "scope": what the webhooks cover, and what none can. */
+void gate_doctor_judge_scope(bool checks_deletions, struct findings *f);
+/* Whether @f proves the gate's address, login, rights and selector, and its webhook if that was @probed.
+ * Kafka's health does not matter, as long as it can be read. */
+bool gate_doctor_proves_installation(const struct findings *f, bool probed);
 /* Whether @rows show that the gate has reached the cluster of these pods. */
 bool gate_doctor_rows_match(const json_t *rows);
 /* Adds "webhook", from the API server's response to a dry-run eviction of the probe's pod. */

@@ -49,7 +49,7 @@ int gate_verify(const struct sidecar_config *config, int64_t limit_ms)
 {
         struct verification v = {.until_ms = clock_mono_ms() + limit_ms,
                                  .tests_webhook = config->gate_probe_pod[0]};
-        int r = loop_new(&v.loop);
+        int r = loop_new("verification", &v.loop);
 
         if (r == 0)
                 r = loop_add_timer(v.loop, on_timer, &v, &v.timer);

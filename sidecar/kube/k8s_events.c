@@ -80,7 +80,7 @@ static void tell(struct k8s_events *e, const struct kind *k, const struct drain_
         (void)snprintf(text, sizeof(text), "%s%s%s", line, unprotected ? "; unprotected: " : "",
                        unprotected ?: "");
         text_copy(message, sizeof(message), text);
-        r = api_server_post_event(e->api, &event, on_reply, e);
+        r = api_server_post_event(e->api, &event, on_reply, e, NULL);
         if (r == 0)
                 e->pending++;
         else

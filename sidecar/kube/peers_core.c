@@ -22,6 +22,7 @@ void peers_done(struct peers *p)
         json_decref(TAKE_PTR(p->nearby));
         json_decref(TAKE_PTR(p->uids));
         json_decref(TAKE_PTR(p->unschedulable));
+        p->n_ready = p->n_unready = 0;
 }
 
 static bool shares_node(const struct pod *own, const struct pod *other)
@@ -35,7 +36,7 @@ int peers_add(struct peers *p, const struct pod *own, const json_t *items)
 
         p->nearby = p->nearby ?: json_array();
         p->uids = p->uids ?: json_object();
-        p->unschedulable = p->unschedulable ?: json_object();
+        p->unschedulable = p->unschedulable ?: json_array();
         for (size_t i = 0; i < json_array_size(items); i++) {
                 struct pod other;
 
@@ -46,7 +47,9 @@ int peers_add(struct peers *p, const struct pod *own, const json_t *items)
                 if (!other.terminating)
                         r |= json_object_set_new(p->uids, other.name, json_string(other.uid));
                 if (other.unschedulable)
-                        r |= json_object_set_new(p->unschedulable, other.name, json_true());
+                        r |= json_array_append(p->unschedulable, json_array_get(items, i));
+                p->n_ready += other.ready;
+                p->n_unready += !other.ready;
         }
         return r < 0 ? -ENOMEM : 0;
 }
@@ -82,13 +85,37 @@ bool peers_grant_is_unused(const struct peers *peers, const struct doc_drain *ho
                json_has_text(peers->uids, granted.name, granted.uid);
 }
 
-bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own,
+bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                               const struct doc_drain *holder)
 {
+        static const struct cluster_doc no_nodes;
         struct pod_ref granted;
 
-        return pod_of_drain(holder->id ?: "", &granted) && pod_shares_node(own, &granted) &&
-               json_get_flag(peers->unschedulable, granted.name);
+        if (!pod_of_drain(holder->id ?: "", &granted) || !pod_shares_node(own, &granted))
+                return false;
+        for (size_t i = 0; i < json_array_size(peers->unschedulable); i++) {
+                struct mapping m;
+                struct pod p;
+
+                if (pod_parse(json_array_get(peers->unschedulable, i), &p) < 0)
+                        continue;
+                pod_map(&p, rules, &no_nodes, &m);
+                /* An operator may give each replacement a new name, so the name counts only without an ID. */
+                if (m.node >= 0 ? m.node == holder->broker : strcmp(p.name, granted.name) == 0)
+                        return true;
+        }
+        return false;
+}
+
+const char *peers_find_neighbour(const struct peers *peers)
+{
+        for (size_t i = 0; i < json_array_size(peers->nearby); i++) {
+                struct pod p;
+
+                if (pod_parse(json_array_get(peers->nearby, i), &p) == 0 && !p.terminating)
+                        return p.name;
+        }
+        return NULL;
 }
 
 void peers_add_neighbours(const struct peers *peers, const struct pod *own, const struct id_rules *rules,

@@ -8,7 +8,8 @@
 struct peers {
         json_t *nearby; /* an array of the pods that terminate but still run, or share the pod's node */
         json_t *uids;   /* by name, of the pods that do not terminate */
-        json_t *unschedulable; /* their names, as keys */
+        json_t *unschedulable; /* an array of such pods */
+        int n_ready, n_unready;
 };
 
 void peers_done(struct peers *p);
@@ -23,8 +24,10 @@ const char *peers_find_unannounced_stop(const struct peers *peers, const struct 
 bool peers_grant_is_unused(const struct peers *peers, const struct doc_drain *holder);
 /* Whether @holder has left the Kubernetes node of @own and fits no other, so that it cannot return before
  * that node's drain ends. */
-bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own,
+bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                               const struct doc_drain *holder);
+/* The name of another pod that runs on the same Kubernetes node and does not terminate, or NULL. */
+const char *peers_find_neighbour(const struct peers *peers);
 /* Adds the online nodes that share the Kubernetes node of @own to @host. */
 void peers_add_neighbours(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                           const struct cluster_doc *c, struct host_stop *host);

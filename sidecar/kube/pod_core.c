@@ -98,6 +98,8 @@ int pod_parse(const json_t *o, struct pod *ret)
                 .revision = json_get_text(json_object_get(meta, "labels"), "controller-revision-hash"),
                 .started = json_has_text(status, "phase", "Running"),
                 .unschedulable = unschedulable != NULL,
+                .tainted =
+                        find_item(json_object_get(status, "conditions"), "reason", "DeletionByTaintManager"),
                 .labels = json_object_get(meta, "labels"),
                 .grace_ms = MIN(grace_s, (json_int_t)GRACE_MAX_S) * 1000,
                 .terminating = json_get_text(meta, "deletionTimestamp")[0],
@@ -403,7 +405,17 @@ bool pod_of_drain(const char *drain_id, struct pod_ref *ret)
 }
 
 /* After a forced deletion the old process can outlive its pod object, so the new pod must also be ready. */
-bool pod_replaces(const struct pod *p, const struct pod_ref *old)
+bool pods_replace(const json_t *list, const struct pod_ref *old)
 {
-        return strcmp(p->uid, old->uid) != 0 && p->ready;
+        const json_t *items = json_object_get(list, "items");
+        bool any_ready = false;
+
+        for (size_t i = 0; i < json_array_size(items); i++) {
+                struct pod p;
+
+                if (pod_parse(json_array_get(items, i), &p) < 0 || strcmp(p.uid, old->uid) == 0)
+                        return false;
+                any_ready |= p.ready;
+        }
+        return any_ready;
 }

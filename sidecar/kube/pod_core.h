@@ -20,6 +20,7 @@ struct pod {
         bool terminating, running /* any of its containers */, ready, overridden;
         bool started; /* its phase is Running */
         bool unschedulable;
+        bool tainted;    /* the taint manager is deleting it */
         char stuck[200]; /* why it will not start without help, or empty */
 };
 
@@ -76,6 +77,7 @@ struct pod_ref {
 void pod_drain_id(const struct pod *p, const char *nonce, char out[DRAIN_TEXT_MAX]);
 /* False for the drains of other clients. */
 bool pod_of_drain(const char *drain_id, struct pod_ref *ret);
-/* Whether @p has taken the place of @old, whose process has therefore exited. */
-bool pod_replaces(const struct pod *p, const struct pod_ref *old);
+/* Whether one of the pods in @list, which all are the node of @old, has taken its place. Its process has then
+ * exited. */
+bool pods_replace(const json_t *list, const struct pod_ref *old);
 bool pod_shares_node(const struct pod *p, const struct pod_ref *other);

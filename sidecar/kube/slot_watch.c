@@ -1,5 +1,6 @@
 #include "kube/slot_watch.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "drain/upkeep.h"
@@ -46,14 +47,29 @@ static void on_reported(const struct controller_result *reply, void *userdata)
         rest(userdata);
 }
 
-static void on_pod(const struct api_reply *reply, void *userdata)
+static void on_pods(const struct api_reply *reply, void *userdata)
 {
         struct slot_watch *w = userdata;
-        struct pod pod;
 
-        if (pod_parse(json_array_get(json_object_get(reply->object, "items"), 0), &pod) < 0 ||
-            !pod_replaces(&pod, &w->pod) ||
+        if (!pods_replace(reply->object, &w->pod) ||
             slot_report_exit(w->driver, w->holder.broker, w->holder.drain_id, on_reported, w, &w->call) < 0)
+                rest(w);
+}
+
+/* A replacement may have a new name, and then only its label identifies it. */
+static void on_named(const struct api_reply *reply, void *userdata)
+{
+        struct slot_watch *w = userdata;
+        const char *label = w->config->gate_id_label;
+        cleanup_with(freep) char *selector = NULL;
+
+        if (!reply->object || json_array_size(json_object_get(reply->object, "items")) > 0 || !label[0]) {
+                on_pods(reply, w);
+                return;
+        }
+        if (asprintf(&selector, "%s,%s=%" PRId32, w->config->gate_selector, label, w->holder.broker) < 0)
+                selector = NULL;
+        if (!selector || api_server_select_pods(w->api, selector, NULL, NULL, on_pods, w, &w->api_call) < 0)
                 rest(w);
 }
 
@@ -71,7 +87,7 @@ static void on_upkeep(const struct controller_result *reply, void *userdata)
         w->holder = reply->doc->progress.holder;
         w->busy = w->holder.held || reply->doc->progress.pending;
         if (strcmp(w->holder.state, "draining") != 0 || !pod_of_drain(w->holder.drain_id, &w->pod) ||
-            api_server_list_pods(w->api, w->pod.name, NULL, on_pod, w, &w->api_call) < 0)
+            api_server_list_pods(w->api, w->pod.name, NULL, on_named, w, &w->api_call) < 0)
                 rest(w);
 }
 

@@ -18,8 +18,11 @@ static void admit(const json_t *o, const struct id_rules *rules)
                               .policy = {.namespace = "", .probe_pod = "", .rules = *rules}};
         struct gate_verdict v;
         json_t *answer;
+        enum admission_action next = admission_on_pods(&a, o);
 
-        if (admission_on_pods(&a, o) != ADMISSION_ANSWER && admission_on_peers(&a, o) != ADMISSION_ANSWER &&
+        if (next == ADMISSION_READ_GATE)
+                next = admission_on_gate(&a, o);
+        if (next != ADMISSION_ANSWER && admission_on_peers(&a, o) != ADMISSION_ANSWER &&
             admission_on_owner(&a, o, false) != ADMISSION_ANSWER &&
             admission_on_budgets(&a, o) != ADMISSION_ANSWER &&
             admission_on_cluster(&a, &cluster) != ADMISSION_ANSWER)
@@ -40,6 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct mapping m;
         struct pod_ref ref;
 
+        (void)pods_replace(o, &(struct pod_ref){.uid = "u"});
         if (pod_of_drain(text, &ref))
                 FUZZ_CHECK(kube_is_name(ref.name) && !strchr(ref.name, '/'));
         pod_map(

@@ -111,6 +111,8 @@ static void assert_answer(enum admission_action action, enum admission_outcome o
                 assert_contains(v.message, GATE_UNPROTECTED);
         if (outcome >= ADMISSION_WAITS)
                 assert_contains(v.message, why);
+        if (outcome == ADMISSION_WAITS)
+                assert_contains(v.message, "run kubectl -n prod ");
 }
 
 static struct mapping map(const char *name, const char *metadata)
@@ -194,7 +196,9 @@ static void a_review_of_a_deletion_names_its_pod(void **state)
 static void other_pods_are_foreign(void **state)
 {
         (void)state;
-        assert_answer(admission_on_pods(&a, parse("{'items':[]}")), ADMISSION_FOREIGN, "");
+        assert_int_equal(admission_on_pods(&a, parse("{'items':[]}")), ADMISSION_READ_GATE);
+        assert_answer(admission_on_gate(&a, parse("{'items':[]}")), ADMISSION_FOREIGN, "");
+        assert_answer(admission_on_gate(&a, NULL), ADMISSION_FOREIGN, "");
         assert_answer(admission_on_pods(&a, parse("{}")), ADMISSION_WAITS, "invalid pod");
         a.policy.namespace = "staging";
         assert_answer(admission_begin(&a), ADMISSION_FOREIGN, "");
@@ -431,11 +435,11 @@ static void only_a_ready_new_pod_proves_a_restart(void **state)
         (void)state;
         pod_drain_id(&p, "nonce", id);
         assert_true(pod_of_drain(id, &old));
-        assert_false(pod_replaces(&p, &old));
-        p.uid = "u2";
-        assert_true(pod_replaces(&p, &old));
-        p.ready = false;
-        assert_false(pod_replaces(&p, &old));
+        assert_false(pods_replace(pod_list("k-0", "", READY RUNNING), &old));
+        (void)snprintf(old.uid, sizeof(old.uid), "u0");
+        assert_true(pods_replace(pod_list("k-0-x7k2p", "", READY RUNNING), &old));
+        assert_false(pods_replace(pod_list("k-0", "", RUNNING), &old));
+        assert_false(pods_replace(NULL, &old));
         assert_false(pod_of_drain("Zm9v_-", &old) || pod_of_drain("a/b", &old) ||
                      pod_of_drain("../b/c", &old));
 }
@@ -491,7 +495,7 @@ static void the_probe_proves_the_webhook_and_hides_the_token(void **state)
         assert_int_equal(f.items->result, FINDING_FAILED);
         assert_string_equal(f.items->message,
                             "a webhook has no ready replica: no endpoints available for service \"g\"");
-        assert_contains(f.items->fix, "other failed checks");
+        assert_contains(f.items->fix, "do not start");
 }
 
 /* An eviction of @pod, up to the cluster's response. */
@@ -554,6 +558,10 @@ static void pods_on_one_node_are_judged_together_and_share_the_slot(void **state
         assert_true(host_stop_includes(&a.host, 100));
         assert_int_equal(admission_on_check(&a, &check), ADMISSION_DRAIN);
         check.conditions.n = 1;
+        /* It is the only controller, so no later stop would be safer. */
+        assert_int_equal(admission_on_check(&a, &check), ADMISSION_DRAIN);
+        members[2].roles = "broker,controller";
+        assert_int_equal(evict_beside("k-controller-0", stranded, NULL), ADMISSION_CHECK);
         assert_answer(admission_on_check(&a, &check), ADMISSION_WAITS, "cannot stop together");
         pod_drain_id(&(struct pod){.name = "k-broker-0", .uid = "u0", .node = "other"}, "nonce", id);
         assert_answer(evict_beside("k-controller-0", stranded, NULL), ADMISSION_WAITS,
@@ -628,13 +636,298 @@ static void the_doctor_finds_a_pod_that_fails_open(void **state)
 
         (void)state;
         gate_doctor_judge_names(rows, "", &f);
-        gate_doctor_judge_names(rows, "^(.+-[0-9]+)$", &f);
+        gate_doctor_judge_names(rows, "^((k|quorum)-[0-9]+)$", &f);
         assert_int_equal(f.n, 0);
+        gate_doctor_judge_names(rows, "^(.+-[0-9]+)$", &f);
+        assert_int_equal(f.items[0].result, FINDING_WARNING);
         gate_doctor_judge_names(rows, "^(k-[0-9]+)$", &f);
         assert_int_equal(f.items[0].result, FINDING_FAILED);
         assert_contains(f.items[0].message, "pod quorum-0 does not match");
         gate_doctor_judge_names(rows, "(", &f);
         assert_contains(f.items[0].message, "not an extended regular expression");
+}
+
+static void a_replacement_is_known_by_its_node_id(void **state)
+{
+        static const char pending[] = "'conditions':[{'reason':'Unschedulable'}]";
+        static char id[DRAIN_TEXT_MAX];
+
+        (void)state;
+        pod_drain_id(&(struct pod){.name = "k-100-aaaaa", .uid = "u0", .node = "n"}, "nonce", id);
+        holder = (struct doc_drain){.broker = 100, .state = "down", .id = id};
+        cluster.common.holders.n = 1;
+        assert_int_equal(evict_beside("k-controller-0",
+                                      pod_list("k-100-bbbbb", "'labels':{'id':'100'},", pending), NULL),
+                         ADMISSION_CHECK);
+        assert_answer(evict_beside("k-controller-0",
+                                   pod_list("k-101-bbbbb", "'labels':{'id':'101'},", pending), NULL),
+                      ADMISSION_WAITS, "holds the drain slot");
+}
+
+/* --- over time --- */
+
+#define ACCOUNT(name) "system:serviceaccount:kube-system:" name
+
+static struct waits waits;
+static struct attempt {
+        const char *pod, *user, *status;
+        const json_t *peers;
+        int error;   /* of the query for the cluster */
+        int grace_s; /* plus 1 */
+        bool eviction, follows;
+} attempt;
+
+static void begin_attempts(struct attempt first)
+{
+        waits.n = 0;
+        attempt = first;
+}
+
+/* One admission whose query for the cluster ends at @second. A check that follows finds the stop safe. */
+static enum admission_outcome attempt_at(int second)
+{
+        static const struct wait_limits limits = {.budgets.silent_ms = 30000};
+        const struct controller_result failure = {.error = attempt.error, .message = "failed"};
+        json_t *list = pod_list(attempt.pod, "", attempt.status ?: READY RUNNING);
+        enum admission_action next;
+
+        (void)json_object_set_new(json_object_get(json_array_get(json_object_get(list, "items"), 0), "spec"),
+                                  "terminationGracePeriodSeconds", json_integer(30));
+        given(attempt.pod, !attempt.eviction);
+        (void)snprintf(a.review.user, sizeof(a.review.user), "%s", attempt.user ?: "admin");
+        (void)snprintf(a.review.pod_uid, sizeof(a.review.pod_uid), "u1");
+        a.review.has_grace = attempt.grace_s > 0;
+        a.review.grace_s = attempt.grace_s - 1;
+        a.has_repeated = true;
+        a.policy.waits = &waits;
+        a.policy.limits = &limits;
+        a.policy.follows = attempt.follows;
+        a.policy.began_ms = a.policy.now_ms = 1 + (int64_t)second * 1000;
+        assert_int_equal(admission_on_pods(&a, list), ADMISSION_READ_PEERS);
+        assert_int_not_equal(admission_on_peers(&a, attempt.peers ?: list), ADMISSION_ANSWER);
+        next = attempt.error ? admission_on_reply(&a, ADMISSION_READ_CLUSTER, &failure, false)
+                             : admission_on_cluster(&a, &cluster);
+        if (next == ADMISSION_CHECK)
+                next = admission_on_check(&a, &(struct check_doc){.common.freshness = DOC_CURRENT});
+        assert_int_equal(next, ADMISSION_ANSWER);
+        admission_remember(&a);
+        return a.outcome;
+}
+
+/* The second at which a request that is repeated every ten passes, or -1. */
+static int passes_at(struct attempt first)
+{
+        begin_attempts(first);
+        for (int second = 0; second < 300; second += 10)
+                if (attempt_at(second) != ADMISSION_WAITS)
+                        return second;
+        return -1;
+}
+#define PASSES_AT(...) passes_at((struct attempt){__VA_ARGS__})
+
+static void without_a_controller_only_a_serving_broker_waits(void **state)
+{
+        (void)state;
+        cluster.common.freshness = DOC_NO_CONTROLLER;
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0"), -1);
+        assert_int_equal(PASSES_AT(.pod = "k-without-an-id"), -1);
+        assert_int_equal(PASSES_AT(.pod = "k-controller-2"), 40);
+        assert_int_equal(PASSES_AT(.pod = "k-controller-3"), 40);
+        members[1].silent = true; /* it only rejects the login */
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0"), -1);
+        members[1].unresponsive = true;
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0"), 40);
+        assert_answer(ADMISSION_ANSWER, ADMISSION_CLEARED, "this broker does not respond");
+        assert_int_equal(a.gap, GAP_UNCHECKED);
+        assert_int_equal(waits.n, 0);
+}
+
+static void a_drain_ends_if_the_controller_waits_for_it(void **state)
+{
+        const json_t *stranded = pod_list("k-controller-2", "", "'conditions':[{'reason':'Unschedulable'}]");
+        static char id[DRAIN_TEXT_MAX];
+
+        (void)state;
+        cluster.common.freshness = DOC_NO_CONTROLLER;
+        cluster.common.holders.n = 1;
+        holder = (struct doc_drain){.broker = 2, .state = "down", .id = id};
+        pod_drain_id(&(struct pod){.name = "k-controller-2", .uid = "u0", .node = "n"}, "nonce", id);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), 40);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded), -1);
+        pod_drain_id(&(struct pod){.name = "k-controller-2", .uid = "u0", .node = "other"}, "nonce", id);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
+}
+
+static void the_gates_own_faults_open_no_exit(void **state)
+{
+        static const int own_faults[] = {-ECONNREFUSED, -ETIMEDOUT, -EHOSTUNREACH};
+        const json_t *half_down = pod_list("k-broker-1", "", RUNNING);
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(own_faults); i++) {
+                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = own_faults[i]), -1);
+                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = own_faults[i], .peers = half_down),
+                                 40);
+        }
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -EKEYREJECTED, .peers = half_down), -1);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ECONNRESET, .peers = half_down), -1);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = DRIVER_HANGS), 40);
+}
+
+static void evidence_starts_anew_after_a_response_or_a_gap(void **state)
+{
+        (void)state;
+        begin_attempts((struct attempt){.pod = "k-broker-0", .error = DRIVER_HANGS});
+        for (int second = 0; second <= 30; second += 10)
+                assert_int_equal(attempt_at(second), ADMISSION_WAITS);
+        attempt.error = -EKEYREJECTED;
+        assert_int_equal(attempt_at(35), ADMISSION_WAITS);
+        attempt.error = DRIVER_HANGS;
+        assert_int_equal(attempt_at(40), ADMISSION_WAITS);
+        assert_int_equal(attempt_at(200), ADMISSION_WAITS);
+        /* The gate's own judgements complete the evidence for a request that times out. */
+        attempt.follows = true;
+        assert_int_equal(attempt_at(230), ADMISSION_CLEARED);
+        a.policy.follows = false;
+        assert_answer(admission_on_timeout(&a, false, false), ADMISSION_CLEARED, "none responds");
+}
+
+static void only_a_deletion_with_a_deadline_is_forced(void **state)
+{
+        (void)state;
+        holder = (struct doc_drain){.broker = 101, .state = "down"};
+        cluster.common.holders.n = 1;
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .grace_s = 1 + 0), 0);
+        assert_answer(ADMISSION_ANSWER, ADMISSION_UNGUARDED, "forced; node 101 holds");
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .grace_s = 1 + 29, .user = ACCOUNT("karpenter")), 0);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .grace_s = 1 + 30, .user = ACCOUNT("karpenter")), -1);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .grace_s = 1 + 1), -1);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .grace_s = 1 + 0, .eviction = true), -1);
+        attempt = (struct attempt){.pod = "k-broker-0"};
+        assert_int_equal(attempt_at(300), ADMISSION_WAITS);
+        attempt.eviction = true;
+        for (int second = 300; second <= 600; second += 60)
+                assert_int_equal(attempt_at(second), ADMISSION_WAITS);
+        attempt = (struct attempt){.pod = "k-broker-0", .user = "another"};
+        assert_int_equal(attempt_at(601), ADMISSION_WAITS);
+        attempt.user = "admin";
+        assert_int_equal(attempt_at(602), ADMISSION_UNGUARDED);
+}
+
+static void a_deletion_that_nobody_repeats_is_noticed(void **state)
+{
+        static const struct {
+                const char *user, *status;
+                int retry_after_s;
+                int64_t unretried_ms;
+                size_t left_after_an_hour;
+        } callers[] = {
+                {"admin", NULL, 0, 0, 0},
+                {ACCOUNT("statefulset-controller"), NULL, 0, 90000, 0},
+                {ACCOUNT("node-controller"),
+                 "'conditions':[{'type':'Ready','status':'True'},{'reason':'DeletionByTaintManager'}]"
+                 "," RUNNING,
+                 20, 90000, 1},
+        };
+        struct gate_verdict v;
+
+        (void)state;
+        holder = (struct doc_drain){.broker = 101, .state = "down"};
+        for (size_t i = 0; i < ARRAY_SIZE(callers); i++) {
+                cluster.common.holders.n = 1;
+                begin_attempts((struct attempt){
+                        .pod = "k-broker-0", .user = callers[i].user, .status = callers[i].status});
+                assert_int_equal(attempt_at(0), ADMISSION_WAITS);
+                admission_verdict(&a, &v);
+                assert_int_equal(v.retry_after_s, callers[i].retry_after_s);
+                attempt.follows = true;
+                assert_int_equal(attempt_at(20), ADMISSION_WARNED);
+                assert_int_equal(admission_stall(&a), STALL_NONE);
+                assert_int_equal(attempt_at(30), ADMISSION_WARNED);
+                assert_int_equal(admission_stall(&a), STALL_NO_PROGRESS);
+                assert_int_equal(pod_wait_blocked_ms(waits.items, a.policy.now_ms), 30000);
+                cluster.common.holders.n = 0;
+                assert_int_equal(attempt_at(40), ADMISSION_CLEARED);
+                assert_int_equal(attempt_at(130), ADMISSION_CLEARED);
+                assert_int_equal(pod_wait_blocked_ms(waits.items, a.policy.now_ms), 0);
+                assert_int_equal(pod_wait_unretried_ms(waits.items, a.policy.now_ms),
+                                 callers[i].unretried_ms);
+                waits_expire(&waits, 3600000);
+                assert_int_equal(waits.n, callers[i].left_after_an_hour);
+        }
+}
+
+static void a_stop_without_the_slot_needs_two_periods_of_its_own(void **state)
+{
+        const struct controller_result cleared = {.http_status = 200,
+                                                  .drain =
+                                                          &(struct drain_answer){.state = CONTROLLER_CLEARED},
+                                                  .ruling = {RULING_GO, CAUSE_SLOTLESS_TURN, GAP_NO_SLOT},
+                                                  .message = ""};
+
+        (void)state;
+        for (int taken = 0; taken <= 2; taken++) {
+                assert_int_equal(read_cluster("k-broker-0", READY RUNNING), ADMISSION_DRAIN);
+                a.policy.wall_ms = 150000;
+                assert_int_equal(admission_on_drain(&a, &cleared), ADMISSION_CLAIM_TURN);
+                if (taken > 0)
+                        assert_int_equal(admission_on_turn(&a, false, NULL), ADMISSION_CLAIM_TURN);
+                assert_int_equal(a.turn, taken > 0 ? 11 : 10);
+                if (taken < 2)
+                        assert_answer(admission_on_turn(&a, true, "exists"), ADMISSION_WAITS, "another pod");
+        }
+        assert_answer(admission_on_turn(&a, false, NULL), ADMISSION_CLEARED, "does not hold the drain slot");
+}
+
+static enum admission_outcome evict_gate(int second, const json_t *peers)
+{
+        static const struct wait_limits limits = {.budgets.silent_ms = 30000};
+
+        given("gate", false);
+        a.policy.waits = &waits;
+        a.policy.limits = &limits;
+        a.policy.now_ms = 1 + (int64_t)second * 1000;
+        assert_int_equal(
+                admission_on_gate(&a, parse("{'items':[{'metadata':{'name':'gate','uid':'g'},"
+                                            "'spec':{'nodeName':'n'},'status':{" READY RUNNING "}}]}")),
+                ADMISSION_READ_PEERS);
+        assert_int_equal(admission_on_peers(&a, peers), ADMISSION_ANSWER);
+        admission_remember(&a);
+        return a.outcome;
+}
+
+static void the_gate_stays_only_while_a_kafka_pod_delays_the_same_drain(void **state)
+{
+        const json_t *beside = pod_list("k-broker-0", "", READY RUNNING);
+
+        (void)state;
+        begin_attempts((struct attempt){.pod = "k-broker-0", .eviction = true, .error = -ECONNREFUSED});
+        assert_int_equal(evict_gate(0, parse("{'items':[]}")), ADMISSION_FOREIGN);
+        assert_int_equal(evict_gate(0, pod_list("k-broker-0", "'deletionTimestamp':'now',", RUNNING)),
+                         ADMISSION_FOREIGN);
+        assert_int_equal(evict_gate(0, beside), ADMISSION_WAITS);
+        assert_int_equal(attempt_at(10), ADMISSION_WAITS);
+        assert_int_equal(evict_gate(60, beside), ADMISSION_WAITS);
+        assert_int_equal(evict_gate(200, beside), ADMISSION_FOREIGN);
+}
+
+static void an_installation_is_proven_in_both_directions(void **state)
+{
+        static struct findings f;
+
+        (void)state;
+        findings_add(&f, "credentials", FINDING_OK, "", "ok");
+        assert_false(gate_doctor_proves_installation(&f, false));
+        findings_add(&f, "mapping", FINDING_OK, "", "ok");
+        findings_add(&f, "brokers", FINDING_FAILED, "restart it", "one hangs");
+        gate_doctor_judge_scope(false, &f);
+        assert_int_equal(findings_count(&f, FINDING_WARNING), 1);
+        assert_true(gate_doctor_proves_installation(&f, false));
+        assert_false(gate_doctor_proves_installation(&f, true));
+        gate_doctor_judge_probe(429, ADMISSION_PROBE_MESSAGE, &f);
+        assert_true(gate_doctor_proves_installation(&f, true));
+        findings_add(&f, "rights", FINDING_FAILED, "grant it", "denied");
+        assert_false(gate_doctor_proves_installation(&f, true));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -643,6 +936,16 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 TEST(each_method_finds_the_node),
+                TEST(a_stop_without_the_slot_needs_two_periods_of_its_own),
+                TEST(a_replacement_is_known_by_its_node_id),
+                TEST(without_a_controller_only_a_serving_broker_waits),
+                TEST(a_drain_ends_if_the_controller_waits_for_it),
+                TEST(the_gates_own_faults_open_no_exit),
+                TEST(evidence_starts_anew_after_a_response_or_a_gap),
+                TEST(only_a_deletion_with_a_deadline_is_forced),
+                TEST(a_deletion_that_nobody_repeats_is_noticed),
+                TEST(the_gate_stays_only_while_a_kafka_pod_delays_the_same_drain),
+                TEST(an_installation_is_proven_in_both_directions),
                 TEST(an_unused_grant_passes_to_another_pod_first),
                 TEST(pods_on_one_node_are_judged_together_and_share_the_slot),
                 TEST(a_fault_of_the_gate_does_not_exempt_an_unready_pod),
