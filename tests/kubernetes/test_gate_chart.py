@@ -18,16 +18,27 @@ from kubelet_runner import find
 CHART = c.ROOT / "manifests" / "helm" / "stepdown-gate"
 LEAST = {"image": "stepdown", "preset": "strimzi", "cluster": "c", "kafka": {"bootstrap": "kafka:9092"}}
 
+EVERYTHING = {
+    "monitoring": {"enabled": True},
+    "leavingTaints": ["a"],
+    "networkPolicy": {"enabled": True, "webhookFrom": [{"ipBlock": {"cidr": "10.0.0.0/28"}}]},
+    "podDisruptionBudget": {"minAvailable": 1},
+    "hostNetwork": True,
+    "podAnnotations": {"team": "events"},
+    "affinity": {"nodeAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": []}},
+    "topologySpreadConstraints": [{"maxSkew": 2}],
+}
 
-def template(values):
-    command = ["helm", "template", "g", CHART, "--namespace", "prod", "--values", "-"]
+
+def template(values, *options):
+    command = ["helm", "template", "g", CHART, "--namespace", "prod", "--values", "-", *options]
     return subprocess.run(command, input=json.dumps(LEAST | values), capture_output=True, text=True, check=False)
 
 
 @unittest.skipUnless(shutil.which("helm"), "helm is not on PATH: run tests/support/setup kubernetes")
 class Chart(unittest.TestCase):
-    def render(self, **values):
-        r = template(values)
+    def render(self, *options, **values):
+        r = template(values, *options)
         self.assertEqual(r.returncode, 0, r.stderr)
         documents = [d for d in yaml.safe_load_all(r.stdout) if d]
         annotations = find(documents, "Deployment", "g")["spec"]["template"]["metadata"]["annotations"]
@@ -83,7 +94,7 @@ class Chart(unittest.TestCase):
                 "",
                 "broker=100,controller=0",
             ),
-            ("confluent", "app=c,type=kafka", "", "c=0"),
+            ("confluent", "app in (c,kraftcontroller),type in (kafka,kraftcontroller)", "", "kraftcontroller=9990,c=0"),
             ("koperator", "app=kafka,kafka_cr=c", "brokerId", ""),
         ):
             with self.subTest(preset):
@@ -129,7 +140,8 @@ class Chart(unittest.TestCase):
         for values, names in (
             ({"preset": "strimzi"}, ["c-kafka-0", "c-pool-a-1000"]),
             ({"preset": "bitnami"}, ["c-kafka-broker-0", "c-controller-12"]),
-            ({"preset": "confluent"}, ["c-3"]),
+            ({"preset": "confluent"}, ["c-3", "kraftcontroller-0"]),
+            ({"preset": "confluent", "kraftController": "quorum"}, ["c-3", "quorum-0"]),
             ({"preset": "koperator"}, ["c-0-x7k2p", "c-controller-3-x7k2p"]),
             ({"podPattern": "a|b"}, ["a", "b"]),
         ):
@@ -142,7 +154,7 @@ class Chart(unittest.TestCase):
             self.assertEqual(rest, f"!{closed}")
 
     def test_every_namespaced_object_names_its_namespace(self):
-        for d in self.render(monitoring={"enabled": True}, leavingTaints=["a"]):
+        for d in self.render("--is-upgrade", **EVERYTHING):
             cluster_wide = d["kind"].startswith(("Cluster", "Validating"))
             self.assertEqual(d["metadata"].get("namespace"), None if cluster_wide else "prod", d["kind"])
 
@@ -150,9 +162,40 @@ class Chart(unittest.TestCase):
         webhook = {"secretName": "mine", "caBundle": "PEM", "token": "a" * 40}
         self.assertEqual(self.render(webhook=webhook), self.render(webhook=webhook))
 
-    def test_the_only_budget_is_the_gates_own(self):
-        (budget,) = (d for d in self.render() if d["kind"] == "PodDisruptionBudget")
-        self.assertEqual(budget["spec"]["selector"]["matchLabels"]["app.kubernetes.io/name"], "stepdown-gate")
+    def test_by_default_nothing_of_the_gate_blocks_a_drain(self):
+        documents = self.render()
+        self.assertNotIn("PodDisruptionBudget", [d["kind"] for d in documents])
+        self.assertNotIn("emptyDir", json.dumps(documents))
+
+    def test_the_platform_values_reach_the_gate_and_its_verification(self):
+        documents = self.render(**EVERYTHING)
+        deployment = find(documents, "Deployment", "g")["spec"]
+        (job,) = (d["spec"] for d in documents if d["kind"] == "Job")
+        for pod in (deployment["template"], job["template"]):
+            self.assertEqual(pod["metadata"]["annotations"]["team"], "events")
+            self.assertEqual((pod["spec"]["hostNetwork"], pod["spec"]["dnsPolicy"]), (True, "ClusterFirstWithHostNet"))
+            self.assertEqual(pod["spec"]["affinity"], EVERYTHING["affinity"])
+        self.assertEqual(deployment["template"]["spec"]["topologySpreadConstraints"], [{"maxSkew": 2}])
+        self.assertEqual(deployment["strategy"]["rollingUpdate"]["maxSurge"], 0)
+        self.assertEqual(find(documents, "PodDisruptionBudget", "g")["spec"]["minAvailable"], 1)
+        webhook = find(documents, "NetworkPolicy", "g")["spec"]["ingress"][0]
+        self.assertEqual(webhook, {"ports": [{"port": 9443}], "from": EVERYTHING["networkPolicy"]["webhookFrom"]})
+        rules = find(documents, "PrometheusRule", "g")["spec"]["groups"][0]["rules"]
+        self.assertEqual(['job="prod/g"' in rule["expr"] for rule in rules], [True] * 3)
+
+    def test_an_upgrade_is_verified_first_unless_it_only_warns(self):
+        def hooks(*options, **values):
+            jobs = (d for d in self.render(*options, **values) if d["kind"] == "Job")
+            return {hook for job in jobs for hook in job["metadata"]["annotations"]["helm.sh/hook"].split(",")}
+
+        self.assertEqual(hooks(), {"post-install", "post-upgrade", "test"})
+        self.assertEqual(hooks("--is-upgrade"), {"pre-upgrade", "post-install", "post-upgrade", "test"})
+        self.assertEqual(hooks("--is-upgrade", mode="warn"), {"test"})
+
+    def test_without_a_cluster_deletions_stay_as_they_were_released(self):
+        for values, checked in (({}, False), ({"deletions": False}, False), ({"deletions": True}, True)):
+            self.render(**values)
+            self.assertEqual((self.config["gate.deletions"], len(self.webhooks)), (checked, 4 if checked else 2))
 
     def test_bad_values_and_settings_are_explained(self):
         for values, message in (

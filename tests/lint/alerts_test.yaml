@@ -1,5 +1,5 @@
 # For `promtool test rules`: when the alerts that are more than a threshold fire, and when they do not.
-rule_files: [../../docs/monitoring/alerts.yaml]
+rule_files: [../../docs/monitoring/alerts.yaml, ../../manifests/helm/stepdown-gate/alerts.yaml]
 evaluation_interval: 1m
 tests:
   - name: a cluster without a controller, and one that has changed it
@@ -166,3 +166,20 @@ tests:
               runbook: docs/operating/maintenance.md#when-the-forecast-exceeds-the-deadline
       - {eval_time: 12m, alertname: StepdownWaitOutlastsDeadline, exp_alerts: []}
       - {eval_time: 18m, alertname: StepdownWaitOutlastsDeadline, exp_alerts: *outlasts}
+
+  - name: the gate loses one replica, then the other, and then has no pod at all
+    interval: 1m
+    input_series:
+      - {series: 'up{job="kafka/stepdown-gate", instance="a"}', values: '1 0x9 stale'}
+      - {series: 'up{job="kafka/stepdown-gate", instance="b"}', values: '1x4 0x5 stale'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: StepdownGateDown, exp_alerts: []}
+      - eval_time: 8m
+        alertname: StepdownGateDown
+        exp_alerts: &gate-down
+          - exp_labels: {severity: critical}
+            exp_annotations:
+              summary: No replica of the gate kafka/stepdown-gate is ready
+              description: The stops of Kafka's pods fail, or go ahead unchecked. Repair the gate's pods, or set mode=warn.
+              runbook: docs/operating/kubernetes-gate.md#if-the-gate-is-down
+      - {eval_time: 20m, alertname: StepdownGateDown, exp_alerts: *gate-down}

@@ -32,10 +32,11 @@ class Files(unittest.TestCase):
     def test_what_is_asked_for_is_exported(self):
         metrics = {**m.exported_by("broker"), **m.exported_by("sidecar")}
         self.assertGreater(len(metrics), 30)
-        self.assertEqual([name for name, _ in m.wanted() if not m.is_exported(name, metrics)], [])
+        of_gate = [s for r in m.rules(m.GATE_ALERTS) for s in m.series(r["expr"]) if s[0] not in m.OF_PROMETHEUS]
+        self.assertEqual([name for name, _ in m.wanted() + of_gate if not m.is_exported(name, metrics)], [])
 
     def test_an_alert_says_how_bad_it_is_and_what_to_do(self):
-        rules = m.rules()
+        rules = m.rules() + m.rules(m.GATE_ALERTS)
         self.assertEqual([n for n, k in collections.Counter(r["alert"] for r in rules).items() if k > 1], [])
         for r in rules:
             with self.subTest(alert=r["alert"]):
@@ -84,7 +85,7 @@ def promtool():
         panels.write_text(json.dumps({"groups": [{"name": "panels", "rules": rules}]}), encoding="utf-8")
         return max(
             subprocess.run(["promtool", *command], check=False).returncode
-            for command in (["check", "rules", m.ALERTS, panels], ["test", "rules", RULE_TESTS])
+            for command in (["check", "rules", m.ALERTS, m.GATE_ALERTS, panels], ["test", "rules", RULE_TESTS])
         )
 
 

@@ -8,6 +8,7 @@ import yaml
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 ALERTS = ROOT / "docs" / "monitoring" / "alerts.yaml"
+GATE_ALERTS = ROOT / "manifests" / "helm" / "stepdown-gate" / "alerts.yaml"
 DASHBOARD = ROOT / "docs" / "monitoring" / "dashboard.json"
 OF_PROMETHEUS = {"up"}  # the one series that is not a program's
 TARGET_LABELS = {"job", "instance"}  # Prometheus adds them
@@ -17,8 +18,8 @@ MATCHER = re.compile(r'(\w+)\s*(=~|=)\s*"([^"]*)"')
 OPERATORS = {"and", "or", "unless", "bool", "offset"}
 
 
-def rules():
-    return [r for g in yaml.safe_load(ALERTS.read_text(encoding="utf-8"))["groups"] for r in g["rules"]]
+def rules(path=ALERTS):
+    return [r for g in yaml.safe_load(path.read_text(encoding="utf-8"))["groups"] for r in g["rules"]]
 
 
 def dashboard():

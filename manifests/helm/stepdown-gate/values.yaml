@@ -8,6 +8,8 @@ imagePullSecrets: []
 preset: ""
 # The name of the Kafka resource; for bitnami, of its Helm release.
 cluster: ""
+# With the confluent preset: the name of the KRaftController resource.
+kraftController: kraftcontroller
 # A label selector (matchLabels, matchExpressions) for all broker and controller pods. It replaces the preset's.
 selector: {}
 # An extended regular expression for the whole names of those pods, whose evictions fail while the gate is down.
@@ -32,7 +34,8 @@ kafka:
 # enforce, or warn: allow everything, and report what would be rejected.
 mode: enforce
 # Also check pod deletions, by which operators and RollingUpdate restart pods.
-deletions: false
+# null: true for a new release, while an upgraded one keeps its setting. `helm template` cannot tell, and uses false.
+deletions: null
 # While the gate is down or cannot reach Kafka: Fail rejects the stops of Kafka's pods, and Ignore allows them.
 # Empty: Fail for a new release, while an upgraded one keeps its policy.
 failurePolicy: ""
@@ -54,10 +57,16 @@ webhook:
   # PEM. If set, the API server must present a client certificate of this CA, and there is no token.
   clientCA: ""
 
-# A PodMonitor for the Prometheus Operator.
+# A PodMonitor for the Prometheus Operator, and a PrometheusRule with the gate's alerts.
 monitoring:
   enabled: false
   labels: {}
+
+# Admits only the webhook's and the status port. Each list holds NetworkPolicy peers; an empty one admits any source.
+networkPolicy:
+  enabled: false
+  webhookFrom: []  # the API server's addresses, as ipBlock
+  statusFrom: []
 
 replicas: 2
 resources:
@@ -68,6 +77,16 @@ podSecurityContext:
   runAsNonRoot: true
   seccompProfile: {type: RuntimeDefault}
 podLabels: {}
+podAnnotations: {}
+# For an API server that cannot reach the pod network. Each replica then needs a node of its own.
+hostNetwork: false
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
+# Empty: the replicas prefer different nodes.
+affinity: {}
+# Empty: the replicas prefer different zones.
+topologySpreadConstraints: []
+# The spec of a PodDisruptionBudget for the gate, such as {maxUnavailable: 1}. It blocks a drain for as long as no
+# other node has room for a replica. Empty: none; a replica then stays only until Kafka's pods have left its node.
+podDisruptionBudget: {}

@@ -8,6 +8,8 @@ stepdown-probe.{{ .Release.Name }}
 
 {{/* Each manager's pod labels, pod names and node IDs. */}}
 {{- define "gate.presets" -}}
+{{- $controller := .kraftController | default "kraftcontroller" }}
+{{- with required "set cluster to the name of the Kafka resource, or of Bitnami's release" .cluster -}}
 strimzi:
   selector:
     matchLabels: {strimzi.io/kind: Kafka, strimzi.io/cluster: {{ quote . }}, strimzi.io/name: "{{ . }}-kafka"}
@@ -22,22 +24,24 @@ bitnami:
   names: broker=100,controller=0
 confluent:
   selector:
-    matchLabels: {app: {{ quote . }}, type: kafka}
-  pattern: {{ . }}-[0-9]+
-  names: {{ . }}=0
+    matchExpressions:
+      - {key: app, operator: In, values: [{{ quote . }}, {{ quote $controller }}]}
+      - {key: type, operator: In, values: [kafka, kraftcontroller]}
+  pattern: ({{ . }}|{{ $controller }})-[0-9]+
+  names: {{ $controller }}=9990,{{ . }}=0
 koperator:
   selector:
     matchLabels: {app: kafka, kafka_cr: {{ quote . }}}
   pattern: {{ . }}(-controller)?-[0-9]+-[a-z0-9]+
   label: brokerId
 {{- end }}
+{{- end }}
 
 {{/* The preset with the user's changes: selector, pattern, label and names. */}}
 {{- define "gate.pods" -}}
 {{- $pods := dict }}
 {{- with .Values.preset }}
-{{- $cluster := required "set cluster to the name of the Kafka resource, or of Bitnami's release" $.Values.cluster }}
-{{- $pods = get (include "gate.presets" $cluster | fromYaml) . }}
+{{- $pods = get (include "gate.presets" $.Values | fromYaml) . }}
 {{- end }}
 {{- if or .Values.selector.matchLabels .Values.selector.matchExpressions }}
 {{- $_ := set $pods "selector" .Values.selector }}
@@ -54,14 +58,40 @@ koperator:
 {{- toJson $pods }}
 {{- end }}
 
-{{/* The user's choice, or else the installed release's. Chart 0.2.0 recorded it only in a ConfigMap. */}}
-{{- define "gate.failurePolicy" -}}
+{{/* The installed release's sidecar.yaml; empty for a new one. Chart 0.2.0 recorded it only in a ConfigMap. */}}
+{{- define "gate.installedConfig" -}}
 {{- $deployment := lookup "apps/v1" "Deployment" .Release.Namespace .Release.Name }}
 {{- $installed := dig "spec" "template" "metadata" "annotations" "stepdown/sidecar.yaml" "" $deployment }}
 {{- if and $deployment (not $installed) }}
 {{- $installed = lookup "v1" "ConfigMap" .Release.Namespace .Release.Name | dig "data" "sidecar.yaml" "" }}
 {{- end }}
-{{- .Values.failurePolicy | default (get (fromYaml $installed) "gate.failure.policy" | title) | default "Fail" }}
+{{- $installed }}
+{{- end }}
+
+{{/* The user's choice, or else the installed release's. */}}
+{{- define "gate.failurePolicy" -}}
+{{- $installed := get (include "gate.installedConfig" . | fromYaml) "gate.failure.policy" }}
+{{- .Values.failurePolicy | default (title $installed) | default "Fail" }}
+{{- end }}
+
+{{/* "true" or empty. Before chart 0.4.0, only the webhook configuration recorded it. */}}
+{{- define "gate.installedDeletions" -}}
+{{- $found := get (include "gate.installedConfig" . | fromYaml) "gate.deletions" }}
+{{- $name := printf "%s.%s" .Release.Name .Release.Namespace }}
+{{- range (lookup "admissionregistration.k8s.io/v1" "ValidatingWebhookConfiguration" "" $name).webhooks }}
+{{- $found = or $found (hasPrefix "deletions." .name) }}
+{{- end }}
+{{- if $found }}true{{ end }}
+{{- end }}
+
+{{/* "true" or empty. A list is empty only without a cluster, as in `helm template`, which may be an upgrade. */}}
+{{- define "gate.deletions" -}}
+{{- if kindIs "bool" .Values.deletions }}
+{{- if .Values.deletions }}true{{ end }}
+{{- else if include "gate.installedConfig" . }}
+{{- include "gate.installedDeletions" . }}
+{{- else if lookup "v1" "ServiceAccount" .Release.Namespace "" }}true
+{{- end }}
 {{- end }}
 
 {{/* Takes a label selector, and prints it in kubectl's syntax. */}}
@@ -88,12 +118,15 @@ koperator:
   "bootstrap.servers" (required "set kafka.bootstrap to host:port" .Values.kafka.bootstrap)
   "http.listener" ":9645"
   "exit.delay" "5s"
+  "control.socket" "/dev/shm/stepdown.sock"
+  "state.dir" "/dev/shm"
   "gate.listener" (printf ":%d" (int .Values.webhook.port))
   "gate.namespace" .Release.Namespace
   "gate.selector" (include "gate.selectorText" $pods.selector)
   "gate.id.label" ($pods.label | default "")
   "gate.id.names" ($pods.names | default "")
   "gate.mode" .Values.mode
+  "gate.deletions" (not (empty (include "gate.deletions" .)))
   "gate.failure.policy" (include "gate.failurePolicy" . | lower)
   "gate.probe.pod" (include "gate.probePod" .)
   "gate.tls.cert.file" "/etc/stepdown/webhook/tls.crt"

@@ -1,7 +1,5 @@
 {{- $name := .Release.Name }}
 {{- $labels := include "gate.labels" . }}
-{{- $kafka := .Values.kafka }}
-{{- $files := include "gate.config" . | fromYaml }}
 {{- /* Replicas of chart 0.2.0 mount a ConfigMap. It stays unchanged while they exist, in case this upgrade fails. */}}
 {{- $previous := dict }}
 {{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
@@ -29,24 +27,17 @@ spec:
   selector:
     matchLabels: {{ $labels }}
   strategy:
-    rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
+    {{- /* On the host's network, a new replica needs the ports of an old one. */}}
+    rollingUpdate: {{ if .Values.hostNetwork }}{maxUnavailable: 1, maxSurge: 0}{{ else }}{maxUnavailable: 0, maxSurge: 1}{{ end }}
   template:
     metadata:
-      labels: {{ merge (fromYaml $labels) .Values.podLabels | toJson }}
-      annotations:
-        {{- /* Each pod carries its configuration, so a failed upgrade cannot change that of the working replicas. */}}
-        {{- range $path, $text := $files }}
-        stepdown/{{ $path }}: {{ toJson $text }}
-        {{- end }}
-        cluster-autoscaler.kubernetes.io/safe-to-evict: "true"
+      labels: {{ merge (fromYaml $labels) (dict "stepdown/mode" .Values.mode) .Values.podLabels | toJson }}
+      annotations: {{- include "gate.podAnnotations" . | nindent 8 }}
     spec:
-      serviceAccountName: {{ $name }}
-      enableServiceLinks: false
-      securityContext: {{ toJson .Values.podSecurityContext }}
-      imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-      priorityClassName: {{ quote .Values.priorityClassName }}
-      nodeSelector: {{ toJson .Values.nodeSelector }}
-      tolerations: {{ toJson .Values.tolerations }}
+      {{- include "gate.podSpec" . | nindent 6 }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- else }}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -54,55 +45,34 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: {matchLabels: {{ $labels }}}
+      {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{ toJson . }}
+      {{- else }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {{ $labels }}}
+      {{- end }}
       containers:
         - name: gate
-          image: {{ required "set image to the image of manifests/Containerfile" .Values.image | quote }}
-          command: [/usr/sbin/stepdown-sidecar]
+          {{- include "gate.container" . | nindent 10 }}
           ports:
             - {name: webhook, containerPort: {{ .Values.webhook.port }}}
             - {name: status, containerPort: 9645}
-          {{- /* A replica is ready once it has found its cluster, and stays ready to allow repairs while Kafka is down. */}}
-          readinessProbe: {httpGet: {path: "/readyz?verified=true", port: status}, periodSeconds: 2, timeoutSeconds: 3}
+          {{- /* Kafka's repair needs the gate, so a replica is ready whatever the state of Kafka. */}}
+          readinessProbe: {httpGet: {path: /readyz, port: status}, periodSeconds: 2, timeoutSeconds: 3}
           livenessProbe: {httpGet: {path: /livez, port: status}, periodSeconds: 10, timeoutSeconds: 5}
-          resources: {{ toJson .Values.resources }}
-          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          volumeMounts:
-            - {name: config, mountPath: /etc/stepdown, readOnly: true}
-            {{- if or $kafka.secretName $kafka.strimziUser }}
-            - {name: kafka, mountPath: /etc/kafka-client, readOnly: true}
-            {{- end }}
-            {{- if $kafka.strimziUser }}
-            - {name: kafka-ca, mountPath: /etc/kafka-ca, readOnly: true}
-            {{- end }}
-            - {name: control, mountPath: /run/stepdown-sidecar}
-            - {name: state, mountPath: /var/lib/stepdown-sidecar}
       volumes:
-        - name: config
-          projected:
-            sources:
-              - downwardAPI:
-                  items:
-                    {{- range $path, $_ := $files }}
-                    - {path: {{ $path }}, fieldRef: {fieldPath: "metadata.annotations['stepdown/{{ $path }}']"}}
-                    {{- end }}
+        {{- include "gate.volumes" . | trim | nindent 8 }}
               - secret:
                   name: {{ .Values.webhook.secretName | default (printf "%s-webhook" $name) }}
                   items: [{key: tls.crt, path: webhook/tls.crt}, {key: tls.key, path: webhook/tls.key}]
               - secret:
                   name: {{ $name }}-webhook
                   items: [{key: token, path: webhook/token}]
-        {{- if $kafka.secretName }}
-        - {name: kafka, secret: {secretName: {{ quote $kafka.secretName }}}}
-        {{- else if $kafka.strimziUser }}
-        - name: kafka
-          projected:
-            sources:
-              - secret: {name: {{ quote $kafka.strimziUser }}}
-        {{- /* While Strimzi replaces its CA's key, brokers use either ca.crt or ca-DATE.crt. */}}
-        - {name: kafka-ca, secret: {secretName: {{ .Values.cluster }}-cluster-ca-cert}}
-        {{- end }}
-        - {name: control, emptyDir: {medium: Memory, sizeLimit: 1Mi}}
-        - {name: state, emptyDir: {medium: Memory, sizeLimit: 2Mi}}
+{{- with .Values.podDisruptionBudget }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -110,21 +80,8 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote $.Release.Namespace }}
 spec:
-  maxUnavailable: 1
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  {{- merge (deepCopy .) (dict "unhealthyPodEvictionPolicy" "AlwaysAllow") | toYaml | nindent 2 }}
   selector:
     matchLabels: {{ $labels }}
-{{- if .Values.monitoring.enabled }}
----
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: {{ $name }}
-  namespace: {{ quote $.Release.Namespace }}
-  labels: {{ toJson .Values.monitoring.labels }}
-spec:
-  selector:
-    matchLabels: {{ $labels }}
-  podMetricsEndpoints:
-    - port: status
+    matchExpressions: [{key: stepdown/verifies, operator: DoesNotExist}]
 {{- end }}

@@ -3,6 +3,8 @@
 {{- $webhook := .Values.webhook }}
 {{- $pods := include "gate.pods" . | fromJson }}
 {{- $failsClosed := and (eq .Values.mode "enforce") (eq (include "gate.failurePolicy" .) "Fail") }}
+{{- /* The webhooks outlive a deleted namespace, but the gate's RoleBinding does not. */}}
+{{- $installed := printf "authorizer.serviceAccount('%s', '%s').group('').resource('pods').subresource('eviction').namespace('%s').name('%s').check('create').allowed()" $namespace $name $namespace (include "gate.probePod" .) }}
 {{- /* A new certificate or token in an upgrade would disable the gate until its pods reload them. */}}
 {{- $data := (lookup "v1" "Secret" $namespace (printf "%s-webhook" $name)).data | default dict }}
 {{- if or $webhook.token (not $data.token) }}
@@ -30,7 +32,8 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote $.Release.Namespace }}
 spec:
-  selector: {{ include "gate.labels" . }}
+  {{- /* Replicas that still enforce leave the Service at once, even if no new one can start. */}}
+  selector: {{ merge (include "gate.labels" . | fromYaml) (ternary (dict "stepdown/mode" "warn") dict (eq .Values.mode "warn")) | toJson }}
   ports:
     - {name: webhook, port: 443, targetPort: webhook}
     - {name: status, port: 9645, targetPort: status}
@@ -41,7 +44,7 @@ metadata:
   name: {{ $name }}.{{ $namespace }}
   annotations: {{ toJson $webhook.annotations }}
 webhooks:
-  {{- range $operation := ternary (list "evictions" "deletions") (list "evictions") .Values.deletions }}
+  {{- range $operation := ternary (list "evictions" "deletions") (list "evictions") (not (empty (include "gate.deletions" .))) }}
   {{- /* A gate that fails closed splits the requests between two webhooks. It checks both kinds while it is up. */}}
   {{- range $policy := ternary (list "Fail" "Ignore") (list "Ignore") $failsClosed }}
   {{- $others := and $failsClosed (eq $policy "Ignore") }}
@@ -61,18 +64,17 @@ webhooks:
       caBundle: {{ . }}
       {{- end }}
     {{- if eq $operation "evictions" }}
-    {{- /* An Eviction has no labels, so the gate is asked about every pod of the namespace but its own. */}}
+    {{- /* An Eviction has no labels, so the gate is asked about every pod of the namespace. Its own fail open. */}}
     rules:
       - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction]}
+    {{- if $failsClosed }}
     matchConditions:
-      - name: not-the-gate
-        expression: "!request.name.matches('^{{ $name }}-[bcdf4-9]{5,10}-[a-z0-9]{5}$')"
-      {{- if $failsClosed }}
-      - name: pod-name
+      - name: fails-closed
         expression: >-
-          {{ if $others }}!{{ end }}(request.name.matches({{ toJson $pods.pattern }}) ||
-          request.name == '{{ include "gate.probePod" $ }}')
-      {{- end }}
+          {{ if $others }}!{{ end }}((request.name.matches({{ toJson $pods.pattern }}) ||
+          request.name == '{{ include "gate.probePod" $ }}') &&
+          !request.name.matches('^{{ $name }}-([bcdf4-9]{5,10}|verify-.+)-[a-z0-9]{5}$') && {{ $installed }})
+    {{- end }}
     {{- else }}
     rules:
       - {apiGroups: [""], apiVersions: [v1], operations: [DELETE], resources: [pods]}
@@ -92,11 +94,15 @@ webhooks:
           !['namespace-controller', 'generic-garbage-collector'].exists(
           c, request.userInfo.username == 'system:serviceaccount:kube-system:' + c)
       {{- if $failsClosed }}
-      {{- /* No new replica becomes ready while Kafka is down, so Kafka's repair must not depend on one. */}}
-      - name: pod-readiness
+      {{- /* Neither the repair of an unready pod nor a forced deletion may depend on the gate. */}}
+      - name: fails-closed
         expression: >-
           {{ if $others }}!{{ end }}(has(oldObject.status.conditions) &&
-          oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True'))
+          oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') &&
+          !(has(request.options.gracePeriodSeconds) &&
+          request.options.gracePeriodSeconds < oldObject.spec.terminationGracePeriodSeconds &&
+          (request.options.gracePeriodSeconds == 0 || request.userInfo.username.startsWith('system:'))) &&
+          {{ $installed }})
       {{- end }}
     {{- end }}
   {{- end }}
