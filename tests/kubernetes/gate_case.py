@@ -27,7 +27,7 @@ from kafka_pods import (
 from stock_kafka import in_parallel, is_idle
 
 CHART = c.ROOT / "manifests/helm/stepdown-gate"
-GATE = "app.kubernetes.io/name=stepdown-gate"
+GATE = "app.kubernetes.io/name=stepdown-gate,!stepdown/verifies"
 WEBHOOK = f"stepdown-gate.{NAMESPACE}"
 ANY_USER = "podSecurityContext.runAsUser=1000650000"
 ACLS = (
@@ -36,6 +36,14 @@ ACLS = (
     ("--topic=*", "DescribeConfigs"),
     *(("--topic=__stepdown", operation) for operation in ("Create", "Read", "Write", "Delete")),
 )
+
+
+def import_programs(plane, build, root, image="localhost/stepdown:test"):
+    """Packs the programs of @build, because the Containerfile takes minutes."""
+    for program, folder in (("sidecar/stepdown-sidecar", "usr/sbin"), ("broker/cli/stepdown", "usr/bin")):
+        (root / folder).mkdir(parents=True)
+        shutil.copy(build / program, root / folder)
+    plane.import_image(image, ["/bin/sh"], root=root)
 
 
 class GateCase(unittest.TestCase):
@@ -160,22 +168,14 @@ class GateCase(unittest.TestCase):
         command = f"helm upgrade stepdown-gate {CHART} -n {NAMESPACE} --reuse-values --set '{values}' {options}"
         return self.shell(command, check=check)
 
-    def upgrade(self, values, replicas=2):
-        self.start_upgrade(f"{values},replicas={replicas}")
+    def upgrade(self, values, replicas=2, options=""):
+        self.start_upgrade(f"{values},replicas={replicas}", options)
         self.kubectl("rollout", "status", "deployment/stepdown-gate")
         self.wait_gate(replicas)
 
     def force_upgrade(self, values):
-        """Marks faulty replicas as verified, as if their fault had begun later."""
-
-        def mark():
-            for name, pod in self.api.pods(GATE).items():
-                if is_running(pod) and not is_ready(pod):
-                    script = ": >/var/lib/stepdown-sidecar/cluster-verified"
-                    self.kubectl("exec", name, "--", "sh", "-c", script, check=False)
-
-        with Background(mark):
-            self.upgrade(values)
+        """Skips the verification, as if the fault had begun later."""
+        self.upgrade(values, options="--no-hooks")
 
     def doctor(self, *args, pod="deployment/stepdown-gate"):
         return self.kubectl("exec", pod, "--", "stepdown", "doctor", *args, check=False)

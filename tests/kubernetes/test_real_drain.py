@@ -1,11 +1,10 @@
 """`kubectl drain` through the stand-alone gate, on three real kubelets with real Apache Kafka under load."""
 
-import shutil
 import unittest
 
 import cluster as c
 from control_plane import why_not
-from gate_case import GATE, GateCase
+from gate_case import GATE, GateCase, import_programs
 from kafka_pods import Background, StrimziOnLocalDisks, is_running
 
 
@@ -19,16 +18,11 @@ class DrainCase(GateCase):
 
     @classmethod
     def import_gate_image(cls):
-        """Packs this build's programs, because the Containerfile takes minutes."""
-        root = cls.dir / "gate"
-        for program, folder in (("sidecar/stepdown-sidecar", "usr/sbin"), ("broker/cli/stepdown", "usr/bin")):
-            (root / folder).mkdir(parents=True)
-            shutil.copy(cls.plane.build / program, root / folder)
-        cls.plane.import_image("localhost/stepdown:test", ["/bin/sh"], root=root)
+        import_programs(cls.plane, cls.plane.build, cls.dir / "gate")
 
     def drain(self, node, seconds=300, check=True):
         # No controller owns the imitated pods, hence --force.
-        return self.kubectl("drain", node, "--force", "--delete-emptydir-data", f"--timeout={seconds}s", check=check)
+        return self.kubectl("drain", node, "--force", f"--timeout={seconds}s", check=check)
 
     def bring_back(self, node):
         self.kubectl("uncordon", node)

@@ -72,7 +72,7 @@ class StrimziPods(GateCase):
         self.upgrade("mode=enforce")
 
     def test_a_pod_that_the_pattern_misses_is_reported_and_still_checked(self):
-        self.upgrade("podPattern=my-cluster-(dual|quorum)-[0-9]+")
+        self.force_upgrade("podPattern=my-cluster-(dual|quorum)-[0-9]+")
         self.assertIn("my-cluster-data-11 does not match", self.failures()["failure_policy"])
         with self.broken("my-cluster-dual-0"):
             self.assertEqual(self.api.evict("my-cluster-data-11").status, 429)
@@ -83,16 +83,6 @@ class StrimziPods(GateCase):
         webhooks = self.plane.get("validatingwebhookconfiguration", WEBHOOK)["webhooks"]
         self.assertEqual({w["failurePolicy"] for w in webhooks}, {"Ignore"})
         self.assertRegex(self.doctor().stdout, "warning +failure_policy")
-
-    def test_a_wrong_address_fails_the_upgrade_and_the_old_configuration_survives(self):
-        pod, old = "my-cluster-dual-0", set(self.api.pods(GATE))
-        upgrade = self.start_upgrade(f"kafka.bootstrap={self.shape.host(pod)}:9039", "--wait --timeout 30s", False)
-        self.assertNotEqual(upgrade.returncode, 0)
-        self.assertEqual({name for name, p in self.api.pods(GATE).items() if is_ready(p)}, old)
-        (new,) = self.api.pods(GATE).keys() - old
-        self.assertIn("credentials", self.failures(pod=new))
-        self.kubectl("delete", "pod", *old)
-        c.wait_for("their replacements reach Kafka", lambda: self.is_cleared_in_a_dry_run(pod), 180, 1)
 
     def test_applying_the_rendered_chart_again_changes_nothing(self):
         self.shell(f"helm get values stepdown-gate -n {NAMESPACE} -o yaml >values.yaml")

@@ -64,8 +64,8 @@ COMPARISONS = ("test_comparison", "test_comparison_tables")
 OTHER_SYSTEMS = ("test_debian_13", "test_portable", "test_portable_logins")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
-    "test_real", "test_real_drain", "test_real_gate", "test_real_helm", "test_real_kafka", "test_real_restricted",
-    "test_roll",
+    "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release", "test_real_helm",
+    "test_real_kafka", "test_real_restricted", "test_roll",
 )
 
 # Tests that only --all runs, in the stage end-to-end-rest, because CI has no time for them. Each area keeps
@@ -317,13 +317,14 @@ def kubernetes_stages():
                                             in_memory=False)}
     one_drain, other_drains = one_job_per_class(real.pop("test_real_drain"), ["OneDrain"])
     gates = one_job_per_class(real.pop("test_real_gate"), ["BitnamiPods"])
+    sample, *tables = one_job_per_class(real.pop("test_real_comparison"), ["Sample", "Table"])
     return [
         Stage("kubernetes-chart", "the Helm charts' output", Phase.COMPUTE, DEFAULT,
               python("kubernetes", CHARTS, env=env), ("build-gcc", "fetch-kubernetes", "fetch-schemas")),
-        Stage("kubernetes-drain", "one drain with real Kubernetes and Apache Kafka", Phase.ALONE, DEFAULT, [one_drain],
+        Stage("kubernetes-drain", "drains with real Kubernetes", Phase.ALONE, DEFAULT, [one_drain, sample],
               ("build-gcc", "fetch-kubernetes", "fetch-kafka-4")),
         Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, ALL_ONLY,
-              [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates)],
+              [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates, *tables)],
               ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4"), may_skip=False),
     ]
 

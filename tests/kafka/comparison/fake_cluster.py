@@ -42,6 +42,8 @@ def listen(serve, *args):
 
 
 class FakeCluster:
+    versions = VERSIONS
+
     def __init__(self, address, passwords):
         self.address, self.passwords = address, passwords
         self.apis = {schema(name + "Request")["apiKey"]: name for name in VERSIONS}
@@ -64,7 +66,10 @@ class FakeCluster:
         return [node for node in REPLICAS if runs[node]]
 
     def serve(self, connection, node):
-        while (frame := read_frame(connection)) and (node != 3 or self.third_runs):
+        self.serve_while(connection, node, lambda: node != 3 or self.third_runs)
+
+    def serve_while(self, connection, node, responds):
+        while (frame := read_frame(connection)) and responds():
             reader = k.Reader(frame)
             name, version, correlation, _client = self.apis[reader.i16()], reader.i16(), reader.i32(), reader.string()
             flexible = reader.flexible = kafka_schema.includes(schema(name + "Request")["flexibleVersions"], version)
@@ -76,7 +81,7 @@ class FakeCluster:
             connection.sendall(k.data(k.i32(correlation) + k.tags(flexible and name != "ApiVersions") + body))
 
     def on_api_versions(self, _node, _request):
-        return {"ApiKeys": [{"ApiKey": key, "MaxVersion": VERSIONS[name]} for key, name in self.apis.items()]}
+        return {"ApiKeys": [{"ApiKey": key, "MaxVersion": self.versions[name]} for key, name in self.apis.items()]}
 
     def on_sasl_handshake(self, _node, _request):
         return {"Mechanisms": ["PLAIN"]}
@@ -104,11 +109,14 @@ class FakeCluster:
         if not self.has_quorum():
             return {"ErrorCode": TIMED_OUT}
         now = time.time()
-        fetched = {1: self.heartbeat, 2: now, 3: now if self.third_runs else 1}
+        return self.describe_voters(2, {1: self.heartbeat, 2: now, 3: now if self.third_runs else 1}, now)
+
+    @staticmethod
+    def describe_voters(leader, fetched, now):
         voters = [{"ReplicaId": node, "LogEndOffset": int(at), "LastFetchTimestamp": int(at * 1000),
                    "LastCaughtUpTimestamp": int(at * 1000)} for node, at in fetched.items()]
         return {"Topics": [{"TopicName": "__cluster_metadata",
-                            "Partitions": [{"LeaderId": 2, "HighWatermark": int(now), "CurrentVoters": voters}]}]}
+                            "Partitions": [{"LeaderId": leader, "HighWatermark": int(now), "CurrentVoters": voters}]}]}
 
     def on_describe_log_dirs(self, _node, _request):
         topics = [{"Name": name, "Partitions": [{}]} for name in self.topics]
@@ -153,8 +161,11 @@ class FakeCluster:
         self.slot_log.append(k.i64(offset) + batch[8:17] + k.crc32c(checked).to_bytes(4) + checked)
         return {"BaseOffset": offset, "LogAppendTimeMs": now}
 
+    def slot_is_writable(self):
+        return self.has_quorum() and len(self.online()) >= 2
+
     def on_produce(self, _node, request):
         [topic] = request["TopicData"]
-        writable = self.has_quorum() and len(self.online()) >= 2
+        writable = self.slot_is_writable()
         result = self.append(topic["PartitionData"][0]["Records"]) if writable else {"ErrorCode": NOT_ENOUGH_REPLICAS}
         return {"Responses": [{"Name": topic["Name"], "PartitionResponses": [result]}]}

@@ -1,0 +1,153 @@
+"""The life of the gate's Helm release on real Kubernetes with one node, beside a fake of Kafka."""
+
+import sys
+import unittest
+
+import cluster as c
+from gate_case import CHART, import_programs
+from kafka_pods import is_ready
+from sites import SET, FakeSite, SiteCase
+
+sys.path.append(str(c.ROOT / "tests/upgrade"))
+import release
+
+
+class ReleaseCase(SiteCase):
+    nodes = 1
+
+    def setUp(self):
+        self.site = self.add_site(FakeSite)
+        self.site.create()
+
+    def upgrade(self, options, **keywords):
+        return self.site.helm(f"upgrade stepdown-gate {CHART} --reuse-values {options}", **keywords)
+
+    def webhooks(self):
+        return self.plane.get("validatingwebhookconfiguration", f"stepdown-gate.{self.site.namespace}")["webhooks"]
+
+    def policy(self):
+        return {
+            w["name"].split(".")[0]: w["failurePolicy"] for w in self.webhooks() if not w["name"].startswith("other")
+        }
+
+    def doctor(self):
+        return self.site.kubectl("exec", "deployment/stepdown-gate", "--", "stepdown", "doctor", check=False).stdout
+
+    def stop_gate(self):
+        self.site.kubectl("scale", "deployment/stepdown-gate", "--replicas=0")
+        c.wait_for("the gate is down", lambda: not self.site.gates())
+
+
+class Release(ReleaseCase):
+    def setUp(self):
+        super().setUp()
+        self.site.install()
+
+    def test_wrong_values_fail_the_upgrade_and_change_nothing(self):
+        self.assertEqual(self.policy(), {"evictions": "Fail", "deletions": "Fail"})
+        before = self.webhooks(), {pod["metadata"]["uid"] for pod in self.site.gates()}
+        for value, cause in (
+            ("kafka.bootstrap=10.79.0.1:9", "failed credentials"),
+            ("cluster=other", "no running pod"),
+            ("selector.matchLabels.app=other", "no running pod"),
+        ):
+            upgrade = self.upgrade(f"--wait --set {value}", check=False)
+            self.assertNotEqual(upgrade.returncode, 0)
+            self.assertIn(cause, self.site.kubectl("logs", "-l", "stepdown/verifies", "--tail=-1").stdout)
+            self.assertEqual((self.webhooks(), {pod["metadata"]["uid"] for pod in self.site.gates()}), before)
+            self.site.kubectl("delete", "jobs", "--all")
+        self.upgrade("--wait --set podLabels.changed=once")
+        self.site.helm("test stepdown-gate")
+
+    def test_warn_mode_takes_effect_during_an_outage_without_a_new_replica(self):
+        self.site.hold(0)
+        self.site.held |= {1, 2}
+        self.site.restart_gate()
+        self.assertEqual(self.site.evict(f"{SET}-1").status, 429)
+        self.plane.kubectl("cordon", "node-1")
+        self.addCleanup(self.plane.kubectl, "uncordon", "node-1")
+        self.upgrade("--set mode=warn")
+        c.wait_for("the eviction passes", lambda: self.site.evict(f"{SET}-1").ok, 60, 1)
+
+    def test_the_only_node_can_be_drained(self):
+        self.site.kubectl("annotate", "pod", f"{SET}-1", f"{SET}-2", "stepdown/allow-stop=true")
+        self.addCleanup(self.plane.kubectl, "uncordon", "node-1")
+        self.plane.kubectl("drain", "node-1", "--timeout=300s")
+        self.assertFalse([pod for pod in self.site.gates() if is_ready(pod)])
+
+    def test_a_forced_deletion_passes_with_and_without_a_replica(self):
+        self.site.hold(0)
+        self.assertEqual(self.site.delete(1, "?gracePeriodSeconds=5").status, 429)
+        self.assertIn("the deletion is forced", self.site.delete(1, "?gracePeriodSeconds=0").warning)
+        self.stop_gate()
+        self.assertEqual(self.site.delete(2).status, 500)
+        platform = ("--as=system:serviceaccount:karpenter:karpenter", "--as-group=system:masters")
+        self.site.kubectl("delete", "pod", f"{SET}-2", "--grace-period=29", "--wait=false", *platform)
+
+    def test_a_deletion_that_is_not_retried_is_reported_and_the_advice_works(self):
+        self.site.hold(0)
+        operator = ("--as=system:serviceaccount:operators:kafka", "--as-group=system:masters")
+        rejection = self.site.kubectl("delete", "pod", f"{SET}-2", *operator, check=False).stderr
+        self.assertIn("broker 0 is offline", rejection)
+        self.site.release(0)
+        (advice,) = c.wait_for("an Event reports it", lambda: self.site.events("StopNotRetried"), 300, 1)
+        self.assertGreater(self.site.seconds("stepdown_gate_stop_unretried_seconds"), 0)
+        self.site.shell(advice.partition("; run ")[2])
+        c.wait_for("the alert ends", lambda: self.site.seconds("stepdown_gate_stop_unretried_seconds") == 0, 120, 1)
+
+    def test_the_way_out_of_a_rejection_works(self):
+        self.site.hold(0)
+        self.site.shell(self.site.evict(f"{SET}-1").message.partition("unchecked, run ")[2])
+        self.assertIn("did not check", self.site.evict(f"{SET}-1").warning)
+
+    def test_a_leftover_webhook_does_not_block_a_new_namespace_of_that_name(self):
+        self.plane.kubectl("delete", "namespace", self.site.namespace, "--timeout=300s")
+        self.site.create()
+        self.assertEqual(self.policy(), {"evictions": "Fail", "deletions": "Fail"})
+        self.assertTrue(self.site.evict(f"{SET}-1").ok and self.site.delete(2).ok)
+
+
+class FromRelease(ReleaseCase):
+    @classmethod
+    def setUpClass(cls):
+        try:
+            build = release.build(release.FOURTH)
+        except release.NoHistoryError as e:
+            raise unittest.SkipTest(str(e)) from e
+        super().setUpClass()
+        import_programs(cls.plane, build, cls.dir / "old", "localhost/stepdown:old")
+        cls.old_chart = build.parent / "manifests/helm/stepdown-gate"
+
+    def check_upgraded(self, policy):
+        self.site.kubectl("rollout", "status", "deployment/stepdown-gate")
+        self.site.wait_gate()
+        self.assertEqual(self.policy(), policy)
+        self.assertRegex(
+            self.doctor(), "ok +scope" if "deletions" in policy else "warning +scope +pod deletions are NOT"
+        )
+        self.site.hold(0)
+        self.assertEqual(self.site.evict(f"{SET}-1").status, 429)
+
+    def test_reused_values_keep_the_policy(self):
+        self.site.install("--set image=localhost/stepdown:old", self.old_chart)
+        self.upgrade("--wait --set image=localhost/stepdown:test")
+        self.check_upgraded({"evictions": "Fail"})
+
+    def test_values_that_are_left_out_keep_the_policy(self):
+        self.site.install("--set image=localhost/stepdown:old,deletions=true,failurePolicy=Ignore", self.old_chart)
+        self.site.helm(f"upgrade stepdown-gate {CHART} --wait {self.site.values()}")
+        self.check_upgraded({"evictions": "Ignore", "deletions": "Ignore"})
+
+    def test_the_rendered_chart_keeps_the_policy(self):
+        self.site.publish_login()
+        for chart, image in ((self.old_chart, "old"), (CHART, "test")):
+            self.site.helm(
+                f"template stepdown-gate {chart} {self.site.values()} --set image=localhost/stepdown:{image} "
+                "| kubectl apply -f -"
+            )
+            self.site.kubectl("rollout", "status", "deployment/stepdown-gate")
+        self.check_upgraded({"evictions": "Fail"})
+
+
+if __name__ == "__main__":
+    unittest.main()
