@@ -21,6 +21,7 @@ foreach name, deps : {
     'shutdown_lock': [],
     'sidecar_config': [],
     'wait_core': [],
+    'waits_core': [],
     'drain_run': [sidecar_fake_dep],
 }
     exe = executable('test_' + name, 'test_' + name + '.c', dependencies: [sidecar_dep, cmocka_dep] + deps,
