@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/cgroup_limit.h"
 #include "base/fs.h"
 #include "base/processors.h"
 
@@ -84,6 +85,19 @@ static void nonsense_is_no_quota(void **state)
         }
 }
 
+static void the_least_memory_limit_of_either_version_counts(void **state)
+{
+        write_text(state, "proc/self/cgroup", "7:memory:/pod/container\n0::" BROKER "\n");
+        write_text(state, "sys/fs/cgroup" BROKER "/memory.max", "max\n");
+        assert_int_equal(cgroup_usable_memory(*state), sysconf(_SC_PHYS_PAGES) * getpagesize());
+        write_text(state, "sys/fs/cgroup/system.slice/memory.max", "300000\n");
+        assert_int_equal(cgroup_usable_memory(*state), 300000);
+        write_text(state, "sys/fs/cgroup" BROKER "/memory.high", "200000\n");
+        assert_int_equal(cgroup_usable_memory(*state), 200000);
+        write_text(state, "sys/fs/cgroup/memory/memory.limit_in_bytes", "100000\n");
+        assert_int_equal(cgroup_usable_memory(*state), 100000);
+}
+
 #define PROCESSORS_TEST(f) cmocka_unit_test_setup_teardown(f, tmpdir_setup, tmpdir_teardown)
 
 int main(void)
@@ -93,6 +107,7 @@ int main(void)
                 PROCESSORS_TEST(a_container_has_what_its_quota_pays_for),
                 PROCESSORS_TEST(the_quota_of_a_slice_holds_for_what_is_in_it),
                 PROCESSORS_TEST(nonsense_is_no_quota),
+                PROCESSORS_TEST(the_least_memory_limit_of_either_version_counts),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
