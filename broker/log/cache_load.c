@@ -5,12 +5,11 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
-#include "log/disk_queue.h"
+#include "log/dir_readers.h"
 #include "log/page_cache.h"
 #include "log/partition_log_internal.h"
 
 #define MIB             (INT64_C(1) << 20)
-#define AHEAD_MIN_BYTES (MIB / 4)
 #define AHEAD_MAX_BYTES (4 * MIB)
 /* For another reader close behind, and for responses that are still being sent. */
 #define KEEP_BEHIND_BYTES (2 * MIB)
@@ -62,16 +61,15 @@ static int fill_holes(int fd, const struct cache_miss *miss, int64_t ahead)
 {
         int r = load_range(fd, miss->position, miss->len, ahead);
 
-        if (r == 0) /* an error there concerns the next reader */
+        if (r == 0 && ahead > 0) /* an error there concerns the next reader */
                 (void)!page_cache_await(fd, miss->position + miss->len, ahead);
         return r;
 }
 
-/* A reader misses at least once per two windows. What lies behind a cold range is no log's tail, and must
- * not displace one. */
+/* What lies behind a cold range is no log's tail, and must not displace one. */
 static int load_stream(int fd, const struct cache_miss *miss)
 {
-        int64_t ahead = MIN(MAX(miss->len, AHEAD_MIN_BYTES), AHEAD_MAX_BYTES);
+        int64_t ahead = miss->ahead;
         int64_t kept = miss->position - KEEP_BEHIND_BYTES, beyond = miss->position + miss->len + ahead;
         struct segment_warmth *w = &miss->segment->warmth;
         /* Another reader may be about to send those pages. A later load covers the same range again. */
@@ -133,7 +131,7 @@ static void load_index(const struct cache_miss *miss)
 {
         cleanup_with(closep) int fd = segment_open_file(miss->segment, miss->file);
 
-        if (fd >= 0)
+        if (fd >= 0 && !miss->only_name)
                 (void)load_range(fd, 0, lseek(fd, 0, SEEK_END), 0);
 }
 
@@ -147,7 +145,7 @@ static void load(const struct cache_miss *miss, bool reads_ahead)
                 load_index(miss);
         if (r < 0)
                 note_failure(miss, r);
-        miss->segment->warmth.seen_ms[miss->file] = clock_mono_ms();
+        segment_note_loaded(miss->segment, miss->file, miss->only_name);
 }
 
 static void run_load(struct disk_job *job, bool cancelled)
@@ -160,6 +158,28 @@ static void run_load(struct disk_job *job, bool cancelled)
         metric_observe_us(&wait_time, clock_mono_us() - l->queued_us);
         metric_add(&waiting, -1);
         l->done(l->userdata);
+}
+
+void cache_miss_widen(struct cache_miss *miss, int64_t bytes, bool reads_ahead)
+{
+        if (!miss->streams)
+                return;
+        miss->len = MAX(miss->len, MIN(bytes + SEGMENT_WINDOW, miss->segment->size - miss->position));
+        miss->ahead = reads_ahead ? MIN(miss->len, AHEAD_MAX_BYTES) : 0;
+}
+
+struct dir_readers *cache_load_readers(const struct partition_log *l)
+{
+        return l->readers;
+}
+
+static enum read_lane lane_of(const struct cache_miss *miss)
+{
+        if (miss->only_name)
+                return READ_LANE_NAMES;
+        if (!miss->streams)
+                return READ_LANE_SMALL;
+        return miss->for_follower ? READ_LANE_FOLLOWERS : READ_LANE_CONSUMERS;
 }
 
 int cache_load_start(struct cache_miss *miss, void (*done)(void *userdata), void *userdata)
@@ -175,7 +195,7 @@ int cache_load_start(struct cache_miss *miss, void (*done)(void *userdata), void
                                    .queued_us = clock_mono_us(),
                                    .done = done,
                                    .userdata = userdata};
-                r = disk_queue_submit(miss->log->readers, &l->job);
+                r = dir_readers_submit(miss->log->readers, lane_of(miss), &l->job);
         }
         if (r < 0) {
                 metric_add(&waiting, -1);

@@ -4,6 +4,11 @@
 
 #include "log/read_attempt.h"
 
+/* Lets a miss of records cover @bytes of them, and perhaps as many again that nobody waits for. */
+void cache_miss_widen(struct cache_miss *miss, int64_t bytes, bool reads_ahead);
+/* Of the log's directory. NULL if it has none, and then no attempt misses. */
+struct dir_readers *cache_load_readers(const struct partition_log *l);
+
 /* Takes over @miss and queues it with the readers of its log directory, one of which then calls @done. A
  * failed load shows in the next attempt. -errno: @done will not be called. */
 int cache_load_start(struct cache_miss *miss, void (*done)(void *userdata), void *userdata) must_check;

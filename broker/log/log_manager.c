@@ -8,12 +8,10 @@
 
 #include "base/fs.h"
 #include "base/slog.h"
-#include "log/disk_queue.h"
+#include "log/dir_readers.h"
 #include "log/log_dir.h"
 #include "log/log_manager_internal.h"
 #include "log/partition_log_internal.h"
-
-#define READERS_PER_DIR 4
 
 #define ALL_CHECKPOINTS ((1u << N_CHECKPOINTS) - 1)
 #define SYNC_SINGLY_MAX 32 /* more logs than this are synced with their whole file system */
@@ -22,7 +20,7 @@
 
 static void dir_done(struct managed_dir *d)
 {
-        d->readers = disk_queue_free(d->readers);
+        d->readers = dir_readers_free(d->readers);
         d->writer = disk_queue_free(d->writer);
         size_t cursor = 0;
         void *saved;
@@ -38,7 +36,7 @@ static void dir_done(struct managed_dir *d)
 void log_manager_cancel_io(struct log_manager *m)
 {
         for (size_t i = 0; i < m->n_dirs; i++) {
-                disk_queue_cancel(m->dirs[i].readers);
+                dir_readers_cancel(m->dirs[i].readers);
                 disk_queue_cancel(m->dirs[i].writer);
         }
 }
@@ -76,15 +74,15 @@ static int add_dir(struct log_manager *m, char *path)
         if (!d->path)
                 return -ENOMEM;
         m->n_dirs++;
-        d->readers = disk_queue_new("disk-read", READERS_PER_DIR);
+        d->readers = dir_readers_new();
         d->writer = disk_queue_new("disk-write", 1);
         return d->readers && d->writer ? 0 : -ENOMEM;
 }
 
 /* log.dirs: paths separated by commas, blanks around them ignored. */
-static int add_dirs(struct log_manager *m, const char *log_dirs, char **ret_error)
+static int add_dirs(struct log_manager *m, const struct log_manager_options *o, char **ret_error)
 {
-        cleanup_with(freep) char *copy = strdup(log_dirs);
+        cleanup_with(freep) char *copy = strdup(o->log_dirs);
         char *rest = copy;
         int r = copy ? 0 : -ENOMEM;
 
@@ -98,6 +96,8 @@ static int add_dirs(struct log_manager *m, const char *log_dirs, char **ret_erro
                 if (n > 0)
                         r = add_dir(m, path);
         }
+        for (size_t i = 0; r == 0 && i < m->n_dirs; i++)
+                dir_readers_share_memory(m->dirs[i].readers, o->memory_limit_bytes, m->n_dirs);
         if (r == 0 && m->n_dirs == 0)
                 r = manager_error(ret_error, -EINVAL, "log.dirs is empty; specify a directory");
         return r;
@@ -195,7 +195,7 @@ int log_manager_open(const struct log_manager_options *o, const char *cluster_id
 
         if (!m)
                 return -ENOMEM;
-        r = add_dirs(m, o->log_dirs, &error);
+        r = add_dirs(m, o, &error);
         if (r == 0)
                 r = prepare_dirs(m, &error);
         if (r == 0)

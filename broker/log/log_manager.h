@@ -14,6 +14,7 @@ struct log_manager_options {
         int32_t broker_id;
         struct log_config defaults;
         int recovery_threads;
+        int64_t memory_limit_bytes; /* 0: unknown */
 };
 
 /* Create missing directories, take the flock of each (-EBUSY: another broker runs on it), check

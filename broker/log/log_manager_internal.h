@@ -33,7 +33,8 @@ struct managed_dir {
         struct map *saved;           /* while loading: struct saved_offsets by "<topic>-<partition>" */
         struct epoch_history history;
         struct log_space space;
-        struct disk_queue *readers, *writer;
+        struct dir_readers *readers;
+        struct disk_queue *writer;
 };
 
 struct saved_offsets { /* 0: none */

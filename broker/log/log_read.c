@@ -1,5 +1,6 @@
 /* Reading runs beside appends: what is below the bound does not change, segments are referenced, and the
  * content lock keeps truncation away. */
+#include "log/dir_readers.h"
 #include "log/log_damage_internal.h"
 
 #include <errno.h>
@@ -140,6 +141,19 @@ static bool copy_tail(struct segment *s, int64_t offset, struct reading *rd)
         return false;
 }
 
+/* A load may be smaller than the reader's limit, and what it has brought in must be sent before the next. */
+static int limit_to_cached(struct segment *s, const struct batch_meta *first, size_t *want)
+{
+        /* With the header behind the batches, which tells where they end. */
+        int64_t least = MAX((int64_t)first->size, READ_WINDOW_MIN_BYTES) + SEGMENT_WINDOW;
+        int64_t all = MIN((int64_t)*want + SEGMENT_WINDOW, s->size - first->position), cached = all;
+        int r = segment_require_some_records(s, first->position, least, &cached);
+
+        if (r == 0 && cached < all)
+                *want = (size_t)(cached - SEGMENT_WINDOW);
+        return r;
+}
+
 /* 0: done. -ENXIO: this segment has nothing at @offset or behind. */
 static int read_segment(struct segment *s, int64_t offset, int64_t next, struct reading *rd)
 {
@@ -165,8 +179,7 @@ static int read_segment(struct segment *s, int64_t offset, int64_t next, struct 
                 want = (size_t)b.size; /* KIP-74: progress even when a batch is larger than the limit */
         }
         want = (size_t)MIN((int64_t)MIN(want, (size_t)INT32_MAX), s->size - b.position);
-        /* With the header behind them, which tells where the batches end. */
-        r = segment_require_records(s, b.position, MIN((int64_t)want + SEGMENT_WINDOW, s->size - b.position));
+        r = limit_to_cached(s, &b, &want);
         if (r < 0)
                 return r;
         /* consumer_read() must see batches that may all be empty. */

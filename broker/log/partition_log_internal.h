@@ -31,8 +31,9 @@ struct segment_list {
 struct partition_log {
         atomic_int refs;
         char *dir;
-        struct log_space *space;             /* the log manager's; NULL without one */
-        struct disk_queue *readers, *writer; /* likewise */
+        struct log_space *space;     /* the log manager's; NULL without one */
+        struct dir_readers *readers; /* likewise */
+        struct disk_queue *writer;   /* likewise */
         struct log_config config;
         pthread_rwlock_t content;
         pthread_mutex_t naming, lock;

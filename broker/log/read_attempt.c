@@ -102,7 +102,9 @@ int segment_require_file(struct segment *s, enum segment_file file)
                 return -EAGAIN;
         if (may_wait(s) || is_within(seen_ms, PAGE_TRUST_MS))
                 return 0;
-        if (!is_within(seen_ms, NAME_TRUST_MS) || (file != SEGMENT_FILE_LOG && !index_is_cached(s, file)))
+        if (!is_within(seen_ms, NAME_TRUST_MS))
+                return note_miss(s, (struct cache_miss){.file = file, .only_name = true});
+        if (file != SEGMENT_FILE_LOG && !index_is_cached(s, file))
                 return note_miss(s, (struct cache_miss){.file = file});
         s->warmth.seen_ms[file] = clock_mono_ms();
         return 0;
@@ -122,8 +124,9 @@ static int64_t cached_bytes(const struct segment *s, int fd, int64_t position, i
         return page_cache_resident(fd, position, len + QUERY_EXTRA_BYTES);
 }
 
-static int require_range(struct segment *s, int64_t position, int64_t len, bool streams)
+static int require_range(struct segment *s, int64_t position, int64_t least, int64_t *wanted, bool streams)
 {
+        int64_t len = *wanted;
         bool is_checked = attempt.checked == s && position >= attempt.from && position + len <= attempt.to;
         int fd;
 
@@ -140,21 +143,34 @@ static int require_range(struct segment *s, int64_t position, int64_t len, bool 
         attempt.from = position;
         attempt.to = position + cached_bytes(s, fd, position, len);
         cached_file_put(&s->file);
-        if (position + len <= attempt.to)
+        if (position + least <= attempt.to) {
+                *wanted = MIN(len, attempt.to - position);
                 return 0;
+        }
         return note_miss(
                 s, (struct cache_miss){
-                           .file = SEGMENT_FILE_LOG, .position = position, .len = len, .streams = streams});
+                           .file = SEGMENT_FILE_LOG, .position = position, .len = least, .streams = streams});
 }
 
 int segment_require_headers(struct segment *s, int64_t position, int64_t len)
 {
-        return require_range(s, position, len, false);
+        return require_range(s, position, len, &len, false);
 }
 
 int segment_require_records(struct segment *s, int64_t position, int64_t len)
 {
-        return require_range(s, position, len, true);
+        return require_range(s, position, len, &len, true);
+}
+
+int segment_require_some_records(struct segment *s, int64_t position, int64_t least, int64_t *len)
+{
+        return require_range(s, position, MIN(least, *len), len, true);
+}
+
+void segment_note_loaded(struct segment *s, enum segment_file file, bool only_name)
+{
+        /* An earlier time vouches for the name, but no longer for the pages. */
+        s->warmth.seen_ms[file] = clock_mono_ms() - (only_name ? PAGE_TRUST_MS : 0);
 }
 
 void segment_note_fresh(struct segment *s, int64_t position)

@@ -41,7 +41,10 @@ struct cache_miss {
         struct partition_log *log; /* a reference; NULL: there was no miss */
         struct segment *segment;   /* a reference */
         int64_t position, len;     /* in the log file; an index is loaded whole */
+        int64_t ahead;             /* bytes behind the range that are read too, but not awaited */
         enum segment_file file;
+        bool only_name; /* opening the file might wait; nothing is known about its contents */
+        bool for_follower;
         bool streams; /* the range holds records for a reader that will continue behind them */
 };
 
@@ -57,9 +60,14 @@ int segment_require_file(struct segment *s, enum segment_file file) must_check;
 /* Call before reading batch headers, and before reading or lending records. */
 int segment_require_headers(struct segment *s, int64_t position, int64_t len) must_check;
 int segment_require_records(struct segment *s, int64_t position, int64_t len) must_check;
+/* The same for a reader that can do with the first @least of *@len bytes. It lowers *@len to what is cached,
+ * and a miss covers only @least. */
+int segment_require_some_records(struct segment *s, int64_t position, int64_t least, int64_t *len) must_check;
 
 /* Whether loads have been bringing in and releasing its pages lately, so that no earlier check holds. */
 bool segment_is_being_loaded(const struct segment *s);
+/* A load has opened @file, and unless it wanted @only_name, has read all of an index. */
+void segment_note_loaded(struct segment *s, enum segment_file file, bool only_name);
 /* Call when appending at @position. */
 void segment_note_fresh(struct segment *s, int64_t position);
 /* A descriptor of its own, for reading, or -errno. It may wait for the disk. */

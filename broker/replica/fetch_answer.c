@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "log/txn_index.h"
+#include "replica/fetch_allowance.h"
 
 /* While memory for answers is short followers may use this much more: without them nothing is committed. */
 #define FOLLOWER_RESERVE_BYTES ((size_t)64 * 1024 * 1024)
@@ -14,6 +15,7 @@
 
 struct reading { /* the records of one answer */
         struct replica_response *r;
+        struct fetch_allowance allowance;
         size_t n;              /* bytes so far */
         size_t out[MAX_LOANS]; /* which partition of the answer has them, of each loan */
 };
@@ -34,7 +36,8 @@ static void read_throttled(const struct fetch_op *op, struct fetch_part *part, b
                            struct buf *records)
 {
         struct throttle *t = &op->m->throttles[THROTTLE_LEADER];
-        int64_t taken = throttle_take(t, MIN((int64_t)MIN(part->max_bytes, left), part->state.bytes));
+        int64_t there = part->state.cold ? INT64_MAX : part->state.bytes;
+        int64_t taken = throttle_take(t, MIN((int64_t)MIN(part->max_bytes, left), there));
 
         if (taken == 0)
                 return;
@@ -60,6 +63,33 @@ static void read_or_borrow(struct fetch_op *op, struct fetch_part *part, bool le
         part->loan = r->n_loans;
 }
 
+static void read_records(struct fetch_op *op, struct fetch_part *part, bool lease, size_t left, bool min_one,
+                         struct replica_response *r)
+{
+        if (part->state.throttled)
+                read_throttled(op, part, lease, left, &r->records);
+        else
+                read_or_borrow(op, part, lease, MIN(part->max_bytes, left), min_one, r);
+}
+
+static bool may_need_load(const struct fetch_part *part)
+{
+        return part->state.load == LOAD_DONE || (part->state.cold && part->state.load == LOAD_NONE);
+}
+
+static void read_or_load(struct fetch_op *op, struct fetch_part *part, bool lease, size_t left, bool min_one,
+                         struct reading *rd)
+{
+        struct load_grant grant = fetch_allowance_take(&rd->allowance, part);
+
+        if (grant.bytes == 0)
+                return;
+        part->fetch.grant = grant;
+        read_records(op, part, lease, left, min_one, rd->r);
+        part->fetch.grant = (struct load_grant){0};
+        fetch_allowance_settle(&rd->allowance, part, grant);
+}
+
 /* KIP-74: limits are for whole requests and partitions, but the first that has anything gets at least one
  * batch, or a reader could never get past a large one. */
 static void read_part(struct fetch_op *op, struct fetch_part *part, bool lease, size_t limit,
@@ -74,14 +104,14 @@ static void read_part(struct fetch_op *op, struct fetch_part *part, bool lease, 
         part->read_n = part->loan = part->aborted_n = 0;
         if (!part->p)
                 return;
-        if (part->state.bytes == 0 || part->state.throttled)
+        if (part->state.bytes == 0 || part->state.throttled || part->state.cold)
                 fetch_part_refresh(part, lease); /* it may be in sync by now */
         if (part->state.bytes == 0)
                 return;
-        if (part->state.throttled)
-                read_throttled(op, part, lease, left, records);
-        else
-                read_or_borrow(op, part, lease, MIN(part->max_bytes, left), min_one, rd->r);
+        if (!part->state.cold && part->state.load == LOAD_NONE)
+                read_records(op, part, lease, left, min_one, rd->r);
+        if (part->read_n == 0 && may_need_load(part) && (left > 0 || min_one))
+                read_or_load(op, part, lease, left, min_one, rd);
         if (part->state.error != KAFKA_NONE) {
                 records->len = part->read_at;
                 part->read_n = 0;
@@ -330,7 +360,7 @@ static int build(struct fetch_op *op, struct replica_response *r)
         struct replica_hints hints = {.leaders = op->call.version >= FETCH_ENDPOINTS_VERSION,
                                       .endpoints = op->call.version >= FETCH_ENDPOINTS_VERSION};
         struct fetch_response_partition *outs;
-        struct reading rd = {.r = r};
+        struct reading rd = {.r = r, .allowance.op = op};
         int ret;
 
         if (!body)

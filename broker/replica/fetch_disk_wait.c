@@ -6,11 +6,11 @@
 
 #define CONSUMER_WAIT_MS 10000 /* below the clients' request timeouts */
 #define FOLLOWER_WAIT_MS 50    /* its responses also carry high watermarks, and it always asks again */
-#define MAX_WAITS        32
 
 struct disk_wait {
         struct delayed_op base;
         struct fetch_op *op; /* a reference */
+        size_t n_loads;      /* that were under way when it began */
         bool gives_way;
 };
 
@@ -21,16 +21,17 @@ static bool has_result(const struct fetch_part *part)
         return fetch_part_needs_reaction(part) || (s->bytes > 0 && !s->cold);
 }
 
-static bool needs_only_disk(const struct fetch_op *op)
+/* The loads that are under way, or 0 if the fetch has something to return. */
+static size_t count_awaited_loads(const struct fetch_op *op)
 {
-        bool any_cold = false;
+        size_t n = 0;
 
         for (size_t i = 0; i < op->n_parts; i++) {
                 if (has_result(op->parts[i]))
-                        return false;
-                any_cold |= op->parts[i]->state.cold;
+                        return 0;
+                n += op->parts[i]->state.load == LOAD_UNDER_WAY;
         }
-        return any_cold;
+        return n;
 }
 
 static bool is_satisfied(struct delayed_op *base, const struct purgatory_key *hint)
@@ -44,7 +45,7 @@ static bool is_satisfied(struct delayed_op *base, const struct purgatory_key *hi
         for (size_t i = 0; i < op->n_parts; i++)
                 if (op->parts[i]->p)
                         fetch_part_refresh(op->parts[i], lease);
-        return w->gives_way || !needs_only_disk(op);
+        return w->gives_way || count_awaited_loads(op) < w->n_loads;
 }
 
 /* A read can miss again: first for the index, and then for the records. */
@@ -74,20 +75,22 @@ static const struct delayed_op_ops wait_ops = {
 bool fetch_await_disk(struct fetch_op *op)
 {
         cleanup_with(freep) struct disk_wait *w = NULL;
+        size_t n_loads = op->error == KAFKA_NONE ? count_awaited_loads(op) : 0;
         int64_t now_ms;
 
-        if (op->error != KAFKA_NONE || !needs_only_disk(op))
+        if (n_loads == 0)
                 return false;
         now_ms = clock_mono_ms();
-        if (op->n_disk_waits++ == 0)
+        if (op->disk_deadline_ms == 0)
                 op->disk_deadline_ms = now_ms + (op->replica_id >= 0 ? FOLLOWER_WAIT_MS : CONSUMER_WAIT_MS);
-        if (op->n_disk_waits > MAX_WAITS || now_ms >= op->disk_deadline_ms)
+        if (now_ms >= op->disk_deadline_ms)
                 return false;
         w = calloc(1, sizeof(*w));
         if (!w || (!op->waits && fetch_op_list_keys(op) < 0) || delayed_op_init(&w->base, &wait_ops) < 0)
                 return false;
         delayed_op_ref(&op->base);
         w->op = op;
+        w->n_loads = n_loads;
         purgatory_wait(op->m->fetch, &TAKE_PTR(w)->base, op->waits, op->n_waits,
                        op->disk_deadline_ms - now_ms);
         return true;

@@ -192,6 +192,7 @@ struct partition *partition_unref(struct partition *p)
 {
         if (!p || atomic_fetch_sub_explicit(&p->refs, 1, memory_order_acq_rel) != 1)
                 return NULL;
+        partition_forget_loads(p);
         leader_done(&p->leader);
         free(p->replicas);
         pthread_rwlock_destroy(&p->reading);

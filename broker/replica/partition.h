@@ -88,6 +88,7 @@ struct partition {
         struct transfer transfer;                  /* likewise; inactive otherwise */
         int32_t *replicas, n_replicas;
         struct list loads; /* see partition_load.c */
+        int64_t cold_end;  /* a fetch has found the offset before this one missing from the page cache */
         int32_t min_isr;
         bool syncs;     /* the topic wants every record synced before it is acknowledged */
         bool caught_up; /* follower: reached the leader's HW since it follows */
@@ -238,6 +239,13 @@ bool partition_deleted_state(struct partition *p, uint32_t term, int64_t offset,
                              int16_t *ret_error, int64_t *ret_low_watermark);
 
 /* --- leader: fetch --- */
+enum load_state { LOAD_NONE, LOAD_UNDER_WAY, LOAD_DONE /* and not read yet */ };
+/* What a read may load from the disk. Zeroed: nothing, and it does not try an offset that is cold. */
+struct load_grant {
+        struct dir_readers *readers;
+        int64_t bytes;
+        bool reads_ahead;
+};
 struct partition_fetch {
         int32_t replica_id; /* < 0: a consumer */
         int64_t replica_epoch;
@@ -250,15 +258,18 @@ struct partition_fetch {
         struct near_brokers near; /* of the request that is being served */
         bool repairs;             /* the replica on @repairing_broker reads for its repair */
         int32_t repairing_broker;
+        struct load_grant grant; /* for the next partition_fetch_read() */
 };
 struct partition_fetch_state {
         int16_t error;
         int64_t hw, log_start_offset; /* one snapshot (KAFKA-7104, 9807) */
         int64_t stable_offset;
-        int64_t bytes;           /* that a read would find */
-        bool sealed;             /* they begin in a segment that no longer grows */
-        bool cold;               /* they are being loaded from the disk, and @bytes is only a lower bound */
-        int32_t diverging_epoch; /* -1: none */
+        int64_t bytes;               /* that a read would find */
+        bool sealed;                 /* they begin in a segment that no longer grows */
+        bool cold;                   /* they are probably not cached, and @bytes is only a lower bound */
+        enum load_state load;        /* of their first ones */
+        struct dir_readers *readers; /* that would load them; NULL without any */
+        int32_t diverging_epoch;     /* -1: none */
         int64_t diverging_end_offset;
         bool redirects; /* the consumer is to read from `read_replica` instead */
         int32_t read_replica;

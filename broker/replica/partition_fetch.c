@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "log/cache_load.h"
 #include "log/consumer_read.h"
 #include "log/log_damage.h"
 #include "log/log_purge.h"
@@ -123,20 +124,25 @@ static bool is_at_rest(const struct partition *p, const struct partition_fetch *
         return r && r->in_isr && r->leo == f->offset && p->hw == f->offset;
 }
 
+/* A wide replay would ask the kernel about thousands of partitions in each fetch. So an offset at or below
+ * one that was cold counts as cold too, until the fetch has room to load it. */
 static void count_bytes(struct partition *p, int64_t offset, int64_t bound, struct partition_fetch_state *ret)
 {
         struct cache_miss miss;
 
-        ret->cold = partition_awaits_disk(p, offset);
+        ret->readers = cache_load_readers(p->log);
+        ret->load = partition_load_state(p, offset);
+        ret->cold = ret->load == LOAD_UNDER_WAY || (ret->load == LOAD_NONE && offset < p->cold_end);
         if (!ret->cold) {
                 read_attempt_begin();
                 ret->bytes = partition_log_bytes_between(p->log, offset, bound);
                 ret->cold = read_attempt_end(&miss);
-                if (ret->cold)
-                        partition_start_load(p, offset, &miss);
+                cache_miss_done(&miss);
         }
-        if (ret->cold)
-                ret->bytes = 1;
+        if (!ret->cold)
+                return;
+        ret->bytes = 1;
+        p->cold_end = MAX(p->cold_end, offset + 1);
 }
 
 static void check_locked(struct partition *p, const struct partition_fetch *f, bool lease,
@@ -310,6 +316,26 @@ static void drop_if_purged(struct partition *p, const struct source_report *repo
         pthread_mutex_unlock(&p->lock);
 }
 
+/* Takes over @miss, which is empty if the read has found its records. */
+static void note_attempt(struct partition *p, const struct partition_fetch *f, struct cache_miss *miss,
+                         struct partition_fetch_state *ret)
+{
+        pthread_mutex_lock(&p->lock);
+        partition_use_load(p, f->offset);
+        ret->load = LOAD_NONE;
+        if (ret->cold)
+                p->cold_end = MAX(p->cold_end, f->offset + 1);
+        if (ret->cold && f->grant.bytes > 0) {
+                cache_miss_widen(miss, f->grant.bytes, f->grant.reads_ahead);
+                miss->for_follower = f->replica_id >= 0;
+                partition_start_load(p, f->offset, miss);
+                ret->load = LOAD_UNDER_WAY;
+        } else {
+                cache_miss_done(miss);
+        }
+        pthread_mutex_unlock(&p->lock);
+}
+
 void partition_fetch_read(struct partition *p, const struct partition_fetch *f, bool lease, size_t max_bytes,
                           bool min_one, struct buf *out, size_t *ret_n, struct segment_loan *ret_loan,
                           struct buf *aborted, struct partition_fetch_state *ret)
@@ -317,13 +343,14 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         struct cache_miss miss;
         int64_t bound, offset = f->offset;
         int32_t leader_epoch;
-        bool check, outcomes_unknown;
+        bool check, outcomes_unknown, awaits_disk;
         int r;
 
         *ret_n = 0;
         pthread_mutex_lock(&p->lock);
         check_locked(p, f, lease, ret);
-        if (ret->error != KAFKA_NONE || ret->bytes == 0 || ret->cold || (max_bytes == 0 && !min_one)) {
+        awaits_disk = ret->cold && (ret->load == LOAD_UNDER_WAY || f->grant.bytes == 0);
+        if (ret->error != KAFKA_NONE || ret->bytes == 0 || awaits_disk || (max_bytes == 0 && !min_one)) {
                 pthread_mutex_unlock(&p->lock);
                 return;
         }
@@ -335,6 +362,9 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
         if (f->replica_id >= 0 && !check)
                 *ret_n = partition_log_copy_newest(p->log, f->offset, max_bytes, out);
         if (*ret_n > 0) {
+                partition_use_load(p, f->offset);
+                ret->cold = false;
+                ret->load = LOAD_NONE;
                 pthread_mutex_unlock(&p->lock);
                 return;
         }
@@ -353,12 +383,10 @@ void partition_fetch_read(struct partition *p, const struct partition_fetch *f, 
                                                ret_loan, f->read_committed ? aborted : NULL);
         pthread_rwlock_unlock(&p->reading);
         ret->cold = read_attempt_end(&miss);
-        if (ret->cold) {
-                pthread_mutex_lock(&p->lock);
-                partition_start_load(p, f->offset, &miss);
-                pthread_mutex_unlock(&p->lock);
+        if (ret->cold || (ret->load == LOAD_DONE && *ret_n > 0))
+                note_attempt(p, f, &miss, ret);
+        if (ret->cold)
                 return;
-        }
         if (r == 0 && *ret_n > 0 && check) {
                 pthread_mutex_lock(&p->lock);
                 r = partition_check_read(p, leader_epoch, offset, out, ret_n);

@@ -37,8 +37,11 @@ int16_t partition_marker_error(const struct partition *p, const struct marker_wr
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch);
 
 /* --- partition_load.c --- */
-/* Whether a load for a fetch at @offset is under way. */
-bool partition_awaits_disk(const struct partition *p, int64_t offset);
+enum load_state partition_load_state(const struct partition *p, int64_t offset);
+/* A fetch has read what was loaded for @offset. */
+void partition_use_load(struct partition *p, int64_t offset);
+/* When the partition is freed, so that none is under way. */
+void partition_forget_loads(struct partition *p);
 /* Takes over what a fetch at @offset has missed. If no load can start, the fetch's next attempt retries. */
 void partition_start_load(struct partition *p, int64_t offset, struct cache_miss *miss);
 

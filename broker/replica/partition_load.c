@@ -1,5 +1,5 @@
 /* The loads that a partition's fetches wait for. The end of a load counts as a change of the partition, so
- * it wakes those fetches as an append would. */
+ * it wakes those fetches as an append would. The load stays listed until its records have been read. */
 #include "log/cache_load.h"
 #include "replica/partition_internal.h"
 
@@ -7,38 +7,77 @@
 
 struct fetch_load {
         struct list node;    /* the partition's lock */
-        struct partition *p; /* a reference */
+        struct partition *p; /* a reference while it is under way; otherwise NULL */
         int64_t offset;
 };
 
+static struct fetch_load *find_load(const struct partition *p, int64_t offset)
+{
+        list_for_each (it, &p->loads)
+                if (list_entry(it, struct fetch_load, node)->offset == offset)
+                        return list_entry(it, struct fetch_load, node);
+        return NULL;
+}
+
+static void load_free(struct fetch_load *load)
+{
+        list_remove(&load->node);
+        free(load);
+}
+
 static void on_loaded(void *userdata)
 {
-        cleanup_with(freep) struct fetch_load *load = userdata;
+        struct fetch_load *load = userdata;
         cleanup_with(partition_unrefp) struct partition *p = load->p;
 
         pthread_mutex_lock(&p->lock);
-        list_remove(&load->node);
+        load->p = NULL;
         partition_changed(p);
         pthread_mutex_unlock(&p->lock);
         (void)purgatory_check(&p->fetch_key);
 }
 
-bool partition_awaits_disk(const struct partition *p, int64_t offset)
+enum load_state partition_load_state(const struct partition *p, int64_t offset)
 {
-        list_for_each (it, &p->loads)
-                if (list_entry(it, struct fetch_load, node)->offset == offset)
-                        return true;
-        return false;
+        const struct fetch_load *load = find_load(p, offset);
+
+        if (!load)
+                return LOAD_NONE;
+        return load->p ? LOAD_UNDER_WAY : LOAD_DONE;
+}
+
+void partition_use_load(struct partition *p, int64_t offset)
+{
+        struct fetch_load *load = find_load(p, offset);
+
+        if (load && !load->p)
+                load_free(load);
+}
+
+/* The oldest load that is done may be for a reader that has gone. */
+static bool make_room(struct partition *p)
+{
+        struct fetch_load *oldest_done = NULL;
+        size_t n = 0;
+
+        list_for_each (it, &p->loads) {
+                struct fetch_load *load = list_entry(it, struct fetch_load, node);
+
+                n++;
+                if (!oldest_done && !load->p)
+                        oldest_done = load;
+        }
+        if (n >= MAX_LOADS && oldest_done)
+                load_free(oldest_done);
+        return n < MAX_LOADS || oldest_done;
 }
 
 void partition_start_load(struct partition *p, int64_t offset, struct cache_miss *miss)
 {
         struct fetch_load *load = NULL;
-        size_t n = 0;
 
-        list_for_each (it, &p->loads)
-                n++;
-        if (n < MAX_LOADS && !partition_awaits_disk(p, offset))
+        partition_use_load(p, offset);
+        if (!find_load(p, offset) && make_room(p))
                 load = malloc(sizeof(*load));
         if (!load) {
                 cache_miss_done(miss);
@@ -51,4 +90,10 @@ void partition_start_load(struct partition *p, int64_t offset, struct cache_miss
                 return;
         }
         list_push_back(&p->loads, &load->node);
+}
+
+void partition_forget_loads(struct partition *p)
+{
+        list_for_each_safe (it, tmp, &p->loads)
+                load_free(list_entry(it, struct fetch_load, node));
 }

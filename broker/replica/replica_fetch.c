@@ -68,10 +68,11 @@ static int64_t ready_bytes(struct fetch_op *op, const struct fetch_part *part)
 static bool must_answer(struct fetch_op *op, const struct fetch_part *part)
 {
         const struct partition_fetch_state *s = &part->state;
+        bool is_full = s->bytes > 0 && !s->cold && (s->bytes >= (int64_t)part->max_bytes || s->sealed);
+        /* Only the attempt to answer starts a load. */
+        bool needs_load = s->cold && s->load != LOAD_UNDER_WAY;
 
-        return fetch_part_needs_reaction(part) ||
-               (s->bytes > 0 && !s->cold && (s->bytes >= (int64_t)part->max_bytes || s->sealed) &&
-                !held_back(op, part));
+        return fetch_part_needs_reaction(part) || ((is_full || needs_load) && !held_back(op, part));
 }
 
 /* --- waiting --- */

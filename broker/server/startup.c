@@ -55,6 +55,7 @@ static int load_logs(void *userdata)
                 .log_dirs = c->log_dirs,
                 .broker_id = c->broker_id,
                 .recovery_threads = c->num_recovery_threads,
+                .memory_limit_bytes = c->memory_limit_bytes,
         };
         const struct keeper_options keeper = server_keeper_options(s);
         int r;

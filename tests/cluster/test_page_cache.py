@@ -6,6 +6,7 @@ from pathlib import Path
 from unittest import mock
 
 import cluster as c
+import kafka_wire as k
 import page_cache
 from disk_case import BATCH, MIB, TRUST_S, DiskCase
 from harness import PATIENT, Load
@@ -22,12 +23,15 @@ class RealDisk(DiskCase):
         with mock.patch("tempfile.tempdir", "/var/tmp"):  # the default may be in memory
             super().setUpClass()
 
-    def fill(self, topic, replicas):
+    def require_eviction(self):
         probe = self.dir / "probe"
         probe.write_bytes(bytes(MIB))
         page_cache.evict([probe])
         if page_cache.cached_bytes([probe]) > 0:
             self.skipTest("this file system cannot evict pages")
+
+    def fill(self, topic, replicas):
+        self.require_eviction()
         self.create(topic, replicas)
         self.produce(topic, count=self.count)
 
@@ -40,6 +44,34 @@ class RealDisk(DiskCase):
         time.sleep(TRUST_S)
         self.assertEqual(self.count_records("replayed"), self.count)
         self.assertLess(page_cache.cached_bytes(self.files(1, "replayed")), 12 * MIB)
+
+    def test_a_wide_replay_reads_little_more_than_it_sends(self):
+        self.require_eviction()
+        partitions, batches, batch = 60, 10, k.batch([bytes(100_000)])
+        self.place("wide", [[1]] * partitions, 1)
+
+        def all_lead():
+            s = self.send(2, 2, k.list_offsets_body(2, [("wide", [(p, -1) for p in range(partitions)])]))
+            return not any(answer[2] for answer in k.list_offsets_answer(2, self.receive(s, 2, 2)))
+
+        c.wait_for("broker 1 serves the topic", all_lead)
+        for _ in range(batches):
+            body = k.produce_body(7, [("wide", [(p, batch) for p in range(partitions)])], timeout_ms=60000)
+            self.receive(self.send(0, 7, body), 0, 7)
+        page_cache.evict(self.cluster[1].dir.glob("data/wide-*/*.log"))
+        time.sleep(TRUST_S)
+        pid = self.cluster[1].pid()
+        before, offsets, sent = page_cache.bytes_read(pid), dict.fromkeys(range(partitions), 0), 0
+        while wanted := [(p, offset, MIB) for p, offset in offsets.items() if offset < batches]:
+            with self.send(1, 12, k.fetch_body(12, [("wide", wanted)], max_bytes=2 * MIB)) as s:
+                parts = k.fetch_answer(12, self.receive(s, 1, 12))[1]
+            self.assertTrue(any(part["records"] for _, _, part in parts))
+            for _, p, part in parts:
+                offsets[p] += len(part["records"]) // len(batch)
+                sent += len(part["records"])
+            self.assertLess(page_cache.bytes_read(pid) - before, 1.2 * sent + 6 * MIB)
+        self.assertEqual(sent, partitions * batches * len(batch))
+        self.assertGreater(page_cache.bytes_read(pid) - before, sent / 2)
 
     def test_the_verifier_leaves_little_in_the_cache(self):
         self.fill("verified", [1])

@@ -21,3 +21,9 @@ def cached_bytes(paths):
                 raise OSError(ctypes.get_errno(), f"mincore failed for {path}")
             total += pages.raw.count(1) * mmap.PAGESIZE
     return total
+
+
+def bytes_read(pid):
+    """What the process has read from disks so far."""
+    with open(f"/proc/{pid}/io", encoding="ascii") as counters:
+        return int(counters.read().split("\nread_bytes:")[1].split()[0])

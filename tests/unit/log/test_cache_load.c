@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "log/cache_load.h"
-#include "log/disk_queue.h"
+#include "log/dir_readers.h"
 #include "log/partition_log_internal.h"
 
 #define MIB (INT64_C(1) << 20)
@@ -43,14 +43,14 @@ static struct partition_log *open_filled(void **state)
 
         released_end = 0;
         append_many(l, 12 * 1024, (struct made){.value_bytes = 1024}, 1);
-        l->readers = disk_queue_new("disk-read", 1);
+        l->readers = dir_readers_new();
         log_active(l)->warmth.loaded_ms = clock_mono_ms(); /* so that readers ask the fake */
         return l;
 }
 
 static void close_filled(struct partition_log *l)
 {
-        l->readers = disk_queue_free(l->readers);
+        l->readers = dir_readers_free(l->readers);
         partition_log_free(l);
 }
 
@@ -116,9 +116,66 @@ static void a_scan_releases_nothing_that_a_client_waits_for(void **state)
         close_filled(l);
 }
 
+static void recent_clients_share_the_budget(void **state)
+{
+        struct dir_readers *r = dir_readers_new();
+
+        (void)state;
+        dir_readers_share_memory(r, 256 * MIB, 2);
+        assert_int_equal(dir_readers_window(r, 1, 1000), 8 * MIB);
+        assert_int_equal(dir_readers_window(r, 1, 2000), 8 * MIB);
+        assert_int_equal(dir_readers_window(r, 2, 2000), 4 * MIB);
+        for (uint64_t connection = 3; connection < 100; connection++)
+                assert_in_range(dir_readers_window(r, connection, 2000), READ_WINDOW_MIN_BYTES, 4 * MIB);
+        assert_int_equal(dir_readers_window(r, 1, 2000), READ_WINDOW_MIN_BYTES);
+        assert_int_equal(dir_readers_window(r, 1, 60000), 8 * MIB);
+        (void)dir_readers_free(r);
+}
+
+static sem_t may_finish;
+
+static void wait_for_release(struct disk_job *job, bool cancelled)
+{
+        (void)job;
+        (void)cancelled;
+        (void)sem_wait(&may_finish);
+}
+
+static void no_other_load_waits_behind_those_of_consumers(void **state)
+{
+        const struct cache_miss others[] = {{.only_name = true},
+                                            {.file = SEGMENT_FILE_TIME_INDEX},
+                                            {.len = 4096},
+                                            {.len = MIB, .streams = true, .for_follower = true}};
+        struct partition_log *l = open_filled(state);
+        struct disk_job bulk[2 * DISK_QUEUE_MAX_THREADS];
+        sem_t loaded;
+
+        cached_every = 1;
+        assert_int_equal(sem_init(&may_finish, 0, 0) | sem_init(&loaded, 0, 0), 0);
+        for (size_t i = 0; i < ARRAY_SIZE(bulk); i++) {
+                bulk[i].run = wait_for_release;
+                assert_int_equal(dir_readers_submit(l->readers, READ_LANE_CONSUMERS, &bulk[i]), 0);
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(others); i++) {
+                struct cache_miss miss = others[i];
+
+                miss.log = partition_log_ref(l);
+                miss.segment = segment_ref(log_active(l));
+                assert_int_equal(cache_load_start(&miss, on_loaded, &loaded), 0);
+                assert_int_equal(sem_wait(&loaded), 0);
+        }
+        for (size_t i = 0; i < ARRAY_SIZE(bulk); i++)
+                assert_int_equal(sem_post(&may_finish), 0);
+        close_filled(l);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(recent_clients_share_the_budget),
+                cmocka_unit_test_setup_teardown(no_other_load_waits_behind_those_of_consumers, memdir_setup,
+                                                tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_scan_releases_nothing_that_a_client_waits_for, memdir_setup,
                                                 tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_replay_releases_the_pages_behind_it, memdir_setup,
