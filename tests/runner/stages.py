@@ -64,8 +64,8 @@ COMPARISONS = ("test_comparison", "test_comparison_tables")
 OTHER_SYSTEMS = ("test_debian_13", "test_portable", "test_portable_logins")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
-    "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release", "test_real_helm",
-    "test_real_kafka", "test_real_restricted", "test_roll",
+    "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
+    "test_real_helm", "test_real_kafka", "test_real_restricted", "test_roll",
 )
 
 # Tests that only --all runs, in the stage end-to-end-rest, because CI has no time for them. Each area keeps
