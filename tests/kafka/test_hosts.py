@@ -58,6 +58,7 @@ class Hosts(unittest.TestCase):
 
     def test_stopping_every_host_is_a_cluster_shutdown(self):
         cl = self.cluster
+        in_parallel(lambda i: cl.exec(i, "stepdown", "protect", "--set", "shutdown.detect=true"), cl.ids)
         in_parallel(lambda i: cl.exec(i, "systemctl", "stop", "--no-block", "kafka"), cl.ids)
 
         def verdict(i):
