@@ -771,7 +771,9 @@ static void dispatch(struct drain *d, const struct drain_event *ev, int64_t now_
                     now_ms, fx);
                 break;
         case DRAIN_EV_BROKER_GONE:
-                end(d, DRAIN_BROKER_GONE, DRAIN_WHY_NONE, now_ms, fx);
+                /* An operator's undo may be waiting for the controller that this restart brings back. */
+                if (d->state != DRAIN_UNDOING || d->why != DRAIN_WHY_UNDONE)
+                        end(d, DRAIN_BROKER_GONE, DRAIN_WHY_NONE, now_ms, fx);
                 break;
         case DRAIN_EV_WITHDRAW:
                 if (d->params.terms.declines && d->state != DRAIN_UNDOING)

@@ -574,7 +574,7 @@ static void a_drain_can_follow_an_ended_one(void **state)
         assert_int_equal(f.d.started_ms, f.now);
 }
 
-static void L10_broker_exit_and_wrong_host_end_it_from_every_active_state(void **state)
+static void L10_broker_exit_and_wrong_host_end_a_drain_but_an_undo_outlasts_the_exit(void **state)
 {
         static const enum drain_event_type ends[] = {DRAIN_EV_BROKER_GONE, DRAIN_EV_WRONG_HOST};
         struct fixture f;
@@ -594,7 +594,7 @@ static void L10_broker_exit_and_wrong_host_end_it_from_every_active_state(void *
                 assert_int_equal(f.d.state, want);
                 feed_type(&f, DRAIN_EV_UNDO);
                 feed_type(&f, ends[i]);
-                assert_int_equal(f.d.state, i == 0 ? want : DRAIN_ABORTED);
+                assert_int_equal(f.d.state, i == 0 ? DRAIN_UNDOING : DRAIN_ABORTED);
         }
 }
 
@@ -850,7 +850,7 @@ int main(void)
                 cmocka_unit_test(an_undo_that_nobody_confirms_says_so),
                 cmocka_unit_test(an_undo_waits_for_no_controller_while_a_drain_is_asked_for),
                 cmocka_unit_test(a_drain_can_follow_an_ended_one),
-                cmocka_unit_test(L10_broker_exit_and_wrong_host_end_it_from_every_active_state),
+                cmocka_unit_test(L10_broker_exit_and_wrong_host_end_a_drain_but_an_undo_outlasts_the_exit),
                 cmocka_unit_test(
                         L6_the_timer_is_extended_only_with_progress_or_a_controller_before_the_deadline),
                 cmocka_unit_test(L3_the_sleep_grows_to_its_ceiling),
