@@ -174,7 +174,6 @@ void wait_override_apply(struct wait_override *o, struct stop_request *r, bool s
                                             now_ms + WAIT_OVERRIDE_MS};
         } else {
                 r->force = earlier == OVERRIDE_FORCE;
-                r->cluster_stop = earlier == OVERRIDE_SHUTDOWN;
         }
         if (r->local_stop || service_waits)
                 *o = (struct wait_override){0};

@@ -22,9 +22,10 @@ void doctor_judge_override(bool forced, bool declared, const char *config_path, 
                 return;
         reason_format(&fix, "to take it back, run: stepdown drain --undo%s%s",
                       config_path[0] ? " --config " : "", config_path);
-        findings_add(
-                f, "override", FINDING_FAILED, fix.text, "%s, so the next stop of this node does not wait",
-                forced ? "an operator has forced a drain" : "a cluster shutdown was declared on this host");
+        findings_add(f, "override", FINDING_FAILED, fix.text, "%s, so the next stop of this node %s not wait",
+                     forced ? "an operator has forced a drain"
+                            : "a cluster shutdown was declared on this host",
+                     forced ? "does" : "may");
 }
 
 void doctor_judge_habits(const struct sidecar_config *config, struct findings *f)

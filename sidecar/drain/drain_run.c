@@ -630,6 +630,9 @@ static int name_drain(struct stop_request *request)
 static struct stop_request complete_request(struct drain_run *run, const struct stop_request *given)
 {
         bool service_waits = run->request.local_stop && drain_phase_is_active(run->core.state);
+        /* Redpanda has no record, so there a declaration concerns only this node. */
+        bool repeats_shutdown =
+                run->config->broker_kind == BROKER_REDPANDA && drain_run_override(run) == OVERRIDE_SHUTDOWN;
         struct stop_request r = *given;
 
         wait_complete_terms(&run->config->limits, &r);
@@ -638,6 +641,7 @@ static struct stop_request complete_request(struct drain_run *run, const struct 
         /* A pod that is deleted may come back with another volume. */
         r.keeps_disk = r.intent == STOP_INTENT_RESTART && !getenv("KUBERNETES_SERVICE_HOST");
         wait_override_apply(&run->override, &r, service_waits, clock_mono_ms());
+        r.cluster_stop |= repeats_shutdown;
         if (r.force && !r.reason[0])
                 memcpy(r.reason, run->request.reason, sizeof(r.reason));
         return r;
@@ -687,7 +691,8 @@ static void begin(struct drain_run *run, const struct stop_request *request, boo
 
 int drain_run_start(struct drain_run *run, const struct stop_request *request)
 {
-        bool in_shutdown = drain_run_override(run) == OVERRIDE_RECORDED_SHUTDOWN;
+        enum override_kind override = drain_run_override(run);
+        bool in_shutdown = override == OVERRIDE_SHUTDOWN || override == OVERRIDE_RECORDED_SHUTDOWN;
         struct stop_request completed;
         int r;
 

@@ -255,6 +255,16 @@ class WholeCluster:
         self.wait_idle()
         self.assert_one_stops_and_the_others_wait("restart")
 
+    def test_an_undo_also_calls_off_a_shutdown_that_the_cluster_could_not_record(self):
+        self.lose_controller()
+        self.sh(1, "stepdown drain --cluster-shutdown", check=False)
+        self.doCleanups()  # resumes ZooKeeper
+        in_parallel(self.recover, self.cluster.ids)
+        self.wait_idle()
+        self.sh(2, "stepdown drain --undo")
+        self.systemctl(1, "restart")
+        self.assert_protected(1)
+
     def test_a_new_installation_takes_simultaneous_stops_for_a_mistake(self):
         self.configure(extra="shutdown.detect: false\n")
         self.assert_one_stops_and_the_others_wait("stop")

@@ -324,6 +324,35 @@ static void an_undo_ends_a_declaration_that_is_still_spreading(void **state)
         assert_int_equal(kafka.slot.cluster_stop_ms, 0);
 }
 
+static void declare_during_an_outage(void)
+{
+        given(FAKE_COMBINED);
+        kafka.slot_replicated = true;
+        assert_int_equal(request(3, DRIVER_UPKEEP).kind, REPLY_DONE);
+        take_down(1);
+        take_down(2);
+        options.cluster_stop = true;
+        assert_int_equal(stop(3).ruling.gap, GAP_NO_SLOT);
+        options.cluster_stop = false;
+        assert_int_equal(stop(3).state, STATE_CLUSTER_STOP);
+        bring_back(1);
+        bring_back(2);
+}
+
+static void a_declaration_that_was_not_recorded_ends_with_the_outage(void **state)
+{
+        (void)state;
+        declare_during_an_outage();
+        assert_cleared(stop(3), GAP_NONE);
+        assert_int_equal(stop(1).ruling.cause, CAUSE_SLOT_HELD);
+
+        declare_during_an_outage();
+        assert_int_equal(request(3, DRIVER_UPKEEP).kind, REPLY_DONE);
+        take_down(1);
+        take_down(2);
+        assert_int_not_equal(stop(3).state, STATE_CLUSTER_STOP);
+}
+
 static void stops_of_all_brokers_are_a_cluster_shutdown(void **state)
 {
         (void)state;
@@ -391,6 +420,7 @@ int main(void)
                 cmocka_unit_test(a_wrong_clock_neither_shortens_nor_extends_a_lease),
                 cmocka_unit_test(a_slow_clock_does_not_extend_a_cluster_shutdown),
                 cmocka_unit_test(an_undo_ends_a_declaration_that_is_still_spreading),
+                cmocka_unit_test(a_declaration_that_was_not_recorded_ends_with_the_outage),
                 cmocka_unit_test(stops_of_all_brokers_are_a_cluster_shutdown),
                 cmocka_unit_test(an_undo_keeps_another_clients_order_and_ends_the_drain_for_good),
                 cmocka_unit_test(a_sidecar_records_its_presence_once_per_interval),

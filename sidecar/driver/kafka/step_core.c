@@ -486,8 +486,12 @@ static bool presence_is_due(const struct step *s)
 {
         int64_t now_ms = step_cluster_time(s), seen_ms = slot_node_of(s->slot, s->own_node).seen_ms;
 
-        return s->access == SLOT_READ && s->own_node >= 0 &&
-               (now_ms == 0 || seen_ms == 0 || now_ms - seen_ms >= STEP_PRESENCE_MS);
+        if (s->access != SLOT_READ || s->own_node < 0)
+                return false;
+        /* The write ends that declaration, so that it does not apply to a later outage. */
+        if (s->now_ms < s->client->unrecorded_until_ms)
+                return true;
+        return now_ms == 0 || seen_ms == 0 || now_ms - seen_ms >= STEP_PRESENCE_MS;
 }
 
 static int upkeep(struct step *s)
@@ -536,7 +540,7 @@ static bool end_overrides(struct step *s)
         struct step_client *c = s->client;
         bool declared = s->slot->cluster_stop_ms != 0;
 
-        c->shutdown_record_ms = c->force_waits_until_ms = 0;
+        c->shutdown_record_ms = c->unrecorded_until_ms = c->force_waits_until_ms = 0;
         s->slot->cluster_stop_ms = 0;
         for (int32_t i = 0; i < s->slot->n_nodes; i++)
                 s->slot->nodes[i].stop_ms = 0;
@@ -742,5 +746,6 @@ void step_done(struct step *s, enum step_action action, enum step_outcome outcom
         if ((action == STEP_RESTORE || action == STEP_RESTORE_REST) && outcome == STEP_OK)
                 s->client->restored = s->restoring;
         if (step_is_write(action) && outcome == STEP_OK)
-                s->client->force_waits_until_ms = s->client->slotless.since_ms = 0;
+                s->client->force_waits_until_ms = s->client->unrecorded_until_ms =
+                        s->client->slotless.since_ms = 0;
 }

@@ -143,6 +143,7 @@ struct step_client {
         /* The cluster shutdown that it has last read, and when that began by its own clock. 0: none. */
         int64_t shutdown_record_ms, shutdown_began_ms;
         char declared_stop[DRAIN_TEXT_MAX]; /* the last drain whose declaration was recorded */
+        int64_t unrecorded_until_ms;        /* a declaration that was not; 0 after each successful write */
         int64_t repair_after_ms;            /* of the slot's topic */
         int64_t force_waits_until_ms;       /* for the slot; 0 after each successful write */
         char noted_stop[DRAIN_TEXT_MAX];    /* the last drain recorded as a stop without a restart */

@@ -198,10 +198,24 @@ static int declare_shutdown(struct step *s)
                 return STEP_WRITE_SHUTDOWN;
         }
         /* The declaration holds for this stop, and its gap says that the other nodes do not know of it. */
-        if (!step_cluster_stops(s))
+        if (!step_cluster_stops(s)) {
+                if (ask_of(s)->cluster_stop)
+                        c->unrecorded_until_ms = s->now_ms + WAIT_OVERRIDE_MS;
                 return reply_shutdown(s, GAP_NO_SLOT);
+        }
         text_copy(c->declared_stop, sizeof(c->declared_stop), ask_of(s)->drain_id);
         return join_shutdown(s);
+}
+
+/* No other host can call off a declaration that the cluster has not recorded. It therefore lasts only while
+ * the slot's topic is unwritable, and is never recorded later. */
+static int follow_unrecorded(struct step *s)
+{
+        if (s->now_ms >= s->client->unrecorded_until_ms)
+                return GO_ON;
+        if (!s->did[STEP_READ])
+                return STEP_READ;
+        return s->access == SLOT_READ ? STEP_WRITE_TIME : reply_shutdown(s, GAP_NO_SLOT);
 }
 
 /* A broker that will not start again would hold the slot until its lease expires. */
@@ -520,6 +534,9 @@ static int drive(struct step *s)
         /* The verdict needs a view that is newer than the grant. */
         if (s->did[STEP_WRITE_GRANT] == STEP_OK)
                 return STEP_RETRY;
+        r = follow_unrecorded(s);
+        if (r != GO_ON)
+                return r;
         r = s->prepared ? GO_ON : prepare(s);
         s->prepared = r == GO_ON;
         return s->prepared ? advance(s) : r;
