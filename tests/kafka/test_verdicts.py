@@ -53,6 +53,17 @@ class Verdicts(StockKafkaCase):
         record = result_of(stop)
         self.assertEqual((record["verdict"], record["unprotected"]), ("cleared", None))
 
+    def test_a_broker_that_keeps_a_deleted_topics_setting_blocks_no_stop(self):
+        """Kafka restores the setting when it replays the topic's creation and deletion in one batch."""
+        cl = self.cluster
+        cl.add_topic("again", 1, **{"min.insync.replicas": 1})
+        cl.client("topics", "delete", "again", "--bootstrap", cl.bootstrap)
+        self.remove_topic_afterwards("again")
+        cl.add_topic("again", 1)
+        cl[3].restart_unit()
+        cl.wait_idle()
+        c.wait_for("the stop is safe", lambda: cl[2].stepdown("check", 2).returncode == 0, 30)
+
     def test_a_slot_topic_with_default_settings_still_lets_a_stop_wait(self):
         node, down = self.cluster[1], self.cluster[3]
         self.remove_topic_afterwards("ops.slot")

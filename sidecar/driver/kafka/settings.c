@@ -244,10 +244,12 @@ static int load_default(struct kafka *k, struct kafka_topic *sample, struct kafk
                 if (r < 0)
                         return r;
         }
-        if (!w.reading->inherits)
+        if (w.reading->read_ms == 0)
                 return kafka_fail(k, -EREMOTEIO, "the brokers disagree about the settings of topic %s",
                                   sample->name);
-        n->min_isr = w.reading->min_isr;
+        /* A restarted KRaft broker can keep the setting of a deleted topic with the same name. Waiting does
+         * not end that, so the default that another broker has reported stands in for its own. */
+        n->min_isr = w.reading->inherits ? w.reading->min_isr : sample->min_isr;
         return 0;
 }
 
