@@ -269,23 +269,18 @@ static const struct doc_drain *find_revocable(const struct admission *a, const s
 }
 
 /* An eviction may be part of a node's drain. A deletion restarts only its own pod. */
-static void find_stranded_holders(struct admission *a, const struct cluster_doc *c)
+static void describe_host(struct admission *a, const struct cluster_doc *c)
 {
         a->host = (struct host_stop){0};
-        for (size_t i = 0; a->review.eviction && i < c->common.holders.n; i++) {
+        if (!a->review.eviction)
+                return;
+        for (size_t i = 0; i < c->common.holders.n; i++) {
                 const struct doc_drain *h = &c->common.holders.items[i];
 
                 if (peers_holder_is_stranded(&a->peers, &a->pod, &a->policy.rules, h) &&
                     host_stop_add_neighbour(&a->host, h->broker))
                         a->host.scope = HOST_GOES_DOWN;
         }
-}
-
-static void describe_host(struct admission *a, const struct cluster_doc *c)
-{
-        find_stranded_holders(a, c);
-        if (!a->review.eviction)
-                return;
         /* A repair and a leaving broker cannot wait for their neighbours, and a rack's brokers stop together
          * anyway. */
         if (a->host.scope == HOST_GOES_DOWN || !a->pod.ready || a->policy.max_holders > 1 ||
@@ -373,10 +368,10 @@ static size_t count_possible_voters(const struct cluster_doc *c)
 static enum admission_action judge_without_controller(struct admission *a, const struct cluster_doc *c,
                                                       const struct mapping *m)
 {
-        enum outage seen;
+        bool delays_drain =
+                a->review.eviction && peers_may_await_node(&a->peers, &a->pod, &a->policy.rules, c);
+        enum outage seen = outage_without_controller(m, delays_drain);
 
-        find_stranded_holders(a, c);
-        seen = outage_without_controller(m, a->host.scope == HOST_GOES_DOWN);
         note_outage(a, seen);
         return judge_outage(a, seen, "Kafka has no active controller", false);
 }

@@ -1,9 +1,9 @@
 #include "kube/outage_core.h"
 
-enum outage outage_without_controller(const struct mapping *m, bool follows_holder)
+enum outage outage_without_controller(const struct mapping *m, bool delays_drain)
 {
         /* The drain must end before that node can return, and with it the controller. */
-        if (follows_holder)
+        if (delays_drain)
                 return OUTAGE_AWAITS_DRAIN;
         /* A broker that responds still serves the partitions that it leads, and nobody could elect others. */
         if (m->result == MAPPING_ONLINE)
@@ -36,8 +36,8 @@ const char *outage_text(enum outage outage)
         static const char *const texts[N_OUTAGES] = {
                 [OUTAGE_NODE_SILENT] = "Kafka has no active controller, and this broker does not respond",
                 [OUTAGE_NO_BROKER] = "Kafka has no active controller, and this pod runs no online broker",
-                [OUTAGE_AWAITS_DRAIN] = "Kafka has no active controller, and a node that has stopped cannot "
-                                        "return before this pod has left its Kubernetes node",
+                [OUTAGE_AWAITS_DRAIN] = "Kafka has no active controller, and a pod cannot be scheduled, "
+                                        "which may last until this drain has ended",
                 [OUTAGE_BROKERS_HANG] = "the brokers accept connections, but none responds",
                 [OUTAGE_HALF_ARE_DOWN] =
                         "no broker is reachable, and at least half of the pods are not ready",

@@ -16,9 +16,9 @@ enum outage {
         N_OUTAGES
 };
 
-/* A broker has sent @c, which has no active controller. @m maps the pod in it. @follows_holder: the pod is
- * evicted from a Kubernetes node that a holder of the slot cannot leave. */
-enum outage outage_without_controller(const struct mapping *m, bool follows_holder);
+/* A broker has sent @c, which has no active controller. @m maps the pod in it. @delays_drain: the pod is
+ * evicted from a Kubernetes node that a pending pod may need. */
+enum outage outage_without_controller(const struct mapping *m, bool delays_drain);
 /* The query for the cluster has failed with @error. */
 enum outage outage_without_response(int error, const struct peers *peers);
 /* NULL for OUTAGE_UNPROVEN. */

@@ -85,23 +85,45 @@ bool peers_grant_is_unused(const struct peers *peers, const struct doc_drain *ho
                json_has_text(peers->uids, granted.name, granted.uid);
 }
 
+/* Whether @item replaces the pod that got @holder's grant, which it then describes in *@ret. */
+static bool succeeds_holder(const json_t *item, const struct id_rules *rules, const struct doc_drain *holder,
+                            struct pod_ref *ret)
+{
+        static const struct cluster_doc no_nodes;
+        struct mapping m;
+        struct pod p;
+
+        if (!pod_of_drain(holder->id ?: "", ret) || pod_parse(item, &p) < 0)
+                return false;
+        pod_map(&p, rules, &no_nodes, &m);
+        /* An operator may give each replacement a new name, so the name counts only without an ID. */
+        return m.node >= 0 ? m.node == holder->broker : strcmp(p.name, ret->name) == 0;
+}
+
 bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                               const struct doc_drain *holder)
 {
-        static const struct cluster_doc no_nodes;
         struct pod_ref granted;
 
-        if (!pod_of_drain(holder->id ?: "", &granted) || !pod_shares_node(own, &granted))
-                return false;
-        for (size_t i = 0; i < json_array_size(peers->unschedulable); i++) {
-                struct mapping m;
-                struct pod p;
+        for (size_t i = 0; i < json_array_size(peers->unschedulable); i++)
+                if (succeeds_holder(json_array_get(peers->unschedulable, i), rules, holder, &granted))
+                        return pod_shares_node(own, &granted);
+        return false;
+}
 
-                if (pod_parse(json_array_get(peers->unschedulable, i), &p) < 0)
-                        continue;
-                pod_map(&p, rules, &no_nodes, &m);
-                /* An operator may give each replacement a new name, so the name counts only without an ID. */
-                if (m.node >= 0 ? m.node == holder->broker : strcmp(p.name, granted.name) == 0)
+bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
+                          const struct cluster_doc *c)
+{
+        for (size_t i = 0; i < json_array_size(peers->unschedulable); i++) {
+                bool left_another_node = false;
+                struct pod_ref granted;
+
+                for (size_t h = 0; h < c->common.holders.n; h++)
+                        if (succeeds_holder(json_array_get(peers->unschedulable, i), rules,
+                                            &c->common.holders.items[h], &granted))
+                                left_another_node = !pod_shares_node(own, &granted);
+                /* A pod that has stopped without the slot leaves no record of its node. */
+                if (!left_another_node)
                         return true;
         }
         return false;

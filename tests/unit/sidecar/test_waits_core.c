@@ -91,6 +91,9 @@ static void a_drain_ends_if_the_controller_waits_for_it(void **state)
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded), -1);
         pod_drain_id(&(struct pod){.name = "k-controller-2", .uid = "u0", .node = "other"}, "nonce", id);
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
+        cluster.common.holders.n = 0;
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), 40);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .eviction = true), -1);
 }
 
 static void the_gates_own_faults_open_no_exit(void **state)
