@@ -38,7 +38,10 @@ void stop_request_merge(struct stop_request *r, const struct stop_request *next)
 {
         r->terms = merge_terms(r, next);
         /* The service's job can change: `systemctl start` turns a stop that waits into a restart. */
-        r->intent = r->local_stop && next->local_stop ? next->intent : MAX(r->intent, next->intent);
+        if (r->local_stop && next->local_stop)
+                r->intent = next->intent;
+        else if (!r->local_stop || !next->terms.declines)
+                r->intent = MAX(r->intent, next->intent);
         /* Only the service's own job says whether the broker returns. */
         if (next->local_stop)
                 r->keeps_disk = next->keeps_disk;

@@ -99,6 +99,16 @@ static void follow(bool force)
         wait_join(&f.d, &p, false, f.now);
 }
 
+static void a_declining_restart_does_not_turn_a_waiting_stop_into_a_restart(void **state)
+{
+        struct stop_request stop = {.local_stop = true, .intent = STOP_INTENT_STOP};
+
+        (void)state;
+        stop_request_merge(&stop,
+                           &(struct stop_request){.intent = STOP_INTENT_RESTART, .terms.declines = true});
+        assert_int_equal(stop.intent, STOP_INTENT_STOP);
+}
+
 static void a_moving_queue_extends_only_an_unset_deadline_and_only_within_the_limit(void **state)
 {
         (void)state;
@@ -232,6 +242,7 @@ static void force_soon_ends_a_wait_for_a_controller_that_has_just_begun(void **s
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_declining_restart_does_not_turn_a_waiting_stop_into_a_restart),
                 cmocka_unit_test(a_moving_queue_extends_only_an_unset_deadline_and_only_within_the_limit),
                 cmocka_unit_test(a_holder_that_restarts_in_a_loop_makes_no_progress),
                 cmocka_unit_test(a_stop_that_is_unsafe_at_its_deadline_is_no_success),
