@@ -63,6 +63,10 @@ class Verdicts(StockKafkaCase):
         cl[3].restart_unit()
         cl.wait_idle()
         c.wait_for("the stop is safe", lambda: cl[2].stepdown("check", 2).returncode == 0, 30)
+        cl[1].stop()
+        self.addCleanup(cl[1].start_unit)
+        r = c.wait_for("its own stop is not", lambda: (r := cl[3].stepdown("check", 3)).returncode == 80 and r)
+        self.assertRegex(r.stdout, r"\[again,0\] .* min.insync.replicas 2")
 
     def test_a_slot_topic_with_default_settings_still_lets_a_stop_wait(self):
         node, down = self.cluster[1], self.cluster[3]

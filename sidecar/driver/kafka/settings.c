@@ -312,6 +312,36 @@ static bool needs_min_isr(const struct kafka *k, const struct kafka_partition *p
         return partition_is_under_replicated(p) && strcmp(p->topic->name, k->topic) == 0;
 }
 
+/* A restarted KRaft broker can keep the setting of a deleted topic with the same name, and its successors
+ * enforce their own. So a topic's own setting needs a second broker's word, and the stricter one counts. */
+static int confirm_settings(struct kafka *k, const struct wanted *list, int32_t n)
+{
+        const struct kafka_node *peer = k->round->via;
+
+        if (!k->round->view.kraft || !is_for_verdict(k) || !peer || peer == kafka_home(k))
+                return 0;
+        for (int32_t at = 0; at < n;) {
+                struct reading second[BATCH_TOPICS], *first[BATCH_TOPICS];
+                struct wanted batch[BATCH_TOPICS];
+                int32_t count = 0;
+                int r;
+
+                for (; at < n && count < BATCH_TOPICS; at++) {
+                        if (list[at].reading->inherits || list[at].reading->read_ms == 0)
+                                continue;
+                        first[count] = list[at].reading;
+                        batch[count] = (struct wanted){list[at].topic, &second[count]};
+                        count++;
+                }
+                r = count > 0 ? read_batch(k, peer, batch, count) : 0;
+                if (r < 0)
+                        return r;
+                for (int32_t i = 0; i < count; i++)
+                        first[i]->min_isr = MAX(first[i]->min_isr, second[i].min_isr);
+        }
+        return 0;
+}
+
 int kafka_load_min_isr(struct kafka *k, int32_t broker)
 {
         struct kafka_topic *sample = NULL;
@@ -319,6 +349,8 @@ int kafka_load_min_isr(struct kafka *k, int32_t broker)
         int32_t n = list_wanted(k, needs_min_isr, broker, &list);
         int r = n > 0 ? read_topics(k, list, n, is_for_verdict(k)) : n;
 
+        if (r == 0 && broker >= 0)
+                r = confirm_settings(k, list, n);
         if (r < 0 || n == 0)
                 return r;
         for (const struct wanted *w = list; w < list + n; w++) {
