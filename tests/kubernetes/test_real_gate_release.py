@@ -88,7 +88,7 @@ class Release(ReleaseCase):
         self.site.hold(0)
         operator = ("--as=system:serviceaccount:operators:kafka", "--as-group=system:masters")
         rejection = self.site.kubectl("delete", "pod", f"{SET}-2", *operator, check=False).stderr
-        self.assertIn("broker 0 is offline", rejection)
+        self.assertIn("below min.insync.replicas", rejection)
         self.site.release(0)
         (advice,) = c.wait_for("an Event reports it", lambda: self.site.events("StopNotRetried"), 300, 1)
         self.assertGreater(self.site.seconds("stepdown_gate_stop_unretried_seconds"), 0)
