@@ -49,44 +49,6 @@ void doctor_judge_missing_hook(const json_t *unit, const char *name, const char 
                              name);
 }
 
-/* The hook runs in the unit's sandbox, and reaches systemd and the sidecar through Unix sockets. */
-static bool forbids_unix_sockets(const json_t *unit)
-{
-        json_auto_t *lists = unit_own_values(unit, "RestrictAddressFamilies");
-        bool forbidden = false;
-
-        for (size_t i = 0; i < json_array_size(lists); i++) {
-                const char *list = json_string_value(json_array_get(lists, i));
-
-                if (strstr(list, "AF_UNIX") || strstr(list, "AF_LOCAL"))
-                        forbidden = list[0] == '~';
-                else if (i == 0)
-                        forbidden = list[0] != '~';
-        }
-        return forbidden;
-}
-
-static bool hides_configuration(const json_t *unit)
-{
-        const json_t *paths = json_object_get(unit, "InaccessiblePaths");
-
-        for (size_t i = 0; i < json_array_size(paths); i++)
-                if (strstr(json_string_value(json_array_get(paths, i)), "/etc/stepdown"))
-                        return true;
-        return false;
-}
-
-static void judge_sandbox(const json_t *unit, const char *name, struct findings *f)
-{
-        if (forbids_unix_sockets(unit))
-                findings_add(f, "hook", FINDING_FAILED, "allow AF_UNIX in RestrictAddressFamilies=",
-                             "the stop hook of %s may not open Unix sockets, so it cannot extend its timeout",
-                             name);
-        else if (hides_configuration(unit))
-                findings_add(f, "hook", FINDING_FAILED, "remove /etc/stepdown from InaccessiblePaths=",
-                             "the stop hook of %s cannot read its configuration", name);
-}
-
 static void judge_unit_hook(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)
 {
         const char *name = c->broker_unit;
@@ -128,7 +90,6 @@ static void judge_unit_hook(const struct sidecar_config *c, const struct doctor_
                              "the files of %s have changed since systemd read them", name);
         else
                 findings_add(f, "hook", FINDING_OK, "", "%s runs the stop hook first", name);
-        judge_sandbox(h->unit, name, f);
 }
 
 static void judge_pod_hook(const struct sidecar_config *c, const struct doctor_host *h, struct findings *f)

@@ -15,14 +15,39 @@
 
 #define TIMEOUT_US 5000000
 
-static json_t *read_strings(sd_bus_message *m)
+static json_t *read_basic(sd_bus_message *m, char type)
 {
-        json_t *list = json_array();
-        const char *text;
+        union {
+                const char *text;
+                uint64_t wide;
+                int32_t narrow;
+                uint8_t byte;
+        } v;
 
-        (void)sd_bus_message_enter_container(m, 'a', "s");
-        while (sd_bus_message_read(m, "s", &text) > 0)
-                (void)json_array_append_new(list, json_string(text));
+        if (!strchr("stybiu", type) || sd_bus_message_read_basic(m, type, &v) <= 0)
+                return NULL;
+        if (type == 's')
+                return json_string(v.text);
+        if (type == 't')
+                return json_integer((json_int_t)MIN(v.wide, (uint64_t)INT64_MAX));
+        return json_integer(type == 'y' ? v.byte : v.narrow);
+}
+
+/* Arrays and structures both become arrays. NULL at the end of the enclosing one, or after a failure. */
+static json_t *read_nested(sd_bus_message *m)
+{
+        const char *contents;
+        json_t *list, *item;
+        char type;
+
+        if (sd_bus_message_peek_type(m, &type, &contents) <= 0)
+                return NULL;
+        if (!contents)
+                return read_basic(m, type);
+        if (sd_bus_message_enter_container(m, type, contents) <= 0)
+                return NULL;
+        for (list = json_array(); (item = read_nested(m));)
+                (void)json_array_append_new(list, item);
         (void)sd_bus_message_exit_container(m);
         return list;
 }
@@ -34,7 +59,7 @@ static json_t *read_commands(sd_bus_message *m)
         (void)sd_bus_message_enter_container(m, 'a', "(sasbttttuii)");
         while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
                 (void)sd_bus_message_skip(m, "s");
-                (void)json_array_append_new(list, read_strings(m));
+                (void)json_array_append_new(list, read_nested(m));
                 (void)sd_bus_message_skip(m, "bttttuii");
                 (void)sd_bus_message_exit_container(m);
         }
@@ -58,18 +83,13 @@ static json_t *read_id(sd_bus_message *m)
 /* NULL for a type that nothing here needs. A failed read shows when the caller leaves the container. */
 static json_t *read_value(sd_bus_message *m, const char *type)
 {
-        const char *text = "";
-        uint64_t wide = 0;
-        int32_t narrow = 0;
+        /* Those with structures are the types of the sandbox's settings. */
+        static const char *const plain[] = {"s",     "t",    "b",     "i",     "u",       "as",
+                                            "(bas)", "(bs)", "a(sb)", "a(ss)", "a(ssbt)", "a(iayu)"};
 
-        if (strcmp(type, "s") == 0 && sd_bus_message_read(m, type, &text) > 0)
-                return json_string(text);
-        if (strcmp(type, "t") == 0 && sd_bus_message_read(m, type, &wide) > 0)
-                return json_integer((json_int_t)MIN(wide, (uint64_t)INT64_MAX));
-        if (strchr("biu", type[0]) && sd_bus_message_read(m, type, &narrow) > 0)
-                return json_integer(narrow);
-        if (strcmp(type, "as") == 0)
-                return read_strings(m);
+        for (size_t i = 0; i < ARRAY_SIZE(plain); i++)
+                if (strcmp(type, plain[i]) == 0)
+                        return read_nested(m);
         if (strcmp(type, "ay") == 0)
                 return read_id(m);
         if (strcmp(type, "a(sasbttttuii)") == 0)

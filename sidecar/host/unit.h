@@ -1,8 +1,8 @@
 /* A systemd service as its manager reports it over the system D-Bus. It needs no privileges. Any thread.
  *
  * A unit is a JSON object with systemd's own property names. Command lists such as ExecStop are arrays of
- * argument arrays, booleans are numbers, and InvocationID is in hexadecimal. See host/unit_core.h for what to
- * read from it. */
+ * argument arrays, structures are arrays, booleans are numbers, and InvocationID is in hexadecimal. See
+ * host/unit_core.h for what to read from it. */
 #pragma once
 
 #include <jansson.h>

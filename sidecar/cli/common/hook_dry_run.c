@@ -12,8 +12,9 @@
 #include "host/model.h"
 #include "io/json_lines.h"
 
-#define QUERY_MS   15000
-#define BODY_BYTES ((size_t)16 << 20)
+#define QUERY_MS      15000
+#define JOBS_ATTEMPTS 3
+#define BODY_BYTES    ((size_t)16 << 20)
 
 /* A hook copes if these fail, but a system call filter can kill it here. */
 static void use_optional_services(const struct sidecar_config *config)
@@ -21,8 +22,20 @@ static void use_optional_services(const struct sidecar_config *config)
         cleanup_with(closep) int sidecar = json_connect(config->control_socket);
 
         json_decref(host_processes());
-        (void)systemd_pending_jobs();
         notify_barrier();
+}
+
+/* Without systemd's job list, a hook takes a restart or a reboot for a plain stop. */
+static bool reads_jobs(void)
+{
+        /* Outside a unit there is no job to find. */
+        if (!getenv("INVOCATION_ID"))
+                return true;
+        /* A hook repeats the query too, so a single timeout proves nothing. */
+        for (int i = 0; i < JOBS_ATTEMPTS; i++)
+                if (systemd_pending_jobs().known)
+                        return true;
+        return false;
 }
 
 static bool reaches_cluster(const struct sidecar_config *config)
@@ -62,6 +75,8 @@ int hook_dry_run(const struct sidecar_config *config, const char *record)
         if (r < 0)
                 return cli_fail(DRY_RUN_NO_SYSTEMD, "drain", "cannot watch a process or notify systemd: %s",
                                 strerrordesc_np(-r));
+        if (!reads_jobs())
+                return cli_fail(DRY_RUN_NO_SYSTEMD, "drain", "cannot read systemd's job list over D-Bus");
         use_optional_services(config);
         if (!reaches_cluster(config))
                 return cli_fail(DRY_RUN_NO_CLUSTER, "drain", "no response from the cluster");

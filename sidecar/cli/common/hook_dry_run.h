@@ -6,7 +6,7 @@
 #include "drain/sidecar_config.h"
 
 /* Its exit statuses, beside CLI_OK and CLI_USAGE for unusable settings. */
-#define DRY_RUN_NO_SYSTEMD CLI_FAILED      /* it cannot extend the unit's timeout or watch a process */
+#define DRY_RUN_NO_SYSTEMD CLI_FAILED      /* it cannot notify or query systemd, or watch a process */
 #define DRY_RUN_NO_CLUSTER CLI_UNAVAILABLE /* without the sidecar, as in a reboot */
 #define DRY_RUN_NO_RECORD  CLI_INCOMPLETE
 

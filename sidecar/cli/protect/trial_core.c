@@ -9,12 +9,14 @@
 #include "host/unit_core.h"
 
 #define CHECK               "sandbox"
+#define HOOK_VARIABLE       "MAINPID=1"
+#define KEY_SIZE            64
 #define SYSTEMD_FIRST_ERROR 200 /* of the exit statuses with which systemd reports its own setup */
 
 /* Only settings that confine a process are copied. Others would act on what Kafka uses: when the trial ends,
  * RuntimeDirectory= would delete its directory, and FailureAction= could reboot the host. */
 static const char confining_keys[] =
-        "User Group SupplementaryGroups UMask WorkingDirectory Environment EnvironmentFile "
+        "User Group DynamicUser SupplementaryGroups UMask WorkingDirectory Environment EnvironmentFile "
         "PassEnvironment UnsetEnvironment Slice RootImage MountAPIVFS BindPaths BindReadOnlyPaths "
         "ReadWritePaths ReadOnlyPaths InaccessiblePaths ExecPaths NoExecPaths ReadWriteDirectories "
         "ReadOnlyDirectories InaccessibleDirectories TemporaryFileSystem MountFlags ProtectSystem "
@@ -100,7 +102,7 @@ int trial_write_unit(const json_t *unit, struct buf *out)
                 "[Service]\nType=oneshot\nRemainAfterExit=yes\nTimeoutStartSec=120\nNotifyAccess=exec\n"
                 "LimitCORE=0\nSyslogIdentifier=stepdown-trial\n"
                 "# As a hook, it keeps the unit's environment if it changes its user.\n"
-                "Environment=MAINPID=1\nExecStart=%s",
+                "Environment=" HOOK_VARIABLE "\nExecStart=%s",
                 json_get_text(unit, "Id"), hook_is_unconfined(unit) ? "+" : "");
 
         for (size_t i = 0; i < json_array_size(hook); i++)
@@ -109,12 +111,53 @@ int trial_write_unit(const json_t *unit, struct buf *out)
         if (!json_get_int(unit, "RootDirectoryStartOnly", 0))
                 r |= copy_key(unit, "RootDirectory", out);
         for (const char *at = confining_keys; *at; at = strchr(at, ' ') + 1) {
-                char key[64];
+                char key[KEY_SIZE];
 
                 (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(at, " "), at);
                 r |= copy_key(unit, key, out);
         }
         return r < 0 || !buf_cstr(out) ? -ENOMEM : 0;
+}
+
+static bool includes(const json_t *all, const json_t *part);
+
+static bool is_equivalent(const json_t *a, const json_t *b)
+{
+        return a == b || (includes(a, b) && includes(b, a));
+}
+
+/* systemd reports some lists in no fixed order, and applies a drop-in for all services to the trial twice. */
+static bool includes(const json_t *all, const json_t *part)
+{
+        if (!json_is_array(all) || !json_is_array(part))
+                return json_equal(all, part);
+        for (size_t i = 0; i < json_array_size(part); i++) {
+                const json_t *item = json_array_get(part, i);
+                bool found = strcmp(json_string_value(item) ?: "", HOOK_VARIABLE) == 0;
+
+                for (size_t k = 0; !found && k < json_array_size(all); k++)
+                        found = is_equivalent(json_array_get(all, k), item);
+                if (!found)
+                        return false;
+        }
+        return true;
+}
+
+/* The trial's settings come from Stepdown's reading of the files. If systemd reports another value for one
+ * than for Kafka's unit, the trial has tested another sandbox. Returns whether it did, and that setting. */
+static bool find_difference(const json_t *unit, const json_t *trial, char ret_key[KEY_SIZE])
+{
+        for (const char *at = confining_keys; *at; at = strchr(at, ' ') + 1) {
+                const char *property;
+
+                (void)snprintf(ret_key, KEY_SIZE, "%.*s", (int)strcspn(at, " "), at);
+                property = strcmp(ret_key, "EnvironmentFile") == 0 ? "EnvironmentFiles" : ret_key;
+                /* The default slice depends on the unit's name. */
+                if (strcmp(property, "Slice") != 0 &&
+                    !is_equivalent(json_object_get(unit, property), json_object_get(trial, property)))
+                        return true;
+        }
+        return false;
 }
 
 static void report_failure(const json_t *unit, const char *what, const char *settings, struct findings *f)
@@ -144,8 +187,10 @@ static void judge_exit(const json_t *unit, int64_t status, struct findings *f)
                 report_failure(unit, "cannot reach the cluster, as it must in a reboot",
                                "IPAddressDeny=, RestrictAddressFamilies= and TasksMax=", f);
         else if (status == DRY_RUN_NO_SYSTEMD)
-                report_failure(unit, "cannot extend its timeout or watch Kafka's process",
-                               "RestrictAddressFamilies=, InaccessiblePaths= and TasksMax=", f);
+                report_failure(
+                        unit, "cannot extend its timeout, query systemd over D-Bus or watch Kafka's process",
+                        "RestrictAddressFamilies=, InaccessiblePaths=, TemporaryFileSystem= and TasksMax=",
+                        f);
         /* The stop still waits. */
         else if (status == DRY_RUN_NO_RECORD)
                 findings_add(f, CHECK, FINDING_WARNING, "add the record's directory to ReadWritePaths=",
@@ -163,12 +208,20 @@ void trial_judge(const json_t *unit, const json_t *trial, struct findings *f)
         /* The sandbox may name directories that exist only while Kafka runs. */
         bool may_lack_paths = has_exited && status >= SYSTEMD_FIRST_ERROR && !unit_is_active(unit);
         struct reason what;
+        char key[KEY_SIZE];
 
         reason_format(&what, "is killed by signal %" PRId64, status);
         if ((!has_exited && !was_killed) || may_lack_paths)
                 findings_add(f, CHECK, FINDING_UNKNOWN, "",
                              "the stop hook's dry run did not start; check again as root, while %s is active",
                              json_get_text(unit, "Id"));
+        else if (find_difference(unit, trial, key))
+                findings_add(f, CHECK, FINDING_FAILED,
+                             "run: systemctl daemon-reload; if that does not help, compare `systemctl cat` "
+                             "with `systemctl show`",
+                             "systemd reports another %s= for %s than its files have, so the stop hook's dry "
+                             "run proves nothing",
+                             key, json_get_text(unit, "Id"));
         else if (json_has_text(trial, "Result", "timeout"))
                 judge_exit(unit, DRY_RUN_NO_CLUSTER, f);
         else if (was_killed)

@@ -3,6 +3,7 @@
 #include "cli/protect/config_block_core.h"
 #include "cli/protect/drop_in_core.h"
 #include "cli/protect/trial_core.h"
+#include "host/stop_commands_core.h"
 
 #define BEGIN    "# BEGIN stepdown protect, which rewrites this block. Put your own settings outside it.\n"
 #define END      "# END stepdown protect\n"
@@ -359,10 +360,60 @@ static void only_a_trial_that_has_passed_is_in_order(void **state)
         }
 }
 
+static void a_trial_in_another_sandbox_proves_nothing(void **state)
+{
+        static const char *const rows[][3] = {
+                {"{'SystemCallFilter': [0, ['a', 'b']]}", "{'SystemCallFilter': [0, ['b', 'a', 'a']]}", NULL},
+                {"{'Environment': [], 'Slice': 'a'}", "{'Environment': ['MAINPID=1'], 'Slice': 'b'}", NULL},
+                {"{'SystemCallFilter': [0, ['a']]}", "{'SystemCallFilter': [0, []]}", "SystemCallFilter="},
+                {"{'SystemCallFilter': [0, ['a']]}", "{'SystemCallFilter': [1, ['a']]}", "SystemCallFilter="},
+                {"{'EnvironmentFiles': [['/a', 0]]}", "{'EnvironmentFiles': []}", "EnvironmentFile="},
+                {"{'User': 'kafka'}", "{'User': ''}", "User="},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                json_auto_t *unit = json_of(rows[i][0]), *trial = json_of(rows[i][1]);
+                struct findings f = {0};
+
+                assert_int_equal(json_object_set_new(trial, "ExecMainCode", json_integer(1)), 0);
+                trial_judge(unit, trial, &f);
+                assert_int_equal(f.items[0].result, rows[i][2] ? FINDING_FAILED : FINDING_OK);
+                assert_contains(f.items[0].message, rows[i][2] ?: "passed");
+        }
+}
+
+static void every_reported_stop_command_must_be_in_the_files(void **state)
+{
+        static const struct {
+                const char *lines, *reported;
+                int result;
+        } rows[] = {
+                {"ExecStop=-/bin/kill  $MAINPID", "[['/bin/kill', '$MAINPID']]", 0},
+                {"ExecStop=/bin/a %n ; /bin/b", "[['/bin/a', 'k.service'], ['/bin/b']]", 0},
+                {"ExecStop=kill 1", "[['/bin/kill', '1']]", 0},
+                {"ExecStop=/bin/a", "[['/bin/b']]", -EINVAL},
+                {"ExecStop=/bin/a 1", "[['/bin/a']]", -EINVAL},
+                {"ExecStop=/bin/a", "[['/bin/a', '1']]", -EINVAL},
+                {"ExecStop=/bin/a", "[['/bin/a'], ['/bin/a']]", -EINVAL},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                json_auto_t *unit = json_pack("{s:o, s:[{s:s+}]}", "ExecStop", json_of(rows[i].reported),
+                                              "Files", "text", "[Service]\n", rows[i].lines);
+                struct reason why;
+
+                assert_int_equal(stop_commands_check(unit, &why), rows[i].result);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(a_trial_copies_only_what_confines_the_hook),
+                cmocka_unit_test(a_trial_in_another_sandbox_proves_nothing),
+                cmocka_unit_test(every_reported_stop_command_must_be_in_the_files),
                 cmocka_unit_test(only_a_trial_that_has_passed_is_in_order),
                 cmocka_unit_test_teardown(other_clusters_stop_in_the_order_of_their_ids, tear_down),
                 cmocka_unit_test_teardown(a_reboot_stops_the_broker_before_the_quorum, tear_down),
