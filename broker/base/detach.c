@@ -1,5 +1,6 @@
 #include "base/detach.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -25,6 +26,12 @@ struct relay {
 };
 
 static volatile sig_atomic_t child;
+
+/* In the child: where the relay copies each standard stream to. */
+static struct {
+        bool is_terminal;
+        struct winsize size;
+} relayed[3];
 
 /* What the program has opened itself is closed on exec, and what it has inherited is not. */
 static int close_descriptors(int kept_fd, bool only_inherited)
@@ -72,12 +79,28 @@ static void *copy_input(void *userdata)
         return NULL;
 }
 
+/* The length of the sequence at @text if it is one that the live displays use, or else 0. They only move the
+ * cursor or erase. */
+static size_t measure_redraw(const unsigned char *text, size_t len)
+{
+        static const char *const sequences[] = {"\r\033[K", "\033[H", "\033[J"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(sequences); i++)
+                if (len >= strlen(sequences[i]) && memcmp(text, sequences[i], strlen(sequences[i])) == 0)
+                        return strlen(sequences[i]);
+        return 0;
+}
+
 /* An escape sequence can make a terminal type a response into root's shell. U+0080 to U+009F start such
  * sequences too, and become U+00BF. */
 static void replace_controls(unsigned char *text, size_t len, unsigned char *previous)
 {
         for (size_t i = 0; i < len; *previous = text[i++]) {
-                if (text[i] < ' ' && text[i] != '\n' && text[i] != '\t')
+                size_t redraw = text[i] < ' ' ? measure_redraw(text + i, len - i) : 0;
+
+                if (redraw > 0)
+                        i += redraw - 1;
+                else if (text[i] < ' ' && text[i] != '\n' && text[i] != '\t')
                         text[i] = '?';
                 else if (*previous == 0xc2 && text[i] >= 0x80 && text[i] <= 0x9f)
                         text[i] = 0xbf;
@@ -168,6 +191,8 @@ static int enter_child(const struct relay *r)
         /* One pipe keeps the order of the two streams. */
         int errors = r->pipes[outputs_share_a_file() ? STDOUT_FILENO : STDERR_FILENO][1];
 
+        for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++)
+                relayed[fd].is_terminal = ioctl(fd, TIOCGWINSZ, &relayed[fd].size) == 0;
         if (isatty(STDOUT_FILENO))
                 (void)setvbuf(stdout, NULL, _IOLBF, 0);
         if (setsid() < 0 || prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 ||
@@ -194,4 +219,13 @@ int detach_behind_relay(bool with_input)
         closep(&r.pipes[STDOUT_FILENO][1]);
         closep(&r.pipes[STDERR_FILENO][1]);
         run_relay(&r, with_input);
+}
+
+bool detach_reaches_terminal(int fd, struct winsize *ret)
+{
+        assert(fd == STDOUT_FILENO || fd == STDERR_FILENO);
+        if (!relayed[fd].is_terminal)
+                return ioctl(fd, TIOCGWINSZ, ret) == 0;
+        *ret = relayed[fd].size;
+        return true;
 }

@@ -89,6 +89,31 @@ static void leave_roots_directory(void)
                 abort();
 }
 
+/* The variables that replace_environment() has hidden are still in memory. */
+static void erase_operators_environment(void)
+{
+        for (char **e = self.environment; e && *e; e++)
+                if (!is_harmless(*e))
+                        explicit_bzero(*e, strlen(*e));
+        self.environment = NULL;
+}
+
+static int continue_in_child(void)
+{
+        int r;
+
+        /* A hook has only what its unit gives to Kafka too, and systemd accepts notifications from its PID
+         * alone. */
+        if (self.is_detached || self.is_hook)
+                return 0;
+        r = detach_behind_relay(self.reads_input);
+        if (r < 0)
+                return r;
+        erase_operators_environment();
+        self.is_detached = true;
+        return 0;
+}
+
 int privilege_drop(const struct account *user, bool shares_environment)
 {
         self.stays_root |= user->uid == 0;
@@ -109,7 +134,7 @@ int privilege_drop(const struct account *user, bool shares_environment)
                 leave_roots_directory();
         if (!shares_environment)
                 replace_environment(user->uid);
-        return 0;
+        return self.state == PRIVILEGE_LOST ? continue_in_child() : 0;
 }
 
 void privilege_keep(void)
@@ -133,23 +158,14 @@ void privilege_share_input(void)
         self.reads_input = true;
 }
 
-/* The variables that replace_environment() has hidden are still in memory. */
-static void erase_operators_environment(void)
-{
-        for (char **e = self.environment; e && *e; e++)
-                if (!is_harmless(*e))
-                        explicit_bzero(*e, strlen(*e));
-        self.environment = NULL;
-}
-
 int privilege_drop_in_child(const struct account *user, int kept_fd)
 {
         int r;
 
         privilege_renounce();
+        self.is_detached = true;
         r = detach_silently(kept_fd) ?: privilege_drop(user, false);
         erase_operators_environment();
-        self.is_detached = true;
         return r;
 }
 
@@ -167,21 +183,10 @@ static bool is_roots_system_file(const char *path)
 
 int privilege_before_loading_code(const char *path)
 {
-        int r;
-
         if (!path || !path[0] || self.state == PRIVILEGE_UNCHANGED || is_roots_system_file(path))
                 return 0;
         privilege_renounce();
-        /* A hook has only what its unit gives to Kafka too, and systemd accepts notifications from its PID
-         * alone. */
-        if (self.is_detached || self.is_hook)
-                return 0;
-        r = detach_behind_relay(self.reads_input);
-        if (r < 0)
-                return r;
-        erase_operators_environment();
-        self.is_detached = true;
-        return 0;
+        return continue_in_child();
 }
 
 enum privilege_state privilege_state(void)

@@ -22,8 +22,9 @@ void account_init(uid_t uid, gid_t gid, struct account *ret);
 
 /* Makes all threads run as @user, for good unless privilege_keep() was called. The first call decides, even
  * if @user is root. Unless @shares_environment, only a few harmless variables remain. A change for good
- * leaves a working directory that @user cannot reach. Call it before other threads exist. -errno: nothing was
- * changed. */
+ * leaves a working directory that @user cannot reach. Unless @shares_environment, it also
+ * returns in a new process that has nothing of root's; see detach_behind_relay(). Call it before other
+ * threads exist. -errno: the caller must not use the user's files. */
 int privilege_drop(const struct account *user, bool shares_environment) must_check;
 /* Declares that the process has root's own work to do after privilege_drop(). A program that it starts
  * outside AS_OPERATOR has no way back to root. */

@@ -247,6 +247,23 @@ class Privileges(OneHost):
                     self.assertIn("marked", output)
                     self.assertEqual(output.split()[-1], as_user)
 
+    def test_root_becomes_kafkas_user_in_a_new_process(self):
+        self.start()
+        self.write("/etc/kafka/client.properties", "")
+        self.write("/root/watch", f"""{IN_CLOSED_DIRECTORY}; exec 7</etc/root-only
+            TERM=xterm ROOTS_SECRET=1 exec stepdown cluster --watch --timeout 1s --bootstrap-server 127.0.0.1:10 \\
+                --command-config /etc/kafka/client.properties""")
+        self.sh("systemd-run --unit=watch script -qfec 'exec sh /root/watch' /root/screen")
+        self.addCleanup(self.sh, "systemctl stop watch; systemctl reset-failed watch", None)
+        c.wait_for("the live display redraws", lambda: self.sh("cat /root/screen", None).count("\x1b[H") > 1)
+        relay, child = self.sh("pgrep -o -x -u broker stepdown; pgrep -n -x -u broker stepdown").split()
+        self.assertEqual(self.sh(f"ps -o ppid=,sid=,tty= {child}; readlink /proc/{child}/cwd").split(),
+                         [relay, child, "?", "/"])
+        self.assertNotRegex(self.sh(f"ls -l /proc/{child}/fd; cat /proc/{child}/environ", None),
+                            "/dev/pts|root-only|ROOTS_SECRET")
+        self.sh(f"kill -KILL {relay}")
+        c.wait_for("the child exits too", lambda: not self.sh("pgrep -x -u broker stepdown", None))
+
     def test_a_token_command_has_neither_roots_user_nor_its_environment(self):
         self.start()
         self.write("/etc/kafka/client.properties", TOKEN)
@@ -440,6 +457,7 @@ class Sandbox(OneHost):
             ("InaccessiblePaths=/usr/libexec", "failed", "cannot run (status 203)"),
             ("NoExecPaths=/usr/bin/stepdown", "failed", "cannot run (status 126)"),
             ("RestrictAddressFamilies=AF_INET", "failed", "cannot extend its timeout"),
+            ("InaccessiblePaths=/run/dbus", "failed", "query systemd over D-Bus"),
         ):
             with self.subTest(settings):
                 self.write(f"{DROP_INS}/zz.conf", f"[Service]\n{settings}\n")
@@ -447,6 +465,10 @@ class Sandbox(OneHost):
                 finding = self.finding("sandbox")
                 self.assertEqual(finding["result"], result, finding)
                 self.assertIn(text, finding["message"])
+        # Until a reload, a real stop has the filter, which the files no longer show.
+        self.write(f"{DROP_INS}/zz.conf", "[Service]\nSystemCallFilter=~connect\n")
+        self.sh(f"systemctl daemon-reload; echo >{DROP_INS}/zz.conf")
+        self.assertIn("reports another SystemCallFilter=", self.finding("sandbox")["message"])
         self.assertNotIn("stepdown.trial", self.sh("systemctl list-units --all; ls /run/systemd/system /run/kafka"))
         self.assertEqual((self.show("SubState"), self.sh("ls /var/lib/stepdown/kafka")), ("running", ""))
 

@@ -2,20 +2,22 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
+
+#include "base/detach.h"
 
 bool terminal_is_live(int fd)
 {
         const char *term = getenv("TERM");
 
-        return isatty(fd) && term && term[0] && strcmp(term, "dumb") != 0;
+        return detach_reaches_terminal(fd, &(struct winsize){0}) && term && term[0] &&
+               strcmp(term, "dumb") != 0;
 }
 
 struct winsize terminal_size(int fd)
 {
         struct winsize w = {0};
 
-        if (ioctl(fd, TIOCGWINSZ, &w) < 0 || w.ws_col == 0 || w.ws_row == 0)
+        if (!detach_reaches_terminal(fd, &w) || w.ws_col == 0 || w.ws_row == 0)
                 w = (struct winsize){.ws_col = 80, .ws_row = 24};
         return w;
 }
