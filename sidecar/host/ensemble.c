@@ -46,11 +46,15 @@ static struct addrinfo *resolve(const struct ensemble_server *server)
                        : NULL;
 }
 
-static enum server_state ask_address(const struct addrinfo *a)
+static enum server_state ask_address(const struct addrinfo *a, enum place place)
 {
         cleanup_with(closep) int fd = connect_address(a);
         char text[1024] = "";
 
+        /* This host is up, so it would refuse the connection if its server had stopped. A server behind a
+         * firewall or a full queue may still vote. */
+        if (fd == -EINPROGRESS && (place == PLACE_HERE || place == PLACE_LOOPBACK))
+                return SERVER_SILENT;
         if (fd == -ECONNREFUSED || fd == -EHOSTUNREACH || fd == -EINPROGRESS)
                 return SERVER_DOWN;
         if (fd < 0 || send(fd, "srvr", 4, MSG_NOSIGNAL) != 4 ||
@@ -67,7 +71,7 @@ enum server_state ensemble_ask_server(const struct ensemble_server *server)
         if (!found)
                 return SERVER_SILENT;
         for (const struct addrinfo *a = found; a && best < SERVER_OBSERVES; a = a->ai_next) {
-                enum server_state state = ask_address(a);
+                enum server_state state = ask_address(a, server->place);
 
                 best = MAX(best, state);
         }

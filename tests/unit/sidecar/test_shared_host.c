@@ -1,5 +1,6 @@
 /* What else stops with a host: its nodes, its ZooKeeper server, and what the ruling and the doctor make of
  * it. */
+#include <arpa/inet.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -7,7 +8,7 @@
 #include <cmocka.h>
 
 #include "doctor/shutdown_core.h"
-#include "host/ensemble_core.h"
+#include "host/ensemble.h"
 #include "host/neighbours_core.h"
 
 static int index_in(const char *letters, char letter)
@@ -230,9 +231,29 @@ static void invalid_parameters_are_rejected(void **state)
         assert_int_equal(host_stop_parse("goes_down", "later", NULL, &host), -EINVAL);
 }
 
+static void only_a_refusal_shows_that_a_local_server_has_stopped(void **state)
+{
+        struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        cleanup_with(closep) int listener = socket(AF_INET, SOCK_STREAM, 0);
+        cleanup_with(closep) int queued = socket(AF_INET, SOCK_STREAM, 0);
+        struct ensemble_server server = {.host = "127.0.0.1", .place = PLACE_LOOPBACK};
+
+        (void)state;
+        assert_int_equal(bind(listener, (struct sockaddr *)&at, sizeof(at)), 0);
+        assert_int_equal(getsockname(listener, (struct sockaddr *)&at, &(socklen_t){sizeof(at)}), 0);
+        server.port = ntohs(at.sin_port);
+        assert_int_equal(ensemble_ask_server(&server), SERVER_DOWN);
+
+        /* With a full queue, the kernel ignores further connections. */
+        assert_int_equal(listen(listener, 0), 0);
+        assert_int_equal(connect(queued, (struct sockaddr *)&at, sizeof(at)), 0);
+        assert_int_equal(ensemble_ask_server(&server), SERVER_SILENT);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(only_a_refusal_shows_that_a_local_server_has_stopped),
                 cmocka_unit_test(an_ensemble_survives_only_by_voters_that_serve_elsewhere),
                 cmocka_unit_test(groups_and_weights_decide_the_quorum),
                 cmocka_unit_test(zookeepers_texts_name_servers_and_voters),
