@@ -25,6 +25,9 @@ configure_file(input: 'dropins/kafka.conf.in', output: 'kafka.conf', configurati
     install_dir: dropin_dir)
 install_data('dropins/sidecar-user.conf', install_dir: dropin_dir)
 
+# Ansible looks for roles there by default.
+install_subdir('ansible/roles', install_dir: get_option('prefix') / get_option('datadir') / 'ansible')
+
 # `journalctl --update-catalog` reads it; then `journalctl -x` explains our events.
 install_data('stepdown.catalog', install_dir: get_option('prefix') / 'lib' / 'systemd' / 'catalog')
 install_data('stepdown.sysusers', rename: 'stepdown.conf', install_dir: get_option('prefix') / 'lib' / 'sysusers.d')

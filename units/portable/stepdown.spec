@@ -38,6 +38,7 @@ set -- remove
 /usr/lib/systemd/*/stepdown*
 /usr/lib/sysusers.d/stepdown.conf
 /usr/libexec/stepdown
+/usr/share/ansible/roles/stepdown
 /usr/share/bash-completion/completions/stepdown
 /usr/share/doc/stepdown
 /usr/share/man/*/stepdown*

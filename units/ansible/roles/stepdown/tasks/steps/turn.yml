@@ -1,0 +1,73 @@
+---
+# Whatever has kept one node from returning, such as a bad configuration, may do the same to the next.
+- name: Check that no earlier host has failed
+  ansible.builtin.assert:
+    that: stepdown_failed_hosts | length == 0
+    fail_msg: No {{ stepdown_action }} was attempted, because it failed on {{ stepdown_failed_hosts | join(', ') }}.
+    quiet: true
+  vars:
+    stepdown_failed_hosts: >-
+      {{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('stepdown_failed', 'defined')
+         | map(attribute='inventory_hostname') | list }}
+
+- name: Take this host's turn
+  block:
+    # If it fails, the command gives up the slot and its place in the queue.
+    - name: Wait until the node can stop safely
+      ansible.builtin.command:
+        cmd: >-
+          stepdown drain --wait --restart --before-stop --json --config {{ stepdown_node.config | quote }}
+          --deadline {{ stepdown_deadline_seconds | int }}s --reason 'Ansible {{ stepdown_action }}'
+      register: stepdown_drain
+      changed_when: true
+
+    # The hook judges the stop again, and would wait without a limit if another node had failed in between.
+    - name: Restart Kafka
+      ansible.builtin.command:
+        cmd: timeout --verbose {{ stepdown_deadline_seconds | int }} systemctl restart {{ stepdown_node.unit | quote }}
+      when: stepdown_action == 'restart'
+      changed_when: true
+
+    - name: Reboot the host
+      ansible.builtin.reboot:
+        reboot_command: systemctl reboot
+        reboot_timeout: "{{ stepdown_deadline_seconds | int }}"
+      when: stepdown_action == 'reboot'
+
+    - name: Wait for the node
+      ansible.builtin.import_tasks: await_node.yml
+      when: not ansible_check_mode
+
+    - name: Report the change that check mode has skipped
+      ansible.builtin.debug:
+        msg: The {{ stepdown_action }} would wait until {{ stepdown_node.unit }} can stop safely.
+      when: ansible_check_mode
+      changed_when: true
+
+  rescue:
+    - name: Keep the other hosts from continuing
+      ansible.builtin.set_fact:
+        stepdown_failed: >-
+          {{ ansible_failed_task.name }}: {{ (stepdown_drain.stdout | default('{}', true) | from_json).message | default('')
+             if stepdown_drain is failed else '' }}
+          {{ ansible_failed_result.stderr | default('', true) or ansible_failed_result.msg | default('') }}
+
+    - name: Read the unit's state
+      ansible.builtin.systemd:
+        name: "{{ stepdown_node.unit }}"
+      register: stepdown_service
+
+    # A stop that systemd has begun cannot be cancelled, and must keep its place in the queue.
+    - name: Release the drain slot
+      ansible.builtin.command:
+        cmd: stepdown drain --undo --config {{ stepdown_node.config | quote }}
+      when: stepdown_drain is succeeded and stepdown_service.status.SubState != 'stop'
+      changed_when: true
+      failed_when: false
+
+    - name: Report the failure
+      ansible.builtin.fail:
+        msg: >-
+          The {{ stepdown_action }} failed. {{ stepdown_failed }}
+          {{ stepdown_node.unit }} is {{ stepdown_service.status.ActiveState }}.
+          {{ stepdown_service.status.StatusText | default('') }}
