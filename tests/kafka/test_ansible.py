@@ -155,9 +155,9 @@ class Role(unittest.TestCase):
         cl.exec(3, "systemctl", "kill", "--signal=KILL", "kafka")
         c.wait_for("broker 3 is in no ISR", lambda: (cl.query("cluster").get("under_replicated") or 0) >= 6, 120, 1)
         before = self.show("InvocationID")
-        for tasks in "restart", "reboot":
+        for tasks, unit in ("restart", ""), ("reboot", "kafka"):
             began = time.monotonic()
-            output, _ = self.play(tasks, fails=True, stepdown_deadline_seconds=20)
+            output, _ = self.play(tasks, fails=True, stepdown_deadline_seconds=20, stepdown_unit=unit)
             self.assertLess(time.monotonic() - began, 20 + 60)  # Ansible's own tasks take the rest
             print(*re.findall(r"(?m)^fatal.*(?:failed\.|attempted).*", output), sep="\n")
             self.assertRegex(output, rf"The {tasks} failed\..*(quorum|in-sync|insync)")

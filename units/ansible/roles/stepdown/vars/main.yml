@@ -1,5 +1,11 @@
 ---
 stepdown_protect_command: "{{ ['stepdown', 'protect', '--json'] + ([stepdown_unit] if stepdown_unit else []) + stepdown_protect_arguments }}"
 stepdown_package_copy: /var/cache/stepdown.{{ stepdown_package.split('.') | last }}
-# From steps/find_unit.yml.
-stepdown_node: "{{ stepdown_plan.stdout | from_json }}"
+# From steps/find_unit.yml: pairs of a configuration file and its unit.
+stepdown_protected: "{{ stepdown_configs.stdout | regex_findall('(?m)^(.*):broker.unit: *[^A-Za-z0-9 ]?([A-Za-z0-9_.@-]+)') }}"
+stepdown_matches: >-
+  {{ stepdown_protected | selectattr(1, 'in', [stepdown_unit, stepdown_unit + '.service']) | list
+     if stepdown_unit else stepdown_protected }}
+stepdown_node:
+  config: "{{ stepdown_matches[0][0] }}"
+  unit: "{{ stepdown_matches[0][1] }}"

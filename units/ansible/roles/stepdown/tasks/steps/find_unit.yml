@@ -1,13 +1,17 @@
 ---
-- name: Find the unit and its configuration
+# Unlike `stepdown protect`, this also finds the unit of a Kafka that is down.
+- name: List the protected units
   ansible.builtin.command:
-    argv: "{{ stepdown_protect_command + ['--dry-run', '--no-verify'] }}"
-  register: stepdown_plan
+    cmd: grep -r --include=sidecar.yaml --include=sidecar-*.yaml '^broker[.]unit:' /etc/stepdown
+  register: stepdown_configs
   check_mode: false
   changed_when: false
+  failed_when: false
 
-- name: Check that the unit is protected
+- name: Check that one protected unit matches
   ansible.builtin.assert:
-    that: stepdown_node.config not in stepdown_node.files | selectattr('action', 'eq', 'create') | map(attribute='path')
-    fail_msg: "{{ stepdown_node.unit }} is not protected. Apply the role stepdown first."
+    that: stepdown_matches | length == 1
+    fail_msg: >-
+      Found {{ stepdown_matches | length }} protected units instead of one.
+      Apply the role stepdown first. If the host has several, set stepdown_unit.
     quiet: true
