@@ -61,7 +61,7 @@ BUILD_TYPES = {
 }
 KAFKA_IN_CI = ("test_contract", "test_large_cluster", "test_restart")
 COMPARISONS = ("test_comparison", "test_comparison_tables")
-OTHER_SYSTEMS = ("test_debian_13", "test_portable", "test_portable_logins")
+OTHER_SYSTEMS = ("test_ansible", "test_arm64", "test_debian_13", "test_portable", "test_portable_logins")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
@@ -368,6 +368,11 @@ def long_stages():
         stage("packages-13", "a build of the Debian packages on Debian 13",
               python("packages", ["test_debian_13"], in_memory=False), "fetch-debian", may_skip=False,
               phase=Phase.ALONE),
+        stage("packages-arm64", "a cross build for arm64, with its unit tests and a drain under emulation",
+              slow(python("packages", ["test_arm64"], in_memory=False)), "fetch-debian", "fetch-kafka-4",
+              may_skip=False, phase=Phase.ALONE),
+        stage("ansible", "the Ansible role on three Apache Kafka hosts", slow(python("kafka", ["test_ansible"])),
+              "build-portable", "fetch-kafka-4", may_skip=False),
         stage("portable", "the portable packages beside Apache Kafka on Debian 11, 12 and 13",
               python("packages", ["test_portable"], in_memory=False) + python("kafka", ["test_portable_logins"]),
               "build-portable", "fetch-debian", "fetch-kafka-4", may_skip=False, phase=Phase.ALONE),

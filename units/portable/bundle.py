@@ -13,7 +13,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-FROM_HOST = re.compile(r"(ld-linux-x86-64|lib(c|dl|m|pthread|resolv|rt|systemd))\.so\.\d")
+FROM_HOST = re.compile(r"(ld-linux-(x86-64|aarch64)|lib(c|dl|m|pthread|resolv|rt|systemd))\.so\.\d")
 NEWEST = {"GLIBC_2.": 28, "LIBSYSTEMD_": 239}
 KERBEROS_PLUGIN = "sasl2/libgssapiv2.so"
 
