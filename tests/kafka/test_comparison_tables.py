@@ -2,7 +2,7 @@
 
 from comparison.clusters import RealKafka, StandIns
 from comparison.events import EVENTS
-from comparison.shapes import SHAPES
+from comparison.shapes import SANDBOXES, SHAPES
 from comparison.table import TableCase
 
 WITH_KAFKA = {
@@ -29,6 +29,12 @@ class StandIn(TableCase):
             return StandIns(directory, build, 1)
 
         self.compare(one_pair, {"simple": ["stop"], "root": ["stop"], "hardened": ["stop"]})
+
+    def test_every_sandbox_setting(self):
+        def two_pairs(directory, build, _rows):
+            return StandIns(directory, build, 2)
+
+        self.compare(two_pairs, {name: ["stop"] for name in SANDBOXES})
 
 
 class Kafka(TableCase):

@@ -63,6 +63,7 @@ SANDBOX = ("ProtectSystem=strict", "ReadWritePaths=/var/lib/kafka", "ProtectHome
 class Shape:
     files: dict  # the first is the unit or its drop-in, and ends in [Service]
     protect: list = field(default_factory=list)  # the arguments that `stepdown protect` needs
+    hook_works: bool = True  # otherwise the doctor must report the sandbox
 
 
 def unit(*service, needs="network.target"):
@@ -89,3 +90,24 @@ SHAPES = {
                          "ExecStop=/bin/sh -c '/opt/bin/stop-and-wait $$((@TIMEOUT@ - 4))'", needs="engine.service")
                     | {"/etc/systemd/system/engine.service": ENGINE}, ["kafka", "--properties", PROPERTIES]),
 }
+
+# Sandbox settings that let the JVM run, but can stop a hook, and whether the hook still works.
+SETTINGS = {
+    "no_pidfd": ("SystemCallFilter=~pidfd_open pidfd_send_signal", True),  # as @system-service before systemd 244
+    "killing_filter": ("SystemCallFilter=~eventfd2 epoll_ctl", False),
+    "failing_filter": ("SystemCallFilter=~eventfd2 epoll_ctl\nSystemCallErrorNumber=EPERM", False),
+    "no_unix_sockets": ("RestrictAddressFamilies=~AF_UNIX", False),
+    "hidden_hook": ("InaccessiblePaths=/usr/libexec/stepdown", False),
+    "hidden_configuration": ("InaccessiblePaths=-/etc/stepdown", False),
+    "hidden_bus": ("InaccessiblePaths=/run/dbus", False),
+    "hidden_notify_socket": ("InaccessiblePaths=/run/systemd/notify", False),
+    "empty_run": ("TemporaryFileSystem=/run", False),
+    "covered_program": ("BindReadOnlyPaths=/dev/null:/usr/bin/stepdown", False),
+    "no_exec": ("NoExecPaths=/usr/bin/stepdown", False),
+    "other_program": ("Environment=STEPDOWN=/bin/false", False),
+    "read_only": ("ReadOnlyPaths=-/var/lib/stepdown", True),
+    "hidden_processes": ("ProtectProc=invisible\nProcSubset=pid", True),
+    "private_users": ("PrivateUsers=yes", True),
+}
+SANDBOXES = {name: Shape(unit("User=kafka", f"ExecStart={START}", "SuccessExitStatus=143", setting), hook_works=works)
+             for name, (setting, works) in SETTINGS.items()}

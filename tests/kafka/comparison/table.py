@@ -12,6 +12,8 @@ signal arrives. It then makes the stop safe, and the stop must begin within 25 s
 stop, which shows that the event has left the protection intact. Two events may take longer, because Stepdown cannot
 judge the stop: the restart of a frozen JVM, and a reboot with a secret that the cluster rejects.
 
+If a sandbox setting stops the hook, the doctor must report that instead, and a safe stop must be as without Stepdown.
+
 With the stand-in, a stop is unsafe while one of three fake voters is off. With Kafka, one of the protected broker's
 peers is always down, so min.insync.replicas decides; the unprotected node is a cluster by itself.
 
@@ -31,7 +33,7 @@ from host_cluster import HOSTS, run
 from stock_kafka import in_parallel
 
 from .events import EVENTS, stop
-from .shapes import SHAPES
+from .shapes import SANDBOXES, SHAPES
 from .twin import Twin
 
 
@@ -72,7 +74,7 @@ def run_lane(cluster, first_host, cells):
     results = {}
     for shape, event in cells:
         began = time.monotonic()
-        fit = in_parallel(lambda host, s=SHAPES[shape], e=EVENTS[event]: play(host, s, e), twins)
+        fit = in_parallel(lambda host, s=(SHAPES | SANDBOXES)[shape], e=EVENTS[event]: play(host, s, e), twins)
         found = results[shape, event] = differences(*twins)
         details = [*found, twins[0].journal()] if found else [*twins[0].outcome[:1], *twins[0].remarks]
         print("\n    ".join([f"{'DIFFERS' if found else 'same'} {shape}/{event} ({time.monotonic() - began:.0f} s)",

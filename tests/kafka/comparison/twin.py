@@ -78,7 +78,8 @@ class Twin:
         self.start()
         if self.protected:
             jvm = self.jvm()
-            self.cluster.exec(self.i, "stepdown", "protect", *shape.protect)
+            status = self.cluster.exec(self.i, "stepdown", "protect", *shape.protect, check=shape.hook_works).returncode
+            self.require(shape.hook_works or status == 80, f"protect exits with {status} although the hook cannot work")
             self.require(self.jvm() == jvm and not self.news(), "protect has disturbed Kafka")
 
     def start(self):
@@ -98,9 +99,11 @@ class Twin:
         if not self.protected:
             return False
         report = json.loads(self.sh("stepdown doctor kafka --json", check=False))
+        failed = [f"{f['name']}: {f['message']}" for f in report["findings"] if f["result"] == "failed"]
+        self.require(self.shape.hook_works or any(text.startswith("sandbox") for text in failed),
+                     "the doctor does not report the sandbox")
         if not report["protected"]:
-            failed = [f"{f['name']}: {f['message']}" for f in report["findings"] if f["result"] == "failed"]
-            (self.faults if required else self.remarks).append(f"not protected: {failed}")
+            (self.faults if required and self.shape.hook_works else self.remarks).append(f"not protected: {failed}")
         return report["protected"]
 
     # --- stops ---
