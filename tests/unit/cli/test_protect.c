@@ -402,7 +402,6 @@ static void every_reported_stop_command_must_be_in_the_files(void **state)
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
                 json_auto_t *unit = json_pack("{s:o, s:[{s:s+}]}", "ExecStop", json_of(rows[i].reported),
                                               "Files", "text", "[Service]\n", rows[i].lines);
-                struct reason why;
 
                 assert_int_equal(stop_commands_check(unit, &why), rows[i].result);
         }
