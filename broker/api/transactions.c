@@ -141,17 +141,28 @@ static void on_partitions_added(struct txn_request *q)
         api_reply(r, ok ? &res : NULL);
 }
 
+/* Returns whether the partition exists. */
+static bool note_leader(struct api_request *r, struct txn_partition *p)
+{
+        struct metadata_leader leader;
+
+        if (!metadata_cache_leader(r->api->env.metadata, p->topic, p->index, &leader))
+                return false;
+        /* The coordinator would mistake a later write for an adoption, and fence a sound producer. */
+        p->skips_verification = leader.alive && !leader.broker.is_stepdown;
+        return true;
+}
+
 /* All partitions are added or none. */
 static void check_partitions(struct api_request *r, struct txn_op *op, bool of_client)
 {
         for (int32_t i = 0; i < op->partitions.n; i++) {
                 struct txn_partition *p = &op->partitions.items[i];
-                struct metadata_leader leader;
 
                 if (of_client && (internal_topic_find(p->topic) < N_INTERNAL_TOPICS ||
                                   !api_authorize(r, ACL_WRITE, ACL_TOPIC, p->topic)))
                         p->error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
-                else if (!metadata_cache_leader(r->api->env.metadata, p->topic, p->index, &leader))
+                else if (!note_leader(r, p))
                         p->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
                 if (p->error != KAFKA_NONE)
                         op->error = KAFKA_OPERATION_NOT_ATTEMPTED;
@@ -225,6 +236,7 @@ void api_handle_add_offsets_to_txn(struct api_request *r)
         if (q->ops->error == KAFKA_NONE) {
                 *p = (struct txn_partition){.topic = wire_str(OFFSETS_TOPIC),
                                             .index = internal_topic_partition_for(req->group_id, n)};
+                (void)note_leader(r, p); /* the markers wait for a partition that is not known yet */
                 q->ops->partitions = (struct txn_partition_list){p, 1};
         }
         txn_coordinator_submit(r->api->env.transactions, q);

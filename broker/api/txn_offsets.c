@@ -39,19 +39,22 @@ static void on_committed(struct group_request *q)
         api_reply(r, ok ? &(struct txn_offset_commit_response){.topics = {topics, from->topics.n}} : NULL);
 }
 
+static int16_t commit_error(int16_t verdict, int16_t version)
+{
+        if (verdict == KAFKA_COORDINATOR_NOT_AVAILABLE)
+                return KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* the group's coordinator has not moved */
+        if (verdict == KAFKA_PRODUCER_FENCED)
+                return KAFKA_INVALID_PRODUCER_EPOCH;
+        return verdict == KAFKA_TRANSACTION_ABORTABLE && version < ABORTABLE_VERSION ? KAFKA_INVALID_TXN_STATE
+                                                                                     : verdict;
+}
+
 static void on_verified(struct txn_verification *v)
 {
         struct txn_commit *c = container_of(v, struct txn_commit, verification);
         struct api_request *r = c->group.userdata;
-        int16_t error = c->partition.error;
 
-        if (error == KAFKA_COORDINATOR_NOT_AVAILABLE)
-                error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS; /* the group's coordinator has not moved */
-        else if (error == KAFKA_PRODUCER_FENCED)
-                error = KAFKA_INVALID_PRODUCER_EPOCH;
-        else if (error == KAFKA_TRANSACTION_ABORTABLE && r->header.api_version < ABORTABLE_VERSION)
-                error = KAFKA_INVALID_TXN_STATE;
-        c->group.guard.error = error;
+        c->group.guard.error = commit_error(c->partition.error, r->header.api_version);
         group_coordinator_submit(r->api->env.groups, &c->group);
 }
 
@@ -102,8 +105,10 @@ static bool needs_verification(struct api_request *r, struct txn_commit *c)
         c->partition = (struct txn_partition){.topic = wire_str(OFFSETS_TOPIC),
                                               .index = internal_topic_partition_for(c->commit.group_id, n)};
         if (!replica_manager_guard_txn(r->api->env.replicas, c->partition.topic, c->partition.index, &b,
-                                       &c->group.guard))
+                                       &c->group.guard)) {
+                c->group.guard.error = commit_error(c->group.guard.error, r->header.api_version);
                 return false;
+        }
         c->partition.is_suspect = c->group.guard.is_suspect;
         return true;
 }

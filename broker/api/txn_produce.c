@@ -54,8 +54,10 @@ static void take_guard(struct guarded_produce *g, struct wire_str topic,
         if (p->records.len <= 0 || record_batch_parse(p->records.data, (size_t)p->records.len, &b) < 0 ||
             !(b.attributes & RECORD_ATTR_TRANSACTIONAL) || b.producer_id < 0)
                 return;
-        if (!replica_manager_guard_txn(g->request->api->env.replicas, topic, p->index, &b, guard))
+        if (!replica_manager_guard_txn(g->request->api->env.replicas, topic, p->index, &b, guard)) {
+                guard->error = produce_error(guard->error, g->request->header.api_version);
                 return;
+        }
         if (v->partitions.n > 0 &&
             (v->producer.id != b.producer_id || v->producer.epoch != b.producer_epoch)) {
                 guard->error = KAFKA_INVALID_PRODUCER_ID_MAPPING;

@@ -213,6 +213,7 @@ static int apply_brokers(struct metadata_cache *m, const struct update_metadata_
                 const struct metadata_broker *before = metadata_find_broker(m, b->id);
 
                 brokers[i].id = b->id;
+                brokers[i].is_stepdown = b->is_stepdown;
                 brokers[i].draining = b->draining;
                 moving |= b->draining && !b->drained;
                 if (b->drained)

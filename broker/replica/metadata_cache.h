@@ -24,7 +24,8 @@ struct metadata_broker {
         char host[METADATA_HOST_SIZE];
         int32_t port;
         bool several_listeners;
-        bool draining;      /* only a Stepdown controller reports it */
+        bool is_stepdown;   /* only a Stepdown controller reports it */
+        bool draining;      /* likewise */
         int64_t drained_ms; /* clock_mono_ms(): since when it has been draining and led nothing; 0: it has not
                              */
         char rack[METADATA_RACK_SIZE]; /* "": none */

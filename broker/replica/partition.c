@@ -65,7 +65,7 @@ void partition_set_role(struct partition *p, enum replica_role role)
         partition_changed(p);
         if (role == REPLICA_LEADER && old != REPLICA_LEADER) {
                 p->term++;
-                p->term_start_offset = partition_log_end_offset(p->log);
+                p->suspect_end_offset = partition_log_end_offset(p->log);
                 note_refusal(p, KAFKA_NOT_LEADER_OR_FOLLOWER); /* by us or the leader before */
                 transfer_begin_term(&p->transfer, partition_log_end_offset(p->log));
                 partition_log_limit_purge(p->log);
@@ -328,8 +328,6 @@ static void take_assignment(struct partition *p, const struct partition_assignme
         p->leader_id = a->leader;
         p->leader_epoch = a->leader_epoch;
         p->partition_epoch = a->partition_epoch;
-        if (a->unclean_epoch > p->unclean_epoch)
-                p->suspect_end_offset = partition_log_end_offset(p->log);
         p->unclean_epoch = MAX(p->unclean_epoch, a->unclean_epoch);
         p->adding = a->adding;
         if (!uuid_is_zero(&a->topic_id))

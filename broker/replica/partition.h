@@ -101,9 +101,8 @@ struct partition {
         bool unclean_enabled, truncation_refused;
         int32_t unclean_epoch;
 
-        /* Suspect transactions (txn_guard.h) began before the first offset, or between the other two. */
-        int64_t suspect_end_offset, term_start_offset, coordinator_change_offset;
-        uint32_t coordinator_changes; /* the manager's count at `coordinator_change_offset` */
+        int64_t suspect_end_offset;   /* transactions that began before it are suspect (txn_guard.h) */
+        uint32_t coordinator_changes; /* the manager's count when that was last set for a change */
 
         _Atomic bool flushes;   /* the topic asks for syncs */
         struct list flush_node; /* replica manager's flush_lock */

@@ -10,33 +10,47 @@
 #define MARKER_TIMEOUT_MS 8000
 #define MAX_WAITS         (1024 * 1024) /* in the purgatory that markers share with Produce */
 
-static bool is_open(const struct partition *p, const struct record_batch *b)
+/* -1: the producer has no open transaction of this epoch. */
+static int64_t open_since(const struct partition *p, const struct record_batch *b)
 {
         struct producer_summary known;
 
-        return producer_state_find(partition_log_producers(p->log), b->producer_id, &known) &&
-               known.txn_first_offset >= 0 && known.epoch == b->producer_epoch;
+        if (!producer_state_find(partition_log_producers(p->log), b->producer_id, &known))
+                return -1;
+        return known.epoch == b->producer_epoch ? known.txn_first_offset : -1;
 }
 
-static bool is_suspect(const struct partition *p, const struct record_batch *b)
+/* The election may have cost the transaction records or its marker, which no coordinator can know. */
+static bool spans_unclean_election(const struct partition *p, int64_t first_offset)
 {
-        struct producer_summary known;
+        int32_t epoch = p->unclean_epoch > 0 ? partition_log_epoch_for_offset(p->log, first_offset + 1) : -1;
 
-        if (!is_open(p, b) || !producer_state_find(partition_log_producers(p->log), b->producer_id, &known))
-                return false;
-        /* An earlier leader may be a Kafka that verifies nothing. The coordinator would then mistake the
-         * second write for an adoption, and fence a sound producer. */
-        return known.txn_first_offset < p->suspect_end_offset ||
-               (known.txn_first_offset >= p->term_start_offset &&
-                known.txn_first_offset < p->coordinator_change_offset);
+        return epoch >= 0 && epoch < p->unclean_epoch;
 }
 
 /* Every transactional write takes a guard first, so no transaction has begun here since the change. */
 static void note_coordinator_changes(struct partition *p, uint32_t changes)
 {
         if (p->coordinator_changes != changes)
-                p->coordinator_change_offset = partition_log_end_offset(p->log);
+                p->suspect_end_offset = partition_log_end_offset(p->log);
         p->coordinator_changes = changes;
+}
+
+static struct txn_guard take_guard(struct partition *p, const struct record_batch *b)
+{
+        const int64_t first_offset = open_since(p, b);
+        struct txn_guard g = {.term = p->term, .end_offset = partition_log_end_offset(p->log)};
+
+        if (first_offset >= 0 && spans_unclean_election(p, first_offset)) {
+                g.is_suspect = true;
+                g.error = KAFKA_TRANSACTION_ABORTABLE;
+        } else if (first_offset >= 0 && first_offset >= p->suspect_end_offset) {
+                g.error = KAFKA_INVALID_TXN_STATE;
+        } else {
+                g.is_suspect = first_offset >= 0;
+                g.error = partition_refused_before(p, b->data, b->size);
+        }
+        return g;
 }
 
 bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic, int32_t partition,
@@ -48,13 +62,10 @@ bool replica_manager_guard_txn(struct replica_manager *m, struct wire_str topic,
         if (!p)
                 return false;
         pthread_mutex_lock(&p->lock);
-        if (p->role == REPLICA_LEADER)
+        if (p->role == REPLICA_LEADER) {
                 note_coordinator_changes(p, atomic_load(&m->coordinator_changes));
-        if (p->role == REPLICA_LEADER && is_open(p, b) && !is_suspect(p, b))
-                ret->error = KAFKA_INVALID_TXN_STATE;
-        else if (p->role == REPLICA_LEADER)
-                *ret = (struct txn_guard){partition_refused_before(p, b->data, b->size), p->term,
-                                          partition_log_end_offset(p->log), is_suspect(p, b)};
+                *ret = take_guard(p, b);
+        }
         pthread_mutex_unlock(&p->lock);
         return ret->error == KAFKA_NONE;
 }
@@ -63,9 +74,13 @@ int16_t partition_guard_error(const struct partition *p, const struct record_bat
                               const struct txn_guard *g)
 {
         struct producer_summary known = {.txn_first_offset = -1, .marker_offset = -1, .epoch = -1};
+        const int64_t first_offset = open_since(p, b);
 
+        /* The guard is from before this leadership, so it has not judged the transaction. */
+        if (first_offset >= 0 && first_offset < p->suspect_end_offset && g->term != p->term)
+                return KAFKA_NOT_LEADER_OR_FOLLOWER;
         /* Without a verdict, the write of a suspect transaction waits: it may continue an orphan. */
-        if (is_open(p, b))
+        if (first_offset >= 0)
                 return g->is_suspect ? g->error : KAFKA_NONE;
         (void)producer_state_find(partition_log_producers(p->log), b->producer_id, &known);
         if (b->producer_epoch < known.epoch)

@@ -3,10 +3,10 @@
  * marker ever ends. A guard is taken before the coordinator is asked, and rejects the write if a marker came
  * in between.
  *
- * A transaction that was open when the broker crashed, or at an unclean election, is *suspect*: the log may
- * have lost its marker, and the producer may be in its next transaction. Its writes are verified too, so that
- * the coordinator can abort both. So is one that was open when a coordinator may have changed: the new one
- * may lack the transaction, and end it without a marker. */
+ * A transaction is *suspect* if it was open when this leadership began, or when a coordinator may have
+ * changed. The log may have lost its marker, or the coordinator the transaction, and the producer may be in
+ * its next one. Its writes are verified too, so that the coordinator can abort both. A transaction that was
+ * open at an unclean election accepts no more writes. */
 #pragma once
 
 #include <stdbool.h>

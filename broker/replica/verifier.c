@@ -251,12 +251,8 @@ void verifier_start(struct verifier *v)
         if (log_manager_has_unverified(v->m->logs)) {
                 log_manager_set_verifying(v->m->logs, true);
                 pthread_rwlock_rdlock(&v->m->map_lock);
-                map_for_each (struct partition, p, v->m->partitions) {
+                map_for_each (struct partition, p, v->m->partitions)
                         atomic_store(&p->unverified, true);
-                        pthread_mutex_lock(&p->lock);
-                        p->suspect_end_offset = p->log ? partition_log_end_offset(p->log) : 0;
-                        pthread_mutex_unlock(&p->lock);
-                }
                 pthread_rwlock_unlock(&v->m->map_lock);
                 v->regular_due_ms = clock_mono_ms() + delay_ms;
                 delay_ms = 0;

@@ -6,10 +6,11 @@
 struct txn_partition {
         struct wire_str topic;
         int32_t index;
-        int16_t error;     /* a result, where the list belongs to a request */
-        bool is_suspect;   /* in a verification: its leader has the transaction open since before a crash */
-        bool is_unwritten; /* in a shard's set: it was added since the shard was loaded, and no write was
-                              verified */
+        int16_t error;           /* a result, where the list belongs to a request */
+        bool is_suspect;         /* in a verification; see replica/txn_guard.h */
+        bool skips_verification; /* in an addition: its leader may be a Kafka that verifies no write */
+        /* In a shard's set: it was added since the shard was loaded, and is known to have no write. */
+        bool is_unwritten;
 };
 
 struct txn_partition_list {
@@ -38,7 +39,7 @@ struct txn_partition_set {              /* all zero: empty */
         struct arena names;
 };
 
-/* Returns how many were new; they are unwritten. -ENOMEM leaves a set that is only good for txn_set_done().
+/* Returns how many were new. -ENOMEM leaves a set that is only good for txn_set_done().
  */
 int txn_set_add(struct txn_partition_set *s, struct txn_partition_list more) must_check;
 void txn_set_done(struct txn_partition_set *s);

@@ -164,9 +164,10 @@ int txn_set_add(struct txn_partition_set *s, struct txn_partition_list more)
         s->list.items = before.items;
         for (int32_t i = 0; i < more.n; i++)
                 if (!txn_list_find(before, more.items[i].topic, more.items[i].index))
-                        s->list.items[s->list.n++] = (struct txn_partition){.topic = more.items[i].topic,
-                                                                            .index = more.items[i].index,
-                                                                            .is_unwritten = true};
+                        s->list.items[s->list.n++] =
+                                (struct txn_partition){.topic = more.items[i].topic,
+                                                       .index = more.items[i].index,
+                                                       .is_unwritten = !more.items[i].skips_verification};
         r = adopt(s, before.n);
         if (r < 0)
                 return r;

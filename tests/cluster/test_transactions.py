@@ -235,11 +235,18 @@ class Aborts(TransactionCase):
 class LostCoordinatorState(TransactionCase):
     brokers = 2
     config = {**TransactionCase.config, "transaction.state.log.num.partitions": 1, "min.insync.replicas": 1,
-              "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
+              "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
+              "controlled.shutdown.enable": "false"}
 
     def test_a_leader_that_kept_running_lets_no_transaction_commit_an_orphan(self):
-        adopts, continues = self.producer("adopts"), self.producer("continues")
-        topic, broker = "t", adopts.coordinator()
+        self.lose_a_transaction("kept", restarts=False)
+
+    def test_a_later_leader_lets_no_transaction_commit_an_orphan(self):
+        self.lose_a_transaction("later", restarts=True)
+
+    def lose_a_transaction(self, topic, restarts):
+        adopts, continues = self.producer(f"adopts-{topic}"), self.producer(f"continues-{topic}")
+        broker = adopts.coordinator()
         with Link(self.cluster.controller(), 60) as link:
             placement = [(partition, [3 - broker.id]) for partition in (0, 1)]
             self.assertEqual(link.create([(topic, -1, -1, placement, [])], timeout_ms=60000)[0][1], 0)
@@ -254,11 +261,37 @@ class LostCoordinatorState(TransactionCase):
         broker.start()
 
         self.assertEqual(adopts.end(False), 0)  # taken for a retry of the first abort
+        if restarts:
+            self.cluster[3 - broker.id].stop()
+            self.cluster[3 - broker.id].start()
         # On a stalled machine, the leader may have aborted the orphan already.
         committed = adopts.send(topic, b"next") == 0 and adopts.end(True) == 0
         t.wait_committed(self.cluster, topic, [b"next"] * committed)
         self.assertEqual([continues.send(topic, b"after", 1), continues.end(True)], [0, 0])
         t.wait_committed(self.cluster, topic, [b"before", b"after"], 1)
+
+
+class UncleanElection(TransactionCase):
+    config = LostCoordinatorState.config
+
+    def test_a_transaction_that_was_open_accepts_no_more_writes(self):
+        topic, producer = "t", self.producer()
+        coordinator = producer.coordinator()
+        first, second = (b for b in self.cluster.brokers if b is not coordinator)
+        with Link(self.cluster.controller(), 60) as link:
+            settings = [("unclean.leader.election.enable", "true")]
+            self.assertEqual(link.create([(topic, -1, -1, [(0, [first.id, second.id])], settings)], timeout_ms=60000)[0][1], 0)
+        self.assertEqual(producer.send(topic, b"aborted"), 0)
+        second.stop()
+        self.assertEqual([producer.end(False), producer.add(topic)], [0, 0])
+        first.stop()
+        coordinator.stop()  # it forgets that the new transaction has not written yet
+        coordinator.start()
+        second.start()
+
+        self.assertEqual([producer.produce(topic, b"next"), producer.end(False)], [t.ABORTABLE, 0])
+        producer.transact(topic, [b"last"])
+        t.wait_committed(self.cluster, topic, [b"last"])
 
 
 class LostState(TransactionCase):

@@ -189,6 +189,7 @@ static int fill_broker(const struct ctx_broker *b, struct arena *a,
         ret->id = b->id;
         ret->v0_host = wire_str("");
         ret->rack = wire_str(b->info.rack);
+        ret->is_stepdown = b->info.admin_endpoint != NULL;
         ret->draining = b->drain != NULL;
         ret->drained = ret->draining && b->leaders == 0;
         ret->endpoints.items = arena_alloc(a, b->info.n_endpoints + 1, sizeof(*ret->endpoints.items));
