@@ -307,6 +307,35 @@ class Branches(LossCase):
         self.assertIn("123456789", "".join(f.read_text() for f in self.data(3).glob(f"{BACKUP}.[0-9]*")))
 
 
+class MovedReplicas(LossCase):
+    def test_a_second_run_deletes_no_records_that_were_written_after_the_first(self):
+        self.new_topic((3, 2), min_isr=1)
+        self.await_backups()
+        self.cluster[3].stop()
+        (self.dir / "plan.json").write_text(json.dumps({"partitions": [{"topic": self.topic, "partition": 0, "replicas": [1]}]}))
+        self.cli("reassign", "--reassignment-json-file", self.dir / "plan.json", "--execute")
+        self.wait_state(replicas=[1])
+        self.await_backups(lambda znodes: json.loads(znodes[f"/brokers/topics/{self.topic}"])["partitions"] == {"0": [1]})
+        self.write()
+        self.stop_all()
+        self.lose_zookeeper()
+        self.recover("--execute", dirs=[self.data(3)])
+        self.start(3)
+        c.wait_for("broker 3 leads", lambda: self.cluster.client(
+            "unclean-election", "--topic", self.topic, "--partition", "0",
+            env={**os.environ, "STEPDOWN_BOOTSTRAP": self.cluster[3].address}).returncode == 0)
+        self.kcat("-P", text="after the first run\n")
+
+        self.assertIn("diverged", self.recover("--execute", status=1)["message"])
+        self.recover("--execute", "--from-broker", "1")
+        c.wait_for("broker 3 has exited", lambda: not self.cluster[3].running())
+        self.start_stopped()
+        self.wait_state(replicas=[1, 3], leader=1)
+        self.assert_complete()
+        c.wait_for("broker 3 keeps its records", lambda: "truncation-refused" in self.cluster[3].log)
+        self.assertIn(b"after the first run", self.segment(3).read_bytes())
+
+
 class EarlierTopics(LossCase):
     config = {**LossCase.config, "auto.create.topics.enable": "false"}
 

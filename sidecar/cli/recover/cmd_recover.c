@@ -160,6 +160,22 @@ static int plan_requests(struct recovery *r)
         return e;
 }
 
+/* The chosen history has only moved the replica away, and the other one may have committed records to it. */
+static bool may_hold_records(const struct recovery *r, const struct found_replica *f, const json_t *znodes)
+{
+        cleanup_with(znode_topic_done) struct znode_topic t = {0};
+        char path[ZNODE_PATH_SIZE];
+        const char *text;
+        int e;
+
+        if (!source_rejects(&r->source, f->broker) || uuid_is_zero(&f->log.topic_id))
+                return false;
+        znode_path_topic(f->log.topic, path);
+        text = json_get_text(znodes, path);
+        e = znode_topic_decode(text, strlen(text), &t);
+        return e == -ENOMEM || (e == 0 && uuid_equal(&t.id, &f->log.topic_id));
+}
+
 static void mark_leftovers(struct recovery *r, const struct backup *source)
 {
         struct found_replica *all = (void *)r->disks.replicas.data;
@@ -171,7 +187,7 @@ static void mark_leftovers(struct recovery *r, const struct backup *source)
                 const json_t *later = backup_includes(source, &b->backup) ? source->znodes : NULL;
 
                 for (struct found_replica *f = all; f < all + r->disks.replicas.len / sizeof(*f); f++)
-                        if (f->broker == b->broker)
+                        if (f->broker == b->broker && !may_hold_records(r, f, source->znodes))
                                 f->is_leftover = leftover_is_proven(
                                         &(struct replica_directory){f->broker, f->log.topic, f->log.partition,
                                                                     f->log.topic_id},

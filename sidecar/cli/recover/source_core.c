@@ -85,7 +85,7 @@ int source_choose(const struct source_input *in, struct source *ret)
 
         if (in->choice != NO_CHOICE && !chosen)
                 return -ENOENT;
-        if (lost && lost->standing == ZOOKEEPER_BEHIND) {
+        if (lost) {
                 s.lost = lost;
                 s.has_branch = has_branch(in, lost);
         }
@@ -111,7 +111,17 @@ static enum side side_of(const struct source *s, int32_t broker)
                 return lineage_has_own_step(&s->in->present->lineage, broker, &s->lost->backup.lineage)
                                ? SIDE_BRANCH
                                : SIDE_UNKNOWN;
-        return b->standing == ZOOKEEPER_BEHIND && !ran_apart(s->lost, b) ? SIDE_LOST : SIDE_BRANCH;
+        /* The branch is a recovery that lacked the lost history, and this broker has not started since. */
+        if (s->lost->standing == ZOOKEEPER_INCOMPLETE && b->standing == ZOOKEEPER_RECOVERED)
+                return SIDE_UNKNOWN;
+        return b->standing == s->lost->standing && !ran_apart(s->lost, b) ? SIDE_LOST : SIDE_BRANCH;
+}
+
+bool source_rejects(const struct source *s, int32_t broker)
+{
+        const enum side side = side_of(s, broker);
+
+        return s->in->choice != NO_CHOICE && side != SIDE_UNKNOWN && side != side_of(s, s->in->choice);
 }
 
 static bool is_eligible(const struct znode_state *old, int32_t broker)

@@ -5,7 +5,7 @@
  *
  * A broker that was down since ZooKeeper's own backup cannot notice the restore, and may have run on it. Its
  * logs then belong to a *branch* beside the *lost history*, and leader epochs do not say which of the two is
- * newer. */
+ * newer. A recovery that was not given the newest backup also begins a branch. */
 #pragma once
 
 #include "backup/backup_core.h"
@@ -40,6 +40,9 @@ struct source {
 
 /* -ENOENT: the chosen broker has no backup. */
 int source_choose(const struct source_input *in, struct source *ret) must_check;
+
+/* Whether @broker belongs to a history that the operator has decided against. */
+bool source_rejects(const struct source *s, int32_t broker);
 
 /* One partition. Either history may have reassigned it, so `planned` does not show who has its records. */
 struct source_partition {
