@@ -183,6 +183,17 @@ class Chart(unittest.TestCase):
         rules = find(documents, "PrometheusRule", "g")["spec"]["groups"][0]["rules"]
         self.assertEqual(['job="prod/g"' in rule["expr"] for rule in rules], [True] * 3)
 
+    def test_a_required_anti_affinity_leaves_room_for_the_verification_and_for_an_upgrade(self):
+        required = "requiredDuringSchedulingIgnoredDuringExecution"
+        selector = {"matchLabels": {"app.kubernetes.io/name": "stepdown-gate"}}
+        affinity = {"podAntiAffinity": {required: [{"topologyKey": "zone", "labelSelector": selector}]}}
+        for replicas, surge in ((2, 0), (1, 1)):
+            deployment = find(self.render(affinity=affinity, replicas=replicas), "Deployment", "g")["spec"]
+            (term,) = deployment["template"]["spec"]["affinity"]["podAntiAffinity"][required]
+            no_job = {"key": "stepdown/verifies", "operator": "DoesNotExist"}
+            self.assertEqual(term["labelSelector"], selector | {"matchExpressions": [no_job]})
+            self.assertEqual(deployment["strategy"]["rollingUpdate"]["maxSurge"], surge)
+
     def test_an_upgrade_is_verified_first_unless_it_only_warns(self):
         def hooks(*options, **values):
             jobs = (d for d in self.render(*options, **values) if d["kind"] == "Job")

@@ -83,7 +83,7 @@ hostNetwork: false
 priorityClassName: ""
 nodeSelector: {}
 tolerations: []
-# Empty: the replicas prefer different nodes.
+# Empty: the replicas prefer different nodes. With a required podAntiAffinity, an upgrade stops one replica first.
 affinity: {}
 # Empty: the replicas prefer different zones.
 topologySpreadConstraints: []

@@ -1,5 +1,15 @@
 {{- $name := .Release.Name }}
 {{- $labels := include "gate.labels" . }}
+{{- $affinity := deepCopy (.Values.affinity | default dict) }}
+{{- $exclusions := dig "requiredDuringSchedulingIgnoredDuringExecution" nil ($affinity.podAntiAffinity | default dict) }}
+{{- /* The Jobs of verify.yaml have the gate's labels, so these terms would keep them off every replica's node. */}}
+{{- range $exclusions }}
+{{- if hasKey . "labelSelector" }}
+{{- $noJob := dict "key" "stepdown/verifies" "operator" "DoesNotExist" }}
+{{- $_ := set .labelSelector "matchExpressions" (append (.labelSelector.matchExpressions | default list) $noJob) }}
+{{- end }}
+{{- end }}
+{{- $needsPlace := or .Values.hostNetwork (and $exclusions (gt (int .Values.replicas) 1)) }}
 {{- /* Replicas of chart 0.2.0 mount a ConfigMap. It stays unchanged while they exist, in case this upgrade fails. */}}
 {{- $previous := dict }}
 {{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
@@ -27,15 +37,15 @@ spec:
   selector:
     matchLabels: {{ $labels }}
   strategy:
-    {{- /* On the host's network, a new replica needs the ports of an old one. */}}
-    rollingUpdate: {{ if .Values.hostNetwork }}{maxUnavailable: 1, maxSurge: 0}{{ else }}{maxUnavailable: 0, maxSurge: 1}{{ end }}
+    {{- /* If replicas cannot share a node, a new one may need the place of an old one. */}}
+    rollingUpdate: {{ if $needsPlace }}{maxUnavailable: 1, maxSurge: 0}{{ else }}{maxUnavailable: 0, maxSurge: 1}{{ end }}
   template:
     metadata:
       labels: {{ merge (fromYaml $labels) (dict "stepdown/mode" .Values.mode) .Values.podLabels | toJson }}
       annotations: {{- include "gate.podAnnotations" . | nindent 8 }}
     spec:
       {{- include "gate.podSpec" . | nindent 6 }}
-      {{- with .Values.affinity }}
+      {{- with $affinity }}
       affinity: {{ toJson . }}
       {{- else }}
       affinity:
