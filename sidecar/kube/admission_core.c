@@ -552,7 +552,7 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         if (r->http_status == DRIVER_DENIED)
                 return reject_as_denied(a, r->message);
         if (!r->doc && action == ADMISSION_READ_CLUSTER) {
-                enum outage seen = outage_without_response(r->error, &a->peers);
+                enum outage seen = outage_without_response(r->error, a->policy.bootstrap, &a->pod, &a->peers);
 
                 note_outage(a, seen);
                 return judge_outage(a, seen, r->message, give_up);

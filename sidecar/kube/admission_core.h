@@ -51,6 +51,7 @@ struct admission_policy {
         const char *statefulset; /* "namespace/name" for a sidecar's gate; NULL for the stand-alone gate */
         int32_t id_offset;       /* with `statefulset` */
         const char *namespace, *probe_pod;
+        const char *bootstrap; /* NULL once a broker has listed the others for this replica */
         struct id_rules rules;
         const struct grants *grants;
         struct waits *waits;              /* may be NULL */

@@ -36,6 +36,7 @@ struct admissions {
         struct grants grants;
         struct waits *waits; /* NULL for a sidecar's gate */
         struct loop_timer *follow_timer;
+        bool knows_brokers; /* the driver has learned their addresses from a response */
         bool stopping;
 };
 
@@ -63,6 +64,7 @@ static struct admission *core_of(struct request *q)
         q->core.policy.id_offset = c->broker_id_offset;
         q->core.policy.namespace = c->gate_namespace;
         q->core.policy.probe_pod = c->gate_probe_pod;
+        q->core.policy.bootstrap = q->set->knows_brokers ? NULL : c->bootstrap_servers;
         q->core.policy.rules = (struct id_rules){c->gate_id_label, c->gate_id_names};
         q->core.policy.limits = &c->limits;
         q->core.policy.now_ms = clock_mono_ms();
@@ -226,6 +228,7 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
 {
         struct admissions *s = userdata;
 
+        s->knows_brokers |= reply->doc != NULL;
         s->grants.drain_ms = s->config->stop_mode == STOP_MODE_DRAIN ? s->config->slot_lease_ms : 0;
         for (size_t i = 0; reply->doc && i < reply->doc->cluster.common.holders.n; i++)
                 grants_note(&s->grants, reply->doc->cluster.common.holders.items[i].id ?: "",
@@ -431,6 +434,7 @@ static void on_contact(bool responded, void *userdata)
 {
         struct admissions *s = userdata;
 
+        s->knows_brokers |= responded;
         (void)note(s, &s->kafka_silence, responded);
 }
 

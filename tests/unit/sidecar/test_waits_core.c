@@ -5,7 +5,7 @@
 
 static struct waits waits;
 static struct attempt {
-        const char *pod, *user, *status;
+        const char *pod, *user, *status, *bootstrap;
         const json_t *peers;
         int error;   /* of the query for the cluster */
         int grace_s; /* plus 1 */
@@ -34,6 +34,7 @@ static enum admission_outcome attempt_at(int second)
         a.review.has_grace = attempt.grace_s > 0;
         a.review.grace_s = attempt.grace_s - 1;
         a.has_repeated = true;
+        a.policy.bootstrap = attempt.bootstrap;
         a.policy.waits = &waits;
         a.policy.limits = &limits;
         a.policy.follows = attempt.follows;
@@ -110,6 +111,25 @@ static void the_gates_own_faults_open_no_exit(void **state)
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -EKEYREJECTED, .peers = half_down), -1);
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ECONNRESET, .peers = half_down), -1);
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = DRIVER_HANGS), 40);
+}
+
+static void a_hung_bootstrap_server_is_no_evidence_about_other_brokers(void **state)
+{
+        json_t *three = pod_list("k-broker-0", "", READY RUNNING), *items = json_object_get(three, "items");
+        struct attempt new_replica = {.pod = "k-broker-0", .error = DRIVER_HANGS, .peers = three};
+
+        (void)state;
+        (void)json_array_extend(items, json_object_get(pod_list("k-broker-1", "", READY RUNNING), "items"));
+        (void)json_array_extend(items, json_object_get(pod_list("k-broker-2", "", READY RUNNING), "items"));
+        assert_int_equal(passes_at(new_replica), 40);
+        new_replica.bootstrap = "kafka:9092";
+        assert_int_equal(passes_at(new_replica), -1);
+        new_replica.bootstrap = "k-broker-1.kafka:9092,k-broker-2.kafka:9092";
+        assert_int_equal(passes_at(new_replica), -1);
+        new_replica.bootstrap = "k-broker-0.kafka:9092";
+        assert_int_equal(passes_at(new_replica), 40);
+        new_replica.bootstrap = "lb:9094,lb:9095,lb:9096";
+        assert_int_equal(passes_at(new_replica), 40);
 }
 
 static void evidence_starts_anew_after_a_response_or_a_gap(void **state)
@@ -255,6 +275,7 @@ int main(void)
                 TEST(without_a_controller_only_a_serving_broker_waits),
                 TEST(a_drain_ends_if_the_controller_waits_for_it),
                 TEST(the_gates_own_faults_open_no_exit),
+                TEST(a_hung_bootstrap_server_is_no_evidence_about_other_brokers),
                 TEST(evidence_starts_anew_after_a_response_or_a_gap),
                 TEST(only_a_deletion_with_a_deadline_is_forced),
                 TEST(a_deletion_that_nobody_repeats_is_noticed),
