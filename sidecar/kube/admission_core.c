@@ -368,8 +368,10 @@ static size_t count_possible_voters(const struct cluster_doc *c)
 static enum admission_action judge_without_controller(struct admission *a, const struct cluster_doc *c,
                                                       const struct mapping *m)
 {
+        const struct pod_wait *wait = wait_of(a);
+        int64_t drain_ms = a->policy.wall_ms - (wait ? a->policy.now_ms - wait->since_ms : 0);
         bool delays_drain =
-                a->review.eviction && peers_may_await_node(&a->peers, &a->pod, &a->policy.rules, c);
+                a->review.eviction && peers_may_await_node(&a->peers, &a->pod, &a->policy.rules, c, drain_ms);
         enum outage seen = outage_without_controller(m, delays_drain);
 
         note_outage(a, seen);

@@ -4,6 +4,8 @@
 
 #include "base/json_get.h"
 
+#define DRAIN_SPREAD_MS 120000 /* between a drain's first requests for two pods of one node */
+
 bool cluster_node_is_leaving(const struct cluster_doc *c, int32_t node)
 {
         return c->common.demotions && demotions_rank(c->common.demotions, node, 0) == RANK_LEAVING;
@@ -111,21 +113,26 @@ bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, 
         return false;
 }
 
-bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
-                          const struct cluster_doc *c)
+static bool may_have_left_node(const json_t *item, const struct pod *own, const struct id_rules *rules,
+                               const struct cluster_doc *c, int64_t drain_ms)
 {
-        for (size_t i = 0; i < json_array_size(peers->unschedulable); i++) {
-                bool left_another_node = false;
-                struct pod_ref granted;
+        struct pod_ref granted;
+        struct pod p;
 
-                for (size_t h = 0; h < c->common.holders.n; h++)
-                        if (succeeds_holder(json_array_get(peers->unschedulable, i), rules,
-                                            &c->common.holders.items[h], &granted))
-                                left_another_node = !pod_shares_node(own, &granted);
-                /* A pod that has stopped without the slot leaves no record of its node. */
-                if (!left_another_node)
+        for (size_t i = 0; i < c->common.holders.n; i++)
+                if (succeeds_holder(item, rules, &c->common.holders.items[i], &granted))
+                        return pod_shares_node(own, &granted);
+        /* A pod that has stopped without the slot leaves no record of its node. But one that was pending
+         * before the drain, as after a scale-up or the loss of a zone, was not displaced by it. */
+        return pod_parse(item, &p) == 0 && p.created_ms >= drain_ms - DRAIN_SPREAD_MS;
+}
+
+bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
+                          const struct cluster_doc *c, int64_t drain_ms)
+{
+        for (size_t i = 0; i < json_array_size(peers->unschedulable); i++)
+                if (may_have_left_node(json_array_get(peers->unschedulable, i), own, rules, c, drain_ms))
                         return true;
-        }
         return false;
 }
 

@@ -26,9 +26,10 @@ bool peers_grant_is_unused(const struct peers *peers, const struct doc_drain *ho
  * that node's drain ends. */
 bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                               const struct doc_drain *holder);
-/* Whether a pod cannot be scheduled, and may need the Kubernetes node of @own. */
+/* Whether a pod cannot be scheduled, and may have left the Kubernetes node of @own in the drain that began at
+ * @drain_ms, by the wall clock. */
 bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
-                          const struct cluster_doc *c);
+                          const struct cluster_doc *c, int64_t drain_ms);
 /* The name of another pod that runs on the same Kubernetes node and does not terminate, or NULL. */
 const char *peers_find_neighbour(const struct peers *peers);
 /* Adds the online nodes that share the Kubernetes node of @own to @host. */

@@ -49,6 +49,23 @@ static const char *owner_of(const json_t *meta)
         return "";
 }
 
+/* The API server writes it in UTC. */
+static int64_t creation_ms(const json_t *meta)
+{
+        int year, month, day, hour, minute, second, days;
+
+        if (sscanf(json_get_text(meta, "creationTimestamp"), "%4d-%2d-%2dT%2d:%2d:%2d", &year, &month, &day,
+                   &hour, &minute, &second) != 6)
+                return 0;
+        /* A year that begins in March ends with its leap day. */
+        if (month < 3) {
+                year--;
+                month += 12;
+        }
+        days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month - 457) / 5 + day - 719469;
+        return ((((int64_t)days * 24 + hour) * 60 + minute) * 60 + second) * 1000;
+}
+
 /* Kubernetes keeps retrying after these, although they rarely pass without a change. */
 static void note_stuck(const json_t *state, struct pod *p)
 {
@@ -102,6 +119,7 @@ int pod_parse(const json_t *o, struct pod *ret)
                         find_item(json_object_get(status, "conditions"), "reason", "DeletionByTaintManager"),
                 .labels = json_object_get(meta, "labels"),
                 .grace_ms = MIN(grace_s, (json_int_t)GRACE_MAX_S) * 1000,
+                .created_ms = creation_ms(meta),
                 .terminating = json_get_text(meta, "deletionTimestamp")[0],
                 .running = is_running(status),
                 .ready = json_has_text(ready, "status", "True"),

@@ -17,6 +17,7 @@ struct pod {
         const char *node;        /* the Kubernetes node; "" until it is scheduled */
         const json_t *labels;
         int64_t grace_ms;
+        int64_t created_ms; /* by the wall clock; 0: unknown */
         bool terminating, running /* any of its containers */, ready, overridden;
         bool started; /* its phase is Running */
         bool unschedulable;

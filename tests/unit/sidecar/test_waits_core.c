@@ -2,6 +2,7 @@
 #include "admission_fixture.h"
 
 #define ACCOUNT(name) "system:serviceaccount:kube-system:" name
+#define NOON_MS       INT64_C(1767268800000) /* 2026-01-01T12:00:00Z, when the attempts begin */
 
 static struct waits waits;
 static struct attempt {
@@ -39,6 +40,7 @@ static enum admission_outcome attempt_at(int second)
         a.policy.limits = &limits;
         a.policy.follows = attempt.follows;
         a.policy.began_ms = a.policy.now_ms = 1 + (int64_t)second * 1000;
+        a.policy.wall_ms = NOON_MS + a.policy.now_ms;
         assert_int_equal(admission_on_pods(&a, list), ADMISSION_READ_PEERS);
         assert_int_not_equal(admission_on_peers(&a, attempt.peers ?: list), ADMISSION_ANSWER);
         next = attempt.error ? admission_on_reply(&a, ADMISSION_READ_CLUSTER, &failure, false)
@@ -78,9 +80,17 @@ static void without_a_controller_only_a_serving_broker_waits(void **state)
         assert_int_equal(waits.n, 0);
 }
 
+static const json_t *pending_since(const char *time)
+{
+        char metadata[64];
+
+        (void)snprintf(metadata, sizeof(metadata), "'creationTimestamp':'2026-01-01T%s:00Z',", time);
+        return pod_list("k-controller-2", metadata, "'conditions':[{'reason':'Unschedulable'}]");
+}
+
 static void a_drain_ends_if_the_controller_waits_for_it(void **state)
 {
-        const json_t *stranded = pod_list("k-controller-2", "", "'conditions':[{'reason':'Unschedulable'}]");
+        const json_t *stranded = pending_since("11:50");
         static char id[DRAIN_TEXT_MAX];
 
         (void)state;
@@ -93,6 +103,8 @@ static void a_drain_ends_if_the_controller_waits_for_it(void **state)
         pod_drain_id(&(struct pod){.name = "k-controller-2", .uid = "u0", .node = "other"}, "nonce", id);
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
         cluster.common.holders.n = 0;
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
+        stranded = pending_since("11:59");
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), 40);
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .eviction = true), -1);
 }
