@@ -48,9 +48,9 @@ const char *caller_force(const struct gate_review *r, const struct pod *pod, con
         return NULL;
 }
 
-/* The taint manager makes five attempts, and its library repeats each ten times, so this lasts for about 17
- * minutes. Each pod has a goroutine of its own there. Another controller would block one of its few workers,
- * and kubectl would hide the reason. */
+/* The taint manager makes five attempts, and its library repeats each until Kubernetes clears the pod's
+ * condition after two minutes, so this lasts for about ten minutes. Each pod has a goroutine of its own
+ * there. Another controller would block one of its few workers, and kubectl would hide the reason. */
 int caller_retry_after_s(enum caller caller)
 {
         return caller == CALLER_GIVES_UP ? 20 : 0;
