@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "controller/model/stop_check_core.h"
+#include "wire/error.h"
 
 static int compare_partitions(const void *a, const void *b)
 {
@@ -30,7 +31,8 @@ static int add_partition(struct snapshot *s, const struct metadata_response_part
                                              .leader_id = m->leader_id,
                                              .n_replicas = (uint8_t)m->replica_nodes.n,
                                              .n_isr = (uint8_t)m->isr_nodes.n,
-                                             .n_offline = (uint8_t)m->offline_replicas.n};
+                                             .n_offline = (uint8_t)m->offline_replicas.n,
+                                             .leader_unlisted = m->error_code == KAFKA_LISTENER_NOT_FOUND};
         int r = buf_append(&s->packed, &p, sizeof(p));
 
         if (r == 0)

@@ -9,7 +9,8 @@
 struct snapshot_partition {
         int32_t partition_index, leader_id;
         uint8_t n_replicas, n_isr, n_offline;
-        int32_t replicas[]; /* followed by the ISR, and then by the offline replicas */
+        bool leader_unlisted; /* it has a leader, which lacks the request's listener */
+        int32_t replicas[];   /* followed by the ISR, and then by the offline replicas */
 };
 
 struct snapshot_topic {

@@ -230,7 +230,7 @@ bool view_is_unlisted(const struct kafka_view *v, const struct kafka_node *n)
         if (!n || n->registered)
                 return false;
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
-                if (p->m->n_isr > 1 && partition_has_in_sync(p, n->id))
+                if ((p->m->n_isr > 1 || p->m->leader_unlisted) && partition_has_in_sync(p, n->id))
                         return true;
         return false;
 }

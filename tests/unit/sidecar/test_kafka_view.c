@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "driver/kafka/view_core.h"
+#include "wire/error.h"
 
 #define NOW_MS 1000000
 
@@ -16,6 +17,7 @@ static struct arena arena;
 static struct snapshot snapshot;
 static int32_t replicas[3], isr[3], offline[3];
 static struct metadata_response_partition partition;
+static int16_t partition_error;
 
 static int32_t digits(const char *text, int32_t *ret)
 {
@@ -37,7 +39,8 @@ static void given_offline(int32_t leader, const char *assigned, const char *in_s
         arena_done(&arena);
         memset(&view, 0, sizeof(view));
         partition =
-                (struct metadata_response_partition){.leader_id = leader,
+                (struct metadata_response_partition){.error_code = partition_error,
+                                                     .leader_id = leader,
                                                      .replica_nodes = {replicas, digits(assigned, replicas)},
                                                      .isr_nodes = {isr, digits(in_sync, isr)},
                                                      .offline_replicas = {offline, digits(failed, offline)}};
@@ -86,6 +89,32 @@ static enum stop_wait quorum_wait(int32_t id, int32_t leaving)
 {
         check_without(id, leaving);
         return check.quorum;
+}
+
+static void a_broker_that_metadata_omits_is_offline_only_if_its_partitions_agree(void **state)
+{
+        (void)state;
+        given(1, "124", "14", 1);
+        assert_true(view_is_unlisted(&view, view_node(&view, 4)));
+        partition_error = KAFKA_LISTENER_NOT_FOUND;
+        given(-1, "124", "4", 1);
+        assert_true(view_is_unlisted(&view, view_node(&view, 4)));
+        partition_error = KAFKA_LEADER_NOT_AVAILABLE;
+        given(-1, "124", "4", 1);
+        assert_false(view_is_unlisted(&view, view_node(&view, 4)));
+        partition_error = KAFKA_NONE;
+}
+
+static void a_broker_that_denies_only_the_login_is_alive(void **state)
+{
+        (void)state;
+        given(1, "123", "123", 2);
+        view_node(&view, 3)->responds = false;
+        view_node(&view, 3)->denies_login = true;
+        assert_int_equal(waited_for(-1), 0);
+        given(1, "123", "12", 2);
+        view_node(&view, 3)->denies_login = true;
+        assert_int_equal(waited_for(-1), 1);
 }
 
 static void a_stop_needs_min_isr_among_responding_peers(void **state)
@@ -273,6 +302,8 @@ static void a_placement_that_is_not_applied_yet_makes_no_observer(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
+                cmocka_unit_test(a_broker_that_metadata_omits_is_offline_only_if_its_partitions_agree),
+                cmocka_unit_test(a_broker_that_denies_only_the_login_is_alive),
                 cmocka_unit_test(an_observer_is_neither_behind_nor_worth_waiting_for),
                 cmocka_unit_test(a_promoted_observer_hides_no_replica_that_is_behind),
                 cmocka_unit_test(a_placement_that_is_not_applied_yet_makes_no_observer),
