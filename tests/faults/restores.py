@@ -32,6 +32,8 @@ CHOICES = {
     "starts": ("before", "before", "during", "after"),
     "command": ("once", "interrupted"),
     "clocks": ("equal", "hours"),
+    "replicas": ("same", "moved"),
+    "dirs": ("all", "all but one"),
 }
 # Method of RestoreFaults: (weight, {parameter: choices})
 RESTORES = {
@@ -104,6 +106,7 @@ class RestoreFaults(Faults):
     def __init__(self, loaded, seed, note):
         super().__init__(loaded, seed, note)
         self.orders, self.revoked, self.env = loaded.workloads[0], [], {}
+        self.left_out = None
         # With a change that no broker has recorded yet, the command could not order the histories.
         self.await_backups(lambda znodes: f"/brokers/topics/{t.STATE_TOPIC}" in znodes)
         self.back_up("oldest")
@@ -192,6 +195,16 @@ class RestoreFaults(Faults):
             retained.put(None, retained.unique(b"old"), age_ms=2 * DAY_MS)
             self.orders.expect_progress()
 
+    def move(self, brokers):
+        """Reassigns this step's topic."""
+        topic, ids = self.loaded.workloads[-1].topic, [b.id for b in brokers]
+        file = self.cluster.dir / "plan.json"
+        file.write_text(json.dumps({"partitions": [{"topic": topic, "partition": 0, "replicas": ids}]}))
+        c.wait_for("the controller accepts the plan", lambda: self.cluster.client(
+            "reassign", "--reassignment-json-file", file, "--execute", "--bootstrap", brokers[0].address
+        ).returncode == 0, 60, POLL_S)
+        self.await_backups(lambda znodes: json.loads(znodes[f"/brokers/topics/{topic}"])["partitions"] == {"0": ids})
+
     def leader_epoch(self):
         with Link(t.leader(self.cluster, self.orders.topic), 60) as link:
             return link.metadata([self.orders.topic])["topics"][0]["partitions"][0]["epoch"]
@@ -252,7 +265,8 @@ class RestoreFaults(Faults):
     # --- the command ---
 
     def command(self, address, *flags):
-        dirs = [d for b in self.cluster.brokers if ((d := b.dir / "data") / "meta.properties").exists()]
+        dirs = [d for b in self.cluster.brokers
+                if b is not self.left_out and ((d := b.dir / "data") / "meta.properties").exists()]
         return subprocess.Popen(
             [self.cluster.build / "broker/cli/stepdown", "recover-metadata", "--zookeeper", address, "--execute",
              *flags, *dirs], env=os.environ | self.env["command"], text=True, stdout=subprocess.PIPE,
@@ -297,7 +311,7 @@ class RestoreFaults(Faults):
 
     # --- steps ---
 
-    def lose_history(self, backup, away, end):
+    def lose_history(self, backup, away, end, move_to=None):
         """@away, a broker or None, misses everything after the backup. Returns the last leader epoch."""
         self.prepare()
         if backup == "shutdown":
@@ -306,14 +320,18 @@ class RestoreFaults(Faults):
             self.loaded.terminate(away)
         self.back_up(backup if backup != "oldest" else "unused")
         self.try_start([b for b in self.cluster.brokers if b is not away and not b.running()])
+        if move_to:
+            self.move(move_to)
         self.change()
         epoch = self.leader_epoch()
         self.end_all(end)
         return epoch
 
-    def restore(self, backup, absent, end, starts, command, clocks):
+    def restore(self, backup, absent, end, starts, command, clocks, replicas, dirs):
         first, *others = self.choose("all")
-        epoch = self.lose_history(backup, first if absent == "stopped" else None, end)
+        epoch = self.lose_history(backup, first if absent == "stopped" else None, end,
+                                  others if replicas == "moved" else None)
+        self.left_out = None if dirs == "all" else first
         if absent == "new":
             shutil.rmtree(first.dir / "data")
         self.set_clocks(5 if clocks == "hours" else 0)
@@ -329,7 +347,11 @@ class RestoreFaults(Faults):
             if command == "interrupted":
                 self.interrupt_command()
             self.recover()
+        self.left_out = None
         self.expect_recovered(epoch)
+        if replicas == "moved":
+            self.move([*others, first])
+            self.cluster.wait_in_sync(interval=POLL_S)
 
     def restore_twice(self, second, end):
         """A broker runs on the first restore, so the second leaves two histories that ZooKeeper does not know."""
