@@ -83,3 +83,7 @@ class ThirdRelease(Released):
             self.settle()
             turns.assert_take_turns(self, self.cluster.brokers, "cleared", Node.start_unit, self.out_of_sync)
             self.cluster.wait_idle()
+
+
+class FourthRelease(ThirdRelease):
+    commit = release.FOURTH

@@ -8,8 +8,8 @@ import cluster as c
 FIRST = "3438131946b10cf85a19d0e570b04ff6479c8ea1"  # has neither consumer groups nor transactions
 SECOND = "45a997c61b135800c4e0e32f275ff1986cfe635e"
 THIRD = "4f6f6c5f83b18330b487862288f1e39f30a80878"  # format version 3
-FOURTH = "7eaedc9dce18e124fb517c2c79013e942508a25a"  # only deferred tests use it, and build it themselves
-COMMITS = (FIRST, SECOND, THIRD)
+FOURTH = "7eaedc9dce18e124fb517c2c79013e942508a25a"  # format version 4
+COMMITS = (FIRST, SECOND, THIRD, FOURTH)
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 

@@ -18,7 +18,7 @@ class NewController(ClusterCase):
     @classmethod
     def setUpClass(cls):
         try:
-            cls.old = release.build(release.THIRD)
+            cls.old = release.build(release.FOURTH)
         except release.NoHistoryError as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()

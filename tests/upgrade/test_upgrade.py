@@ -252,5 +252,9 @@ class RollingUpgradeFromThirdRelease(RollingUpgradeFromSecondRelease):
     commit = release.THIRD
 
 
+class RollingUpgradeFromFourthRelease(RollingUpgradeFromSecondRelease):
+    commit = release.FOURTH
+
+
 if __name__ == "__main__":
     unittest.main()
