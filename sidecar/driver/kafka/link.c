@@ -274,7 +274,7 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
         bool seeks_local = k->next_address == 0 && k->request->broker < 0 && k->local_id < 0;
         struct kpool_call call;
         struct reason rejection = {0};
-        int r = -EHOSTUNREACH, first_error = r, n_timeouts = 0, n_hanging = 0;
+        int r = -EHOSTUNREACH, first_error = r, n_may_run = 0, n_hanging = 0;
 
         for (int tried = 0; r < 0 && tried < k->n_addresses; tried++) {
                 call = kafka_call_at(k->addresses[k->next_address].host, k->addresses[k->next_address].port,
@@ -284,7 +284,7 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
                         r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
                 if (k->next_address == 0)
                         first_error = kafka_met_expiry(k, &call) ? DRIVER_EXPIRED : r;
-                n_timeouts += r == -ETIMEDOUT;
+                n_may_run += r == -ETIMEDOUT || r == -ECONNRESET;
                 n_hanging += call.hangs;
                 if (r == -EKEYREJECTED)
                         rejection = k->reply->why;
@@ -297,7 +297,7 @@ int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
         /* A query for the cluster has no local broker, and its error describes all of them. */
         if (r < 0 && k->request->op == DRIVER_CLUSTER && rejection.text[0])
                 return -EKEYREJECTED;
-        if (r < 0 && k->request->op == DRIVER_CLUSTER && n_hanging > 0 && n_hanging == n_timeouts)
+        if (r < 0 && k->request->op == DRIVER_CLUSTER && n_hanging > 0 && n_hanging == n_may_run)
                 return DRIVER_HANGS;
         /* The first address is the local broker's, and its error tells a dead broker from a failed login. */
         if (r < 0)
