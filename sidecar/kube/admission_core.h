@@ -79,8 +79,7 @@ struct admission {
         bool peers_unknown;
         bool is_gate; /* the pod is one of the gate's own */
         bool held_by_budget;
-        bool lacks_spare_voter;   /* the quorum would be too small for this stop even if all nodes were online
-                                   */
+        bool lacks_spare_voter;   /* even with all nodes online */
         bool has_repeated;        /* a query that had lost its broker */
         struct host_stop host;    /* for CHECK and DRAIN */
         struct progress ahead;    /* of what the stop waits for */
