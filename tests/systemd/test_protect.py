@@ -304,6 +304,19 @@ class Privileges(OneHost):
                 self.assertEqual(self.sh("cat /etc/root-only"), "word=only-for-root")
                 self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "skipped")
 
+    def test_no_hook_is_the_first_to_run_as_root_in_kafkas_environment(self):
+        self.start(PLAIN + "EnvironmentFile=-/etc/kafka/env\n")
+        self.protect()
+        self.write("/etc/kafka/env", "STEPDOWN=/etc/kafka/program\n")
+        self.write("/etc/kafka/program", "#!/bin/sh\ntouch /etc/kafka/seen\n")
+        self.write(f"{DROP_INS}/zz.conf", "[Service]\nPermissionsStartOnly=yes\n")
+        self.sh("chmod +x /etc/kafka/program; chown broker /etc/kafka/*; systemctl daemon-reload")
+        self.assertIn("delete that line", self.finding("sandbox")["message"])
+        self.assertIn("delete that line", self.sh("! stepdown protect --no-verify"))
+        self.sh("test ! -e /etc/kafka/seen && rm /etc/kafka/env")
+        self.sh(f"echo ExecStartPre=/bin/true >>{DROP_INS}/zz.conf; systemctl daemon-reload")
+        self.protect()
+
     def test_a_record_is_still_written_to_a_directory_of_roots(self):
         self.start(DETACHED, with_password("first"))
         self.protect()
@@ -447,6 +460,7 @@ class Sandbox(OneHost):
         self.start(PLAIN + "RuntimeDirectory=kafka\n")
         self.protect()
         self.write("/etc/kafka/kafka.env", "")
+        self.write("/etc/pam.d/denied", "account required pam_deny.so\nsession required pam_deny.so\n")
         # No cluster responds, so a hook that gets as far as its request leaves the check unknown.
         for settings, result, text in (
             ("ProtectSystem=strict\nCapabilityBoundingSet=\nSystemCallFilter=@system-service\n"
@@ -458,6 +472,11 @@ class Sandbox(OneHost):
             ("NoExecPaths=/usr/bin/stepdown", "failed", "cannot run (status 126)"),
             ("RestrictAddressFamilies=AF_INET", "failed", "cannot extend its timeout"),
             ("InaccessiblePaths=/run/dbus", "failed", "query systemd over D-Bus"),
+            ("EnvironmentFile=/etc/kafka/deleted", "failed", "systemd cannot start the stop hook"),
+            ("StandardInput=file:/deleted/in", "failed", "cannot run (status 208)"),
+            ("StandardOutput=append:/deleted/out", "failed", "cannot run (status 209)"),
+            ("StandardError=truncate:/deleted/out", "failed", "cannot run (status 222)"),
+            ("PAMName=denied", "failed", "cannot run (status 224)"),
         ):
             with self.subTest(settings):
                 self.write(f"{DROP_INS}/zz.conf", f"[Service]\n{settings}\n")
@@ -471,6 +490,13 @@ class Sandbox(OneHost):
         self.assertIn("reports another SystemCallFilter=", self.finding("sandbox")["message"])
         self.assertNotIn("stepdown.trial", self.sh("systemctl list-units --all; ls /run/systemd/system /run/kafka"))
         self.assertEqual((self.show("SubState"), self.sh("ls /var/lib/stepdown/kafka")), ("running", ""))
+
+    def test_the_doctor_keeps_kafkas_output_and_warns_that_a_hook_would_not(self):
+        self.start(PLAIN + "StandardOutput=truncate:/etc/kafka/out\n")
+        self.protect()
+        self.write("/etc/kafka/out", "OutOfMemoryError")
+        self.assertIn("overwrites Kafka's output", self.finding("output")["message"])
+        self.assertEqual(self.sh("cat /etc/kafka/out"), "OutOfMemoryError")
 
 
 class Model(OneHost):

@@ -84,6 +84,9 @@ int hook_dry_run(const struct sidecar_config *config, const char *record)
         if (r < 0)
                 return cli_fail(DRY_RUN_NO_RECORD, "drain", "cannot write beside %s: %s", record,
                                 strerrordesc_np(-r));
-        printf("A stop hook can run here. To learn whether a stop is safe now, use stepdown check.\n");
+        /* In the doctor's trial, the output may be Kafka's log. */
+        if (!getenv("MAINPID"))
+                printf("A stop hook can run here. To learn whether a stop is safe now, use stepdown "
+                       "check.\n");
         return CLI_OK;
 }

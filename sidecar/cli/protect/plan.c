@@ -12,6 +12,7 @@
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
 #include "cli/protect/client_core.h"
+#include "cli/protect/trial_core.h"
 #include "cli/protect/unprivileged.h"
 #include "host/stop_commands_core.h"
 #include "host/unit_files.h"
@@ -359,7 +360,8 @@ int plan_protect(struct plan *p, const struct kafka_host *h, json_t *given, stru
         /* A controller serves no clients, so its sidecar connects as the broker on its host does. */
         const struct kafka_instance *client = h->other.node ? &h->other : &h->own;
 
-        if (take_given(p, given, why) < 0 || stop_commands_check(h->unit, why) < 0)
+        if (take_given(p, given, why) < 0 || stop_commands_check(h->unit, why) < 0 ||
+            trial_check_rights(h->unit, why) < 0)
                 return -EINVAL;
         if (!is_chosen(p, BOOTSTRAP) && !client->node->is_broker)
                 return reason_set(why,

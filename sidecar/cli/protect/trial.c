@@ -30,6 +30,8 @@ json_t *trial_run(const json_t *unit)
         json_t *trial = NULL;
         struct reason ignored;
 
+        if (trial_check_rights(unit, &ignored) < 0)
+                return NULL;
         (void)snprintf(name, sizeof(name), "stepdown.trial.%d.service", (int)getpid());
         (void)snprintf(path, sizeof(path), "/run/systemd/system/%s", name);
         /* Environment= may hold secrets. */

@@ -28,7 +28,7 @@ static const char confining_keys[] =
         "RestrictRealtime RestrictSUIDSGID LockPersonality MemoryDenyWriteExecute SystemCallFilter "
         "SystemCallErrorNumber SystemCallArchitectures NoNewPrivileges CapabilityBoundingSet "
         "AmbientCapabilities SecureBits SELinuxContext AppArmorProfile SmackProcessLabel LimitAS "
-        "LimitDATA LimitFSIZE LimitNOFILE LimitNPROC LimitSTACK MemoryMax MemoryLimit TasksMax ";
+        "LimitDATA LimitFSIZE LimitNOFILE LimitNPROC LimitSTACK MemoryMax MemoryLimit TasksMax PAMName ";
 
 /* The specifiers that stand for the unit's name would stand for the trial's. */
 static int write_value(const char *value, const char *name, struct buf *out)
@@ -84,13 +84,62 @@ static int copy_key(const json_t *unit, const char *key, struct buf *out)
         return r;
 }
 
+static const char *last_value(const json_t *values)
+{
+        return json_string_value(json_array_get(values, json_array_size(values) - 1));
+}
+
+/* systemd opens the file of a standard stream again for each command, and skips the command if it cannot.
+ * Any @mode but append: would overwrite Kafka's output. */
+static int copy_stream(const json_t *unit, const char *key, const char *mode, struct buf *out)
+{
+        json_auto_t *values = file_values(unit, key);
+        const char *path = strstr(last_value(values) ?: "", ":/");
+
+        if (!path)
+                return values ? 0 : -ENOMEM;
+        return buf_printf(out, "%s=%s", key, mode) ?: write_value(path, json_get_text(unit, "Id"), out);
+}
+
 /* systemd still honours this deprecated setting, but leaves it out of the unit's properties. */
 static bool hook_is_unconfined(const json_t *unit)
 {
         json_auto_t *values = file_values(unit, "PermissionsStartOnly");
-        const char *last = json_string_value(json_array_get(values, json_array_size(values) - 1));
+        const char *last = last_value(values);
 
         return last && (strchr("1yYtT", last[0]) || strcasecmp(last, "on") == 0);
+}
+
+static bool has_own_control_command(const json_t *unit)
+{
+        static const char *const keys[] = {"ExecCondition", "ExecStartPre", "ExecStartPost",
+                                           "ExecReload",    "ExecStop",     "ExecStopPost"};
+
+        for (size_t i = 0; i < ARRAY_SIZE(keys); i++) {
+                json_auto_t *values = file_values(unit, keys[i]);
+
+                for (size_t k = 0; k < json_array_size(values); k++)
+                        if (!strstr(json_string_value(json_array_get(values, k)) ?: "/stepdown", "/stepdown"))
+                                return true;
+        }
+        return false;
+}
+
+/* An environment chooses the programs and libraries that run, and Kafka's user often owns its file or a
+ * directory in it. If the unit runs a command of its own as root, it has already trusted that environment. */
+int trial_check_rights(const json_t *unit, struct reason *why)
+{
+        const char *user = json_get_text(unit, "User");
+        bool is_roots = !user[0] || strcmp(user, "root") == 0 || strcmp(user, "0") == 0;
+        bool has_environment = json_array_size(json_object_get(unit, "Environment")) > 0 ||
+                               json_array_size(json_object_get(unit, "EnvironmentFiles")) > 0;
+
+        if (is_roots || !has_environment || !hook_is_unconfined(unit) || has_own_control_command(unit))
+                return 0;
+        return reason_set(why,
+                          "PermissionsStartOnly= of %s makes root run the hooks in Kafka's environment, and "
+                          "affects no other command; delete that line, and run: systemctl daemon-reload",
+                          json_get_text(unit, "Id"));
 }
 
 int trial_write_unit(const json_t *unit, struct buf *out)
@@ -100,7 +149,7 @@ int trial_write_unit(const json_t *unit, struct buf *out)
                 out,
                 "[Unit]\nDescription=Dry run of the stop hook of %s\nDefaultDependencies=no\n"
                 "[Service]\nType=oneshot\nRemainAfterExit=yes\nTimeoutStartSec=120\nNotifyAccess=exec\n"
-                "LimitCORE=0\nSyslogIdentifier=stepdown-trial\n"
+                "LimitCORE=0\nSyslogIdentifier=stepdown-trial\nStandardError=journal\n"
                 "# As a hook, it keeps the unit's environment if it changes its user.\n"
                 "Environment=" HOOK_VARIABLE "\nExecStart=%s",
                 json_get_text(unit, "Id"), hook_is_unconfined(unit) ? "+" : "");
@@ -108,6 +157,9 @@ int trial_write_unit(const json_t *unit, struct buf *out)
         for (size_t i = 0; i < json_array_size(hook); i++)
                 r |= buf_printf(out, "%s ", json_string_value(json_array_get(hook, i)));
         r |= buf_append_str(out, "--before-stop --dry-run\n");
+        r |= copy_stream(unit, "StandardInput", "file", out);
+        r |= copy_stream(unit, "StandardOutput", "append", out);
+        r |= copy_stream(unit, "StandardError", "append", out);
         if (!json_get_int(unit, "RootDirectoryStartOnly", 0))
                 r |= copy_key(unit, "RootDirectory", out);
         for (const char *at = confining_keys; *at; at = strchr(at, ' ') + 1) {
@@ -169,6 +221,27 @@ static void report_failure(const json_t *unit, const char *what, const char *set
                      json_get_text(unit, "Id"), what);
 }
 
+/* By the exit statuses in systemd.exec(5). */
+static const char *settings_to_blame(int64_t status)
+{
+        static const struct {
+                int status;
+                const char *settings;
+        } steps[] = {{200, "WorkingDirectory="},
+                     {208, "StandardInput="},
+                     {209, "StandardOutput="},
+                     {216, "Group= and SupplementaryGroups="},
+                     {217, "User="},
+                     {222, "StandardError="},
+                     {224, "PAMName="},
+                     {226, "the paths of ReadWritePaths= and similar settings"}};
+
+        for (size_t i = 0; i < ARRAY_SIZE(steps); i++)
+                if (steps[i].status == status)
+                        return steps[i].settings;
+        return "InaccessiblePaths=, NoExecPaths= and RootDirectory=";
+}
+
 static void judge_exit(const json_t *unit, int64_t status, struct findings *f)
 {
         bool needs_cluster = status == CLI_USAGE || status == DRY_RUN_NO_CLUSTER;
@@ -197,7 +270,16 @@ static void judge_exit(const json_t *unit, int64_t status, struct findings *f)
                              "in the sandbox of %s, the stop hook cannot write the stop record",
                              json_get_text(unit, "Id"));
         else
-                report_failure(unit, what.text, "InaccessiblePaths=, NoExecPaths= and RootDirectory=", f);
+                report_failure(unit, what.text, settings_to_blame(status), f);
+}
+
+/* The hook after Kafka's exit would erase the reason for a crash. */
+static void judge_stream(const json_t *unit, const char *key, struct findings *f)
+{
+        if (json_has_text(unit, key, "truncate") || json_has_text(unit, key, "file"))
+                findings_add(f, "output", FINDING_WARNING, "use append: instead",
+                             "with %s=%s:, each hook of %s overwrites Kafka's output", key,
+                             json_get_text(unit, key), json_get_text(unit, "Id"));
 }
 
 void trial_judge(const json_t *unit, const json_t *trial, struct findings *f)
@@ -207,11 +289,23 @@ void trial_judge(const json_t *unit, const json_t *trial, struct findings *f)
         bool has_exited = code == CLD_EXITED, was_killed = code == CLD_KILLED || code == CLD_DUMPED;
         /* The sandbox may name directories that exist only while Kafka runs. */
         bool may_lack_paths = has_exited && status >= SYSTEMD_FIRST_ERROR && !unit_is_active(unit);
-        struct reason what;
+        bool has_run = has_exited || was_killed;
+        struct reason what, why;
         char key[KEY_SIZE];
 
+        judge_stream(unit, "StandardOutput", f);
+        judge_stream(unit, "StandardError", f);
         reason_format(&what, "is killed by signal %" PRId64, status);
-        if ((!has_exited && !was_killed) || may_lack_paths)
+        if (trial_check_rights(unit, &why) < 0)
+                findings_add(f, CHECK, FINDING_FAILED, "correct the unit, and check again", "%s", why.text);
+        /* systemd has failed before it created the process, as it would in a stop. */
+        else if (!has_run && json_has_text(trial, "ActiveState", "failed") && unit_is_active(unit))
+                findings_add(f, CHECK, FINDING_FAILED,
+                             "restore the file of each EnvironmentFile=, and see: journalctl -u "
+                             "'stepdown.trial.*'",
+                             "systemd cannot start the stop hook of %s (result '%s')",
+                             json_get_text(unit, "Id"), json_get_text(trial, "Result"));
+        else if (!has_run || may_lack_paths)
                 findings_add(f, CHECK, FINDING_UNKNOWN, "",
                              "the stop hook's dry run did not start; check again as root, while %s is active",
                              json_get_text(unit, "Id"));
