@@ -134,7 +134,8 @@ class Role(unittest.TestCase):
         for serial in 0, 1:
             before = self.show("InvocationID")
             with KafkaLoad(cl, "orders", rate=100) as load, IsrWatch(cl.nodes) as watch, self.firmware():
-                self.assertEqual(self.play(tasks, serial=serial)[1], cl.ids)
+                output, changed = self.play(tasks, serial=serial)
+                self.assertEqual((re.findall(r"/turn.yml for h(\d)", output), changed), (["1", "2", "3"], cl.ids))
                 self.assert_nothing_is_armed()
                 totals = load.finish()
             print(totals, flush=True)
@@ -178,6 +179,23 @@ class Role(unittest.TestCase):
         output, _ = self.play("restart", fails=True, stepdown_deadline_seconds=45)
         self.assertRegex(output, r"The restart failed\. Wait until the node is back.*kafka.service is failed")
         self.assertEqual(self.show("InvocationID")[1:], before[1:])
+
+    def test_a_stopped_unit_is_started_without_the_slot(self):
+        self.prepare()
+        self.cluster.exec(1, "systemctl", "kill", "--signal=KILL", "kafka")
+        output, changed = self.play("restart", "--limit", "h1")
+        self.assertNotIn("Wait until the node can stop safely", output)
+        self.assertEqual((changed, self.show("SubState")), ([1], ["running"] * 3))
+
+    def test_a_shutdown_that_cannot_include_every_broker_leaves_nothing_armed(self):
+        self.prepare()
+        self.assertIn("runs broker 3", self.play("shutdown", "--limit", "h1,h2", fails=True)[0])
+        self.assert_nothing_is_armed()
+        self.cluster.exec(3, "mv", "/usr/bin/stepdown", "/usr/bin/hidden")
+        self.addCleanup(self.cluster.exec, 3, "mv", "/usr/bin/hidden", "/usr/bin/stepdown")
+        self.assertIn("No node was stopped", self.play("shutdown", fails=True)[0])
+        self.assert_nothing_is_armed()
+        self.assertEqual(self.show("SubState"), ["running"] * 3)
 
     def test_z_a_shutdown_stops_every_host_once(self):
         self.prepare()

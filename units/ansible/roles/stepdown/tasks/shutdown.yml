@@ -14,6 +14,9 @@
     name: "{{ stepdown_node.unit }}"
   register: stepdown_service
 
+- name: Declare the shutdown
+  ansible.builtin.import_tasks: steps/declare.yml
+
 - name: Shut down the nodes that are running
   when: stepdown_service.status.ActiveState not in ['inactive', 'failed']
   any_errors_fatal: true
@@ -25,12 +28,6 @@
       check_mode: false
       changed_when: false
       failed_when: stepdown_controller.rc > 1
-
-    # On every host, because a cluster without a quorum cannot record it.
-    - name: Declare the cluster shutdown
-      ansible.builtin.command:
-        cmd: stepdown drain --cluster-shutdown --config {{ stepdown_node.config | quote }} --reason 'Ansible shutdown'
-      changed_when: true
 
     # Kafka's own shutdown needs the controllers.
     - name: Stop the brokers

@@ -2,7 +2,7 @@
 # Unlike `stepdown protect`, this also finds the unit of a Kafka that is down.
 - name: List the protected units
   ansible.builtin.command:
-    cmd: grep -r --include=sidecar.yaml --include=sidecar-*.yaml '^broker[.]unit:' /etc/stepdown
+    cmd: grep -r --include=sidecar.yaml --include=sidecar-*.yaml -E '^broker[.](unit|id):' /etc/stepdown
   register: stepdown_configs
   check_mode: false
   changed_when: false

@@ -12,13 +12,22 @@
 
 - name: Take this host's turn
   block:
-    # If it fails, the command gives up the slot and its place in the queue.
+    - name: Find out whether the unit is running
+      ansible.builtin.systemd:
+        name: "{{ stepdown_node.unit }}"
+      register: stepdown_service
+
+    # If it fails, the command gives up the slot and its place in the queue. A restart of a stopped unit stops nothing,
+    # and the cluster cannot tell a stopped controller from a slow one.
     - name: Wait until the node can stop safely
       ansible.builtin.command:
         cmd: >-
           stepdown drain --wait --restart --before-stop --json --config {{ stepdown_node.config | quote }}
           --deadline {{ stepdown_deadline_seconds | int }}s --reason 'Ansible {{ stepdown_action }}'
       register: stepdown_drain
+      when: >-
+        stepdown_action == 'reboot' or stepdown_node.id == ''
+        or stepdown_service.status.ActiveState not in ['inactive', 'failed']
       changed_when: true
 
     # The hook judges the stop again, and would wait without a limit if another node had failed in between.
@@ -49,8 +58,11 @@
       ansible.builtin.set_fact:
         stepdown_failed: >-
           {{ ansible_failed_task.name }}: {{ (stepdown_drain.stdout | default('{}', true) | from_json).message | default('')
-             if stepdown_drain is failed else '' }}
+             if stepdown_drain | default({}) is failed else '' }}
           {{ ansible_failed_result.stderr | default('', true) or ansible_failed_result.msg | default('') }}
+          {% for holder in (stepdown_cluster.stdout | default('{}', true) | from_json).slot_holders | default([], true) %}
+          Node {{ holder.broker }} still has the drain slot.
+          {% endfor %}
 
     - name: Read the unit's state
       ansible.builtin.systemd:
@@ -61,7 +73,7 @@
     - name: Release the drain slot
       ansible.builtin.command:
         cmd: stepdown drain --undo --config {{ stepdown_node.config | quote }}
-      when: stepdown_drain is succeeded and stepdown_service.status.SubState != 'stop'
+      when: stepdown_drain.rc | default(1) == 0 and stepdown_service.status.SubState != 'stop'
       changed_when: true
       failed_when: false
 
