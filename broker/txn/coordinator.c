@@ -183,7 +183,7 @@ static void handle(struct internal_host *h, struct host_wait *w)
 {
         struct txn_op *op = container_of(w, struct txn_op, wait);
 
-        if (txn_op_writes(op) && !internal_log_status(h->log).has_min_isr) {
+        if (txn_shard_appends(h->shard, op) && !internal_log_status(h->log).has_min_isr) {
                 finish(w, KAFKA_COORDINATOR_NOT_AVAILABLE);
                 return;
         }

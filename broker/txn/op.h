@@ -43,8 +43,7 @@ struct txn_op {
 /* Whether DescribeTransactions and ListTransactions know a state by that name. */
 bool txn_state_name_is_known(struct wire_str name);
 
-/* Whether @op comes from a producer, and may therefore append to __transaction_state. */
-static inline bool txn_op_writes(const struct txn_op *op)
+static inline bool txn_op_is_from_producer(const struct txn_op *op)
 {
         return op->kind == TXN_INIT || op->kind == TXN_ADD || op->kind == TXN_END;
 }

@@ -9,8 +9,8 @@ struct txn_partition {
         int16_t error;           /* a result, where the list belongs to a request */
         bool is_suspect;         /* in a verification; see replica/txn_guard.h */
         bool skips_verification; /* in an addition: its leader may be a Kafka that verifies no write */
-        /* In a shard's set: it was added since the shard was loaded, and is known to have no write. */
-        bool is_unwritten;
+        bool is_unwritten;       /* in a transaction: it is known to have no write */
+        bool is_doubtful;        /* likewise, and the record says so, because it may hold an orphan */
 };
 
 struct txn_partition_list {

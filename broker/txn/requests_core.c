@@ -105,11 +105,24 @@ static int16_t check_producer(const struct txn *t, const struct txn_op *op)
         return t->producer.epoch == op->producer.epoch ? KAFKA_NONE : KAFKA_PRODUCER_FENCED;
 }
 
+/* The next coordinator must be able to detect an adoption too. For other partitions that would only cost a
+ * record per first write. */
+static void mark_doubtful(struct txn *t)
+{
+        for (int32_t i = 0; t->is_inherited && i < t->partitions.list.n; i++) {
+                struct txn_partition *p = &t->partitions.list.items[i];
+
+                p->is_doubtful = p->is_unwritten && !txn_list_find(t->cleared.list, p->topic, p->index);
+        }
+}
+
 static int16_t handle_add(struct txn *t, const struct txn_op *op)
 {
         int added = txn_set_add(&t->partitions, op->partitions);
 
         t->shard->failed |= added < 0;
+        if (added > 0)
+                mark_doubtful(t);
         if (added > 0 || (added == 0 && t->state != TXN_ONGOING))
                 txn_set_state(t, TXN_ONGOING);
         return KAFKA_NONE;
@@ -129,8 +142,29 @@ static bool adopts_orphan(const struct txn *t, const struct txn_op *op)
         return false;
 }
 
+static bool writes_to_doubtful(const struct txn *t, const struct txn_op *op)
+{
+        for (int32_t i = 0; !op->observes && i < op->partitions.n; i++) {
+                const struct txn_partition *p = &op->partitions.items[i];
+                const struct txn_partition *member = txn_list_find(t->partitions.list, p->topic, p->index);
+
+                if (member && member->is_doubtful)
+                        return true;
+        }
+        return false;
+}
+
+static void note_write(struct txn *t, struct txn_partition *member)
+{
+        if (member->is_doubtful)
+                t->shard->failed |= txn_set_add(&t->cleared, (struct txn_partition_list){member, 1}) < 0;
+        member->is_unwritten = member->is_doubtful = false;
+}
+
 static int16_t handle_verify(struct txn *t, struct txn_op *op)
 {
+        const bool changes_record = writes_to_doubtful(t, op);
+
         /* The partition cannot abort the orphan alone: an earlier write may have joined it already. */
         if (adopts_orphan(t, op)) {
                 slog_warning("txn-orphan-adopted",
@@ -145,8 +179,11 @@ static int16_t handle_verify(struct txn *t, struct txn_op *op)
 
                 p->error = member ? KAFKA_NONE : KAFKA_TRANSACTION_ABORTABLE;
                 if (member && !op->observes)
-                        member->is_unwritten = false;
+                        note_write(t, member);
         }
+        /* The write waits for this record. The next coordinator would otherwise take it for an orphan. */
+        if (changes_record)
+                txn_confirm_state(t);
         return KAFKA_NONE;
 }
 
@@ -229,6 +266,13 @@ static int16_t dispatch(struct txn_shard *s, struct txn *t, struct txn_op *op)
         return op->kind == TXN_ADD ? handle_add(t, op) : handle_verify(t, op);
 }
 
+bool txn_shard_appends(const struct txn_shard *s, const struct txn_op *op)
+{
+        const struct txn *t = op->kind == TXN_VERIFY ? txn_shard_find(s, op->id) : NULL;
+
+        return t ? writes_to_doubtful(t, op) : txn_op_is_from_producer(op);
+}
+
 void txn_shard_handle(struct txn_shard *s, struct txn_op *op)
 {
         struct txn *t = txn_shard_find(s, op->id);
@@ -237,7 +281,7 @@ void txn_shard_handle(struct txn_shard *s, struct txn_op *op)
         /* A replaced coordinator serves until it learns of its successor. From its old state it would take a
          * commit for the retry of the previous one, or fence a valid producer. Only the real coordinator can
          * replicate a record, so every final response to a producer waits for one. */
-        if (t && txn_op_writes(op) && op->error != KAFKA_CONCURRENT_TRANSACTIONS)
+        if (t && txn_op_is_from_producer(op) && op->error != KAFKA_CONCURRENT_TRANSACTIONS)
                 txn_confirm_state(t);
         /* Verifications of many producers share a connection, so none may wait. */
         if (op->error != KAFKA_CONCURRENT_TRANSACTIONS || op->kind == TXN_VERIFY) {

@@ -43,6 +43,10 @@ struct txn {
         int32_t timeout_ms;
         int64_t started_real_ms, updated_real_ms;
         struct txn_partition_set partitions;
+        /* An ID that was loaded from the log may have lost a transaction there. Each partition may hold that
+         * orphan, until its leader has verified a first write with this shard. */
+        bool is_inherited;
+        struct txn_partition_set cleared;
         struct wheel_timer timer;
         struct list waiting; /* of struct txn_op, until the markers are written */
         struct list written_node, decided_node;
@@ -76,6 +80,8 @@ int txn_shard_replay(struct txn_shard *s, const struct record *r) must_check;
 /* Ends the replay: starts the timers, and resumes the transactions that were decided. */
 void txn_shard_activate(struct txn_shard *s);
 
+/* Whether @op may append a record. */
+bool txn_shard_appends(const struct txn_shard *s, const struct txn_op *op);
 /* @op appears in `replies` after this or a later event. */
 void txn_shard_handle(struct txn_shard *s, struct txn_op *op);
 /* Appends to op->described. While that is NULL, only counts in op->n_described. */

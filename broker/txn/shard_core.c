@@ -61,6 +61,7 @@ void txn_free(struct txn *t)
 {
         assert(list_empty(&t->waiting) && !t->markers);
         store_state(t, TXN_EMPTY);
+        txn_set_done(&t->cleared);
         t->shard->env->n_ids--;
         timer_wheel_cancel(&t->shard->env->timers, &t->timer);
         list_remove(&t->written_node);
@@ -96,6 +97,39 @@ void txn_write_tombstone(struct txn *t)
         add_record(t, WIRE_NULL_BYTES);
 }
 
+/* A record lists a doubtful partition twice. Version 0 has no tags, and other readers ignore the repetition.
+ */
+static int list_partitions(const struct txn *t, struct arena *a, struct txn_log_value *v)
+{
+        const struct txn_partition_list all = t->partitions.list;
+        struct txn_partition_list l = {arena_alloc(a, 2 * (size_t)all.n + 1, sizeof(*l.items)), 0};
+
+        if (!l.items)
+                return -ENOMEM;
+        for (int32_t i = 0; i < all.n; i++) {
+                l.items[l.n++] = all.items[i];
+                if (all.items[i].is_doubtful)
+                        l.items[l.n++] = all.items[i];
+        }
+        return txn_list_to_topics(l, a, &v->topics.items, &v->topics.n);
+}
+
+static int load_partitions(struct txn *t, struct txn_partition_list listed)
+{
+        if (txn_set_add(&t->partitions, listed) < 0)
+                return -ENOMEM;
+        for (int32_t i = 0; i < listed.n; i++) {
+                const struct txn_partition *p = &listed.items[i];
+                struct txn_partition *member = txn_list_find(t->partitions.list, p->topic, p->index);
+
+                /* An earlier coordinator may have verified a write to any other, without a record. */
+                member->is_doubtful =
+                        i > 0 && p[-1].index == p->index && wire_str_same(p[-1].topic, p->topic);
+                member->is_unwritten = member->is_doubtful;
+        }
+        return 0;
+}
+
 static void write_state(struct txn *t)
 {
         struct txn_shard *s = t->shard;
@@ -108,8 +142,7 @@ static void write_state(struct txn *t)
                                   .start_time_ms = t->started_real_ms};
 
         if (t->state != TXN_EMPTY)
-                s->failed |=
-                        txn_list_to_topics(t->partitions.list, &s->scratch, &v.topics.items, &v.topics.n) < 0;
+                s->failed |= list_partitions(t, &s->scratch, &v) < 0;
         add_record(t, encode(s, &txn_log_value_wire, &v));
 }
 
@@ -189,14 +222,10 @@ static int apply(struct txn_shard *s, struct wire_str id, const struct txn_log_v
         t->timeout_ms = v->timeout_ms;
         t->started_real_ms = v->start_time_ms;
         t->updated_real_ms = v->last_update_ms;
+        t->is_inherited = true;
         txn_set_done(&t->partitions);
         store_state(t, (enum txn_state)v->state);
-        if (is_open(t) && txn_set_add(&t->partitions, partitions) < 0)
-                return -ENOMEM;
-        for (int32_t i = 0; i < t->partitions.list.n;
-             i++) /* an earlier coordinator may have verified a write */
-                t->partitions.list.items[i].is_unwritten = false;
-        return 0;
+        return is_open(t) ? load_partitions(t, partitions) : 0;
 }
 
 int txn_shard_replay(struct txn_shard *s, const struct record *r)

@@ -239,12 +239,15 @@ class LostCoordinatorState(TransactionCase):
               "controlled.shutdown.enable": "false"}
 
     def test_a_leader_that_kept_running_lets_no_transaction_commit_an_orphan(self):
-        self.lose_a_transaction("kept", restarts=False)
+        self.lose_a_transaction("kept")
 
     def test_a_later_leader_lets_no_transaction_commit_an_orphan(self):
-        self.lose_a_transaction("later", restarts=True)
+        self.lose_a_transaction("later", leader_restarts=True)
 
-    def lose_a_transaction(self, topic, restarts):
+    def test_a_later_coordinator_lets_no_transaction_commit_an_orphan(self):
+        self.lose_a_transaction("both", leader_restarts=True, coordinator_restarts=True)
+
+    def lose_a_transaction(self, topic, leader_restarts=False, coordinator_restarts=False):
         adopts, continues = self.producer(f"adopts-{topic}"), self.producer(f"continues-{topic}")
         broker = adopts.coordinator()
         with Link(self.cluster.controller(), 60) as link:
@@ -261,7 +264,11 @@ class LostCoordinatorState(TransactionCase):
         broker.start()
 
         self.assertEqual(adopts.end(False), 0)  # taken for a retry of the first abort
-        if restarts:
+        if coordinator_restarts:
+            self.assertEqual(adopts.add(topic), 0)
+            broker.stop()
+            broker.start()
+        if leader_restarts:
             self.cluster[3 - broker.id].stop()
             self.cluster[3 - broker.id].start()
         # On a stalled machine, the leader may have aborted the orphan already.

@@ -245,6 +245,65 @@ static void every_final_response_to_a_producer_writes_one_record(void **state)
         assert_int_equal(count_records_of(f, TXN_END, later, KAFKA_INVALID_TXN_STATE), 1);
 }
 
+static int16_t verify_suspect(struct fixture *f, struct txn_producer p)
+{
+        struct txn_partition suspect = {.topic = {"a", 1}, .is_suspect = true};
+        struct txn_op *op = new_op(f, TXN_VERIFY, p);
+
+        op->partitions = (struct txn_partition_list){&suspect, 1};
+        txn_shard_handle(f->shard, op);
+        flush(f);
+        return outcome(f, op);
+}
+
+static struct txn_producer begin_after_a_move(struct fixture *f)
+{
+        struct txn_producer p = submit(f, TXN_INIT, NEW)->producer;
+
+        move(f);
+        assert_int_equal(outcome(f, submit(f, TXN_ADD, p)), KAFKA_NONE);
+        return p;
+}
+
+static void an_adoption_is_detected_after_further_moves(void **state)
+{
+        struct fixture *f = *state;
+        struct txn_producer p = begin_after_a_move(f);
+
+        move(f);
+        submit(f, TXN_ADD, p); /* a retry rewrites the record */
+        move(f);
+        assert_int_equal(txn(f)->partitions.list.n, 2);
+        assert_int_equal(verify_suspect(f, p), KAFKA_PRODUCER_FENCED);
+        assert_int_equal(txn(f)->state, TXN_PREPARE_ABORT);
+}
+
+static void a_move_after_the_first_write_aborts_nothing(void **state)
+{
+        struct fixture *f = *state;
+        struct txn_producer p = begin_after_a_move(f);
+
+        assert_true(txn_shard_appends(f->shard, new_op(f, TXN_VERIFY, p)));
+        assert_int_equal(count_records_of(f, TXN_VERIFY, p, KAFKA_NONE), 1);
+        move(f);
+        assert_int_equal(verify_suspect(f, p), KAFKA_NONE);
+}
+
+static void only_one_transaction_after_a_move_records_its_first_writes(void **state)
+{
+        struct fixture *f = *state;
+        struct txn_producer p = begin_after_a_move(f);
+
+        submit(f, TXN_VERIFY, p);
+        submit(f, TXN_END, p);
+        write_markers(f);
+        submit(f, TXN_ADD, p);
+        assert_false(txn_shard_appends(f->shard, new_op(f, TXN_VERIFY, p)));
+        assert_int_equal(count_records_of(f, TXN_VERIFY, p, KAFKA_NONE), 0);
+        move(f);
+        assert_int_equal(verify_suspect(f, p), KAFKA_NONE);
+}
+
 static void an_idle_id_expires_for_good(void **state)
 {
         struct fixture *f = *state;
@@ -285,6 +344,9 @@ int main(void)
                 TEST(a_fenced_producer_cannot_abort_its_successors_transaction),
                 TEST(an_exhausted_epoch_gets_a_new_producer_id_once),
                 TEST(every_final_response_to_a_producer_writes_one_record),
+                TEST(an_adoption_is_detected_after_further_moves),
+                TEST(a_move_after_the_first_write_aborts_nothing),
+                TEST(only_one_transaction_after_a_move_records_its_first_writes),
                 TEST(an_idle_id_expires_for_good),
                 TEST(a_failed_allocation_is_reported_and_stores_nothing),
         };
