@@ -149,6 +149,22 @@ bool backup_includes(const struct backup *b, const struct backup *other)
                backup_content_digest(b) == backup_content_digest(other);
 }
 
+static void exchange(struct backup *a, struct backup *b)
+{
+        const struct backup old = *a;
+
+        *a = *b;
+        *b = old;
+}
+
+void backup_collect(struct backup *newest, struct backup *rival, struct backup *found)
+{
+        if (found->znodes && (!newest->znodes || found->serial > newest->serial))
+                exchange(newest, found);
+        if (found->serial > rival->serial && lineage_excludes(&newest->lineage, &found->lineage.head))
+                exchange(rival, found);
+}
+
 void backup_marks_done(struct backup_marks *m)
 {
         json_decref(m->digests);
@@ -182,10 +198,19 @@ static bool was_given(const struct backup *b, const struct backup_marks *marks)
         return false;
 }
 
+static bool is_of_other_history(const struct backup *b, const struct backup_marks *marks)
+{
+        /* After a recovery, a broker keeps its old lineage until its backup has ZooKeeper's content. */
+        const bool is_equal = lineage_records(&marks->lineage, b->lineage.digest);
+
+        return lineage_excludes(&marks->lineage, is_equal ? &b->lineage.head : &b->lineage.change) &&
+               !was_given(b, marks);
+}
+
 enum backup_standing backup_judge(const struct backup *b, int64_t serial, const struct backup_marks *marks)
 {
         /* Only this broker raises its number, and it does so before it writes a backup. */
-        if (serial >= b->serial)
+        if (serial >= b->serial && !is_of_other_history(b, marks))
                 return ZOOKEEPER_CURRENT;
         /* Even with equal content, ZooKeeper's ISRs and leader epochs may be outdated. */
         if (b->recovery_id >= marks->recovery_id)
@@ -194,6 +219,21 @@ enum backup_standing backup_judge(const struct backup *b, int64_t serial, const 
         if (lineage_includes(&marks->lineage, &b->lineage.change) || was_given(b, marks))
                 return ZOOKEEPER_RECOVERED;
         return ZOOKEEPER_INCOMPLETE;
+}
+
+bool backup_proves_loss(enum backup_standing standing)
+{
+        return standing == ZOOKEEPER_BEHIND || standing == ZOOKEEPER_INCOMPLETE;
+}
+
+enum backup_standing backup_judge_both(struct backup *b, struct backup *rival, int64_t serial,
+                                       const struct backup_marks *marks)
+{
+        if (rival->znodes && backup_proves_loss(backup_judge(rival, serial, marks)) &&
+            (!backup_proves_loss(backup_judge(b, serial, marks)) ||
+             (backup_includes(rival, b) && !backup_includes(b, rival))))
+                exchange(b, rival);
+        return backup_judge(b, serial, marks);
 }
 
 bool backup_is_displaced(const struct backup *b, const struct backup_marks *marks)

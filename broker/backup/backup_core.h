@@ -6,7 +6,8 @@
  * `retired`, and ignores them.
  *
  * Before a broker writes a backup, it stores the backup's serial number in ZooKeeper. So a ZooKeeper with a
- * lower number has lost writes. Transaction IDs would not show that: they catch up after a restore. */
+ * lower number has lost writes. Transaction IDs would not show that: they catch up after a restore. So does
+ * the number if the broker starts without that backup's disk, and then only the lineage shows the loss. */
 #pragma once
 
 #include <jansson.h>
@@ -44,6 +45,10 @@ int64_t backup_content_digest(const struct backup *b);
 /* Whether the content of @b is known to be that of @other, or to descend from it. */
 bool backup_includes(const struct backup *b, const struct backup *other);
 
+/* Call it with the backup of each of a broker's directories, whose content it may take. The one with the
+ * highest serial number becomes @newest. One from another branch of the history becomes @rival. */
+void backup_collect(struct backup *newest, struct backup *rival, struct backup *found);
+
 /* The trees that a backup covers. The list ends with a NULL path. */
 enum backup_kind { BACKUP_OTHER, BACKUP_TOPIC, BACKUP_TOPIC_CONFIG, BACKUP_CONFIG, BACKUP_ACL };
 extern const struct backup_root {
@@ -75,5 +80,10 @@ enum backup_standing {
 };
 /* @serial: the number that ZooKeeper has for this broker; 0: none. It does not consider `recovering`. */
 enum backup_standing backup_judge(const struct backup *b, int64_t serial, const struct backup_marks *marks);
+bool backup_proves_loss(enum backup_standing standing);
+/* Exchanges the results of backup_collect() if @rival is the better proof of a loss. Returns @b's standing.
+ */
+enum backup_standing backup_judge_both(struct backup *b, struct backup *rival, int64_t serial,
+                                       const struct backup_marks *marks);
 /* Whether ZooKeeper's content may lack something of @b although the broker may start. */
 bool backup_is_displaced(const struct backup *b, const struct backup_marks *marks);

@@ -45,6 +45,7 @@ struct keeper {
                 bool watched;
         } feeds[ARRAY_SIZE(feed_paths)];
         struct backup last;
+        struct backup rival;              /* until the broker has started */
         char writer[LINEAGE_WRITER_SIZE]; /* of this process's steps in the lineage */
         bool has_started;                 /* the broker may remember epochs that a restored ZooKeeper lacks */
         bool failing;
@@ -61,7 +62,7 @@ struct message {
         struct keeper_result result;
 };
 
-void keeper_load(const struct keeper_options *o, struct backup *ret)
+void keeper_load(const struct keeper_options *o, struct backup *ret, struct backup *ret_rival)
 {
         const char *dir;
 
@@ -73,11 +74,7 @@ void keeper_load(const struct keeper_options *o, struct backup *ret)
                         slog_warning("metadata-backup-unreadable",
                                      "cannot read the backup of ZooKeeper's metadata; writing a new one",
                                      SL_STR("dir", dir), SL_ERR(r));
-                if (found.serial > ret->serial) {
-                        backup_done(ret);
-                        *ret = found;
-                        found = (struct backup){0};
-                }
+                backup_collect(ret, ret_rival, &found);
         }
 }
 
@@ -105,9 +102,9 @@ static void reading_done(struct reading *z)
 }
 
 /* Why the broker must not use this ZooKeeper, or NULL. */
-static const char *objection(const struct keeper *k, const struct reading *z)
+static const char *objection(struct keeper *k, const struct reading *z)
 {
-        enum backup_standing standing = backup_judge(&k->last, z->serial, &z->marks);
+        enum backup_standing standing = backup_judge_both(&k->last, &k->rival, z->serial, &z->marks);
 
         /* A topic may exist without its settings or its ACLs yet. */
         if (z->marks.recovering)
@@ -168,7 +165,8 @@ static void keep_displaced(struct keeper *k)
  * recovery needs that to tell which replicas can have the committed records. -ESTALE: check again. */
 static int record_start(struct keeper *k, struct reading *z)
 {
-        bool is_displaced = backup_is_displaced(&k->last, &z->marks);
+        bool is_displaced =
+                backup_is_displaced(&k->last, &z->marks) || backup_is_displaced(&k->rival, &z->marks);
         int64_t written_ms;
         int r = lineage_extend(&z->marks.lineage, k->writer)
                         ?: backup_write_lineage(k->admin, &z->marks.lineage, z->marks.lineage_version);
@@ -187,6 +185,7 @@ static int record_start(struct keeper *k, struct reading *z)
                              "broker last ran; the controller will compare the replicas instead of trusting "
                              "their ISRs");
         k->has_started = true;
+        backup_done(&k->rival);
         k->recovery_id = k->last.recovery_id = z->marks.recovery_id;
         if (!k->last.znodes)
                 return 0;
@@ -466,7 +465,7 @@ static int add_writers(struct keeper *k)
         return r;
 }
 
-int keeper_new(const struct keeper_options *o, struct backup *last, struct keeper **ret)
+int keeper_new(const struct keeper_options *o, struct backup *last, struct backup *rival, struct keeper **ret)
 {
         struct keeper *k = malloc(sizeof(*k));
         struct uuid writer = {0};
@@ -474,8 +473,8 @@ int keeper_new(const struct keeper_options *o, struct backup *last, struct keepe
 
         if (!k)
                 return -ENOMEM;
-        *k = (struct keeper){.o = *o, .last = *last, .running = true};
-        *last = (struct backup){0};
+        *k = (struct keeper){.o = *o, .last = *last, .rival = *rival, .running = true};
+        *last = *rival = (struct backup){0};
         for (size_t i = 0; i < ARRAY_SIZE(k->feeds); i++)
                 k->feeds[i] = (struct feed){.keeper = k, .path = feed_paths[i]};
         r = uuid_random(&writer) ?: add_writers(k);
@@ -524,6 +523,7 @@ struct keeper *keeper_free(struct keeper *k)
                 (void)file_writer_free(k->writers[i]);
         free(k->writers);
         backup_done(&k->last);
+        backup_done(&k->rival);
         free(k);
         return NULL;
 }

@@ -33,10 +33,11 @@ struct keeper_options {
         void *userdata;
 };
 
-/* Reads the directories' backups, and leaves the newest in *@ret, which starts zeroed. Blocks; any thread. */
-void keeper_load(const struct keeper_options *o, struct backup *ret);
-/* Takes the content of @last. */
-int keeper_new(const struct keeper_options *o, struct backup *last, struct keeper **ret) must_check;
+/* Reads the directories' backups with backup_collect(). The results start zeroed. Blocks; any thread. */
+void keeper_load(const struct keeper_options *o, struct backup *ret, struct backup *ret_rival);
+/* Takes the content of @last and @rival. */
+int keeper_new(const struct keeper_options *o, struct backup *last, struct backup *rival, struct keeper **ret)
+        must_check;
 /* Before the ZooKeeper client is freed. No callback follows. Accepts NULL. It @flushes a backup that is due,
  * so pass true only if ZooKeeper has just responded. */
 void keeper_stop(struct keeper *k, bool flushes);

@@ -77,6 +77,21 @@ bool lineage_includes(const struct lineage *l, const struct lineage_step *step)
         return step->number > 0 && json_get_int(l->writers, step->writer, 0) >= step->number;
 }
 
+bool lineage_excludes(const struct lineage *l, const struct lineage_step *step)
+{
+        const char *writer;
+        size_t n_later = 0;
+        json_t *number;
+
+        if (!l->writers || step->number == 0 || lineage_includes(l, step))
+                return false;
+        json_object_foreach(l->writers, writer, number)
+        {
+                n_later += json_integer_value(number) >= step->number;
+        }
+        return n_later < LINEAGE_MAX_WRITERS - 1; /* the content's writer stays at any age */
+}
+
 bool lineage_has_own_step(const struct lineage *l, int32_t broker, const struct lineage *other)
 {
         char prefix[LINEAGE_WRITER_SIZE];

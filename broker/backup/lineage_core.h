@@ -41,6 +41,8 @@ struct lineage lineage_from_json(const json_t *o);
 
 /* Whether @step is known to be an ancestor of @l's head, or that head. */
 bool lineage_includes(const struct lineage *l, const struct lineage_step *step);
+/* Whether @step is known not to be one: @l cannot have forgotten it. */
+bool lineage_excludes(const struct lineage *l, const struct lineage_step *step);
 /* Whether @broker has made a step in @l that @other is not known to include. */
 bool lineage_has_own_step(const struct lineage *l, int32_t broker, const struct lineage *other);
 /* Whether @digest is that of the content which @l has recorded. */

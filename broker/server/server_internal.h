@@ -90,7 +90,7 @@ struct server {
         struct coordinator_topic *coordinator_topics[N_INTERNAL_TOPICS];
         struct zk *zk;
         struct restore_probe *restore_probe;
-        struct backup loaded_backup; /* until the keeper takes it */
+        struct backup loaded_backup, loaded_rival; /* until the keeper takes them */
         struct keeper *keeper;
         int64_t checked_session; /* of its latest check */
         struct topic_configs *topic_configs;

@@ -64,7 +64,7 @@ static int load_logs(void *userdata)
         log_producer_budget()->max_entries = producer_budget_for_memory(c->memory_limit_bytes);
         r = log_manager_open(&o, NULL, &s->logs, &s->work_error);
         if (r == 0)
-                keeper_load(&keeper, &s->loaded_backup);
+                keeper_load(&keeper, &s->loaded_backup, &s->loaded_rival);
         return r < 0 ? say(&s->work_error, r, "cannot open the log directories", c->log_dirs) : 0;
 }
 
@@ -261,7 +261,7 @@ static int start_helpers(struct server *s)
 
         r = server_start_configs(s);
         if (r == 0)
-                r = keeper_new(&keeper, &s->loaded_backup, &s->keeper);
+                r = keeper_new(&keeper, &s->loaded_backup, &s->loaded_rival, &s->keeper);
         if (r == 0)
                 r = security_store_new(s->zk,
                                        &(struct security_options){is_set(s->config->authorizer),

@@ -137,6 +137,7 @@ static void free_modules(struct server *s)
         s->security = security_store_free(s->security);
         s->keeper = keeper_free(s->keeper);
         backup_done(&s->loaded_backup);
+        backup_done(&s->loaded_rival);
         s->controller = controller_free(s->controller);
         for (int i = 0; i < s->n_net_loops; i++)
                 s->net_loops[i] = loop_free(s->net_loops[i]);

@@ -10,6 +10,7 @@ from unittest import mock
 import cluster as c
 from group_link import GroupLink, serving_coordinator
 from harness import PATIENT, Load
+from secure_cluster import reconfigure
 from test_recovery import RecoveryCase
 
 BACKUP = ".stepdown_metadata"
@@ -305,6 +306,70 @@ class Branches(LossCase):
         self.assertEqual(self.retention(), "987654321")
         self.await_backups(lambda znodes: "987654321" in znodes[f"/config/topics/{self.topic}"])
         self.assertIn("123456789", "".join(f.read_text() for f in self.data(3).glob(f"{BACKUP}.[0-9]*")))
+
+
+class MissingDiskCase(LossCase):
+    """A broker that has run since ZooKeeper's backup starts on the restore without the disk that shows it."""
+
+    def log_dirs(self, broker, *dirs):
+        reconfigure(self.cluster[broker], {"log.dirs": ",".join(map(str, dirs))})
+
+    def serial(self, directory):
+        return json.loads((directory / BACKUP).read_text()[9:])["serial"] if (directory / BACKUP).exists() else 0
+
+    def run_until_the_serial_has_caught_up(self, broker, directory, lost):
+        self.log_dirs(broker, directory)
+        while self.serial(directory) <= self.serial(lost):
+            self.start(broker)
+            self.await_a_backup_in(directory)
+            self.cluster[broker].stop()
+
+    def await_a_backup_in(self, directory):
+        c.wait_for("it has a backup", lambda: self.serial(directory))
+
+
+class EmptyDisk(MissingDiskCase):
+    def test_a_start_with_an_empty_disk_does_not_hide_the_restore(self):
+        self.await_backups()
+        self.stop_all()
+        self.back_up_zookeeper()
+        self.start(3, 2, 1)
+        self.configure_topic({"retention.ms": "987654321"})
+        self.await_backups(lambda znodes: "987654321" in znodes[f"/config/topics/{self.topic}"])
+        self.stop_all()
+        self.lose_zookeeper()
+        self.run_until_the_serial_has_caught_up(1, self.dir / "empty", self.data(1))
+        self.log_dirs(1, self.data(1))
+        self.assert_start_fails(1, "ZooKeeper has gone back in time")
+        changes = self.recover("--execute", dirs=[self.data(1)])["changes"]
+        self.assertEqual(changes, {f"/config/topics/{self.topic}": "update"})
+        self.start_stopped()
+        self.assert_complete()
+
+
+class SplitDisks(MissingDiskCase):
+    def test_each_log_directory_belongs_to_its_own_history(self):
+        other = self.dir / "other"
+        self.await_backups()
+        self.shut_down()
+        self.back_up_zookeeper()
+        self.log_dirs(3, other)
+        self.start(3, 2, 1)
+        self.write()
+        self.await_a_backup_in(other)
+        self.stop_all()
+        self.lose_zookeeper()
+        self.run_until_the_serial_has_caught_up(3, self.data(3), other)
+        self.start(3)
+        self.wait_state(leader=3)
+        self.kcat("-P", "-X", "acks=1", text="uncommitted\n" * 200)
+        self.cluster[3].stop()
+        shutil.rmtree(other / f"{self.topic}-0")
+        self.log_dirs(3, self.data(3), other)
+        self.assert_start_fails(3, "ZooKeeper has gone back in time")
+        self.recover("--execute", dirs=[other, *map(self.data, (1, 2, 3))])
+        self.start_stopped()
+        self.assert_complete()
 
 
 class MovedReplicas(LossCase):

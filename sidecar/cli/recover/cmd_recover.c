@@ -37,6 +37,7 @@ struct recovery {
         struct recover_plan plan;
         json_t *changes;   /* path -> "create", "update" or "withdraw" */
         json_t *contested; /* names of partitions */
+        json_t *apart;     /* see struct states */
 };
 
 #define AT(m) offsetof(struct options, m)
@@ -69,6 +70,7 @@ static void recovery_done(struct recovery *r)
         fence_done(&r->fence);
         backup_marks_done(&r->marks);
         backup_done(&r->present);
+        json_decref(r->apart);
         json_decref(r->contested);
         json_decref(r->changes);
 }
@@ -121,9 +123,10 @@ static int judge_backups(struct recovery *r)
                 int64_t serial = 0;
 
                 e = backup_read_serial(r->cluster.zk, all[i].broker, &serial);
-                all[i].standing = r->zookeeper_is_empty ? ZOOKEEPER_BEHIND
-                                                        : backup_judge(&all[i].backup, serial, &r->marks);
-                has_loss |= all[i].standing == ZOOKEEPER_BEHIND || all[i].standing == ZOOKEEPER_INCOMPLETE;
+                all[i].standing = backup_judge_both(&all[i].backup, &all[i].rival, serial, &r->marks);
+                if (r->zookeeper_is_empty)
+                        all[i].standing = ZOOKEEPER_BEHIND;
+                has_loss |= backup_proves_loss(all[i].standing);
         }
         return e ?: has_loss;
 }
@@ -160,15 +163,44 @@ static int plan_requests(struct recovery *r)
         return e;
 }
 
+/* The broker has run once with the replica's log directory, and once without it on another branch. */
+static bool is_apart(const struct recovery *r, const struct found_replica *f)
+{
+        const struct broker_backup *b = disks_find_backup(&r->disks, f->broker);
+
+        return b && lineage_excludes(&b->backup.lineage, &f->last_step);
+}
+
+static int find_apart(struct recovery *r)
+{
+        const struct found_replica *all = (void *)r->disks.replicas.data;
+
+        (void)json_object_clear(r->apart);
+        for (const struct found_replica *f = all; f < all + r->disks.replicas.len / sizeof(*f); f++) {
+                char path[ZNODE_PATH_SIZE];
+
+                if (!is_apart(r, f))
+                        continue;
+                znode_path_state(f->log.topic, f->log.partition, path);
+                if ((!json_object_get(r->apart, path) &&
+                     json_object_set_new(r->apart, path, json_array()) < 0) ||
+                    json_array_append_new(json_object_get(r->apart, path), json_integer(f->broker)) < 0)
+                        return -ENOMEM;
+        }
+        return 0;
+}
+
 /* The chosen history has only moved the replica away, and the other one may have committed records to it. */
 static bool may_hold_records(const struct recovery *r, const struct found_replica *f, const json_t *znodes)
 {
+        const bool is_rejected =
+                source_rejects(&r->source, f->broker) || (r->sources.choice != NO_CHOICE && is_apart(r, f));
         cleanup_with(znode_topic_done) struct znode_topic t = {0};
         char path[ZNODE_PATH_SIZE];
         const char *text;
         int e;
 
-        if (!source_rejects(&r->source, f->broker) || uuid_is_zero(&f->log.topic_id))
+        if (!is_rejected || uuid_is_zero(&f->log.topic_id))
                 return false;
         znode_path_topic(f->log.topic, path);
         text = json_get_text(znodes, path);
@@ -197,8 +229,12 @@ static void mark_leftovers(struct recovery *r, const struct backup *source)
 
 static struct states states_of(const struct recovery *r)
 {
-        return (struct states){r->cluster.zk, &r->source, r->plan.znodes, r->disks.highest.controller_epoch,
-                               r->disks.highest.leader_epoch};
+        return (struct states){r->cluster.zk,
+                               &r->source,
+                               r->plan.znodes,
+                               r->disks.highest.controller_epoch,
+                               r->disks.highest.leader_epoch,
+                               r->apart};
 }
 
 static int plan_content(struct recovery *r)
@@ -245,7 +281,7 @@ static int make_plan(struct recovery *r)
         e = e ?: source_choose(&r->sources, &r->source);
         if (e < 0 || r->source.diverged)
                 return e ?: -EDOM;
-        e = plan_content(r);
+        e = plan_content(r) ?: find_apart(r);
         states = states_of(r);
         e = e ?: states_find_contested(&states, r->contested);
         return e == 0 && json_array_size(r->contested) > 0 ? -EDOM : e;
@@ -417,7 +453,8 @@ static int recover(struct recovery *r, const struct options *o)
 
 static int run(const struct cli_verb *self, int argc, char **argv)
 {
-        cleanup_with(recovery_done) struct recovery r = {.changes = json_object(), .contested = json_array()};
+        cleanup_with(recovery_done) struct recovery r = {
+                .changes = json_object(), .contested = json_array(), .apart = json_object()};
         struct options o = {.where = CLUSTER_DEFAULTS, .from_broker = NO_CHOICE};
         int n, status;
 

@@ -10,14 +10,17 @@
 struct scan {
         struct disks *disks;
         int32_t broker;
+        struct lineage_step last_step;
 };
 
 void disks_done(struct disks *d)
 {
         struct broker_backup *all = (void *)d->backups.data;
 
-        for (size_t i = 0; i < d->backups.len / sizeof(*all); i++)
+        for (size_t i = 0; i < d->backups.len / sizeof(*all); i++) {
                 backup_done(&all[i].backup);
+                backup_done(&all[i].rival);
+        }
         buf_done(&d->brokers);
         buf_done(&d->replicas);
         buf_done(&d->backups);
@@ -36,7 +39,7 @@ struct broker_backup *disks_find_backup(const struct disks *d, int32_t broker)
 static int on_log(const struct surveyed_log *log, void *userdata)
 {
         const struct scan *s = userdata;
-        const struct found_replica found = {.broker = s->broker, .log = *log};
+        const struct found_replica found = {.broker = s->broker, .log = *log, .last_step = s->last_step};
 
         /* The checkpoint has no checksum, and a damaged one must not use up the epochs. */
         if (log->leader_epoch < ZNODE_MAX_EPOCH / 2)
@@ -44,7 +47,7 @@ static int on_log(const struct surveyed_log *log, void *userdata)
         return buf_append(&s->disks->replicas, &found, sizeof(found));
 }
 
-/* Takes the content of @b, unless another directory of that broker has a later backup. */
+/* May take the content of @b. */
 static int add_backup(struct disks *d, int32_t broker, struct backup *b)
 {
         struct broker_backup *known = disks_find_backup(d, broker);
@@ -55,18 +58,15 @@ static int add_backup(struct disks *d, int32_t broker, struct backup *b)
         if (!known && buf_append(&d->backups, &(struct broker_backup){.broker = broker}, sizeof(*known)) < 0)
                 return -ENOMEM;
         known = disks_find_backup(d, broker);
-        if (known->backup.znodes && known->backup.serial >= b->serial)
-                return 0;
-        backup_done(&known->backup);
-        known->backup = *b;
-        *b = (struct backup){0};
+        backup_collect(&known->backup, &known->rival, b);
         return 0;
 }
 
 int disks_add(struct disks *d, const char *dir, struct reason *why)
 {
-        struct scan scan = {d, meta_properties_broker_id(dir)};
         cleanup_with(backup_done) struct backup b = {0};
+        const int loaded = backup_load(dir, &b);
+        struct scan scan = {d, meta_properties_broker_id(dir), b.lineage.head};
         char cluster_id[sizeof(d->cluster_id)];
         int r = log_survey(dir, on_log, &scan);
 
@@ -85,7 +85,7 @@ int disks_add(struct disks *d, const char *dir, struct reason *why)
                                   "of one cluster",
                                   dir, cluster_id, d->cluster_id);
         memcpy(d->cluster_id, cluster_id, sizeof(cluster_id));
-        r = backup_load(dir, &b);
+        r = loaded;
         if (buf_append(&d->brokers, &scan.broker, sizeof(scan.broker)) < 0)
                 return reason_set(why, "out of memory");
         if (r == -ENOENT || r == -EBADMSG) {

@@ -11,7 +11,8 @@
 struct found_replica {
         int32_t broker;
         struct surveyed_log log;
-        bool is_leftover; /* see backup/leftover_core.h */
+        bool is_leftover;              /* see backup/leftover_core.h */
+        struct lineage_step last_step; /* in the backup of its log directory */
 };
 
 struct recover_input {

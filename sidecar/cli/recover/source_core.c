@@ -16,7 +16,7 @@ static const struct broker_backup *find(const struct source_input *in, int32_t b
 /* The other backups are ZooKeeper's own past, whatever their dates. */
 static bool is_candidate(const struct broker_backup *b)
 {
-        return b->standing == ZOOKEEPER_BEHIND || b->standing == ZOOKEEPER_INCOMPLETE;
+        return backup_proves_loss(b->standing);
 }
 
 /* Neither broker knows of the other's last step: they have run on different restores. */
@@ -124,6 +124,16 @@ bool source_rejects(const struct source *s, int32_t broker)
         return s->in->choice != NO_CHOICE && side != SIDE_UNKNOWN && side != side_of(s, s->in->choice);
 }
 
+static enum side side_of_replica(const struct source *s, const struct source_partition *p, int32_t broker)
+{
+        const enum side side = side_of(s, broker);
+
+        for (size_t i = 0; side == SIDE_LOST && i < json_array_size(p->apart); i++)
+                if (json_integer_value(json_array_get(p->apart, i)) == broker)
+                        return SIDE_BRANCH;
+        return side;
+}
+
 static bool is_eligible(const struct znode_state *old, int32_t broker)
 {
         for (size_t i = 0; i < old->eligibility.n; i++)
@@ -142,26 +152,28 @@ static bool was_in_sync(const struct znode_state *old, int32_t broker)
         return old->leader >= 0 && ids_contain(old->isr, (int64_t)old->n_isr, broker);
 }
 
-static bool any_lost_broker(const struct source *s, const struct znode_state *old,
+static bool any_lost_broker(const struct source *s, const struct source_partition *p,
                             bool (*condition)(const struct znode_state *old, int32_t broker))
 {
         for (const struct broker_backup *b = s->in->backups; b < s->in->backups + s->in->n_backups; b++)
-                if (condition(old, b->broker) && side_of(s, b->broker) == SIDE_LOST)
+                if (condition(p->old, b->broker) && side_of_replica(s, p, b->broker) == SIDE_LOST)
                         return true;
         return false;
 }
 
-static bool has_side(const struct source *s, const struct znode_assignment *a, enum side side)
+static bool has_side(const struct source *s, const struct source_partition *p,
+                     const struct znode_assignment *a, enum side side)
 {
         for (size_t i = 0; a && i < a->n_replicas; i++)
-                if (side_of(s, a->replicas[i]) == side)
+                if (side_of_replica(s, p, a->replicas[i]) == side)
                         return true;
         return false;
 }
 
 static bool involves_side(const struct source *s, const struct source_partition *p, enum side side)
 {
-        return has_side(s, p->planned, side) || has_side(s, p->lost, side) || has_side(s, p->present, side);
+        return has_side(s, p, p->planned, side) || has_side(s, p, p->lost, side) ||
+               has_side(s, p, p->present, side);
 }
 
 /* The branch has reassigned the partition without the records of the lost history. The replica that the plan
@@ -169,7 +181,7 @@ static bool involves_side(const struct source *s, const struct source_partition 
 static bool drops_lost_replica(const struct source *s, const struct source_partition *p)
 {
         for (size_t i = 0; p->lost && i < p->lost->n_replicas; i++)
-                if (side_of(s, p->lost->replicas[i]) != SIDE_BRANCH &&
+                if (side_of_replica(s, p, p->lost->replicas[i]) != SIDE_BRANCH &&
                     !ids_contain(p->planned->replicas, (int64_t)p->planned->n_replicas, p->lost->replicas[i]))
                         return true;
         return false;
@@ -179,22 +191,20 @@ enum selection { SELECT_ALL, SELECT_LOST, SELECT_LOST_AND_ELIGIBLE, SELECT_BRANC
 
 static enum selection select_side(const struct source *s, const struct source_partition *p)
 {
-        const struct znode_state *old = p->old;
-
         /* Within one history, the controller's comparison of epochs holds. A broker whose side is unknown may
          * belong to the lost one, unless only the branch has the partition. */
         if (!involves_side(s, p, SIDE_BRANCH) ||
-            !(involves_side(s, p, SIDE_LOST) || has_side(s, p->lost, SIDE_UNKNOWN)))
+            !(involves_side(s, p, SIDE_LOST) || has_side(s, p, p->lost, SIDE_UNKNOWN)))
                 return SELECT_ALL;
         if (s->in->choice == NO_CHOICE && drops_lost_replica(s, p))
                 return SELECT_CONTESTED;
         /* Nothing is committed without an eligible replica. If the branch still counts on one that has never
          * run there, it has committed nothing, and that replica has the records of the common past. */
-        if (!old || any_lost_broker(s, old, was_in_sync))
+        if (!p->old || any_lost_broker(s, p, was_in_sync))
                 return SELECT_LOST;
         /* The partition has been waiting since an earlier recovery, so any of those may be the complete one.
          */
-        if (any_lost_broker(s, old, is_eligible))
+        if (any_lost_broker(s, p, is_eligible))
                 return SELECT_LOST_AND_ELIGIBLE;
         if (s->in->choice == NO_CHOICE)
                 return SELECT_CONTESTED;
@@ -218,7 +228,7 @@ static void fill_isr(const struct source *s, const struct source_partition *p, e
 
         ret->n_isr = 0;
         for (size_t i = 0; i < MIN(a->n_replicas, (size_t)ZNODE_MAX_REPLICAS); i++)
-                if (is_selected(selection, side_of(s, a->replicas[i]),
+                if (is_selected(selection, side_of_replica(s, p, a->replicas[i]),
                                 p->old && is_eligible(p->old, a->replicas[i])))
                         ret->isr[ret->n_isr++] = a->replicas[i];
 }

@@ -13,10 +13,11 @@
 
 #define NO_CHOICE (-1)
 
-struct broker_backup { /* the newest of one broker's directories */
+struct broker_backup { /* of one broker's directories; see backup_judge_both() */
         int32_t broker;
         struct backup backup;
         enum backup_standing standing;
+        struct backup rival;
 };
 
 struct source_input {
@@ -49,6 +50,9 @@ struct source_partition {
         const struct znode_assignment *planned;
         const struct znode_assignment *lost, *present; /* in the lost history and in ZooKeeper, or NULL */
         const struct znode_state *old;                 /* in ZooKeeper, or NULL */
+        /* An array of broker IDs, or NULL. Their replicas are in a log directory that has run on
+         * another branch than the broker's backup. */
+        const json_t *apart;
 };
 
 /* Fills in the ISR of *@ret with the planned replicas that the controller must compare. Returns false if both

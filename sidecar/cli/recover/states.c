@@ -77,7 +77,8 @@ static int plan_state(const struct states *s, const struct topic *t, const char 
         int r = zk_admin_get(s->zk, path, &arena, &v);
         bool has_old = r == 0 && znode_state_decode(v.data, v.len, &old) == 0;
         const struct source_partition p = {a, find_partition(&t->lost, a->partition),
-                                           find_partition(&t->present, a->partition), has_old ? &old : NULL};
+                                           find_partition(&t->present, a->partition), has_old ? &old : NULL,
+                                           json_object_get(s->apart, path)};
 
         if (r < 0 && r != -ENOENT)
                 return r;

@@ -11,6 +11,7 @@ struct states {
         const struct source *source;
         json_t *znodes;                         /* the plan's */
         int32_t controller_epoch, leader_epoch; /* the highest that any backup or log has */
+        const json_t *apart;                    /* path of a state -> `apart` of struct source_partition */
 };
 
 /* Appends to @names the partitions for which source_select_replicas() needs the operator's choice. */

@@ -93,7 +93,7 @@ static int compared(const struct znode_state *old)
 {
         const struct znode_assignment *a = ASSIGNMENT(3, 1, 2, 4);
 
-        return selected(&(struct source_partition){a, a, a, old});
+        return selected(&(struct source_partition){a, a, a, old, NULL});
 }
 
 static void the_descendant_wins_whatever_the_dates(void **state)
@@ -197,12 +197,13 @@ static void a_reassignment_hides_neither_history(void **state)
         (void)state;
         broker_3_starts_on_the_restore();
         assert_int_equal(choose(), 1);
-        assert_int_equal(selected(&(struct source_partition){lost, lost, branch, &old}), 0);
-        assert_int_equal(selected(&(struct source_partition){branch, both, branch, &old}), 0);
-        assert_int_equal(selected(&(struct source_partition){branch, NULL, branch, &old}), 3);
+        assert_int_equal(selected(&(struct source_partition){lost, lost, branch, &old, NULL}), 0);
+        assert_int_equal(selected(&(struct source_partition){branch, both, branch, &old, NULL}), 0);
+        assert_int_equal(selected(&(struct source_partition){branch, NULL, branch, &old, NULL}), 3);
         old.eligibility = (struct znode_eligibility){.n = 1, .replicas = {{2, 9}}};
-        assert_int_equal(selected(&(struct source_partition){lost, lost, both, &old}), 12);
-        assert_int_equal(selected(&(struct source_partition){both, ASSIGNMENT(1, 2, 3), both, &old}), 0);
+        assert_int_equal(selected(&(struct source_partition){lost, lost, both, &old, NULL}), 12);
+        assert_int_equal(selected(&(struct source_partition){both, ASSIGNMENT(1, 2, 3), both, &old, NULL}),
+                         0);
 }
 
 static void a_broker_that_was_left_out_hides_neither_history(void **state)
@@ -216,8 +217,8 @@ static void a_broker_that_was_left_out_hides_neither_history(void **state)
         in.n_backups = 2;
         assert_int_equal(choose(), 1);
         assert_int_equal(compared(&old), 124);
-        assert_int_equal(selected(&(struct source_partition){a, a, a, &(struct znode_state){.leader = 3}}),
-                         0);
+        assert_int_equal(
+                selected(&(struct source_partition){a, a, a, &(struct znode_state){.leader = 3}, NULL}), 0);
 }
 
 static void a_recovery_covers_only_the_backups_that_it_includes(void **state)
@@ -242,6 +243,27 @@ static void a_recovery_covers_only_the_backups_that_it_includes(void **state)
         assert_true(backup_is_displaced(b, &marks));
 }
 
+static void a_serial_number_that_has_caught_up_hides_no_loss(void **state)
+{
+        cleanup_with(backup_marks_done) struct backup_marks marks = {0};
+        cleanup_with(backup_done) struct backup newest = {0}, rival = {0};
+        struct backup *lost = &brokers[0].backup, *branch = &brokers[2].backup;
+
+        (void)state;
+        start(lost, "1:lost");
+        lost->serial = 5;
+        broker_3_starts_on_the_restore();
+        branch->serial = 6;
+        lineage_assign(&marks.lineage, &zookeeper.lineage);
+        backup_collect(&newest, &rival, lost);
+        backup_collect(&newest, &rival, branch);
+        assert_int_equal(backup_judge(&newest, 6, &marks), ZOOKEEPER_CURRENT);
+        assert_int_equal(backup_judge_both(&newest, &rival, 6, &marks), ZOOKEEPER_BEHIND);
+        assert_int_equal(newest.serial, 5);
+        assert_int_equal(lineage_merge(&marks.lineage, &newest.lineage), 0);
+        assert_int_equal(backup_judge_both(&newest, &rival, 6, &marks), ZOOKEEPER_CURRENT);
+}
+
 static void a_lineage_forgets_old_starts_but_not_its_content(void **state)
 {
         struct lineage_step first;
@@ -256,6 +278,7 @@ static void a_lineage_forgets_old_starts_but_not_its_content(void **state)
         }
         assert_int_equal(json_object_size(zookeeper.lineage.writers), LINEAGE_MAX_WRITERS);
         assert_false(lineage_includes(&zookeeper.lineage, &first));
+        assert_false(lineage_excludes(&zookeeper.lineage, &first));
         assert_true(lineage_includes(&zookeeper.lineage, &brokers[0].backup.lineage.change));
 }
 
@@ -294,6 +317,7 @@ int main(void)
                 TEST(a_reassignment_hides_neither_history),
                 TEST(a_broker_that_was_left_out_hides_neither_history),
                 TEST(a_recovery_covers_only_the_backups_that_it_includes),
+                TEST(a_serial_number_that_has_caught_up_hides_no_loss),
                 TEST(a_lineage_forgets_old_starts_but_not_its_content),
                 TEST(a_directory_is_a_leftover_only_if_it_was_once_assigned),
         };
