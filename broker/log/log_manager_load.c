@@ -99,8 +99,11 @@ static int add_found(struct log_manager *m, struct managed_dir *d, const char *t
                 return -ENOMEM;
         other = map_get_str(m->logs, l->name);
         if (other)
-                return manager_error(ret_error, -EEXIST, "%s is in %s and in %s: keep one of them", l->name,
-                                     other->dir->path, d->path);
+                return manager_error(
+                        ret_error, -EEXIST,
+                        "%s is in %s and in %s: keep one of them. If the topic was created again, keep the "
+                        "one whose partition.metadata has the ID that stepdown topics describe shows",
+                        l->name, other->dir->path, d->path);
         r = map_put_str(m->logs, l->name, l);
         if (r < 0)
                 return r;
