@@ -377,10 +377,12 @@ class MovedReplicas(LossCase):
         self.new_topic((3, 2), min_isr=1)
         self.await_backups()
         self.cluster[3].stop()
-        (self.dir / "plan.json").write_text(json.dumps({"partitions": [{"topic": self.topic, "partition": 0, "replicas": [1]}]}))
+        plan = [{"topic": self.topic, "partition": 0, "replicas": [1]}]
+        (self.dir / "plan.json").write_text(json.dumps({"partitions": plan}))
         self.cli("reassign", "--reassignment-json-file", self.dir / "plan.json", "--execute")
         self.wait_state(replicas=[1])
-        self.await_backups(lambda znodes: json.loads(znodes[f"/brokers/topics/{self.topic}"])["partitions"] == {"0": [1]})
+        path = f"/brokers/topics/{self.topic}"
+        self.await_backups(lambda znodes: json.loads(znodes[path])["partitions"] == {"0": [1]})
         self.write()
         self.stop_all()
         self.lose_zookeeper()

@@ -218,7 +218,8 @@ class OneBroker(TransactionCase):
 
 class Aborts(TransactionCase):
     brokers = 1
-    config = {**TransactionCase.config, "offsets.topic.num.partitions": 1, "log.flush.offset.checkpoint.interval.ms": 100}
+    config = {**TransactionCase.config, "offsets.topic.num.partitions": 1,
+              "log.flush.offset.checkpoint.interval.ms": 100}
 
     def test_abort_markers_are_synced(self):
         def synced():
@@ -227,8 +228,8 @@ class Aborts(TransactionCase):
             return {topic, OFFSETS_TOPIC} <= {name for name, _, offset in rows if int(offset) >= 2}
 
         topic, producer = self.new_topic(), self.producer()
-        self.assertEqual([producer.send(topic, b"aborted"), producer.add_group("g"), producer.commit_offset("g", topic, 1),
-                          producer.end(False)], [0] * 4)
+        self.assertEqual([producer.send(topic, b"aborted"), producer.add_group("g"),
+                          producer.commit_offset("g", topic, 1), producer.end(False)], [0] * 4)
         c.wait_for("both partitions are on disk up to the marker", synced)
 
 
@@ -287,7 +288,8 @@ class UncleanElection(TransactionCase):
         first, second = (b for b in self.cluster.brokers if b is not coordinator)
         with Link(self.cluster.controller(), 60) as link:
             settings = [("unclean.leader.election.enable", "true")]
-            self.assertEqual(link.create([(topic, -1, -1, [(0, [first.id, second.id])], settings)], timeout_ms=60000)[0][1], 0)
+            placement = [(0, [first.id, second.id])]
+            self.assertEqual(link.create([(topic, -1, -1, placement, settings)], timeout_ms=60000)[0][1], 0)
         self.assertEqual(producer.send(topic, b"aborted"), 0)
         second.stop()
         self.assertEqual([producer.end(False), producer.add(topic)], [0, 0])

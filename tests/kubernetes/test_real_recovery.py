@@ -46,7 +46,8 @@ class Recovery(HelmCase):
 
     def backups_have(self, topic):
         files = list((self.dir / "volumes" / NAMESPACE).glob("*/data/.stepdown_metadata"))
-        return len(files) == 3 and all(f"/brokers/topics/{topic}" in json.loads(f.read_text()[9:])["znodes"] for f in files)
+        return len(files) == 3 and all(f"/brokers/topics/{topic}" in json.loads(f.read_text()[9:])["znodes"]
+                                       for f in files)
 
     def test_two_recoveries_in_the_same_pods_lose_nothing(self):
         (manual,) = commands("Recover on Kubernetes")
@@ -55,7 +56,8 @@ class Recovery(HelmCase):
         self.plane.kubectl("config", "set-context", "--current", "--namespace", NAMESPACE)
         self.helm("install", NAMESPACE, {"zookeeper": {"connect": "zookeeper:2181/kafka"}})
         self.wait_ready(NAMESPACE, 3)
-        self.plane.kubectl("debug", "stepdown-0", "-c", "earlier", "--image", IMAGE, "--profile", "restricted", "--", "sleep", 0)
+        self.plane.kubectl("debug", "stepdown-0", "-c", "earlier", "--image", IMAGE, "--profile", "restricted",
+                           "--", "sleep", 0)
         with self.load(NAMESPACE) as load:
             for topic in ("first", "second"):
                 self.in_broker(NAMESPACE, "stepdown", "topics", "create", "--topic", topic, "--partitions", 1)
@@ -65,7 +67,8 @@ class Recovery(HelmCase):
                 self.lose_zookeeper()
                 self.assertIn(f"/brokers/topics/{topic}", self.shell(f'{manual}{preview[:-1]} --execute"'))
                 c.wait_for("the brokers have restarted",
-                           lambda before=before: all(a > b for a, b in zip(self.restarts(), before)), 400, 1)
+                           lambda before=before: all(a > b for a, b in zip(self.restarts(), before, strict=False)),
+                           400, 1)
                 self.wait_ready(NAMESPACE, 3)
                 self.assertIn(topic, self.in_broker(NAMESPACE, "stepdown", "topics", "list"))
             load.wait_acked(200)
