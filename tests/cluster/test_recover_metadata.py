@@ -396,7 +396,7 @@ class MovedReplicas(LossCase):
         self.assertIn("diverged", self.recover("--execute", status=1)["message"])
         self.recover("--execute", "--from-broker", "1")
         c.wait_for("broker 3 has exited", lambda: not self.cluster[3].running())
-        self.start_stopped()
+        self.start(1, 2, 3)
         self.wait_state(replicas=[1, 3], leader=1)
         self.assert_complete()
         c.wait_for("broker 3 keeps its records", lambda: "truncation-refused" in self.cluster[3].log)
