@@ -11,16 +11,16 @@ struct kpool;
 
 struct kpool_call {
         const struct wire_api *api;
+        const void *body;
+        const struct wire_sink *sink; /* for a response that is too large to keep; may be NULL */
+        void *response;               /* receives the decoded response */
         const char *host;
         uint16_t port;
         int16_t min_version, max_version;
         bool skips_negotiation; /* send max_version, for an API that the broker does not advertise */
-        const void *body;
-        const struct wire_sink *sink; /* for a response that is too large to keep; may be NULL */
-        void *response;               /* receives the decoded response */
-        int result;      /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
-        int16_t version; /* that was sent */
-        bool local;      /* the broker runs on this host */
+        bool local;             /* the broker runs on this host */
+        int result;             /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
+        int16_t version;        /* that was sent */
         bool hangs;  /* it has timed out although the connection was accepted, which rules out a firewall */
         bool denied; /* the broker has responded, but rejects this client's credentials */
 };

@@ -53,8 +53,8 @@ const char *outage_text(enum outage outage)
         static const char *const texts[N_OUTAGES] = {
                 [OUTAGE_NODE_SILENT] = "Kafka has no active controller, and this broker does not respond",
                 [OUTAGE_NO_BROKER] = "Kafka has no active controller, and this pod runs no online broker",
-                [OUTAGE_AWAITS_DRAIN] = "Kafka has no active controller, and a pod cannot be scheduled, "
-                                        "which may last until this drain has ended",
+                [OUTAGE_AWAITS_DRAIN] = ("Kafka has no active controller, and a pod cannot be scheduled, "
+                                         "which may last until this drain has ended"),
                 [OUTAGE_BROKERS_HANG] = "the brokers accept connections, but none responds",
                 [OUTAGE_HALF_ARE_DOWN] =
                         "no broker is reachable, and at least half of the pods are not ready",
