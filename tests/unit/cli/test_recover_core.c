@@ -23,7 +23,7 @@ static json_t *deleting;
 
 static void on_disk(int32_t broker, int32_t partition, uint8_t id)
 {
-        replicas[n_replicas++] = (struct found_replica){broker, {"t", partition, {{id}}, 0}, false};
+        replicas[n_replicas++] = (struct found_replica){.broker = broker, .log = {"t", partition, {{id}}, 0}};
 }
 
 static json_t *with_topic(const char *assignment)
