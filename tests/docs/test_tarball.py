@@ -1,6 +1,5 @@
 """The manual's tar command, with the real packing script, on a scratch /usr whose directories are links."""
 
-import os
 import re
 import subprocess
 import tempfile
@@ -21,7 +20,7 @@ class Tarball(unittest.TestCase):
             (self.dir / "tree/usr" / name).touch()
         self.sh(f"chmod -R go=rX tree; '{ROOT}/units/portable/archive' tree stepdown-1.tar.gz")
         manual = (ROOT / "docs/operating/install.md").read_text()
-        self.command = "tar -C usr " + re.search(r"(?m)^# tar -C /usr (.*)$", manual)[1]
+        self.command = re.search(r"(?m)^# (.*tar -C /usr .*)$", manual)[1].replace("/usr", "usr")
 
     def sh(self, script):
         subprocess.run(["sh", "-ec", script], cwd=self.dir, check=True, timeout=60)
@@ -43,8 +42,8 @@ class Tarball(unittest.TestCase):
 
     def test_roots_strict_umask_does_not_hide_the_hook(self):
         self.usr.mkdir()
-        self.sh(f"umask 077; {self.command}" + " --preserve-permissions" * (os.geteuid() != 0))
-        for name in "libexec", "libexec/stepdown", "lib/stepdown", "lib/stepdown/lib":
+        self.sh(f"umask 077; {self.command}")
+        for name in "libexec", "libexec/stepdown", "lib/stepdown", "lib/stepdown/lib", "share/man/man1":
             self.assertEqual((self.usr / name).stat().st_mode & 0o005, 0o005, name)
 
 
