@@ -295,7 +295,7 @@ groups:
         annotations:
           summary: "The drain slot of {{ $labels.job }} cannot be read"
           description: Stops wait, or go ahead without it. Run `stepdown doctor`.
-          runbook: docs/operating/kafka.md#the-topic-__stepdown
+          runbook: docs/reference/kafka-sidecar.md#the-topic-__stepdown
 
   - name: stepdown-brokers
     rules:

@@ -63,6 +63,10 @@ class References(unittest.TestCase):
         first_cells = re.findall(r"(?m)^\| (`[a-z_]+`(?:, `[a-z_]+`)*)[: ]", page)
         self.assertEqual(set(re.findall(r"\w+", " ".join(first_cells))), set(table))
 
+    def test_the_pages_for_a_first_maintenance_stay_short(self):
+        for name in "kafka.md", "kubernetes-gate.md":
+            self.assertLessEqual(len(pages()[f"docs/operating/{name}"].split()), 1200, name)
+
     def test_the_page_on_waiting_stays_short(self):
         self.assertLessEqual(len(pages()["docs/operating/waiting.md"].split()), 1000)
 

@@ -1,4 +1,5 @@
-# Adds the sidecar to an existing Apache Kafka StatefulSet; see docs/operating/kafka.md. Needs Kubernetes 1.29.
+# Adds the sidecar to an existing Apache Kafka StatefulSet; see docs/operating/kafka-statefulset.md.
+# Needs Kubernetes 1.29.
 # Label the StatefulSet and its headless Service with stepdown/kafka=true.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component

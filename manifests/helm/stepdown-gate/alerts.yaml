@@ -16,7 +16,7 @@ groups:
         annotations:
           summary: "{{ $labels.kafka_pod }} may stop now, but its controller has not retried the deletion"
           description: If the stop is still wanted, run `kubectl delete pod {{ $labels.kafka_pod }}`. The gate checks that too.
-          runbook: docs/operating/kubernetes-gate.md#who-retries
+          runbook: docs/reference/gate.md#who-retries
 
       - alert: StepdownGateDown
         expr: absent(up{job="kafka/stepdown-gate"} == 1)
