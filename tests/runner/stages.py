@@ -317,7 +317,9 @@ def kubernetes_stages():
                                             in_memory=False)}
     one_drain, other_drains = one_job_per_class(real.pop("test_real_drain"), ["OneDrain"])
     gates = one_job_per_class(real.pop("test_real_gate"), ["BitnamiPods"])
-    sample, *tables = one_job_per_class(real.pop("test_real_comparison"), ["Sample", "Table"])
+    # The whole table would not fit in one shard.
+    sample, *tables = one_job_per_class(real.pop("test_real_comparison"), [
+        "Sample", "RealKafka", "Table.test_drain", "Table.test_rolling_update", "Table.test_taint"])
     return [
         Stage("kubernetes-chart", "the Helm charts' output", Phase.COMPUTE, DEFAULT,
               python("kubernetes", CHARTS, env=env), ("build-gcc", "fetch-kubernetes", "fetch-schemas")),
