@@ -112,7 +112,7 @@ COVERAGE = {
     "units/portable/* units/debian/stepdown.prerm": ["portable"],
     ".github/*": ["workflow"],
     "manifests/*": ["kubernetes"],
-    "manifests/helm/stepdown-gate/* sidecar/kube/*": ["kubernetes-drain"],
+    "manifests/helm/stepdown-gate/* sidecar/kube/*": ["kubernetes-drain", "kubernetes-compare"],
     "manifests/helm/* docs/monitoring/*": ["kubernetes-chart"],
     "*.md docs/*": ["docs", "model/test_model"],
     "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),

@@ -323,8 +323,10 @@ def kubernetes_stages():
     return [
         Stage("kubernetes-chart", "the Helm charts' output", Phase.COMPUTE, DEFAULT,
               python("kubernetes", CHARTS, env=env), ("build-gcc", "fetch-kubernetes", "fetch-schemas")),
-        Stage("kubernetes-drain", "drains with real Kubernetes", Phase.ALONE, DEFAULT, [one_drain, sample],
+        Stage("kubernetes-drain", "drains with real Kubernetes", Phase.ALONE, DEFAULT, [one_drain],
               ("build-gcc", "fetch-kubernetes", "fetch-kafka-4")),
+        Stage("kubernetes-compare", "drains with and without the gate", Phase.ALONE, CI, [sample],
+              ("build-gcc", "fetch-kubernetes")),
         Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, ALL_ONLY,
               [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates, *tables)],
               ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4"), may_skip=False),
