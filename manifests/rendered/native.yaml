@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: 4cb5977debf3eeb5
+# sources: 0cb32f127722ec72
 ---
 apiVersion: v1
 automountServiceAccountToken: false
