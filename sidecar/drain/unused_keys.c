@@ -41,6 +41,7 @@ static const struct scope {
         {"gate.namespace", sidecar_is_gate, GATE_ONLY},
         {"gate.id.*", sidecar_is_gate, GATE_ONLY},
         {"gate.mode", sidecar_is_gate, GATE_ONLY},
+        {"gate.deletions", sidecar_is_gate, GATE_ONLY},
         {"gate.failure.policy", sidecar_is_gate, GATE_ONLY},
         {"gate.token.file", sidecar_is_gate, GATE_ONLY},
         {"gate.probe.pod", sidecar_is_gate, GATE_ONLY},
