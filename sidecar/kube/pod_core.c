@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/timestamp.h"
 #include "base/json_get.h"
 #include "base/parse.h"
 
@@ -49,21 +50,11 @@ static const char *owner_of(const json_t *meta)
         return "";
 }
 
-/* The API server writes it in UTC. */
 static int64_t creation_ms(const json_t *meta)
 {
-        int year, month, day, hour, minute, second, days;
+        int64_t ms;
 
-        if (sscanf(json_get_text(meta, "creationTimestamp"), "%4d-%2d-%2dT%2d:%2d:%2d", &year, &month, &day,
-                   &hour, &minute, &second) != 6)
-                return 0;
-        /* A year that begins in March ends with its leap day. */
-        if (month < 3) {
-                year--;
-                month += 12;
-        }
-        days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month - 457) / 5 + day - 719469;
-        return ((((int64_t)days * 24 + hour) * 60 + minute) * 60 + second) * 1000;
+        return parse_timestamp(json_get_text(meta, "creationTimestamp"), &ms) < 0 ? 0 : ms;
 }
 
 /* Kubernetes keeps retrying after these, although they rarely pass without a change. */

@@ -3,29 +3,13 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/timestamp.h"
 #include "base/process.h"
 
 #define GROUP          "client.authentication.k8s.io"
 #define OUTPUT_BYTES   (1 << 20)
 #define UNATTENDED_MS  60000
 #define INTERACTIVE_MS 300000
-
-/* RFC 3339. */
-static int parse_timestamp(const char *text, int64_t *ret_ms)
-{
-        struct tm tm = {0};
-        const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
-        int64_t offset_s;
-
-        if (rest && *rest == '.')
-                rest += 1 + strspn(rest + 1, "0123456789");
-        rest = rest ? strptime(rest, "%z", &tm) : NULL;
-        if (!rest || *rest)
-                return -EINVAL;
-        offset_s = tm.tm_gmtoff; /* timegm() resets it */
-        *ret_ms = (timegm(&tm) - offset_s) * 1000;
-        return 0;
-}
 
 int kube_exec_parse(const void *text, size_t len, const char *api_version, struct kube_credential *ret,
                     struct reason *why)
