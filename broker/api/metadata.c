@@ -9,6 +9,7 @@
 #include "api/session.h"
 #include "base/clock.h"
 #include "replica/metadata_cache.h"
+#include "replica/replica_manager.h"
 #include "wire/create_topics.h"
 #include "wire/describe_cluster.h"
 #include "wire/internal_topics.h"
@@ -70,6 +71,22 @@ static void tell_strays(struct api_request *r, struct metadata_response_topic *t
                                 "a client keeps using a stale partition leader; prompting a metadata refresh",
                                 SL_STR("peer", r->net->peer), SL_STR("topic", t->name.data),
                                 SL_INT("partition", p->partition_index), SL_INT("suppressed", suppressed));
+        }
+}
+
+/* The controller hears of an offline replica later than its clients do. If this broker still named itself,
+ * the response could reach a client after one that names the successor, and librdkafka would then keep the
+ * partition here. tell_strays() cannot free it once the broker has exited. */
+static void disown_offline(struct api_request *r, struct metadata_response_topic *t)
+{
+        for (int32_t i = 0; i < t->partitions.n; i++) {
+                struct metadata_response_partition *p = &t->partitions.items[i];
+
+                if (p->leader_id != r->api->env.broker_id ||
+                    !replica_manager_is_offline(r->api->env.replicas, t->name, p->partition_index))
+                        continue;
+                p->leader_id = -1;
+                p->error_code = KAFKA_LEADER_NOT_AVAILABLE;
         }
 }
 
@@ -213,6 +230,8 @@ static void respond(struct api_request *r)
         if (may_omit(r) && is_from_application(r, res))
                 omit_drained(r, res);
         tell_rights(r, req, res);
+        for (int32_t i = 0; i < res->topics.n; i++)
+                disown_offline(r, &res->topics.items[i]);
         if (strays_any(&r->api->strays, clock_mono_ms())) {
                 for (int32_t i = 0; i < res->topics.n; i++)
                         tell_strays(r, &res->topics.items[i], clock_mono_ms());
