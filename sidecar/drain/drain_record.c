@@ -169,15 +169,18 @@ int drain_record_begin(const char *path)
         return o ? set_env(o, "invocation_id", "INVOCATION_ID") ?: write_object(marker, o) : -ENOMEM;
 }
 
+int drain_record_write_json(const char *path, json_t *status)
+{
+        if (!json_is_object(status))
+                return -EINVAL;
+        return set_env(status, "invocation_id", "INVOCATION_ID") ?: replace(path, status);
+}
+
 int drain_record_write(const char *path, const struct drain_status *s)
 {
         cleanup_with(json_decrefp) json_t *o = drain_status_to_json(s);
-        int r;
 
-        if (!o)
-                return -ENOMEM;
-        r = set_env(o, "invocation_id", "INVOCATION_ID");
-        return r < 0 ? r : replace(path, o);
+        return o ? drain_record_write_json(path, o) : -ENOMEM;
 }
 
 static json_t *read_object(const char *path)

@@ -19,6 +19,8 @@ void drain_record_change(struct drain_record *r, const struct drain_status *s, e
 int drain_record_begin(const char *path) must_check;
 /* Write @s to @path, replacing it atomically; the unit's INVOCATION_ID goes with it. -errno. */
 int drain_record_write(const char *path, const struct drain_status *s) must_check;
+/* The same for the result of drain_status_to_json(), which it changes. */
+int drain_record_write_json(const char *path, json_t *status) must_check;
 /* What drain_record_write() wrote. -ENOENT, -EBADMSG. */
 int drain_record_read(const char *path, struct drain_status *ret) must_check;
 /* For a stop whose drain did not begin: verdict "none", and @why. -errno. */

@@ -1,7 +1,9 @@
 """`stepdown decommission` on real brokers under load."""
 
 import json
+import os
 import subprocess
+import tempfile
 import unittest
 from collections import Counter
 
@@ -91,6 +93,11 @@ class RunningBroker(DecommissionCase):
             self.assertIn(
                 "status 3", self.decommission(broker.id, "--stop-command", "exit 3", status=FAILED)["message"]
             )
+            if os.geteuid() == 0:
+                with tempfile.NamedTemporaryFile() as login:
+                    os.chown(login.name, 54321, 54321)
+                    options = ("--command-config", login.name, "--stop-command", "exit $(($(id -u) + 4))")
+                    self.assertIn("status 4", self.decommission(broker.id, *options, status=FAILED)["message"])
 
             cli = self.cluster.build / "broker/cli/stepdown"
             create = f"{cli} topics create late --partitions 4 --replication-factor 3"

@@ -5,8 +5,10 @@ import os
 import random
 import signal
 import subprocess
+import tempfile
 import threading
 import unittest
+from pathlib import Path
 
 import cluster as c
 from fake_kube import FakeKube
@@ -192,6 +194,27 @@ class Roll(ClusterCase):
         self.assertTrue(all(b.running() for b in self.cluster.brokers))
         drains = [self.drain_status(b.id)["state"] for b in self.cluster.brokers]
         self.assertEqual(drains, ["none"] * 3)
+
+    @unittest.skipUnless(os.geteuid() == 0, "changes its user")
+    def test_as_another_user_it_still_keeps_roots_record_and_runs_roots_commands(self):
+        config = Path(self.enterContext(tempfile.TemporaryDirectory())) / "sidecar.yaml"
+        config.write_text("drain.deadline: 10min\n")
+        os.chown(config.parent, 54321, 54321)
+        hosts, seen, before = self.dir / "hosts", self.dir / "seen", self.lives()
+        hosts.write_text("1 one\n2 two\n3 three\n")
+        hosts.chmod(0o600)
+        p, go_on = self.begin_held("--config", str(config), "--hosts", str(hosts))
+        child = subprocess.check_output(["pgrep", "-P", str(p.pid), "-u", "54321"], text=True).strip()
+        self.assertIn("Uid:" + "\t54321" * 4, Path(f"/proc/{child}/status").read_text())
+        self.assertIn("locked by another", self.roll("--resume").stderr)
+        p.kill()
+        p.stdout.read()  # until its other processes have exited too
+        go_on()
+        r = self.roll("--resume", "--between", f"echo $(id -u) $STEPDOWN_BUILD {{host}} >>{seen}")
+        self.assertEqual(r.returncode, 0, r.stdout + r.stderr)
+        self.assertRegex(seen.read_text(), rf"^(0 {self.cluster.build} (one|two|three)\n){{2,3}}$")
+        self.assertTrue(all(self.lives()[i] != before[i] for i in before))
+        self.assertEqual(self.state.stat().st_uid, 0)
 
     def test_an_unprotected_stop_ends_the_roll_unless_it_can_never_be_safe(self):
         path = self.dir / "fake-stop.json"

@@ -235,6 +235,8 @@ class Privileges(OneHost):
             (f"check 1 {login} </etc/root-only", "loaded"),
             (f"users set u --password-file /etc/root-only {login}", "loaded"),
             (f"roll --dry-run --host-command true {login}", "loaded"),
+            (f"decommission 1 --stop-command true --timeout 1s {login}", "loaded"),
+            (f"drain 1 --wait --deadline 1s --result-file /root/record {login} 7</etc/root-only", "loaded"),
             (f"protect {login}", "loaded"),
             (f"produce t {login} </etc/root-only", "loaded input"),
         ):
@@ -246,6 +248,13 @@ class Privileges(OneHost):
                 if command.startswith("check"):
                     self.assertIn("marked", output)
                     self.assertEqual(output.split()[-1], as_user)
+        self.assertIn("verdict", self.sh("cat /root/record"))
+        # In a unit of root's, a hook keeps its process, but nothing else. Other subcommands are no hooks.
+        for command in f"drain 1 --wait --deadline 1s {login}", f"check 1 {login}":
+            with self.subTest(command):
+                output = self.sh(f"{IN_CLOSED_DIRECTORY}; rm -f /etc/kafka/seen; MAINPID=1 ROOTS_SECRET=1 script -qec "
+                                 f"'stepdown {command} 7</etc/root-only' /dev/null", None)
+                self.assertEqual(self.sh("cat /etc/kafka/seen"), "loaded", output)
 
     def test_root_becomes_kafkas_user_in_a_new_process(self):
         self.start()
@@ -278,12 +287,16 @@ class Privileges(OneHost):
                 self.assertNotIn("ROOTS_SECRET", seen)
                 self.assertIn("PWD=/", seen.split())
 
-    def test_a_roll_does_not_stay_root_with_a_krb5_conf_of_kafkas_user(self):
+    def test_a_configuration_of_kafkas_user_chooses_neither_roots_unit_nor_its_record(self):
         self.start()
-        self.write("/etc/kafka/krb5.conf", "")
-        self.write("/etc/kafka/client.properties", TOKEN + "stepdown.krb5.conf=/etc/kafka/krb5.conf\n")
-        self.protect("--command-config /etc/kafka/client.properties")
-        self.assertIn("needs root's rights", self.sh("stepdown roll --dry-run --host-command 'sh -c'", 64))
+        self.write("/etc/kafka/sidecar.yaml", "broker.kind: kafka\nbootstrap.servers: 127.0.0.1:9\nbroker.id: 1\n"
+                                              "broker.unit: other.service\nresult.file: /etc/root-only\n")
+        config = "--config /etc/kafka/sidecar.yaml"
+        self.assertIn("does not restart a broker.unit", self.sh(f"stepdown roll --host-command true {config}", 64))
+        self.assertIn("Permission denied", self.sh(f"stepdown drain --record-exit {config}", 1))
+        self.assertEqual(self.sh("cat /etc/root-only"), "word=only-for-root")
+        self.assertIn("needs root's rights", self.sh(
+            f"stepdown roll --dry-run --statefulset kafka --kube-server https://127.0.0.1:9 {config}", 64))
 
     def test_a_copied_secret_is_readable_by_kafkas_user_only(self):
         self.start(PLAIN + "EnvironmentFile=/etc/root-only\n", with_password("${env:word}"))
@@ -322,6 +335,7 @@ class Privileges(OneHost):
         self.protect()
         self.sh("chown root: /var/lib/stepdown/kafka")
         self.begin_stop()
+        self.assertEqual(self.sh(f"ps -o ruser=,euser=,suser= {self.show('ControlPID')}").split(), ["broker"] * 3)
         self.end_wait()
         self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "skipped")
 

@@ -3,10 +3,9 @@
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
-#include "base/fs.h"
-#include "base/privilege.h"
 #include "base/process.h"
 #include "base/systemd_jobs.h"
+#include "cli/common/stop_record.h"
 #include "drain/notify.h"
 #include "driver/query.h"
 #include "host/model.h"
@@ -51,22 +50,6 @@ static bool reaches_cluster(const struct sidecar_config *config)
                cluster.json;
 }
 
-/* The record of the last stop must stay. */
-static int write_beside(const char *record)
-{
-        AS_OPERATOR;
-        cleanup_with(freep) char *path = NULL;
-        int r;
-
-        if (asprintf(&path, "%s.dry-run.%d", record, (int)getpid()) < 0) {
-                path = NULL;
-                return -ENOMEM;
-        }
-        r = fs_write_atomic(path, "\n", 1);
-        (void)unlink(path);
-        return r;
-}
-
 int hook_dry_run(const struct sidecar_config *config, const char *record)
 {
         cleanup_with(closep) int watch = process_open(getpid());
@@ -80,7 +63,7 @@ int hook_dry_run(const struct sidecar_config *config, const char *record)
         use_optional_services(config);
         if (!reaches_cluster(config))
                 return cli_fail(DRY_RUN_NO_CLUSTER, "drain", "no response from the cluster");
-        r = write_beside(record);
+        r = stop_record_try(record);
         if (r < 0)
                 return cli_fail(DRY_RUN_NO_RECORD, "drain", "cannot write beside %s: %s", record,
                                 strerrordesc_np(-r));

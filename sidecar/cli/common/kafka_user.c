@@ -9,6 +9,8 @@
 #include "base/fs.h"
 #include "base/json_get.h"
 #include "base/parse.h"
+#include "cli/common/deputy.h"
+#include "cli/common/hook_process.h"
 #include "drain/sidecar_config.h"
 #include "host/model.h"
 #include "host/unit.h"
@@ -18,6 +20,8 @@
 #define NO_GROUP       65534
 #define DROP_IN_BYTES  65536
 #define SIDECARS       UNIT_DIR "stepdown-sidecar*.service.d/user.conf"
+
+static bool may_be_hook, stays_root;
 
 /* From the drop-in, not over D-Bus, which may have stopped before the hook runs. */
 static int read_sidecar_user(const char *drop_in, struct account *ret)
@@ -150,11 +154,33 @@ bool kafka_user_controls(const char *path, struct account *ret)
         return kafka_user_judge(path, ret, &ignored) == TRUST_USER;
 }
 
+static int change_user(const struct account *user)
+{
+        bool stays_in_process = may_be_hook && hook_process_is_systemds();
+        int r;
+
+        /* The first choice holds, even if it is root. */
+        stays_root |= user->uid == 0;
+        if (stays_root)
+                return 0;
+        r = deputy_start();
+        if (r == 0 && stays_in_process)
+                r = hook_process_prepare(user->uid);
+        if (r == 0)
+                r = privilege_drop(user, stays_in_process);
+        if (r == 0)
+                deputy_leave_lock();
+        return r;
+}
+
+void kafka_user_expect_hook(void)
+{
+        may_be_hook = true;
+}
+
 static int enter(const struct account *user, const char *path, struct reason *why)
 {
-        /* A unit's hook has the unit's environment, which Kafka has too. */
-        bool is_hook = getenv("SERVICE_RESULT") || getenv("MAINPID");
-        int r = privilege_drop(user, is_hook);
+        int r = change_user(user);
 
         if (r < 0)
                 return reason_set(

@@ -11,6 +11,8 @@
 enum trust kafka_user_judge(const char *path, struct account *ret, struct reason *why);
 /* Whether that result is TRUST_USER. False does not mean that the path is root's. */
 bool kafka_user_controls(const char *path, struct account *ret);
+/* Declares that systemd may run this subcommand as a hook; see cli/common/hook_process.h. */
+void kafka_user_expect_hook(void);
 /* If this process is root, acts on that result. -EINVAL: the file must not be used. */
 int kafka_user_enter(const char *path, struct reason *why) must_check;
 /* The same for a client.properties. A sidecar's counts even if root owns it, because it names Kafka's files.

@@ -277,15 +277,13 @@ void target_done(struct target *t)
         t->config = (struct sidecar_config){0};
 }
 
-int target_check_operator(const char *verb, bool needs_root_throughout)
+int target_check_operator(const char *verb)
 {
-        enum privilege_state state = privilege_state();
-
-        if (state == PRIVILEGE_UNCHANGED || (state == PRIVILEGE_KEPT && !needs_root_throughout))
+        if (privilege_state() == PRIVILEGE_UNCHANGED)
                 return 0;
         return report(verb,
-                      "this command needs root's rights, but Kafka's user can influence its client settings "
-                      "or their krb5.conf; use --command-config with files that only root can change",
+                      "this command needs root's rights, but Kafka's user can influence its settings; use "
+                      "--config and --command-config with files that only root can change",
                       -EPERM);
 }
 

@@ -66,9 +66,8 @@ int target_open(const char *verb, const struct admin_target *flags, enum target_
 void target_done(struct target *t);
 /* Applies the client.properties @path to the process. NULL or empty: $STEPDOWN_COMMAND_CONFIG. -EINVAL. */
 int target_log_in(const char *verb, const char *path) must_check;
-/* For a subcommand that has called privilege_keep() and logged in: -EPERM if it cannot do root's work.
- * @needs_root_throughout: even outside AS_OPERATOR. */
-int target_check_operator(const char *verb, bool needs_root_throughout) must_check;
+/* After the login, for work that no deputy can do: -EPERM if the command has changed its user. */
+int target_check_operator(const char *verb) must_check;
 /* The configuration file, or NULL if there is none. */
 const char *target_file(const struct admin_target *flags, enum target_use use);
 

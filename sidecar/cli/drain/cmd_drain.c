@@ -18,9 +18,9 @@
 #include "cli/common/json_out.h"
 #include "cli/common/terminal.h"
 #include "cli/common/verbs.h"
+#include "cli/common/stop_record.h"
 #include "cli/drain/stop_subject.h"
 #include "cli/drain/waiting_unit.h"
-#include "drain/drain_record.h"
 #include "drain/notify.h"
 #include "drain/sidecar_config.h"
 #include "io/json_lines.h"
@@ -169,33 +169,15 @@ static bool writes_record(const struct options *o)
         return o->result_file || o->record_exit || under_exec_stop();
 }
 
-/* Root must not read or write the record in a directory where Kafka's user can leave a link. Call it after
- * the login, whose user has precedence: the doctor tests that one. */
-static void enter_for_record(const char *path)
-{
-        const char *slash = strrchr(path, '/');
-        cleanup_with(freep) char *directory = slash ? strndup(path, (size_t)(slash - path)) : strdup(".");
-        struct account user;
-        struct reason why;
-
-        if ((geteuid() != 0 && privilege_state() != PRIVILEGE_KEPT) || !kafka_user_controls(directory, &user))
-                return;
-        privilege_renounce();
-        /* The stop must still wait, and the record's own functions follow no link. */
-        if (kafka_user_enter(directory, &why) < 0)
-                (void)cli_fail(0, "drain", "%s", why.text);
-}
-
 static void write_result(const struct options *o, const struct sidecar_config *config, bool by_systemd,
                          const struct drain_status *st)
 {
-        AS_OPERATOR;
         const char *path = o->result_file ? o->result_file : config->result_file;
         int r;
 
         if (!o->result_file && !by_systemd)
                 return;
-        r = drain_record_write(path, st);
+        r = stop_record_write(path, st);
         if (r < 0)
                 slog_warning("result-not-written", "cannot write the stop record", SL_STR("path", path),
                              SL_ERR(r));
@@ -203,8 +185,7 @@ static void write_result(const struct options *o, const struct sidecar_config *c
 
 static void record_none(const char *path, const char *why)
 {
-        AS_OPERATOR;
-        int r = drain_record_none(path, why);
+        int r = stop_record_none(path, why);
 
         if (r < 0)
                 slog_warning("result-not-written", "cannot write the stop record", SL_STR("path", path),
@@ -213,10 +194,7 @@ static void record_none(const char *path, const char *why)
 
 static void record_begin(const struct options *o, const struct sidecar_config *config)
 {
-        AS_OPERATOR;
-
-        (void)!drain_record_begin(o->result_file
-                                          ?: config->result_file); /* the record itself will fail too */
+        (void)!stop_record_begin(o->result_file ?: config->result_file); /* the record itself will fail too */
 }
 
 static void fill_session(const struct options *o, const struct sidecar_config *config,
@@ -399,9 +377,8 @@ static int check_usage(const struct options *o, int n_args)
 
 static int do_record_exit(const struct options *o, const struct sidecar_config *config)
 {
-        AS_OPERATOR;
         const char *path = o->result_file ? o->result_file : config->result_file;
-        int r = drain_record_exit(path);
+        int r = stop_record_exit(path);
 
         if (r < 0)
                 (void)fprintf(stderr, "stepdown drain: %s: %s\n", path, strerrordesc_np(-r));
@@ -427,16 +404,14 @@ static int run_with_config(struct options *o, const struct sidecar_config *confi
  * is the default. */
 static void record_no_config(const struct options *o)
 {
-        const char *path = o->result_file ? o->result_file : "/var/lib/stepdown-broker/last-stop.json";
+        const char *path = o->result_file ? o->result_file : STOP_RECORD_DEFAULT;
 
         if (!under_exec_stop() || o->status || o->undo)
                 return;
-        enter_for_record(path);
+        stop_record_enter(path);
         record_none(path, "configuration");
         if (o->record_exit) {
-                AS_OPERATOR;
-
-                (void)!drain_record_exit(path); /* a failure was told of just now */
+                (void)!stop_record_exit(path); /* a failure was told of just now */
                 return;
         }
         slog_warning("stop-unprotected", "the broker stops without protection", SL_STR("why", NO_CONFIG));
@@ -450,9 +425,14 @@ static bool sidecar_can_stand_in(const struct options *o, struct sidecar_config 
 {
         const char *path = o->target.config ? o->target.config : SIDECAR_CONFIG_DEFAULT;
         cleanup_with(closep) int fd = -1;
+        struct account user;
+        struct reason why;
 
         sidecar_config_done(config);
         *config = (struct sidecar_config){0};
+        /* Root may have rejected this very file, which names the record. */
+        if (geteuid() == 0 && kafka_user_judge(path, &user, &why) != TRUST_ROOT)
+                return false;
         if (!under_exec_stop() || o->target.bootstrap || o->target.command_config ||
             sidecar_config_load(path, NULL, config, NULL) < 0 || config->broker_kind != BROKER_KAFKA)
                 return false;
@@ -508,6 +488,7 @@ static int run(const struct cli_verb *self, int argc, char **argv)
 {
         cleanup_with(target_done) struct target t = {0};
         struct options o = {.broker = -1};
+        struct stop_record_paths paths = {&o.result_file, &t.config.result_file};
         char found[PATH_MAX];
         int n_args, r;
 
@@ -521,15 +502,15 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 o.subject = stop_subject_find();
         if (stop_subject_is_gone(&o.subject, NULL))
                 return nothing_to_drain();
-        if (writes_record(&o))
-                privilege_keep(); /* the record's directory may be root's */
+        kafka_user_expect_hook();
+        stop_record_prepare(writes_record(&o) ? &paths : NULL);
         if (target_open(self->name, &o.target, is_hook(&o) ? TARGET_HOOK : TARGET_CHANGE, &t) < 0 &&
             !sidecar_can_stand_in(&o, &t.config)) {
                 record_no_config(&o);
                 return CLI_USAGE;
         }
         if (writes_record(&o))
-                enter_for_record(o.result_file ?: t.config.result_file);
+                stop_record_enter(o.result_file ?: t.config.result_file);
         if (o.dry_run)
                 return hook_dry_run(&t.config, o.result_file ?: t.config.result_file);
         if (stop_subject_is_gone(&o.subject, &t.config))

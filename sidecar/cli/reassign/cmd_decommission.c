@@ -5,9 +5,9 @@
 #include <sys/wait.h>
 
 #include "base/parse.h"
-#include "base/privilege.h"
 #include "cli/kafka/hidden_topics.h"
 #include "cli/reassign/decommission_run.h"
+#include "cli/common/deputy.h"
 #include "cli/common/json_out.h"
 #include "cli/reassign/reassign_plan.h"
 #include "cli/reassign/reassign_size.h"
@@ -125,19 +125,33 @@ static int show_plan(struct decommission *d, const struct options *o)
         return CLI_OK;
 }
 
-/* The command's output goes to stderr, so that stdout stays one JSON document. */
-static int stop_brokers(const char *command)
+/* With the operator's rights, and only once. Returns a wait status. The command's output goes to stderr, so
+ * that stdout stays one JSON document. */
+static int run_stop_command(const json_t *request, json_t *response, void *userdata)
 {
-        AS_OPERATOR;
-        const char *argv[] = {"sh", "-c", "eval \"$1\" >&2", "sh", command, NULL};
-        int status = 0;
+        struct options *o = userdata;
+        const char *argv[] = {"sh", "-c", "eval \"$1\" >&2", "sh", o->stop_command, NULL};
+        int status = 0, error;
         pid_t pid;
-        int error = posix_spawn(&pid, "/bin/sh", NULL, NULL, (char **)argv, privilege_operator_environment());
 
-        if (error == 0 && waitpid(pid, &status, 0) == pid && status == 0)
-                return CLI_OK;
+        (void)request;
+        (void)response;
+        if (!TAKE_PTR(o->stop_command))
+                return -EALREADY;
+        error = posix_spawn(&pid, "/bin/sh", NULL, NULL, (char **)argv, environ);
         if (error != 0)
-                (void)fprintf(stderr, "stepdown decommission: cannot run /bin/sh: %s\n", strerror(error));
+                return -error;
+        return waitpid(pid, &status, 0) < 0 ? -errno : status;
+}
+
+static int stop_brokers(void)
+{
+        int status = deputy_call(json_object(), NULL);
+
+        if (status == 0)
+                return CLI_OK;
+        if (status < 0)
+                (void)fprintf(stderr, "stepdown decommission: cannot run /bin/sh: %s\n", strerror(-status));
         else
                 (void)fprintf(stderr,
                               "stepdown decommission: the replicas have moved, but the stop command failed "
@@ -158,7 +172,7 @@ static int execute(struct decommission *d, const struct options *o)
         /* A mistyped ID looks like an offline broker, and must not stop one that still has replicas. */
         if (status == CLI_OK && o->stop_command && decommission_is_online(d)) {
                 decommission_print(d, "Running: %s", o->stop_command);
-                status = stop_brokers(o->stop_command);
+                status = stop_brokers();
                 if (status == CLI_OK) /* a topic may have been created just before the stop */
                         status = decommission_run(d, true);
         }
@@ -196,11 +210,9 @@ static int run(const struct cli_verb *self, int argc, char **argv)
                 return cli_usage(self, "--throttle '%s' is not a positive number of bytes per second",
                                  o.throttle);
         d.in.leaving = leaving;
-        if (o.stop_command)
-                privilege_keep();
+        if (o.stop_command && !o.dry_run)
+                deputy_appoint(&(struct deputy_work){.serve = run_stop_command, .userdata = &o});
         status = cluster_open(&c, self->name, &o.where);
-        if (status == CLI_OK && o.stop_command && target_check_operator(self->name, false) < 0)
-                return CLI_USAGE;
         if (status == CLI_OK)
                 status = show_plan(&d, &o);
         return status != CLI_OK || o.dry_run ? status : execute(&d, &o);

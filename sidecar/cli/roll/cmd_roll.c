@@ -7,12 +7,12 @@
 
 #include "base/clock.h"
 #include "base/fs.h"
-#include "base/privilege.h"
 #include "base/slog.h"
 #include "cli/common/admin_ask.h"
 #include "cli/protect/drop_in_core.h"
 #include "cli/roll/kube_api.h"
 #include "cli/roll/probe_topic.h"
+#include "cli/roll/roll_deputy.h"
 #include "cli/roll/roll_plan.h"
 #include "cli/roll/roll_reach.h"
 #include "cli/roll/roll_run.h"
@@ -22,7 +22,6 @@
 #define STATE_BYTES  (1 << 20)
 #define PROBE_TOPIC  "__stepdown-probe"
 #define PROBE_MIN_MS 10000 /* the first measurement takes seven seconds */
-#define VERDICT      "cat /var/lib/stepdown-broker/last-stop.json"
 #define AT(member)   offsetof(struct roll_options, member)
 
 static const struct cli_option options[] = {
@@ -55,7 +54,7 @@ static const struct cli_option options[] = {
         {"start", CLI_STRING, AT(start), "COMMAND",
          "start command (default 'systemctl start stepdown-broker')", 0, 0},
         {"verdict", CLI_STRING, AT(verdict), "COMMAND",
-         "command that prints the stop record (default '" VERDICT
+         "command that prints the stop record (default '" ROLL_VERDICT_DEFAULT
          "', or the one that `stepdown protect` set up; '': none)",
          0, 0},
         {"statefulset", CLI_STRING, AT(statefulset), "NAME",
@@ -184,7 +183,7 @@ static void set_defaults(struct roll_options *o)
                 .restart = "systemctl restart stepdown-broker",
                 .stop = "systemctl stop stepdown-broker",
                 .start = "systemctl start stepdown-broker",
-                .verdict = VERDICT,
+                .verdict = ROLL_VERDICT_DEFAULT,
         };
 }
 
@@ -261,31 +260,6 @@ static int do_status(const struct roll_options *o, const char *path)
         return CLI_OK;
 }
 
-#define COMMAND_SIZE 300
-
-static void use_kafka_unit(struct roll_options *o, const struct sidecar_config *config,
-                           char commands[4][COMMAND_SIZE])
-{
-        static const char *const verbs[] = {"restart", "stop", "start"};
-        const char **members[] = {&o->restart, &o->stop, &o->start};
-        bool named = config->broker_unit[0] && strcmp(config->broker_unit, "stepdown-broker.service") != 0;
-        const char *unit = named ? config->broker_unit : "kafka";
-        struct protect_names names;
-
-        for (size_t i = 0; i < ARRAY_SIZE(verbs); i++) {
-                (void)snprintf(commands[i], COMMAND_SIZE, "systemctl %s stepdown-broker", verbs[i]);
-                if (strcmp(*members[i], commands[i]) != 0)
-                        continue;
-                (void)snprintf(commands[i], COMMAND_SIZE, "systemctl %s %s", verbs[i], unit);
-                *members[i] = commands[i];
-        }
-        /* `stepdown protect` keeps one record per unit; the packaged drop-in uses the default file. */
-        if (strcmp(o->verdict, VERDICT) == 0 && protect_names_init(unit, false, &names) == 0) {
-                (void)snprintf(commands[3], COMMAND_SIZE, "cat %.128s 2>/dev/null || " VERDICT, names.record);
-                o->verdict = commands[3];
-        }
-}
-
 /* A roll that has neither reached its end nor been given up. */
 static bool is_open(const struct roll_record *r)
 {
@@ -304,20 +278,33 @@ static int run_with_probe_topic(const struct roll_setup *s)
         return status;
 }
 
-static int run_record(const struct roll_options *given, const char *path, struct roll_record *record)
+static int log_in(const struct roll_options *o, struct target *ret)
 {
-        struct roll_options adapted = *given, *o = &adapted;
-        char commands[4][COMMAND_SIZE];
+        if (target_open("roll", &o->target, TARGET_CHANGE, ret) < 0)
+                return -EINVAL;
+        return o->statefulset ? target_check_operator("roll") : 0;
+}
+
+static int run_record(struct roll_options *given, const char *path, int *lock, struct roll_record *record)
+{
+        struct roll_options adapted, *o = &adapted;
+        struct roll_kafka_commands commands;
+        cleanup_with(buf_donep) struct buf hosts = {0};
         cleanup_with(target_done) struct target t = {0};
         cleanup_with(freep) struct roll_show *show = calloc(1, sizeof(*show));
-        struct roll_setup setup = {o, &t.config, record, path, show};
+        struct roll_setup setup = {o, &t.config, record, show};
+        struct roll_mandate mandate = {given, &t.config, record, path, lock};
+        bool reads_hosts = given->hosts && !given->resume && !given->abort;
         int r, reached;
 
         if (!show)
                 return CLI_FAILED;
-        privilege_keep(); /* for the record and the commands on the hosts */
-        if (target_open("roll", &o->target, TARGET_CHANGE, &t) < 0 ||
-            target_check_operator("roll", o->statefulset) < 0)
+        if (reads_hosts && roll_plan_read_hosts(given->hosts, &hosts) != CLI_OK)
+                return CLI_USAGE;
+        given->hosts_text = reads_hosts ? buf_cstr(&hosts) : NULL;
+        adapted = *given;
+        roll_deputy_appoint(&mandate);
+        if (log_in(o, &t) < 0)
                 return CLI_USAGE;
         if (!driver_has(t.config.broker_kind, DRIVER_COUNTS_RESTARTS))
                 return cli_fail(CLI_FAILED, "roll",
@@ -326,7 +313,12 @@ static int run_record(const struct roll_options *given, const char *path, struct
                                 "restart each broker's unit instead",
                                 driver_of(t.config.broker_kind)->name);
         if (t.config.broker_kind == BROKER_KAFKA)
-                use_kafka_unit(o, &t.config, commands);
+                roll_use_kafka_unit(o, &t.config, &commands);
+        if (!roll_deputy_accepts(o))
+                return cli_fail(CLI_USAGE, "roll",
+                                "root does not restart a broker.unit that another user can choose: let only "
+                                "root change the configuration, or pass --restart, --stop, --start and "
+                                "--verdict");
         show->mode = o->json                           ? ROLL_SHOW_JSON
                      : terminal_is_live(STDOUT_FILENO) ? ROLL_SHOW_LIVE
                                                        : ROLL_SHOW_LINES;
@@ -335,7 +327,7 @@ static int run_record(const struct roll_options *given, const char *path, struct
                 r = roll_plan(o, &t.config, record);
                 if (r != CLI_OK || record->roll.n == 0)
                         return r;
-                reached = o->statefulset ? CLI_OK : roll_reach(o, record);
+                reached = o->statefulset ? CLI_OK : roll_reach(record);
                 if (o->dry_run)
                         r = roll_plan_show(o, &t.config, record);
                 if (o->dry_run || reached != CLI_OK)
@@ -358,7 +350,7 @@ static int pin_context(struct roll_options *o, struct kubeconfig *ret)
         return 0;
 }
 
-static int do_new(const struct cli_verb *self, struct roll_options *o, const char *path,
+static int do_new(const struct cli_verb *self, struct roll_options *o, const char *path, int *lock,
                   struct roll_record *record)
 {
         cleanup_with(kubeconfig_done) struct kubeconfig pinned = {0};
@@ -375,11 +367,11 @@ static int do_new(const struct cli_verb *self, struct roll_options *o, const cha
         if (o->statefulset && kube_uses_kubeconfig(o) && pin_context(o, &pinned) < 0)
                 return CLI_USAGE;
         record->options = roll_options_keep(self, o, not_kept);
-        return record->options ? run_record(o, path, record) : CLI_FAILED;
+        return record->options ? run_record(o, path, lock, record) : CLI_FAILED;
 }
 
 static int do_again(const struct cli_verb *self, int argc, char **argv, struct roll_options *o,
-                    const char *path, struct roll_record *record)
+                    const char *path, int *lock, struct roll_record *record)
 {
         cleanup_with(json_decrefp) json_t *kept = NULL; /* @o points into it */
         int r = read_state(path, record);
@@ -411,7 +403,7 @@ static int do_again(const struct cli_verb *self, int argc, char **argv, struct r
         roll_resume(&record->roll, clock_mono_ms());
         if (o->abort)
                 roll_end(&record->roll, ROLL_INTERRUPTED, ROLL_UNKNOWN, clock_mono_ms());
-        return run_record(o, path, record);
+        return run_record(o, path, lock, record);
 }
 
 static int run_locked(const struct cli_verb *self, int argc, char **argv, struct roll_options *o,
@@ -427,8 +419,8 @@ static int run_locked(const struct cli_verb *self, int argc, char **argv, struct
                                 : lock == -EWOULDBLOCK ? "locked by another stepdown roll process"
                                 : lock == -ENOENT      ? "no such directory; choose another file with --state"
                                                        : strerrordesc_np(-lock));
-        r = o->resume || o->abort ? do_again(self, argc, argv, o, path, record)
-                                  : do_new(self, o, path, record);
+        r = o->resume || o->abort ? do_again(self, argc, argv, o, path, &lock, record)
+                                  : do_new(self, o, path, &lock, record);
         roll_record_done(record);
         return r;
 }

@@ -101,7 +101,7 @@ static int log_in(const struct roll_options *o, const struct sidecar_config *con
 {
         if (config->broker_kind == BROKER_KAFKA || o->target.bootstrap)
                 return CLI_OK;
-        return target_log_in("roll", NULL) < 0 || target_check_operator("roll", o->statefulset) < 0
+        return target_log_in("roll", NULL) < 0 || (o->statefulset && target_check_operator("roll") < 0)
                        ? CLI_USAGE
                        : CLI_OK;
 }

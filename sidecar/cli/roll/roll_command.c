@@ -14,12 +14,16 @@
 #include <sys/wait.h>
 
 #include "base/buf.h"
-#include "base/privilege.h"
+#include "base/json_get.h"
 #include "base/process.h"
 #include "base/text.h"
+#include "cli/common/deputy.h"
 #include "drain/main_process.h"
 
 #define KILL_AFTER_MS 5000
+#define POLL_MS       20 /* the process may be the deputy's child, which /proc can hide */
+#define CHILDREN_MAX  1024
+#define STILL_RUNS    256 /* no exit status */
 
 /* --- words --- */
 
@@ -135,77 +139,26 @@ void command_words_done(struct command_words *w)
         *w = (struct command_words){0};
 }
 
-/* --- processes --- */
+/* --- processes, with the operator's rights --- */
 
-struct command {
-        struct loop_fd *end;
-        struct loop_timer *limit;
-        pid_t pid;
-        int64_t born;
-        int gate, output, pidfd; /* gate: our end of what holds it */
-        bool killed;
-        char text[COMMAND_OUTPUT_MAX + 1];
-        command_end_fn fn;
-        void *userdata;
-};
+static struct child {
+        pid_t pid;        /* 0: unused */
+        int gate, output; /* gate: our end of what holds it */
+} children[CHILDREN_MAX];
 
-int command_process_open(const struct command_process *p)
+static struct child *find_child(int64_t pid)
 {
-        AS_OPERATOR;
-        int fd;
-
-        if (p->pid <= 0)
-                return -ESRCH;
-        fd = process_open((pid_t)p->pid);
-        if (fd < 0)
-                return -errno;
-        if (process_start_ticks(p->pid) == p->born)
-                return fd;
-        (void)close(fd);
-        return -ESRCH;
+        for (size_t i = 0; i < ARRAY_SIZE(children); i++)
+                if (children[i].pid == pid)
+                        return &children[i];
+        return NULL;
 }
 
-static void take_output(struct command *c)
+static void forget_child(struct child *c)
 {
-        struct stat st = {0};
-        ssize_t n = fstat(c->output, &st) < 0 ? 0
-                                              : pread(c->output, c->text, COMMAND_OUTPUT_MAX,
-                                                      MAX(st.st_size - COMMAND_OUTPUT_MAX, (off_t)0));
-
-        c->text[MAX(n, (ssize_t)0)] = '\0';
-}
-
-static int on_exit_seen(struct loop *l, int fd, uint32_t events, void *userdata)
-{
-        struct command *c = userdata;
-        siginfo_t info = {0};
-        int status;
-
-        (void)l;
-        (void)fd;
-        (void)events;
-        if (waitid(P_PID, (id_t)c->pid, &info, WEXITED) < 0)
-                return 0;
-        take_output(c);
-        c->end = loop_fd_remove(c->end);
+        closep(&c->gate);
+        closep(&c->output);
         c->pid = 0;
-        status = info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
-        c->fn(c->killed ? -ETIMEDOUT : status, c->text, c->userdata);
-        return 0;
-}
-
-/* Its whole group: what runs on the other host ends with the connection, or not; the next look tells. */
-static int on_limit(struct loop *l, void *userdata)
-{
-        AS_OPERATOR;
-        struct command *c = userdata;
-
-        (void)l;
-        if (c->pid > 0)
-                (void)kill(-c->pid, c->killed ? SIGKILL : SIGTERM);
-        c->killed = true;
-        loop_timer_arm(c->limit, KILL_AFTER_MS, 0);
-        return 0;
 }
 
 /* In the child: only what may be called after fork() with other threads around. A group of its own, for
@@ -223,18 +176,20 @@ static _Noreturn void child(int gate, int output, char *const *words)
         if (null < 0 || dup2(null, STDIN_FILENO) < 0 || dup2(output, STDOUT_FILENO) < 0 ||
             dup2(output, STDERR_FILENO) < 0 || read(gate, &go, 1) != 1)
                 _exit(126);
-        execvpe(words[0], words, privilege_operator_environment());
+        execvp(words[0], words);
         (void)!write(STDERR_FILENO, "cannot be run: ", 15);
         (void)!write(STDERR_FILENO, words[0], strlen(words[0]));
         _exit(127);
 }
 
-static int fork_child(struct command *c, const struct command_words *words)
+int command_serve_fork(const struct command_words *words, json_t *response)
 {
-        AS_OPERATOR;
+        struct child *c = find_child(0);
         int gate[2] = {-1, -1};
         int r = 0;
 
+        if (!c)
+                return -EAGAIN;
         c->output = memfd_create("command", MFD_CLOEXEC);
         if (c->output < 0 || fcntl(c->output, F_SETFL, O_APPEND) < 0 || pipe2(gate, O_CLOEXEC) < 0)
                 r = -errno;
@@ -248,37 +203,148 @@ static int fork_child(struct command *c, const struct command_words *words)
                         r = -errno;
         }
         closep(&gate[0]);
-
         c->gate = gate[1];
-
-        return r;
+        if (r == 0 && json_object_set_new(response, "born", json_integer(process_start_ticks(c->pid))) < 0)
+                r = -ENOMEM;
+        if (r < 0) {
+                forget_child(c);
+                return r;
+        }
+        (void)setpgid(c->pid, c->pid); /* whoever of the two comes first */
+        return c->pid;
 }
 
-int command_new(struct loop *loop, const struct command_words *words, int64_t timeout_ms, command_end_fn fn,
+static json_t *take_output(const struct child *c)
+{
+        char text[COMMAND_OUTPUT_MAX + 1];
+        struct stat st = {0};
+        ssize_t n = fstat(c->output, &st) < 0 ? 0
+                                              : pread(c->output, text, COMMAND_OUTPUT_MAX,
+                                                      MAX(st.st_size - COMMAND_OUTPUT_MAX, (off_t)0));
+        json_t *utf8;
+
+        text[MAX(n, (ssize_t)0)] = '\0';
+        utf8 = json_string(text);
+        for (char *at = text; !utf8 && *at; at++)
+                if ((unsigned char)*at > 0x7f)
+                        *at = '?';
+        return utf8 ?: json_string(text);
+}
+
+static int reap_child(struct child *c, json_t *response)
+{
+        siginfo_t info = {0};
+
+        if (waitid(P_PID, (id_t)c->pid, &info, WEXITED | WNOHANG) < 0)
+                return -errno;
+        if (info.si_pid == 0)
+                return STILL_RUNS;
+        (void)json_object_set_new(response, "output", take_output(c)); /* the status matters more */
+        forget_child(c);
+        return info.si_code == CLD_EXITED ? info.si_status : 128 + info.si_status;
+}
+
+int command_serve(const json_t *request, json_t *response)
+{
+        int64_t pid = json_get_int(request, "pid", -1);
+        struct child *c = pid > 0 ? find_child(pid) : NULL;
+
+        if (json_has_text(request, "op", "exists"))
+                return process_start_ticks(pid) == json_get_int(request, "born", 0) ? 0 : -ESRCH;
+        if (!c)
+                return -ESRCH;
+        if (json_has_text(request, "op", "reap"))
+                return reap_child(c, response);
+        if (json_has_text(request, "op", "go")) {
+                (void)!write(c->gate, "g",
+                             1); /* it cannot be full; and if the child is gone, its end says so */
+                closep(&c->gate);
+                c->gate = -1;
+        } else if (json_has_text(request, "op", "forget")) {
+                forget_child(c);
+        } else {
+                (void)kill(-c->pid, json_has_text(request, "op", "kill") ? SIGKILL : SIGTERM);
+        }
+        return 0;
+}
+
+/* --- processes, in the roll --- */
+
+struct command {
+        struct loop_timer *poll, *limit;
+        struct command_process process; /* pid 0: it has exited */
+        bool killed;
+        command_end_fn fn;
+        void *userdata;
+};
+
+static int call(const char *op, const struct command_process *p, json_t **ret)
+{
+        if (p->pid <= 0)
+                return -ESRCH;
+        return deputy_call(json_pack("{s:s, s:I, s:I}", "op", op, "pid", (json_int_t)p->pid, "born",
+                                     (json_int_t)p->born),
+                           ret);
+}
+
+int command_process_open(const struct command_process *p)
+{
+        cleanup_with(closep) int fd = p->pid > 0 ? process_open((pid_t)p->pid) : -1;
+
+        if (fd < 0)
+                return p->pid > 0 ? -errno : -ESRCH;
+        return call("exists", p, NULL) ?: TAKE_FD(fd);
+}
+
+static int on_poll(struct loop *l, void *userdata)
+{
+        struct command *c = userdata;
+        json_auto_t *response = NULL;
+        int status = call("reap", &c->process, &response);
+
+        (void)l;
+        if (status == STILL_RUNS) {
+                loop_timer_arm(c->poll, POLL_MS, 0);
+                return 0;
+        }
+        c->process.pid = 0;
+        c->fn(c->killed ? -ETIMEDOUT : status, json_get_text(response, "output"), c->userdata);
+        return 0;
+}
+
+/* Its whole group: what runs on the other host ends with the connection, or not; the next look tells. */
+static int on_limit(struct loop *l, void *userdata)
+{
+        struct command *c = userdata;
+
+        (void)l;
+        (void)call(c->killed ? "kill" : "terminate", &c->process, NULL); /* the timer repeats it */
+        c->killed = true;
+        loop_timer_arm(c->limit, KILL_AFTER_MS, 0);
+        return 0;
+}
+
+int command_new(struct loop *loop, const struct command_place *place, int64_t timeout_ms, command_end_fn fn,
                 void *userdata, struct command **ret)
 {
         cleanup_with(command_freep) struct command *c = calloc(1, sizeof(*c));
+        json_auto_t *response = NULL;
         int r;
 
         if (!c)
                 return -ENOMEM;
         c->fn = fn;
         c->userdata = userdata;
-        c->pidfd = c->gate = c->output = -1;
-        r = fork_child(c, words);
+        r = deputy_call(json_pack("{s:s, s:s, s:i, s:o}", "op", "fork", "host", place->host, "broker",
+                                  (int)place->broker, "command", json_string_nocheck(place->command)),
+                        &response);
         if (r < 0)
                 return r;
-        (void)setpgid(c->pid, c->pid); /* whoever of the two comes first */
-        c->born = process_start_ticks(c->pid);
-        c->pidfd = process_open(c->pid);
-        if (c->pidfd < 0)
-                return -errno;
-        r = loop_add_fd(loop, c->pidfd, EPOLLIN, on_exit_seen, c, &c->end);
-
-        if (r == 0)
-                r = loop_add_timer(loop, on_limit, c, &c->limit);
+        c->process = (struct command_process){.pid = r, .born = json_get_int(response, "born", 0)};
+        r = loop_add_timer(loop, on_poll, c, &c->poll) ?: loop_add_timer(loop, on_limit, c, &c->limit);
         if (r < 0)
                 return r;
+        loop_timer_arm(c->poll, POLL_MS, 0);
         loop_timer_arm(c->limit, timeout_ms, 0);
         *ret = TAKE_PTR(c);
         return 0;
@@ -286,26 +352,21 @@ int command_new(struct loop *loop, const struct command_words *words, int64_t ti
 
 struct command_process command_process(const struct command *c)
 {
-        return (struct command_process){.pid = c->pid, .born = c->born};
+        return c->process;
 }
 
 void command_go(struct command *c)
 {
-        (void)!write(c->gate, "g", 1); /* it cannot be full; and if the child is gone, its end says so */
-        closep(&c->gate);
-        c->gate = -1;
+        (void)call("go", &c->process, NULL); /* the next poll reports a failure */
 }
 
 struct command *command_free(struct command *c)
 {
         if (!c)
                 return NULL;
-        (void)loop_fd_remove(c->end);
-
+        (void)call("forget", &c->process, NULL); /* it may have exited */
+        (void)loop_timer_remove(c->poll);
         (void)loop_timer_remove(c->limit);
-        closep(&c->gate);
-        closep(&c->output);
-        closep(&c->pidfd);
         free(c);
         return NULL;
 }

@@ -6,6 +6,7 @@
  * thread only. */
 #pragma once
 
+#include <jansson.h>
 #include <stdint.h>
 
 #include "base/loop.h"
@@ -43,14 +44,20 @@ struct command;
  * @output: the end of what it said on both outputs, valid during the call. */
 typedef void (*command_end_fn)(int status, const char *output, void *userdata);
 
-/* Fork a process that will run @words, and hold it until command_go(). -errno. */
-int command_new(struct loop *loop, const struct command_words *words, int64_t timeout_ms, command_end_fn fn,
+/* Has the deputy (cli/common/deputy.h) fork a process for @place, whose command is a template, and hold it
+ * until command_go(). -errno. */
+int command_new(struct loop *loop, const struct command_place *place, int64_t timeout_ms, command_end_fn fn,
                 void *userdata, struct command **ret) must_check;
 struct command_process command_process(const struct command *c);
 void command_go(struct command *c);
 /* Forget it. A process that was let go runs on; one that was not, never runs. */
 struct command *command_free(struct command *c);
 DEFINE_FREEP(struct command, command_free)
+
+/* For the deputy. It checks the request "fork", with its "host", "broker" and "command", and passes the words
+ * to the first function. The second serves the other requests, which affect only such processes. */
+int command_serve_fork(const struct command_words *words, json_t *response) must_check;
+int command_serve(const json_t *request, json_t *response) must_check;
 
 /* "exit status 255: ssh: …": the last line of what it said, with most programs the reason. */
 void command_describe(int status, const char *output, char *out, size_t size);

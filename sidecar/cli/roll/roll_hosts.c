@@ -56,21 +56,11 @@ static void on_end(int status, const char *output, void *userdata);
 static int run_command(struct host_job *j, const char *template)
 {
         struct roll_note *note = roll_record_note(j->hosts->record, j->id);
-        struct command_place place = {.host = note->host, .broker = j->id};
+        const struct command_place place = {.host = note->host, .broker = j->id, .command = template};
         const struct roll_backend_events *ev = j->hosts->base.events;
-        struct command_words words = {0};
         struct command_process p;
-        char *command = command_fill(template, &place);
-        int r = command ? 0 : -ENOMEM;
+        int r = command_new(j->hosts->loop, &place, j->hosts->options->command_ms, on_end, j, &j->command);
 
-        place.command = command;
-        if (r == 0)
-                r = command_split(j->hosts->options->host_command, &place, &words);
-        if (r == 0)
-                r = command_new(j->hosts->loop, &words, j->hosts->options->command_ms, on_end, j,
-                                &j->command);
-        command_words_done(&words);
-        free(command);
         if (r < 0)
                 return r;
         p = command_process(j->command);

@@ -11,6 +11,7 @@ struct roll_options {
         const char *state, *reason;
         /* what is restarted, and when */
         const char *brokers, *hosts;
+        const char *hosts_text; /* of a new roll: that file, read before any change of user */
         int32_t max_unavailable;
         int64_t deadline_ms, return_ms, heal_ms, pause_ms, command_ms;
         bool refuse_rf1, degraded;

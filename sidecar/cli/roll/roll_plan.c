@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/privilege.h"
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
@@ -105,19 +104,26 @@ static int add(struct planning *p, const char *id_text, const char *host, const 
         return CLI_OK;
 }
 
-/* A line a broker: "ID HOST"; # begins a comment. */
-static int read_hosts(struct planning *p)
+int roll_plan_read_hosts(const char *path, struct buf *ret)
 {
-        AS_OPERATOR;
-        cleanup_with(buf_donep) struct buf b = {0};
-        char *text, *save = NULL, where[400];
+        int r;
+
+        buf_init(ret, HOSTS_FILE_BYTES + 1);
+        r = fs_read_file(path, HOSTS_FILE_BYTES, ret);
+        if (r < 0 || !buf_cstr(ret))
+                return refuse(CLI_USAGE, "--hosts %s: %s", path, strerrordesc_np(r < 0 ? -r : ENOMEM));
+        return CLI_OK;
+}
+
+/* A line a broker: "ID HOST"; # begins a comment. */
+static int read_hosts(struct planning *p, const char *file)
+{
+        cleanup_with(freep) char *text = strdup(file);
+        char *save = NULL, where[400];
         int r, number = 0;
 
-        buf_init(&b, HOSTS_FILE_BYTES + 1);
-        r = fs_read_file(p->o->hosts, HOSTS_FILE_BYTES, &b);
-        text = r == 0 ? (char *)buf_cstr(&b) : NULL;
         if (!text)
-                return refuse(CLI_USAGE, "--hosts %s: %s", p->o->hosts, strerrordesc_np(r < 0 ? -r : ENOMEM));
+                return refuse(CLI_FAILED, "out of memory");
         for (char *line = text + text_bom_length(text, SIZE_MAX), *next; line; line = next) {
                 char *id, *host;
 
@@ -269,13 +275,14 @@ static int choose_pods(struct planning *p)
 /* That a host could not be reached may be why the roll ended, and the file may say another one now. */
 static int move_hosts(const struct roll_options *o, struct roll_record *record)
 {
+        cleanup_with(buf_donep) struct buf file = {0};
         struct planning *p = calloc(1, sizeof(*p));
         int r;
 
         if (!p)
                 return refuse(CLI_FAILED, "out of memory");
         p->o = o;
-        r = read_hosts(p);
+        r = roll_plan_read_hosts(o->hosts, &file) ?: read_hosts(p, buf_cstr(&file));
         for (int32_t i = 0; r == CLI_OK && i < p->n; i++) {
                 struct roll_note *note = roll_record_note(record, p->ids[i]);
 
@@ -324,7 +331,7 @@ int roll_plan_resume(const struct roll_options *o, struct roll_record *record)
 
 static int choose(struct planning *p)
 {
-        int r = p->o->hosts ? read_hosts(p) : CLI_OK;
+        int r = p->o->hosts ? read_hosts(p, p->o->hosts_text) : CLI_OK;
 
         if (r == CLI_OK && p->o->brokers)
                 r = read_brokers(p);

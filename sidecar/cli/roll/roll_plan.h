@@ -2,10 +2,13 @@
  * would happen to each. Blocks; main thread. */
 #pragma once
 
+#include "base/buf.h"
 #include "cli/roll/roll_options.h"
 #include "cli/roll/roll_record.h"
 #include "drain/sidecar_config.h"
 
+/* Reads the file of --hosts. CLI_OK, or an exit status after a line on stderr. */
+int roll_plan_read_hosts(const char *path, struct buf *ret) must_check;
 /* Look at the cluster and begin @record, whose options are set. CLI_OK, or an exit status after a line on
  * stderr that says what is in the way.
  * CLI_OK with record->roll.n 0: there is nothing to do. */

@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "base/loop.h"
+#include "cli/roll/roll_deputy.h"
 
 #define AT_ONCE  16
 #define LIMIT_MS 20000
 
 struct reaching {
-        const struct roll_options *o;
         const struct roll_record *record;
         struct loop *loop;
         struct
@@ -59,14 +59,9 @@ static int run_command(struct try *t)
 {
         const struct command_place place = {.host = t->all->record->notes[t->at].host,
                                             .broker = t->all->record->roll.brokers[t->at].id,
-                                            .command = "true"};
-        struct command_words words = {0};
-        int r;
+                                            .command = ROLL_REACH_COMMAND};
+        int r = command_new(t->all->loop, &place, LIMIT_MS, on_end, t, &t->command);
 
-        r = command_split(t->all->o->host_command, &place, &words);
-        if (r == 0)
-                r = command_new(t->all->loop, &words, LIMIT_MS, on_end, t, &t->command);
-        command_words_done(&words);
         if (r == 0)
                 command_go(t->command);
         return r;
@@ -87,9 +82,9 @@ static void begin_next(struct try *t)
         }
 }
 
-int roll_reach(const struct roll_options *o, const struct roll_record *record)
+int roll_reach(const struct roll_record *record)
 {
-        struct reaching all = {.o = o, .record = record, .status = CLI_OK};
+        struct reaching all = {.record = record, .status = CLI_OK};
         int r;
 
         r = loop_new("reach", &all.loop);

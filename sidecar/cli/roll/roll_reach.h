@@ -2,8 +2,7 @@
  * better known now than with half of the brokers done. Blocks; main thread. */
 #pragma once
 
-#include "cli/roll/roll_options.h"
 #include "cli/roll/roll_record.h"
 
 /* CLI_OK, or CLI_FAILED after a line on stderr for each host that is not. */
-int roll_reach(const struct roll_options *o, const struct roll_record *record) must_check;
+int roll_reach(const struct roll_record *record) must_check;

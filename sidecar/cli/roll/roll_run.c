@@ -11,13 +11,13 @@
 #include <string.h>
 #include <sys/file.h>
 
-#include "base/privilege.h"
 #include "base/text.h"
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/signals.h"
 #include "cli/roll/roll_backend.h"
 #include "cli/roll/roll_check.h"
+#include "cli/roll/roll_deputy.h"
 #include "cli/roll/roll_drain.h"
 #include "cli/roll/roll_probe.h"
 #include "cli/roll/roll_watch.h"
@@ -88,7 +88,6 @@ int roll_lock(const char *state_file)
 
 static int save(struct run *run)
 {
-        AS_OPERATOR;
         char *text = roll_record_format(run->record);
         int r = text ? 0 : -ENOMEM;
 
@@ -97,7 +96,7 @@ static int save(struct run *run)
                 return 0;
         }
         if (r == 0)
-                r = fs_write_atomic(run->setup->state_file, text, strlen(text));
+                r = roll_deputy_save(run->record);
         free(run->saved);
         run->saved = r == 0 ? text : NULL;
         if (r < 0)

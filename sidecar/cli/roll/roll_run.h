@@ -11,7 +11,6 @@ struct roll_setup {
         const struct roll_options *options;
         const struct sidecar_config *config;
         struct roll_record *record; /* begun, or read from its file */
-        const char *state_file;
         struct roll_show *show;
 };
 

@@ -11,6 +11,8 @@
 
 #include <cmocka.h>
 
+#include "base/json_get.h"
+#include "cli/common/deputy.h"
 #include "cli/roll/roll_command.h"
 
 static const struct command_place place = {
@@ -80,15 +82,24 @@ static void on_end(int status, const char *output, void *userdata)
         loop_stop(e->loop);
 }
 
+static int serve(const json_t *request, json_t *response, void *userdata)
+{
+        const struct command_place p = {.host = "", .command = json_get_text(request, "command")};
+        cleanup_with(command_words_done) struct command_words w = {0};
+
+        (void)userdata;
+        if (!json_has_text(request, "op", "fork"))
+                return command_serve(request, response);
+        return command_split("sh -c", &p, &w) ?: command_serve_fork(&w, response);
+}
+
 static struct command *make(struct ended *e, const char *command, int64_t timeout_ms)
 {
         const struct command_place p = {.host = "", .command = command};
-        struct command_words w;
         struct command *c;
 
-        assert_int_equal(command_split("sh -c", &p, &w), 0);
-        assert_int_equal(command_new(e->loop, &w, timeout_ms, on_end, e, &c), 0);
-        command_words_done(&w);
+        deputy_appoint(&(struct deputy_work){.serve = serve});
+        assert_int_equal(command_new(e->loop, &p, timeout_ms, on_end, e, &c), 0);
         return c;
 }
 
