@@ -153,6 +153,11 @@ class Chart(unittest.TestCase):
             self.assertIn(pattern, closed)
             self.assertEqual(rest, f"!{closed}")
 
+    def test_aks_is_asked_not_to_edit_the_webhooks(self):
+        for own in ({}, {"cert-manager.io/inject-ca-from": "prod/g"}):
+            found = find(self.render(webhook={"annotations": own}), "ValidatingWebhookConfiguration", "g.prod")
+            self.assertEqual(found["metadata"]["annotations"], own | {"admissions.enforcer/disabled": "true"})
+
     def test_every_namespaced_object_names_its_namespace(self):
         for d in self.render("--is-upgrade", **EVERYTHING):
             cluster_wide = d["kind"].startswith(("Cluster", "Validating"))

@@ -42,7 +42,8 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
   name: {{ $name }}.{{ $namespace }}
-  annotations: {{ toJson $webhook.annotations }}
+  {{- /* AKS would otherwise edit the namespaceSelector, and Helm 4 fails on a field that another client owns. */}}
+  annotations: {{ merge (deepCopy ($webhook.annotations | default dict)) (dict "admissions.enforcer/disabled" "true") | toJson }}
 webhooks:
   {{- range $operation := ternary (list "evictions" "deletions") (list "evictions") (not (empty (include "gate.deletions" .))) }}
   {{- /* A gate that fails closed splits the requests between two webhooks. It checks both kinds while it is up. */}}
@@ -101,7 +102,8 @@ webhooks:
           oldObject.status.conditions.exists(c, c.type == 'Ready' && c.status == 'True') &&
           !(has(request.options.gracePeriodSeconds) &&
           request.options.gracePeriodSeconds < oldObject.spec.terminationGracePeriodSeconds &&
-          (request.options.gracePeriodSeconds == 0 || request.userInfo.username.startsWith('system:'))) &&
+          (request.options.gracePeriodSeconds == 0 || request.userInfo.username.startsWith('system:serviceaccount:') ||
+          request.userInfo.username == 'system:kube-controller-manager')) &&
           {{ $installed }})
       {{- end }}
     {{- end }}
