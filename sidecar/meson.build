@@ -101,6 +101,8 @@ sidecar_lib = static_library('sidecar', files(
         'kube/ordinal_core.c',
         'kube/outage_core.c',
         'kube/peers_core.c',
+        'kube/placement_core.c',
+        'kube/placement_watch.c',
         'kube/pod_core.c',
         'kube/renewal.c',
         'kube/slot_watch.c',

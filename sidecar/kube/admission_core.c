@@ -26,7 +26,8 @@ static struct pod_wait *wait_of(const struct admission *a)
 static enum admission_action answer(struct admission *a, enum admission_outcome outcome)
 {
         const char *force =
-                a->pod_json ? caller_force(&a->review, &a->pod, wait_of(a), a->policy.now_ms) : NULL;
+                caller_force(&a->review, a->pod_json ? a->pod.grace_ms / 1000 : a->review.pod_grace_s,
+                             wait_of(a), a->policy.now_ms);
 
         /* A forced deletion takes the slot if it can, but does not wait for it. */
         if (outcome == ADMISSION_WAITS && force) {
@@ -59,6 +60,12 @@ enum admission_action admission_begin(struct admission *a)
         return ADMISSION_READ_POD;
 }
 
+static void note_placements(const struct admission *a, const json_t *items)
+{
+        if (a->policy.placements)
+                placements_note(a->policy.placements, items, &a->policy.rules, a->policy.now_ms);
+}
+
 enum admission_action admission_on_pods(struct admission *a, const json_t *list)
 {
         const json_t *items = json_object_get(list, "items");
@@ -71,6 +78,7 @@ enum admission_action admission_on_pods(struct admission *a, const json_t *list)
         if (pod_parse(json_array_get(items, 0), &a->pod) < 0 || strcmp(p->name, a->review.pod) != 0)
                 return admission_on_failure(a, "the API server returned an invalid pod", false);
         a->pod_json = json_incref(json_array_get(items, 0));
+        note_placements(a, items);
         /* The API server will reject the request, so it must not take the slot. */
         if (a->review.pod_uid[0] && strcmp(a->review.pod_uid, p->uid) != 0)
                 return conclude(a, ADMISSION_EXEMPT, "the request is for an earlier pod of this name");
@@ -115,6 +123,9 @@ enum admission_action admission_on_peers(struct admission *a, const json_t *page
         assert(a->pod_json);
         /* Kafka's verdict decides then, with a warning. */
         a->peers_unknown = !json_is_array(items);
+        note_placements(a, items);
+        if (a->policy.placements)
+                a->peers.n_surplus += placements_count_surplus(a->policy.placements, items, &a->policy.rules);
         if (peers_add(&a->peers, &a->pod, items) < 0)
                 return admission_defer(a, "out of memory");
         json_decref(a->next_page);
@@ -204,6 +215,9 @@ enum admission_action admission_on_timeout(struct admission *a, bool has_failed,
 
 enum admission_action admission_on_failure(struct admission *a, const char *why, bool give_up)
 {
+        /* Without the pod's labels, only its name shows whether it is Kafka's, as while the gate is down. */
+        if (!a->pod_json && a->review.eviction && pod_pattern_excludes(a->policy.pod_pattern, a->review.pod))
+                return answer(a, ADMISSION_FOREIGN);
         if (give_up)
                 return conclude(a, ADMISSION_UNGUARDED,
                                 "the stop cannot be checked, and gate.failure.policy is ignore: %.500s", why);
@@ -368,10 +382,8 @@ static size_t count_possible_voters(const struct cluster_doc *c)
 static enum admission_action judge_without_controller(struct admission *a, const struct cluster_doc *c,
                                                       const struct mapping *m)
 {
-        const struct pod_wait *wait = wait_of(a);
-        int64_t drain_ms = a->policy.wall_ms - (wait ? a->policy.now_ms - wait->since_ms : 0);
-        bool delays_drain =
-                a->review.eviction && peers_may_await_node(&a->peers, &a->pod, &a->policy.rules, c, drain_ms);
+        bool delays_drain = a->review.eviction && peers_may_await_node(&a->peers, &a->pod, &a->policy.rules,
+                                                                       c, a->policy.placements);
         enum outage seen = outage_without_controller(m, delays_drain);
 
         note_outage(a, seen);

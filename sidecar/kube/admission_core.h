@@ -13,8 +13,8 @@
  *
  *   begin -> [CHECK] -> LOOK -> [RENEW | DRAIN]
  *
- * Only grants and waits are kept between admissions, because the drain slot is in Kafka. The stand-alone gate
- * rejects only with code 429: any other ends `kubectl drain`. */
+ * Only grants, waits and placements are kept between admissions, because the drain slot is in Kafka. The
+ * stand-alone gate rejects only with code 429: any other ends `kubectl drain`. */
 #pragma once
 
 #include "kube/caller_core.h"
@@ -51,9 +51,11 @@ struct admission_policy {
         const char *statefulset; /* "namespace/name" for a sidecar's gate; NULL for the stand-alone gate */
         int32_t id_offset;       /* with `statefulset` */
         const char *namespace, *probe_pod;
-        const char *bootstrap; /* NULL once a broker has listed the others for this replica */
+        const char *pod_pattern; /* gate.pod.pattern; may be NULL */
+        const char *bootstrap;   /* NULL once a broker has listed the others for this replica */
         struct id_rules rules;
         const struct grants *grants;
+        struct placements *placements;    /* may be NULL */
         struct waits *waits;              /* may be NULL */
         const struct wait_limits *limits; /* with `waits` */
         int64_t began_ms, now_ms;         /* of the request; monotonic */

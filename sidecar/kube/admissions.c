@@ -8,6 +8,7 @@
 #include "base/list.h"
 #include "drain/forecaster.h"
 #include "kube/admission_report.h"
+#include "kube/placement_watch.h"
 #include "kube/slot_watch.h"
 
 #define ANSWER_MS 10000 /* the chart gives the webhook 15 s; a late response would count as a failure */
@@ -29,11 +30,13 @@ struct admissions {
         struct querier *client;
         struct forecaster *forecaster;
         struct slot_watch *watch;
+        struct placement_watch *placement_watch;
         struct admission_report *report;
         struct query *cluster_call; /* serves all requests that wait for ADMISSION_READ_CLUSTER */
         struct list requests;
         struct gate_silence api_silence, kafka_silence;
         struct grants grants;
+        struct placements placements;
         struct waits *waits; /* NULL for a sidecar's gate */
         struct loop_timer *follow_timer;
         bool knows_brokers; /* the driver has learned their addresses from a response */
@@ -64,6 +67,7 @@ static struct admission *core_of(struct request *q)
         q->core.policy.id_offset = c->broker_id_offset;
         q->core.policy.namespace = c->gate_namespace;
         q->core.policy.probe_pod = c->gate_probe_pod;
+        q->core.policy.pod_pattern = c->gate_pod_pattern;
         q->core.policy.bootstrap = q->set->knows_brokers ? NULL : c->bootstrap_servers;
         q->core.policy.rules = (struct id_rules){c->gate_id_label, c->gate_id_names};
         q->core.policy.limits = &c->limits;
@@ -351,6 +355,7 @@ static struct request *request_new(struct admissions *s, const struct gate_revie
         q->core.review = *review;
         q->core.policy =
                 (struct admission_policy){.grants = &s->grants,
+                                          .placements = &s->placements,
                                           .waits = s->waits,
                                           .began_ms = clock_mono_ms(),
                                           .warn_only = s->config->gate_mode == GATE_MODE_WARN,
@@ -463,6 +468,8 @@ static int open_stand_alone(struct admissions *s, char **ret_error)
                 s->waits = calloc(1, sizeof(*s->waits));
                 r = s->waits ? loop_add_timer(s->loop, on_follow_timer, s, &s->follow_timer) : -ENOMEM;
         }
+        if (r == 0)
+                r = placement_watch_new(s->loop, s->config, s->api, &s->placements, &s->placement_watch);
         return r ?: slot_watch_new(s->loop, s->config, s->client, s->api, on_contact, s, &s->watch);
 }
 
@@ -497,9 +504,11 @@ struct admissions *admissions_free(struct admissions *s)
         defer_from(s, ADMISSION_READ_POD);
         (void)forecaster_free(s->forecaster);
         (void)slot_watch_free(s->watch);
+        (void)placement_watch_free(s->placement_watch);
         (void)querier_free(s->client);
         (void)api_server_free(s->api);
         (void)loop_timer_remove(s->follow_timer);
+        placements_done(&s->placements);
         free(s->waits);
         free(s->report);
         free(s);

@@ -29,10 +29,10 @@ enum caller caller_of(const struct gate_review *r, const struct pod *pod)
         return may_manage_taints && pod->tainted ? CALLER_GIVES_UP : CALLER_BACKS_OFF;
 }
 
-const char *caller_force(const struct gate_review *r, const struct pod *pod, const struct pod_wait *wait,
+const char *caller_force(const struct gate_review *r, int64_t pod_grace_s, const struct pod_wait *wait,
                          int64_t now_ms)
 {
-        bool shortens_grace = r->has_grace && r->grace_s < pod->grace_ms / 1000;
+        bool shortens_grace = r->has_grace && r->grace_s < pod_grace_s;
 
         if (!r->deletion)
                 return NULL;

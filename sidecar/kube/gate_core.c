@@ -77,6 +77,8 @@ static int take_request(const json_t *o, struct gate_review *ret, char error[128
                           json_string_value(json_object_get(json_object_get(o, "userInfo"), "username")));
         ret->grace_s = json_get_int(delete_options(o, deletion), "gracePeriodSeconds", -1);
         ret->has_grace = ret->grace_s >= 0;
+        ret->pod_grace_s = json_get_int(json_object_get(json_object_get(o, "oldObject"), "spec"),
+                                        "terminationGracePeriodSeconds", 0);
         ret->deletion = deletion;
         ret->dry_run = is_dry_run(o);
         ret->eviction = json_has_text(o, "operation", "CREATE") &&

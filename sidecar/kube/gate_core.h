@@ -16,8 +16,9 @@
 struct gate_review {
         char uid[129]; /* of the request; the answer carries it */
         char namespace[64], pod[GATE_NAME_MAX], user[DRAIN_TEXT_MAX];
-        char pod_uid[129]; /* the pod that the client means; "": whichever has the name */
-        int64_t grace_s;   /* that the request sets, if `has_grace` */
+        char pod_uid[129];   /* the pod that the client means; "": whichever has the name */
+        int64_t grace_s;     /* that the request sets, if `has_grace` */
+        int64_t pod_grace_s; /* the pod's own; only a deletion tells it */
         bool has_grace;
         bool eviction, deletion; /* of a pod; the gate ignores anything else */
         bool dry_run;

@@ -50,7 +50,7 @@ int gate_doctor_add_pods(json_t *rows, const json_t *list, const struct id_rules
                 if (pod_parse(json_array_get(items, i), &p) < 0)
                         return -EBADMSG;
                 /* It may share its node with its replacement. */
-                if (!p.running && (p.terminating || !p.address[0]))
+                if (!p.running && (p.terminating || p.finished || !p.address[0]))
                         continue;
                 pod_map(&p, rules, c ?: &nothing, &m);
                 if (!c)

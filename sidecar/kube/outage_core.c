@@ -35,6 +35,8 @@ enum outage outage_without_response(int error, const char *bootstrap, const stru
 {
         bool broker_has_reacted = error == 0 || error == -EKEYREJECTED || error == -ECONNRESET ||
                                   error == -EBADMSG || error == -EREMOTEIO;
+        /* Until Kafka has responded once, a new pod may be one that it needs in order to start. */
+        int n_down = peers->n_unready - (bootstrap ? 0 : peers->n_surplus);
 
         /* An address leads to one broker, even if it is a Service's, and the others may be serving. */
         if (error == DRIVER_HANGS && (!bootstrap || bootstrap_covers(bootstrap, pod, peers)))
@@ -43,7 +45,7 @@ enum outage outage_without_response(int error, const char *bootstrap, const stru
         if (broker_has_reacted)
                 return OUTAGE_UNPROVEN;
         /* The gate's own address may be wrong, so the kubelets are the second witness. */
-        if (peers->n_unready > 0 && peers->n_unready >= peers->n_ready)
+        if (n_down > 0 && n_down >= peers->n_ready)
                 return OUTAGE_HALF_ARE_DOWN;
         return OUTAGE_UNPROVEN;
 }
@@ -53,8 +55,8 @@ const char *outage_text(enum outage outage)
         static const char *const texts[N_OUTAGES] = {
                 [OUTAGE_NODE_SILENT] = "Kafka has no active controller, and this broker does not respond",
                 [OUTAGE_NO_BROKER] = "Kafka has no active controller, and this pod runs no online broker",
-                [OUTAGE_AWAITS_DRAIN] = ("Kafka has no active controller, and a pod cannot be scheduled, "
-                                         "which may last until this drain has ended"),
+                [OUTAGE_AWAITS_DRAIN] = ("Kafka has no active controller, and a pod that has left this node "
+                                         "cannot be scheduled, which may last until the drain has ended"),
                 [OUTAGE_BROKERS_HANG] = "the brokers accept connections, but none responds",
                 [OUTAGE_HALF_ARE_DOWN] =
                         "no broker is reachable, and at least half of the pods are not ready",

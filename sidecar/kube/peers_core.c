@@ -4,8 +4,6 @@
 
 #include "base/json_get.h"
 
-#define DRAIN_SPREAD_MS 120000 /* between a drain's first requests for two pods of one node */
-
 bool cluster_node_is_leaving(const struct cluster_doc *c, int32_t node)
 {
         return c->common.demotions && demotions_rank(c->common.demotions, node, 0) == RANK_LEAVING;
@@ -24,7 +22,7 @@ void peers_done(struct peers *p)
         json_decref(TAKE_PTR(p->nearby));
         json_decref(TAKE_PTR(p->uids));
         json_decref(TAKE_PTR(p->unschedulable));
-        p->n_ready = p->n_unready = 0;
+        p->n_ready = p->n_unready = p->n_surplus = 0;
 }
 
 static bool shares_node(const struct pod *own, const struct pod *other)
@@ -113,8 +111,8 @@ bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, 
         return false;
 }
 
-static bool may_have_left_node(const json_t *item, const struct pod *own, const struct id_rules *rules,
-                               const struct cluster_doc *c, int64_t drain_ms)
+static bool has_left_node(const json_t *item, const struct pod *own, const struct id_rules *rules,
+                          const struct cluster_doc *c, const struct placements *placements)
 {
         struct pod_ref granted;
         struct pod p;
@@ -122,16 +120,16 @@ static bool may_have_left_node(const json_t *item, const struct pod *own, const 
         for (size_t i = 0; i < c->common.holders.n; i++)
                 if (succeeds_holder(item, rules, &c->common.holders.items[i], &granted))
                         return pod_shares_node(own, &granted);
-        /* A pod that has stopped without the slot leaves no record of its node. But one that was pending
-         * before the drain, as after a scale-up or the loss of a zone, was not displaced by it. */
-        return pod_parse(item, &p) == 0 && p.created_ms >= drain_ms - DRAIN_SPREAD_MS;
+        /* A pod that is new, as after a scale-up, or that has lost another node, gains nothing from this
+         * drain. If its origin is unknown, the broker keeps serving. */
+        return pod_parse(item, &p) == 0 && placements_was_on(placements, &p, rules, own->node);
 }
 
 bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
-                          const struct cluster_doc *c, int64_t drain_ms)
+                          const struct cluster_doc *c, const struct placements *placements)
 {
         for (size_t i = 0; i < json_array_size(peers->unschedulable); i++)
-                if (may_have_left_node(json_array_get(peers->unschedulable, i), own, rules, c, drain_ms))
+                if (has_left_node(json_array_get(peers->unschedulable, i), own, rules, c, placements))
                         return true;
         return false;
 }

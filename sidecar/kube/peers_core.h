@@ -2,7 +2,7 @@
 #pragma once
 
 #include "driver/driver.h"
-#include "kube/pod_core.h"
+#include "kube/placement_core.h"
 
 /* Zero it. It keeps little of most pods, so that many admissions fit into memory. */
 struct peers {
@@ -10,6 +10,7 @@ struct peers {
         json_t *uids;   /* by name, of the pods that do not terminate */
         json_t *unschedulable; /* an array of such pods */
         int n_ready, n_unready;
+        int n_surplus; /* of the unready ones; the caller adds placements_count_surplus() */
 };
 
 void peers_done(struct peers *p);
@@ -26,10 +27,9 @@ bool peers_grant_is_unused(const struct peers *peers, const struct doc_drain *ho
  * that node's drain ends. */
 bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                               const struct doc_drain *holder);
-/* Whether a pod cannot be scheduled, and may have left the Kubernetes node of @own in the drain that began at
- * @drain_ms, by the wall clock. */
+/* Whether a pod cannot be scheduled, and has left the Kubernetes node of @own. @placements may be NULL. */
 bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
-                          const struct cluster_doc *c, int64_t drain_ms);
+                          const struct cluster_doc *c, const struct placements *placements);
 /* The name of another pod that runs on the same Kubernetes node and does not terminate, or NULL. */
 const char *peers_find_neighbour(const struct peers *peers);
 /* Adds the online nodes that share the Kubernetes node of @own to @host. */

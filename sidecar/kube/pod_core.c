@@ -1,6 +1,7 @@
 #include "kube/pod_core.h"
 
 #include <inttypes.h>
+#include <regex.h>
 #include <string.h>
 
 #include "base/timestamp.h"
@@ -28,11 +29,28 @@ bool kube_is_name(const char *text)
         return len > 0 && len < 254 && !text[len] && text[0] != '.';
 }
 
+bool pod_pattern_excludes(const char *pattern, const char *name)
+{
+        regex_t names;
+        bool excludes;
+
+        if (!pattern || !pattern[0] || regcomp(&names, pattern, REG_EXTENDED | REG_NOSUB) != 0)
+                return false;
+        excludes = regexec(&names, name, 0, NULL, 0) == REG_NOMATCH;
+        regfree(&names);
+        return excludes;
+}
+
+static bool has_finished(const json_t *status)
+{
+        return json_has_text(status, "phase", "Succeeded") || json_has_text(status, "phase", "Failed");
+}
+
 static bool is_running(const json_t *status)
 {
         const json_t *containers = json_object_get(status, "containerStatuses");
 
-        if (json_has_text(status, "phase", "Succeeded") || json_has_text(status, "phase", "Failed"))
+        if (has_finished(status))
                 return false;
         for (size_t i = 0; i < json_array_size(containers); i++)
                 if (json_object_get(json_object_get(json_array_get(containers, i), "state"), "running"))
@@ -105,6 +123,7 @@ int pod_parse(const json_t *o, struct pod *ret)
                 .owner = owner_of(meta),
                 .revision = json_get_text(json_object_get(meta, "labels"), "controller-revision-hash"),
                 .started = json_has_text(status, "phase", "Running"),
+                .finished = has_finished(status),
                 .unschedulable = unschedulable != NULL,
                 .tainted =
                         find_item(json_object_get(status, "conditions"), "reason", "DeletionByTaintManager"),

@@ -19,7 +19,8 @@ struct pod {
         int64_t grace_ms;
         int64_t created_ms; /* by the wall clock; 0: unknown */
         bool terminating, running /* any of its containers */, ready, overridden;
-        bool started; /* its phase is Running */
+        bool started;  /* its phase is Running */
+        bool finished; /* it will never run again */
         bool unschedulable;
         bool tainted;    /* the taint manager is deleting it */
         char stuck[200]; /* why it will not start without help, or empty */
@@ -29,6 +30,9 @@ struct pod {
 int pod_parse(const json_t *o, struct pod *ret) must_check;
 /* Whether @text can be part of an API path. */
 bool kube_is_name(const char *text);
+/* Whether @pattern, which may be NULL or empty, is an extended regular expression that @name does not match.
+ */
+bool pod_pattern_excludes(const char *pattern, const char *name);
 /* Whether a node that advertises @host runs in @p: it is the pod's address, or starts with its name. */
 bool pod_is_at(const struct pod *p, const char *host);
 /* Whether @host is the cluster DNS name of a pod in another namespace than @p. */

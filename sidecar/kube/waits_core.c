@@ -103,7 +103,13 @@ void pod_wait_note_outage(struct pod_wait *p, enum outage outage, int64_t began_
 
 void pod_wait_note_verdict(struct pod_wait *p, bool is_safe, const struct progress *seen, int64_t now_ms)
 {
-        if (progress_note(&p->best, seen))
+        /* After a stop has been safe for long, an obstacle is a new one. A shorter time proves nothing,
+         * because the gate's own judgement does not try the slot, which a retry may still fail to get. */
+        bool waits_anew = !is_safe && p->safe_since_ms != 0 && now_ms - p->safe_since_ms >= MINUTE_MS;
+
+        if (waits_anew)
+                p->best = (struct progress){0};
+        if (progress_note(&p->best, seen) || waits_anew)
                 p->progress_ms = now_ms;
         p->safe_since_ms = is_safe ? (p->safe_since_ms ?: now_ms) : 0;
         p->reminded &= is_safe;

@@ -6,7 +6,7 @@ import unittest
 import cluster as c
 from gate_case import CHART, import_programs
 from kafka_pods import is_ready
-from sites import SET, FakeSite, SiteCase
+from sites import SET, FakeSite, Idle, SiteCase
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))
 import release
@@ -81,8 +81,50 @@ class Release(ReleaseCase):
         self.assertIn("the deletion is forced", self.site.delete(1, "?gracePeriodSeconds=0").warning)
         self.stop_gate()
         self.assertEqual(self.site.delete(2).status, 500)
+        person = ("--grace-period=29", "--as=system:admin", "--as-group=system:masters")
+        self.assertIn("failed calling", self.site.kubectl("delete", "pod", f"{SET}-2", *person, check=False).stderr)
         platform = ("--as=system:serviceaccount:karpenter:karpenter", "--as-group=system:masters")
         self.site.kubectl("delete", "pod", f"{SET}-2", "--grace-period=29", "--wait=false", *platform)
+
+    def add_pod(self, name, spec, labels=None):
+        metadata = {"name": name, "labels": labels or {}}
+        self.site.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": Idle().pod_spec(0) | spec})
+
+    def broker_labels(self):
+        return self.site.pods[0]["metadata"]["labels"] | {"app.kubernetes.io/component": "broker"}
+
+    def test_a_gate_that_cannot_read_pods_blocks_neither_other_pods_nor_a_forced_deletion(self):
+        self.add_pod("web", {})
+        self.site.kubectl("patch", "role/stepdown-gate", "--type=json", '-p=[{"op": "remove", "path": "/rules/0"}]')
+        c.wait_for("it has lost the right", lambda: "403" in self.site.evict(f"{SET}-1", "?dryRun=All").warning)
+        self.assertEqual((self.site.evict(f"{SET}-1").status, self.site.delete(1).status), (429, 429))
+        self.assertTrue(self.site.evict("web").ok)
+        self.assertIn("the deletion is forced", self.site.delete(1, "?gracePeriodSeconds=0").warning)
+
+    def test_a_failed_pod_that_has_been_replaced_does_not_fail_the_verification(self):
+        failing = {"name": "kafka", "image": "localhost/idle:test", "command": ["/bin/sh", "-c", "exit 1"]}
+        name = "events-old-controller-1"
+        self.add_pod(name, {"restartPolicy": "Never", "containers": [failing]}, self.broker_labels())
+        self.site.kubectl("wait", f"pod/{name}", "--for=jsonpath={.status.phase}=Failed", "--timeout=120s")
+        self.site.helm("test stepdown-gate")
+
+    def test_without_a_controller_a_broker_goes_only_for_a_pod_that_has_left_its_node(self):
+        self.add_pod("events-kafka-broker-0", {"nodeSelector": {"pool": "none"}}, self.broker_labels())
+        self.site.hang(1)
+        self.site.hang(2)
+        c.wait_for("the quorum is lost", lambda: not self.site.kafka.has_quorum())
+
+        def is_blocked_for_long():
+            self.assertEqual(self.site.evict(f"{SET}-0").status, 429)
+            return self.site.seconds("stepdown_gate_stop_blocked_seconds") >= 90
+
+        c.wait_for("the serving broker has waited", is_blocked_for_long, 300, 3)
+        self.plane.kubectl("cordon", "node-1")
+        self.addCleanup(self.plane.kubectl, "uncordon", "node-1")
+        self.site.kubectl("annotate", "pod", f"{SET}-2", "stepdown/allow-stop=true")
+        self.site.delete(2)
+        warning = c.wait_for("the eviction passes", lambda: self.site.evict(f"{SET}-0").warning, 300, 3)
+        self.assertIn("a pod that has left this node", warning)
 
     def test_a_deletion_that_is_not_retried_is_reported_and_the_advice_works(self):
         self.site.hold(0)

@@ -2,7 +2,6 @@
 #include "admission_fixture.h"
 
 #define ACCOUNT(name) "system:serviceaccount:kube-system:" name
-#define NOON_MS       INT64_C(1767268800000) /* 2026-01-01T12:00:00Z, when the attempts begin */
 
 static struct waits waits;
 static struct attempt {
@@ -36,11 +35,11 @@ static enum admission_outcome attempt_at(int second)
         a.review.grace_s = attempt.grace_s - 1;
         a.has_repeated = true;
         a.policy.bootstrap = attempt.bootstrap;
+        a.policy.placements = &placements;
         a.policy.waits = &waits;
         a.policy.limits = &limits;
         a.policy.follows = attempt.follows;
         a.policy.began_ms = a.policy.now_ms = 1 + (int64_t)second * 1000;
-        a.policy.wall_ms = NOON_MS + a.policy.now_ms;
         assert_int_equal(admission_on_pods(&a, list), ADMISSION_READ_PEERS);
         assert_int_not_equal(admission_on_peers(&a, attempt.peers ?: list), ADMISSION_ANSWER);
         next = attempt.error ? admission_on_reply(&a, ADMISSION_READ_CLUSTER, &failure, false)
@@ -80,17 +79,28 @@ static void without_a_controller_only_a_serving_broker_waits(void **state)
         assert_int_equal(waits.n, 0);
 }
 
-static const json_t *pending_since(const char *time)
+/* A list of one pod that was created at @minute. It is pending without a @node. */
+static json_t *pod_on(const char *node, const char *name, const char *labels, int minute, const char *status)
 {
-        char metadata[64];
+        return parse(
+                "{'items':[{'metadata':{'name':'%s','uid':'u%d','labels':{%s},"
+                "'creationTimestamp':'2026-01-01T12:%02d:00Z'},'spec':{'nodeName':'%s'},'status':{%s}}]}",
+                name, minute, labels, minute, node, status);
+}
 
-        (void)snprintf(metadata, sizeof(metadata), "'creationTimestamp':'2026-01-01T%s:00Z',", time);
-        return pod_list("k-controller-2", metadata, "'conditions':[{'reason':'Unschedulable'}]");
+static json_t *pending(const char *name, const char *labels)
+{
+        return pod_on("", name, labels, 59, "'conditions':[{'reason':'Unschedulable'}]");
+}
+
+static void observe(const json_t *list)
+{
+        placements_note(&placements, json_object_get(list, "items"), &a.policy.rules, 1);
 }
 
 static void a_drain_ends_if_the_controller_waits_for_it(void **state)
 {
-        const json_t *stranded = pending_since("11:50");
+        const json_t *stranded = pending("k-controller-2", "");
         static char id[DRAIN_TEXT_MAX];
 
         (void)state;
@@ -104,9 +114,83 @@ static void a_drain_ends_if_the_controller_waits_for_it(void **state)
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
         cluster.common.holders.n = 0;
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
-        stranded = pending_since("11:59");
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), 40);
+}
+
+static void without_the_slot_a_pending_pod_must_have_been_seen_on_this_node(void **state)
+{
+        const struct attempt drain = {
+                .pod = "k-broker-0", .peers = pending("k-2-c", "'id':'2'"), .eviction = true};
+
+        (void)state;
+        cluster.common.freshness = DOC_NO_CONTROLLER;
+        observe(pod_on("n", "k-3-a", "'id':'3'", 1, READY RUNNING));
+        assert_int_equal(passes_at(drain), -1);
+        observe(pod_on("n", "k-2-a", "'id':'2'", 1, READY RUNNING));
+        assert_int_equal(passes_at(drain), 40);
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .eviction = true), -1);
+        /* It has moved since, and left a failed pod behind. */
+        observe(pod_on("other", "k-2-b", "'id':'2'", 2, READY RUNNING));
+        observe(pod_on("n", "k-2-a", "'id':'2'", 1, "'phase':'Failed'"));
+        assert_int_equal(passes_at(drain), -1);
+        observe(pod_on("n", "k-2-d", "'id':'2'", 3, READY RUNNING));
+        placements_expire(&placements, 86400000);
+        assert_int_equal(passes_at(drain), 40);
+        placements_expire(&placements, 8 * 86400000);
+        assert_int_equal(passes_at(drain), -1);
+}
+
+static void a_new_or_replaced_pod_is_no_witness_of_an_outage(void **state)
+{
+        struct attempt cut_off = {
+                .pod = "k-broker-0", .error = -ETIMEDOUT, .peers = pending("k-broker-1", "")};
+
+        (void)state;
+        placements.is_complete = true;
+        assert_int_equal(passes_at(cut_off), -1);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT, .peers = cut_off.peers,
+                                   .bootstrap = "kafka:9092"),
+                         40);
+        observe(pod_on("n", "k-broker-1", "", 2, READY RUNNING));
+        assert_int_equal(passes_at(cut_off), 40);
+        cut_off.peers = pod_on("n", "old", "'id':'101'", 1, "'phase':'Failed'");
+        assert_int_equal(passes_at(cut_off), -1);
+}
+
+static void a_stop_that_has_been_safe_for_long_waits_anew(void **state)
+{
+        (void)state;
+        holder = (struct doc_drain){.broker = 101, .state = "down"};
+        for (int safe_s = 10; safe_s <= 610; safe_s += 600) {
+                begin_attempts((struct attempt){.pod = "k-broker-0", .user = ACCOUNT("operator")});
+                cluster.common.holders.n = 1;
+                assert_int_equal(attempt_at(0), ADMISSION_WAITS);
+                attempt.follows = true;
+                cluster.common.holders.n = 0;
+                assert_int_equal(attempt_at(30), ADMISSION_CLEARED);
+                cluster.common.holders.n = 1;
+                assert_int_equal(attempt_at(30 + safe_s), ADMISSION_WARNED);
+                assert_int_equal(pod_wait_blocked_ms(waits.items, a.policy.now_ms), safe_s > 60 ? 0 : 40000);
+        }
+}
+
+static enum admission_action fail_to_read(const char *pod, bool deletion, int64_t grace_s)
+{
+        given(pod, deletion);
+        a.policy.pod_pattern = "^k-broker-[0-9]+$";
+        a.review.has_grace = deletion;
+        a.review.grace_s = grace_s;
+        a.review.pod_grace_s = 30;
+        return admission_on_failure(&a, "forbidden", false);
+}
+
+static void an_unreadable_pod_waits_only_if_it_may_be_kafkas_and_is_not_forced(void **state)
+{
+        (void)state;
+        assert_answer(fail_to_read("web", false, 0), ADMISSION_FOREIGN, "");
+        assert_answer(fail_to_read("k-broker-0", false, 0), ADMISSION_WAITS, "forbidden");
+        assert_answer(fail_to_read("selected", true, 30), ADMISSION_WAITS, "forbidden");
+        assert_answer(fail_to_read("k-broker-0", true, 0), ADMISSION_UNGUARDED, "forced");
+        assert_false(pod_pattern_excludes("", "web") || pod_pattern_excludes("(", "web"));
 }
 
 static void the_gates_own_faults_open_no_exit(void **state)
@@ -286,6 +370,10 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 TEST(without_a_controller_only_a_serving_broker_waits),
                 TEST(a_drain_ends_if_the_controller_waits_for_it),
+                TEST(without_the_slot_a_pending_pod_must_have_been_seen_on_this_node),
+                TEST(a_new_or_replaced_pod_is_no_witness_of_an_outage),
+                TEST(a_stop_that_has_been_safe_for_long_waits_anew),
+                TEST(an_unreadable_pod_waits_only_if_it_may_be_kafkas_and_is_not_forced),
                 TEST(the_gates_own_faults_open_no_exit),
                 TEST(a_hung_bootstrap_server_is_no_evidence_about_other_brokers),
                 TEST(evidence_starts_anew_after_a_response_or_a_gap),
