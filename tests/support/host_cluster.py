@@ -45,6 +45,7 @@ class HostsCluster:
     """Three hosts with a systemd and an address of their own each."""
 
     kind = "three brokers in systemd containers"
+    host_options = ()  # for `hosts up`
 
     def __init__(self, directory, build, brokers, config=None):
         self.dir = directory
@@ -70,7 +71,7 @@ class HostsCluster:
     def up(self):
         image = self.dir / "image"
         run("meson", "install", "-C", self.build, "--no-rebuild", "--quiet", env={**os.environ, "DESTDIR": str(image)})
-        self.hosts("up", "--count", len(self.ids), "--layer", image)
+        self.hosts("up", "--count", len(self.ids), "--layer", image, *self.host_options)
         self._enter_switch()
         r = run(c.SUPPORT / "zookeeper", "start", "--no-sync", "--dir", self.dir / "zk", "--host", "10.77.0.1", "--port", 2181)
         self.zookeeper = r.stdout.strip()

@@ -27,7 +27,6 @@ class Host:
 
 class KafkaHosts(HostsCluster):
     spare_hosts = 0  # they boot, but get no node
-    host_options = ()  # for `hosts up`
 
     def __init__(self, directory, build):
         super().__init__(directory, build, 3)
