@@ -286,7 +286,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.node_id }} of {{ $labels.job }} has held the drain slot for an hour"
           description: No other node can stop. `stepdown drains` shows who requested it.
-          runbook: docs/operating/troubleshooting.md#another-broker-holds-the-drain-slot
+          runbook: docs/operating/monitoring.md#kafkas-alerts
 
       - alert: StepdownKafkaSlotUnreadable
         expr: max by (job) (stepdown_cluster_slot_readable) == 0
