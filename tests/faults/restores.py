@@ -37,8 +37,10 @@ CHOICES = {
 }
 # Method of RestoreFaults: (weight, {parameter: choices})
 RESTORES = {
-    "restore": (4, {"backup": ("none", "running", "shutdown", "shutdown", "oldest"), **CHOICES}),
-    "restore_twice": (1, {"second": ("same", "none"), "end": CHOICES["end"]}),
+    "restore": (12, {"backup": ("none", "running", "shutdown", "shutdown", "oldest"), **CHOICES}),
+    "restore_twice": (2, {"second": ("same", "none"), "end": CHOICES["end"]}),
+    "restore_and_reassign": (1, {"end": CHOICES["end"]}),
+    "restore_without_a_disk": (1, {"end": CHOICES["end"]}),
 }
 
 
@@ -80,6 +82,11 @@ def retention_on(broker, topic):
     r.i32(), r.i32()
     error, _, _, _, n = r.i16(), r.string(), r.i8(), r.string(), r.i32()
     return None if error or not n else (r.string(), r.string())[1]
+
+
+def serial_in(directory):
+    backup = directory / ".stepdown_metadata"
+    return json.loads(backup.read_text()[9:])["serial"] if backup.exists() else 0
 
 
 def interrupting_proxy(listener, target, n_requests, interrupt):
@@ -195,9 +202,9 @@ class RestoreFaults(Faults):
             retained.put(None, retained.unique(b"old"), age_ms=2 * DAY_MS)
             self.orders.expect_progress()
 
-    def move(self, brokers):
-        """Reassigns this step's topic."""
-        topic, ids = self.loaded.workloads[-1].topic, [b.id for b in brokers]
+    def move(self, brokers, topic=None):
+        """Reassigns @topic, or else this step's."""
+        topic, ids = topic or self.loaded.workloads[-1].topic, [b.id for b in brokers]
         file = self.cluster.dir / "plan.json"
         file.write_text(json.dumps({"partitions": [{"topic": topic, "partition": 0, "replicas": ids}]}))
         c.wait_for("the controller accepts the plan", lambda: self.cluster.client(
@@ -367,4 +374,39 @@ class RestoreFaults(Faults):
         require(not self.try_start(self.cluster.brokers), "a broker runs on a ZooKeeper that has gone back in time")
         self.recover(refusal="--from-broker")
         self.recover("--from-broker", str(others[0].id))
+        self.expect_recovered(epoch)
+
+    def restore_and_reassign(self, end):
+        """The lost history has only records. The branch moves them to the one broker that lacks them."""
+        first, *others = self.choose("all")
+        self.shut_down(last=first)
+        self.back_up("shutdown")
+        self.try_start(others)
+        self.orders.expect_progress()
+        epoch = self.leader_epoch()
+        self.end_all(end)
+        self.set_clocks(0)
+        self.lose_zookeeper("shutdown")
+        first.start()
+        self.move([first], self.orders.topic)
+        self.recover(refusal="--from-broker")
+        self.recover("--from-broker", str(others[0].id))
+        self.expect_recovered(epoch)
+
+    def restore_without_a_disk(self, end):
+        """A broker starts without its disk until its serial number no longer shows the restore. Then the disk returns."""
+        first = self.choose("all")[0]
+        epoch = self.lose_history("shutdown", None, end)
+        self.set_clocks(0)
+        self.lose_zookeeper("shutdown")
+        data = first.dir / "data"
+        disk = data.rename(first.dir / "unmounted")
+        while serial_in(data) <= serial_in(disk):
+            first.start()
+            c.wait_for("it has a backup", lambda: serial_in(data), 60, POLL_S)
+            first.kill(missed=True)
+        shutil.rmtree(data)
+        disk.rename(data)
+        require(not self.try_start([first]), "a broker runs on a ZooKeeper that lacks its changes")
+        self.recover()
         self.expect_recovered(epoch)

@@ -27,7 +27,7 @@ SICK_SEEDS = (16, 17, 53, 74, 147, 196)
 PLANNED_SEEDS = (2, 3, 9)
 RACK_SEEDS = (1, 6, 14)
 STORAGE_SEEDS = (1, 4, 9, 12, 19, 27, 66)
-RESTORE_SEEDS = (2, 3, 190)
+RESTORE_SEEDS = (918, 2, 11, 269)
 STEPS = 3
 QUICK = 3  # ./check runs only the first schedules, and ./check --all also the others
 
