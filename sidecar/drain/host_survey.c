@@ -16,7 +16,7 @@
 struct layout {
         struct host_stop stop;
         struct ensemble ensemble;
-        bool overflows;
+        bool overflows, is_in_doubt;
 };
 
 /* The thread owns it. A name server can block it for long, so it is never joined. */
@@ -61,8 +61,10 @@ static void note_sidecar(struct job *j, const char *path)
         struct candidate *node;
 
         if (config_read(sidecar_config_rows, sidecar_config_n_rows, &(struct config_sources){.path = path},
-                        &c, &outcome, NULL) < 0)
+                        &c, &outcome, NULL) < 0) {
+                j->nodes.lacks_config = true;
                 return;
+        }
         if (c.broker_kind != j->kind || c.broker_id < 0 ||
             !candidates_share_cluster(&j->nodes, j->addresses, addresses_of(&c)))
                 return;
@@ -82,6 +84,7 @@ static void find_neighbours(struct job *j)
         for (int i = 0; i < j->nodes.n; i++)
                 j->nodes.items[i].place = address_place(j->nodes.items[i].host);
         j->layout.overflows = !neighbours_choose(&j->nodes, j->broker, &j->layout.stop);
+        j->layout.is_in_doubt = neighbours_are_in_doubt(&j->nodes, j->broker);
 }
 
 static void *work(void *userdata)
@@ -115,6 +118,11 @@ static void report(struct host_survey *s, int error)
                 r.stop.ensemble = ENSEMBLE_UNKNOWN;
                 reason_format(&r.text, "only %d of this host's nodes can be judged together",
                               HOST_NEIGHBOURS_MAX + 1);
+        } else if (s->layout.is_in_doubt &&
+                   (r.stop.ensemble == ENSEMBLE_UNAFFECTED || r.stop.ensemble == ENSEMBLE_SURVIVES)) {
+                r.stop.ensemble = ENSEMBLE_UNKNOWN;
+                reason_format(&r.text, "cannot tell what else stops with this host: one of " SIDECAR_CONFIGS
+                                       " is unreadable or invalid");
         }
         s->fn(&r, s->userdata);
 }

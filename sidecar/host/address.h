@@ -2,7 +2,7 @@
 #pragma once
 
 enum place {
-        PLACE_UNKNOWN,  /* the name does not resolve */
+        PLACE_UNKNOWN,  /* the name does not resolve, or a sandbox denies the test */
         PLACE_LOOPBACK, /* a loopback or wildcard address, behind which may be a tunnel to another host */
         PLACE_ELSEWHERE,
         PLACE_HERE,

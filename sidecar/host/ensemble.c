@@ -3,6 +3,8 @@
 #include <netdb.h>
 #include <sys/socket.h>
 
+#include "base/json_get.h"
+#include "host/model.h"
 #include "wire/cursor.h"
 
 #define FRAME_BYTES 8192
@@ -125,8 +127,20 @@ static bool read_voters(const struct ensemble_server *server, struct ensemble *e
         return done;
 }
 
+static bool sees_server_process(void)
+{
+        json_auto_t *processes = host_processes();
+
+        for (size_t i = 0; i < json_array_size(processes); i++)
+                if (json_has_text(json_array_get(processes, i), "kind", "zookeeper"))
+                        return true;
+        return false;
+}
+
 void ensemble_survey(struct ensemble *e, bool with_voters)
 {
+        if (with_voters && e->n_servers > 0)
+                e->has_local_process = sees_server_process();
         for (struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++) {
                 s->place = address_place(s->host);
                 s->state = ensemble_ask_server(s);

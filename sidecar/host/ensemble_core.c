@@ -109,7 +109,7 @@ struct tally {
 struct census {
         struct tally at[PLACE_HERE + 1];
         int listed;
-        bool has_quorum_member;
+        bool has_quorum_member, has_local_observer;
 };
 
 static struct census take_census(const struct ensemble *e)
@@ -122,6 +122,7 @@ static struct census take_census(const struct ensemble *e)
         for (const struct ensemble_server *s = e->servers; s < e->servers + e->n_servers; s++) {
                 struct tally *t = &c.at[s->place];
 
+                c.has_local_observer |= s->state == SERVER_OBSERVES && s->place != PLACE_ELSEWHERE;
                 if (s->state == SERVER_OBSERVES)
                         continue;
                 c.listed++;
@@ -150,6 +151,9 @@ static int count_voters_here(const struct ensemble *e, const struct census *c)
         if (c->at[PLACE_LOOPBACK].listed > 1 || c->at[PLACE_UNKNOWN].listed == e->n_servers)
                 return -1;
         listed += c->at[PLACE_LOOPBACK].listed;
+        /* zookeeper.connect need not list this host's server, or may name it by a translated address. */
+        if (listed == 0 && e->has_local_process && !c->has_local_observer)
+                return -1;
         /* A name that does not resolve may be this host's. */
         return listed == 0 && c->at[PLACE_UNKNOWN].listed > 0 ? -1 : listed;
 }
@@ -207,7 +211,7 @@ enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_t
         int here_unlisted = here - local->listed - here_by_loopback;
         int unlisted = MAX(voters - c.listed - here_unlisted, 0);
         int remaining = remote->serving + MAX(loopback->serving - here_by_loopback, 0);
-        int unknown = remote->unknown + loopback->unknown;
+        int unknown = remote->unknown + loopback->unknown + c.at[PLACE_UNKNOWN].serving;
         bool has_stopped = local->running + loopback->running + here_unlisted == 0;
 
         ret_text->text[0] = '\0';

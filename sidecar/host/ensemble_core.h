@@ -28,6 +28,7 @@ struct ensemble {
         } servers[ENSEMBLE_MAX],      /* of zookeeper.connect */
                 voters[ENSEMBLE_MAX]; /* of the ensemble's own configuration; only `host` and `place` */
         int n_servers, n_voters;      /* 0: unknown */
+        bool has_local_process;       /* a ZooKeeper process is visible on this host */
         struct quorum groups;         /* of the voters, in their order; empty if a plain majority decides */
 };
 

@@ -16,19 +16,20 @@
 
 #define FILE_BYTES ((size_t)4 << 20) /* Kafka's class path names every jar */
 
-static const char *read_proc(int64_t pid, const char *name, struct buf *out)
+static const char *read_proc(int64_t pid, const char *name, struct buf *out, int *ret_error)
 {
         char path[64];
 
         (void)snprintf(path, sizeof(path), "/proc/%" PRId64 "/%s", pid, name);
-        return fs_read_file(path, FILE_BYTES, out) < 0 ? NULL : buf_cstr(out);
+        *ret_error = fs_read_file(path, FILE_BYTES, out);
+        return *ret_error < 0 ? NULL : buf_cstr(out);
 }
 
 /* The strings of a file that separates them with NULs. */
-static json_t *read_words(int64_t pid, const char *name)
+static json_t *read_words(int64_t pid, const char *name, int *ret_error)
 {
         cleanup_with(buf_donep) struct buf content = {0};
-        const char *text = read_proc(pid, name, &content);
+        const char *text = read_proc(pid, name, &content, ret_error);
         json_t *words = text ? json_array() : NULL;
 
         for (size_t at = 0; words && at < content.len; at += strlen(text + at) + 1)
@@ -47,7 +48,7 @@ static bool find_unit(int64_t pid, char ret[UNIT_NAME_SIZE])
         if (r >= 0 || r == -ENODATA || r == -ENXIO)
                 return true;
         /* libsystemd also reads /proc/1, which hidepid= and ProtectProc= hide. */
-        return cgroup_find_unit(read_proc(pid, "cgroup", &content) ?: "", ret);
+        return cgroup_find_unit(read_proc(pid, "cgroup", &content, &r) ?: "", ret);
 }
 
 static void add_unit(int64_t pid, json_t *process)
@@ -94,19 +95,28 @@ static bool is_set_id(int64_t pid)
         return st.st_mode & (S_ISUID | S_ISGID);
 }
 
+/* NULL if the process has exited, or is a kernel thread. */
+static json_t *describe_unread(int64_t pid, int error)
+{
+        if (error == 0 || error == -ENOENT || error == -ESRCH)
+                return NULL;
+        return json_pack("{s:I, s:b}", "pid", (json_int_t)pid, "is_unreadable", true);
+}
+
 static json_t *read_process(int64_t pid)
 {
         cleanup_with(buf_donep) struct buf content = {0};
-        json_auto_t *arguments = read_words(pid, "cmdline");
+        int error;
+        json_auto_t *arguments = read_words(pid, "cmdline", &error);
         json_auto_t *process = host_process_parse(arguments);
-        const char *status = process ? read_proc(pid, "status", &content) : NULL;
+        const char *status = process ? read_proc(pid, "status", &content, &error) : NULL;
         bool more, contained;
         json_int_t uid = status_field(status, "\nUid:", &more), gid = status_field(status, "\nGid:", &more),
                    parent = status_field(status, "\nPPid:", &more);
 
         (void)status_field(status, "\nNSpid:", &contained);
         if (uid < 0 || gid < 0)
-                return NULL;
+                return describe_unread(pid, error);
         if (json_object_get(process, "kind") && is_set_id(pid))
                 (void)json_object_del(process, "kind");
         if (json_object_update_new(process, json_pack("{s:I, s:I, s:I, s:I, s:o, s:b}", "pid",
@@ -134,7 +144,7 @@ json_t *host_processes(void)
 
 json_t *kafka_process_environment(const json_t *process)
 {
-        json_auto_t *words = read_words(json_get_int(process, "pid", 0), "environ");
+        json_auto_t *words = read_words(json_get_int(process, "pid", 0), "environ", &(int){0});
         json_t *environment = words ? json_object() : NULL;
 
         for (size_t i = 0; i < json_array_size(words); i++)

@@ -134,6 +134,8 @@ bool host_is_fully_visible(const json_t *processes)
         for (size_t i = 0; i < json_array_size(processes); i++) {
                 const json_t *process = json_array_get(processes, i);
 
+                if (json_get_flag(process, "is_unreadable"))
+                        return false;
                 if (json_object_get(process, "kind") && json_get_flag(process, "unit_is_unknown"))
                         return false;
         }

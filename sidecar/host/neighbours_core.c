@@ -68,3 +68,11 @@ bool neighbours_choose(const struct candidates *c, int32_t own, struct host_stop
                         return false;
         return true;
 }
+
+bool neighbours_are_in_doubt(const struct candidates *c, int32_t own)
+{
+        for (const struct candidate *node = c->items; c->lacks_config && node < c->items + c->n; node++)
+                if (node->id != own && !node->configured && node->place <= PLACE_LOOPBACK)
+                        return true;
+        return false;
+}

@@ -17,6 +17,7 @@ struct candidates {
                 bool configured; /* a sidecar on this host is configured for it */
         } items[NEIGHBOUR_CANDIDATES_MAX];
         int n;
+        bool lacks_config; /* that of a sidecar on this host cannot be read */
 };
 
 /* Adds node @id unless it is listed already. NULL if the list is full. */
@@ -26,3 +27,5 @@ struct candidate *candidates_add(struct candidates *c, int32_t id, const char *h
 bool candidates_share_cluster(const struct candidates *c, const char *ours, const char *theirs);
 /* Adds the neighbours of node @own to @host. Returns false if there are too many. */
 bool neighbours_choose(const struct candidates *c, int32_t own, struct host_stop *host);
+/* Whether a node that has no usable address may be the one of that configuration. */
+bool neighbours_are_in_doubt(const struct candidates *c, int32_t own);

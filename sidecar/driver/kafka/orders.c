@@ -166,6 +166,23 @@ static int32_t count_results(const struct list_offsets_response *res, int16_t co
         return n;
 }
 
+static int32_t count_requested(const struct list_offsets_request *req)
+{
+        int32_t n = 0;
+
+        for (int32_t i = 0; i < req->topics.n; i++)
+                n += req->topics.items[i].partitions.n;
+        return n;
+}
+
+/* Any other result, or none, leaves open whether the broker still serves the partition. */
+static int32_t count_denials(const struct list_offsets_response *res)
+{
+        return count_results(res, KAFKA_NOT_LEADER_OR_FOLLOWER) +
+               count_results(res, KAFKA_UNKNOWN_TOPIC_OR_PARTITION) +
+               count_results(res, KAFKA_REPLICA_NOT_AVAILABLE) + count_results(res, KAFKA_STORAGE_ERROR);
+}
+
 int kafka_probe_leaders(struct kafka *k, const struct kafka_node *n, int32_t *ret_led, bool *ret_ready)
 {
         const struct kafka_view *v = &k->round->view;
@@ -189,11 +206,11 @@ int kafka_probe_leaders(struct kafka *k, const struct kafka_node *n, int32_t *re
                 if (r < 0)
                         return r;
                 if (to == n)
-                        *ret_led = count_results(&res, KAFKA_NONE) +
-                                   count_results(&res, KAFKA_OFFSET_NOT_AVAILABLE);
-                else if (count_results(&res, KAFKA_NOT_LEADER_OR_FOLLOWER) +
-                                 count_results(&res, KAFKA_OFFSET_NOT_AVAILABLE) >
-                         0)
+                        *ret_led = MAX(count_requested(&req) - count_denials(&res), 0);
+                /* The topic may have been deleted since the view. */
+                else if (count_results(&res, KAFKA_NONE) +
+                                 count_results(&res, KAFKA_UNKNOWN_TOPIC_OR_PARTITION) <
+                         count_requested(&req))
                         *ret_ready = false;
         }
         return 0;

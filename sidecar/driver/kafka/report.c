@@ -295,13 +295,19 @@ static json_t *zookeeper_json(struct kafka *k)
         return state == ZOOKEEPER_UNKNOWN ? json_null() : json_boolean(state == ZOOKEEPER_SERVES);
 }
 
+/* Empty if there is no ZooKeeper, and NULL if that is unknown. `kraft` proves nothing: it also holds after a
+ * DescribeQuorum without a response, and during a migration while some brokers still need ZooKeeper. */
 static const char *zookeeper_connect(struct kafka *k)
 {
+        const struct kafka_view *v = &k->round->view;
         const struct kafka_node *home = kafka_home(k);
+        struct api_versions_response versions;
 
-        if (k->round->view.kraft)
-                return "";
-        return home ? kafka_broker_setting(k, home, "zookeeper.connect") : NULL;
+        if (!home || kafka_ask_versions(k, home, &versions) < 0)
+                return v->kraft && v->controller_available ? "" : NULL;
+        return versions_offer(&versions, KEY_DESCRIBE_QUORUM)
+                       ? ""
+                       : kafka_broker_setting(k, home, "zookeeper.connect");
 }
 
 int kafka_report_cluster(struct kafka *k)

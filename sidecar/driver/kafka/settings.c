@@ -312,6 +312,27 @@ static bool needs_min_isr(const struct kafka *k, const struct kafka_partition *p
         return partition_is_under_replicated(p) && strcmp(p->topic->name, k->topic) == 0;
 }
 
+/* The metadata of the stopping broker may be outdated. A topic counts as deleted only if the broker that has
+ * listed it no longer knows it either. */
+static int read_unknown_topics(struct kafka *k, const struct wanted *list, int32_t n)
+{
+        const struct kafka_node *source = k->round->via;
+        int r = 0;
+
+        if (!is_for_verdict(k) || !source || source == kafka_home(k))
+                return 0;
+        for (int32_t at = 0; r == 0 && at < n;) {
+                struct wanted batch[BATCH_TOPICS];
+                int32_t count = 0;
+
+                for (; at < n && count < BATCH_TOPICS; at++)
+                        if (list[at].reading->read_ms == 0)
+                                batch[count++] = list[at];
+                r = count > 0 ? read_batch(k, source, batch, count) : 0;
+        }
+        return r;
+}
+
 /* A restarted KRaft broker can keep the setting of a deleted topic with the same name, and its successors
  * enforce their own. So a topic's own setting needs a second broker's word, and the stricter one counts. */
 static int confirm_settings(struct kafka *k, const struct wanted *list, int32_t n)
@@ -353,14 +374,18 @@ int kafka_load_min_isr(struct kafka *k, int32_t broker)
                 r = confirm_settings(k, list, n);
         if (r < 0 || n == 0)
                 return r;
+        /* Every broker is asked about the sample, so all must know it. */
+        for (const struct wanted *w = list; !sample && w < list + n; w++)
+                sample = w->reading->inherits ? w->topic : NULL;
+        r = broker >= 0 ? read_unknown_topics(k, list, n) : 0;
+        if (r < 0)
+                return r;
         for (const struct wanted *w = list; w < list + n; w++) {
-                /* A topic that the broker does not know yet is assumed to have the defaults. */
+                /* Outside a verdict, a topic that the broker does not know yet has the defaults. */
                 w->topic->inherits = w->reading->inherits || w->reading->read_ms == 0;
                 w->topic->min_isr = MAX(w->reading->min_isr, 1);
                 w->topic->placement = w->reading->placement;
                 w->topic->elects_cleanly = w->reading->elects_cleanly;
-                if (w->reading->inherits && !sample)
-                        sample = w->topic;
         }
         return load_brokers(k, sample);
 }

@@ -55,6 +55,15 @@ static int malformed(struct kafka *k)
         return kafka_fail(k, -EBADMSG, "invalid response for topic %s", k->topic);
 }
 
+/* Errors that recur until an operator changes a policy or a setting. */
+static bool is_permanent(int16_t code)
+{
+        return code == KAFKA_POLICY_VIOLATION || code == KAFKA_INVALID_CONFIG ||
+               code == KAFKA_INVALID_REQUEST || code == KAFKA_INVALID_TOPIC_EXCEPTION ||
+               code == KAFKA_MESSAGE_TOO_LARGE || code == KAFKA_RECORD_LIST_TOO_LARGE ||
+               code == KAFKA_INVALID_RECORD || code == KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
+}
+
 /* --- reading --- */
 
 static int list_offset(struct kafka *k, int64_t which, int64_t *ret)
@@ -106,8 +115,13 @@ static int parse_batch(struct kafka *k, const struct record_batch *b, struct slo
         struct record record;
         int r;
 
-        if (record_batch_check(b) < 0)
-                return malformed(k);
+        if (record_batch_check(b) < 0) {
+                k->round->step.slot_is_damaged = true;
+                return kafka_fail(
+                        k, -EBADMSG,
+                        "topic %s has a corrupt record: delete the topic, and a sidecar creates it again",
+                        k->topic);
+        }
         if (record_batch_codec(b) != RECORD_NONE || record_batch_is_control(b) || b->n_records != 1 ||
             record_iter_next(&it, &record) != 1)
                 return 0;
@@ -211,12 +225,20 @@ static int read_at_leader(struct kafka *k, const struct metadata_response *m)
                 return kafka_fail(k, -EACCES,
                                   "ACLs hide topic %s: grant this user the ACL Describe on all topics",
                                   k->topic);
+        if (is_permanent(t->error_code))
+                return kafka_fail(k, -EACCES, "Kafka rejects topic %s with %s: correct drain.slot.topic",
+                                  k->topic, kafka_error_name(t->error_code));
         round->slot_leader = NULL;
         for (int32_t i = 0; i < t->partitions.n; i++) {
                 const struct metadata_response_partition *p = &t->partitions.items[i];
 
                 if (p->partition_index != 0)
                         continue;
+                if (p->error_code == KAFKA_LISTENER_NOT_FOUND)
+                        return kafka_fail(k, -EREMOTEIO,
+                                          "the leader of topic %s lacks the listener that Stepdown uses: run "
+                                          "stepdown protect, or correct bootstrap.servers",
+                                          k->topic);
                 round->slot_leader = view_node(&round->view, p->leader_id);
                 round->step.slot_lacks_replica = p->offline_replicas.n > 0 && m->brokers.n > p->isr_nodes.n;
         }
@@ -283,15 +305,6 @@ int slot_read_orders(struct kafka *k)
 }
 
 /* --- writing --- */
-
-/* Errors that recur until an operator changes a policy or a setting. */
-static bool is_permanent(int16_t code)
-{
-        return code == KAFKA_POLICY_VIOLATION || code == KAFKA_INVALID_CONFIG ||
-               code == KAFKA_INVALID_REQUEST || code == KAFKA_INVALID_TOPIC_EXCEPTION ||
-               code == KAFKA_MESSAGE_TOO_LARGE || code == KAFKA_RECORD_LIST_TOO_LARGE ||
-               code == KAFKA_INVALID_RECORD || code == KAFKA_UNSUPPORTED_FOR_MESSAGE_FORMAT;
-}
 
 static int creation_result(struct kafka *k, const struct create_topics_response_topic *t)
 {
@@ -421,6 +434,22 @@ static int verify_settings(struct kafka *k, const struct describe_configs_respon
                           k->topic, found, wanted);
 }
 
+/* A setting that the broker does not report may have any value. */
+static int require_settings(struct kafka *k, const struct describe_configs_response_result *result)
+{
+        for (size_t s = 0; s < ARRAY_SIZE(settings); s++) {
+                bool is_missing = settings[s].accepted;
+
+                for (int32_t i = 0; is_missing && i < result->configs.n; i++)
+                        is_missing = !wire_str_equal(result->configs.items[i].name, settings[s].name);
+                if (is_missing)
+                        return kafka_fail(k, -EACCES,
+                                          "Kafka reports no %s for topic %s, so it could lose the drain slot",
+                                          settings[s].name, k->topic);
+        }
+        return 0;
+}
+
 /* An administrator, or a consumer with automatic topic creation, may have created the topic. */
 static int verify_at(struct kafka *k, const struct kafka_node *n)
 {
@@ -435,7 +464,7 @@ static int verify_at(struct kafka *k, const struct kafka_node *n)
         if (r < 0 || res.results.n != 1)
                 return r < 0 ? r : malformed(k);
         r = kafka_error(k, res.results.items->error_code, "DescribeConfigs", "DescribeConfigs", k->topic);
-        return r < 0 ? r : verify_settings(k, res.results.items);
+        return r < 0 ? r : verify_settings(k, res.results.items) ?: require_settings(k, res.results.items);
 }
 
 /* Each replica applies its own defaults. Without a view, only the leader is known. */

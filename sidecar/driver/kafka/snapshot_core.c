@@ -42,6 +42,15 @@ static int add_partition(struct snapshot *s, const struct metadata_response_part
         return r ?: add_ids(s, m->offline_replicas.items, m->offline_replicas.n);
 }
 
+/* A topic that is being deleted or created has no records to protect. DescribeLogDirs finds a hidden one. */
+static bool conceals_partitions(const struct metadata_response_topic *m)
+{
+        return m->partitions.n <= 0 && m->error_code != KAFKA_NONE &&
+               m->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
+               m->error_code != KAFKA_LEADER_NOT_AVAILABLE &&
+               m->error_code != KAFKA_TOPIC_AUTHORIZATION_FAILED;
+}
+
 int snapshot_add_topic(void *topic, void *snapshot)
 {
         static const char padding[sizeof(int32_t)];
@@ -52,6 +61,8 @@ int snapshot_add_topic(void *topic, void *snapshot)
 
         for (int32_t i = 0; i < m->partitions.n; i++)
                 t.n_partitions += is_kept(s, &m->partitions.items[i]);
+        if (conceals_partitions(m))
+                s->topic_error = m->error_code;
         if (m->name.len <= 0 || t.n_partitions == 0)
                 return 0;
         qsort(m->partitions.items, (size_t)m->partitions.n, sizeof(*m->partitions.items), compare_partitions);

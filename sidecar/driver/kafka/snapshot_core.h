@@ -24,7 +24,8 @@ struct snapshot_topic {
 struct snapshot {
         struct buf packed; /* each topic, followed by its partitions */
         int32_t n_topics, n_partitions;
-        bool filtered; /* keep only the partitions with a replica on `broker` */
+        int16_t topic_error; /* of a topic that exists, but whose partitions the response lacks */
+        bool filtered;       /* keep only the partitions with a replica on `broker` */
         int32_t broker;
 };
 

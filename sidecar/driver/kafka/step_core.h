@@ -187,6 +187,7 @@ struct step {
         enum slot_access access;
         enum view_need view_age; /* the strictest need that the view satisfies */
         int64_t slot_end;
+        bool slot_is_damaged;    /* no retry can read it */
         bool slot_lacks_replica; /* one is offline, and another broker may be able to replace it */
         struct kafka_tally own;  /* by the node itself */
         /* Only for a stall: every partition that needs a successor has a live eligible leader replica. */

@@ -209,12 +209,14 @@ static void add_cause(struct stop_facts *f, enum stop_cause cause)
                 f->cure[cause] = permanent ? STOP_WAIT_NEVER : STOP_WAIT_CATCH_UP;
 }
 
-/* Whether the slot's topic needs a broker that is offline, and that no drain expects back. */
+/* Whether the slot's topic needs a repair, or a broker that is offline and that no drain expects back. */
 static bool slot_needs_operator(const struct step *s)
 {
         const struct kafka_partition *p = view_slot_partition(s->view);
         int32_t online = 0;
 
+        if (s->slot_is_damaged || (p && p->m->leader_unlisted))
+                return true;
         for (int32_t i = 0; p && i < p->m->n_replicas; i++)
                 online += view_node(s->view, p->m->replicas[i])->registered;
         return p && online < p->topic->min_isr && !slot_holder(s->slot);
@@ -322,8 +324,9 @@ struct stop_facts step_facts(struct step *s)
         /* A stop behind another holder is not assessed, because it waits in any case. */
         if (!s->judged && (s->did[STEP_ASSESS] || !stop_waits_for_slot(&f)))
                 add_cause(&f, CAUSE_SETTINGS_UNKNOWN);
+        /* A login that the broker rejects needs an operator. */
         if (is_silent(s, n))
-                add_cause(&f, CAUSE_BROKER_SILENT);
+                f.cure[CAUSE_BROKER_SILENT] = n->login_failure ? STOP_WAIT_OFFLINE : STOP_WAIT_CATCH_UP;
         add_controllers(s, &f);
         host_stop_add_facts(&s->request->host, &f);
         /* A check takes a first look before it has judged the stop, which must not end the evidence. */

@@ -74,6 +74,13 @@ static const struct kafka_node *choose_source(const struct kafka *k, int32_t sub
         return found;
 }
 
+static int reject_size(struct kafka *k)
+{
+        return kafka_fail(k, -EACCES,
+                          "the cluster has more than %d nodes, or a partition more than %d replicas",
+                          KAFKA_NODES_MAX, ZNODE_MAX_REPLICAS);
+}
+
 /* A timeout is no error: it means that the quorum is unavailable, which makes every stop unsafe. */
 static int load_quorum(struct kafka *k)
 {
@@ -87,17 +94,14 @@ static int load_quorum(struct kafka *k)
         v->kraft = r != -EPROTONOSUPPORT;
         if (r == 0 && kafka_error(k, res.error_code, "DescribeQuorum", "Describe", NULL) == -EACCES)
                 return -EACCES;
-        v->controller_available = r == 0 && view_set_quorum(v, &res) == 0;
+        if (r == 0)
+                r = view_set_quorum(v, &res);
+        if (r == -E2BIG)
+                return reject_size(k);
+        v->controller_available = r == 0;
         if (v->kraft && !v->controller_available)
                 v->controller = -1;
         return 0;
-}
-
-static int reject_size(struct kafka *k)
-{
-        return kafka_fail(k, -EACCES,
-                          "the cluster has more than %d nodes, or a partition more than %d replicas",
-                          KAFKA_NODES_MAX, ZNODE_MAX_REPLICAS);
 }
 
 static int load_metadata(struct kafka *k, const struct kafka_node *from, struct snapshot *s,
@@ -188,6 +192,10 @@ static int load_controller(struct kafka *k)
                 r = kafka_ask(k, to, KEY_LIST_PARTITION_REASSIGNMENTS, &none, &res);
         if (r == 0)
                 r = kafka_error(k, res.error_code, "ListPartitionReassignments", "Describe", NULL);
+        /* No retry would find a controller. A stop still waits for its budget, and can be forced. */
+        if (r == -EPROTONOSUPPORT && !v->stepdown &&
+            (k->request->op == DRIVER_CHECK || k->request->op == DRIVER_EXAMINE))
+                return -EACCES;
         v->controller_available = r == 0;
         /* The controller commits every change of an ISR, so its metadata is the most recent. */
         if (r == 0)
@@ -442,6 +450,9 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
 
         if (r == -EACCES || r == -ENOMEM)
                 return r;
+        if (k->round->view.topic_error != KAFKA_NONE)
+                return kafka_fail(k, -EREMOTEIO, "Metadata reports %s instead of a topic's partitions",
+                                  kafka_error_name(k->round->view.topic_error));
         if (r < 0)
                 n->responds = false;
         /* A silent broker cannot list its topics, but its peers have replicas of them. */

@@ -133,6 +133,7 @@ int view_set_topics(struct kafka_view *v, const struct snapshot *s, struct arena
         v->partitions = arena_alloc(arena, (size_t)s->n_partitions + 1, sizeof(*v->partitions));
         if (!sorted || !v->topics || !v->partitions)
                 return -ENOMEM;
+        v->topic_error = s->topic_error;
         for (int32_t i = 0; i < s->n_topics; i++) {
                 sorted[i] = at;
                 at = snapshot_first(sorted[i]);

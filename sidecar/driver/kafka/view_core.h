@@ -75,6 +75,7 @@ struct kafka_view {
         struct kafka_topic *topics; /* sorted by name */
         struct kafka_partition *partitions;
         int32_t n_topics, n_partitions, offline;
+        int16_t topic_error;                     /* of the snapshot: partitions may be missing */
         int32_t group[KAFKA_NODES_MAX], n_group; /* brokers that stop with the one under assessment */
         bool group_is_host;
 };

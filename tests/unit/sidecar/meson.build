@@ -42,6 +42,10 @@ exe = executable('test_kafka_blocking', 'test_kafka_blocking.c', dependencies: [
     link_args: '-Wl,--wrap=clock_real_ms,--wrap=kafka_zookeeper_state')
 test('sidecar/kafka_blocking', exe, suite: 'unit', protocol: 'exitcode', timeout: 120)
 
+exe = executable('test_evidence', 'test_evidence.c', dependencies: [sidecar_dep, cmocka_dep],
+    link_args: '-Wl,--wrap=kpool_run,--wrap=kpool_received_bytes,--wrap=kafka_ask_blocking,--wrap=bind,--wrap=fs_read_file')
+test('sidecar/evidence', exe, suite: 'unit', protocol: 'exitcode')
+
 system_python = find_program('/usr/bin/python3')
 test_support = {'PYTHONPATH': meson.project_source_root() / 'tests' / 'support'}
 foreach name : ['hold', 'kubernetes', 'probes', 'redpanda', 'settings', 'stand_alone']

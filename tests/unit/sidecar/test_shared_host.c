@@ -70,6 +70,7 @@ static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **stat
                 {"eV eV uS", "", ENSEMBLE_UNKNOWN},
                 {"eV eV uS", "eee", ENSEMBLE_UNAFFECTED},
                 {"lV", "", ENSEMBLE_UNKNOWN},
+                {"lV uV uV", "", ENSEMBLE_UNKNOWN},
                 {"uS uS uS", "", ENSEMBLE_UNKNOWN},
                 {"", "", ENSEMBLE_UNKNOWN},
         };
@@ -167,6 +168,32 @@ static void a_configuration_counts_only_where_the_address_says_nothing(void **st
         assert_false(is_neighbour(PLACE_LOOPBACK, PLACE_LOOPBACK, false));
 }
 
+static void a_server_that_no_list_shows_is_found_by_its_process(void **state)
+{
+        struct ensemble e = {.n_servers = 2, .has_local_process = true};
+        struct reason text;
+
+        (void)state;
+        e.servers[0] = e.servers[1] =
+                (struct ensemble_server){.place = PLACE_ELSEWHERE, .state = SERVER_VOTES};
+        assert_int_equal(ensemble_judge(&e, &text), ENSEMBLE_UNKNOWN);
+        e.n_voters = 2;
+        e.voters[0].place = e.voters[1].place = PLACE_ELSEWHERE;
+        assert_int_equal(ensemble_judge(&e, &text), ENSEMBLE_UNAFFECTED);
+}
+
+static void an_unreadable_configuration_may_be_that_of_a_node_without_an_address(void **state)
+{
+        static struct candidates c = {.n = 2, .items = {{.id = 1}, {.id = 4}}};
+
+        (void)state;
+        assert_false(neighbours_are_in_doubt(&c, 1));
+        c.lacks_config = true;
+        assert_true(neighbours_are_in_doubt(&c, 1));
+        c.items[1].place = PLACE_ELSEWHERE;
+        assert_false(neighbours_are_in_doubt(&c, 1));
+}
+
 static void the_sidecar_of_another_cluster_is_ignored(void **state)
 {
         static struct candidates c;
@@ -258,6 +285,8 @@ int main(void)
                 cmocka_unit_test(groups_and_weights_decide_the_quorum),
                 cmocka_unit_test(zookeepers_texts_name_servers_and_voters),
                 cmocka_unit_test(a_configuration_counts_only_where_the_address_says_nothing),
+                cmocka_unit_test(a_server_that_no_list_shows_is_found_by_its_process),
+                cmocka_unit_test(an_unreadable_configuration_may_be_that_of_a_node_without_an_address),
                 cmocka_unit_test(the_sidecar_of_another_cluster_is_ignored),
                 cmocka_unit_test(only_what_waiting_can_change_delays_a_reboot),
                 cmocka_unit_test(an_earlier_controller_does_not_protect_a_host_with_two_brokers),
