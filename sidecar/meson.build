@@ -23,6 +23,7 @@ sidecar_lib = static_library('sidecar', files(
         'drain/main_process.c',
         'drain/notify.c',
         'drain/sidecar_config.c',
+        'drain/stop_watch.c',
         'drain/terminals.c',
         'drain/unused_keys.c',
         'drain/upkeep.c',

@@ -18,6 +18,7 @@
 #include "drain_metrics.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
+#include "drain/stop_watch.h"
 #include "drain/upkeep.h"
 #include "drain/unused_keys.h"
 #include "kube/gate.h"
@@ -50,7 +51,8 @@ struct sidecar {
         struct drain_record record;
         struct drain_hold hold;
         json_t *cluster; /* the addresses that `run` uses, which a reload does not change */
-        char *active_path, *last_path;
+        char *active_path, *last_path, *unhooked_path;
+        struct stop_watch stop_watch;
         struct active_drain written; /* what active_path holds; drain_id "" when nothing */
         bool terminating;            /* SIGTERM came; exit when no drain is active */
         bool needs_restart;          /* to apply a key of the last reload */
@@ -240,6 +242,10 @@ static int on_refresh(struct loop *l, void *userdata)
         if (!sidecar_is_gate(s->config))
                 drain_run_refresh(s->run);
         drain_hold_tick(&s->hold, s->run);
+        if (!sidecar_is_gate(s->config))
+                stop_watch_poll(&s->stop_watch, s->config, drain_run_request(s->run)->invocation_id,
+                                s->unhooked_path);
+        drain_metrics_recall(s->unhooked_path);
         drain_metrics_recall(s->last_path);
         drain_metrics_recall(s->config->result_file);
         if (s->probes)
@@ -564,6 +570,10 @@ static int make_paths(struct sidecar *s)
                 s->active_path = NULL;
                 return -ENOMEM;
         }
+        if (asprintf(&s->unhooked_path, "%s/stop-without-hook.json", s->config->state_dir) < 0) {
+                s->unhooked_path = NULL;
+                return -ENOMEM;
+        }
         if (asprintf(&s->last_path, "%s/last-drain.json", s->config->state_dir) < 0) {
                 s->last_path = NULL;
                 return -ENOMEM;
@@ -662,6 +672,7 @@ struct sidecar *sidecar_free(struct sidecar *s)
         json_decref(s->cluster);
         free(s->active_path);
         free(s->last_path);
+        free(s->unhooked_path);
         free(s);
         return NULL;
 }

@@ -15,6 +15,8 @@
 #include "base/parse.h"
 #include "base/slog.h"
 #include "base/systemd_jobs.h"
+#include "host/unit.h"
+#include "host/unit_core.h"
 
 #define PROGRESS_MS  5000
 #define START_MS     300000 /* Kafka can recover its logs for minutes before it rejects a setting */
@@ -274,8 +276,18 @@ static bool hook_has_begun(const char *path)
         return is_of_this_invocation(o);
 }
 
+/* A hook that systemd cannot execute leaves no marker. systemd finds a unit by its invocation too. */
+static bool hook_was_due(void)
+{
+        const char *invocation = getenv("INVOCATION_ID");
+        json_auto_t *unit = NULL;
+        struct reason ignored;
+
+        return invocation && unit_load(invocation, &unit, &ignored) == 0 && unit_hook_was_due(unit);
+}
+
 /* systemd has continued with the stop, whatever the hook was waiting for. */
-static json_t *record_dead_hook(void)
+static json_t *record_dead_hook(const char *message)
 {
         cleanup_with(freep) struct drain_status *s = calloc(1, sizeof(*s));
         cleanup_with(json_decrefp) json_t *o = NULL;
@@ -288,11 +300,27 @@ static json_t *record_dead_hook(void)
         s->before_stop = s->local_stop = true;
         s->epoch = s->broker = s->controller = s->remaining = s->initial = s->leaders = DRAIN_UNKNOWN;
         s->ended_real_ms = clock_real_ms();
-        text_copy(s->message, sizeof(s->message),
-                  "the stop hook died without a verdict; run stepdown doctor as root");
+        text_copy(s->message, sizeof(s->message), message);
         drain_record_change(&(struct drain_record){0}, s, DRAIN_IDLE);
         o = drain_status_to_json(s);
         return o && set_env(o, "invocation_id", "INVOCATION_ID") == 0 ? TAKE_PTR(o) : NULL;
+}
+
+bool drain_record_is_of(const char *path, const char *invocation)
+{
+        cleanup_with(json_decrefp) json_t *o = read_object(path);
+
+        return json_has_text(o, "invocation_id", invocation) ||
+               json_has_text(json_object_get(o, "failed_start"), "invocation_id", invocation);
+}
+
+int drain_record_no_hook(const char *path)
+{
+        cleanup_with(json_decrefp) json_t *o =
+                record_dead_hook("the unit stopped, and no hook left a record; run stepdown doctor as root");
+
+        (void)json_object_del(o, "invocation_id"); /* it is the caller's */
+        return o ? replace(path, o) : -ENOMEM;
 }
 
 int drain_record_exit(const char *path)
@@ -304,6 +332,7 @@ int drain_record_exit(const char *path)
 
         if (is_of_this_invocation(o))
                 return add_exit(o) ?: write_object(path, o);
+        hook_has_run = hook_has_run || hook_was_due();
         /* The operator now needs to know how the broker last stopped. */
         if (has_verdict && !hook_has_run && start_has_failed(path)) {
                 start = json_object();
@@ -314,6 +343,8 @@ int drain_record_exit(const char *path)
         /* The record of an earlier stop must not pass for this one's, even if that cannot be written. */
         (void)unlink(path);
         json_decref(o);
-        o = hook_has_run ? record_dead_hook() : no_drain("no_drain");
+        o = hook_has_run
+                    ? record_dead_hook("the stop hook died without a verdict; run stepdown doctor as root")
+                    : no_drain("no_drain");
         return o ? add_exit(o) ?: write_object(path, o) : -ENOMEM;
 }

@@ -29,3 +29,7 @@ int drain_record_none(const char *path, const char *why) must_check;
  * invocation; a stop that had no drain gets a record of its own with verdict "none". A start that has failed
  * is added to the record of the stop before it instead. -errno. */
 int drain_record_exit(const char *path) must_check;
+/* Logs an unprotected stop that no hook has recorded, and writes a record of it. */
+int drain_record_no_hook(const char *path) must_check;
+/* Whether the record was written during that invocation of a unit. */
+bool drain_record_is_of(const char *path, const char *invocation);

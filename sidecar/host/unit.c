@@ -52,15 +52,22 @@ static json_t *read_nested(sd_bus_message *m)
         return list;
 }
 
-static json_t *read_commands(sd_bus_message *m)
+/* Adds each command's last run to @runs, which may be NULL. */
+static json_t *read_commands(sd_bus_message *m, json_t *runs)
 {
         json_t *list = json_array();
 
         (void)sd_bus_message_enter_container(m, 'a', "(sasbttttuii)");
         while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
+                uint64_t started_us = 0;
+                int32_t status = 0;
+
                 (void)sd_bus_message_skip(m, "s");
                 (void)json_array_append_new(list, read_nested(m));
-                (void)sd_bus_message_skip(m, "bttttuii");
+                (void)sd_bus_message_read(m, "bttttuii", NULL, NULL, &started_us, NULL, NULL, NULL, NULL,
+                                          &status);
+                (void)json_array_append_new(runs, json_pack("{s:I, s:i}", "started_us",
+                                                            (json_int_t)started_us, "status", status));
                 (void)sd_bus_message_exit_container(m);
         }
         (void)sd_bus_message_exit_container(m);
@@ -81,7 +88,7 @@ static json_t *read_id(sd_bus_message *m)
 }
 
 /* NULL for a type that nothing here needs. A failed read shows when the caller leaves the container. */
-static json_t *read_value(sd_bus_message *m, const char *type)
+static json_t *read_value(sd_bus_message *m, const char *type, json_t *runs)
 {
         /* Those with structures are the types of the sandbox's settings. */
         static const char *const plain[] = {"s",     "t",    "b",     "i",     "u",       "as",
@@ -93,7 +100,7 @@ static json_t *read_value(sd_bus_message *m, const char *type)
         if (strcmp(type, "ay") == 0)
                 return read_id(m);
         if (strcmp(type, "a(sasbttttuii)") == 0)
-                return read_commands(m);
+                return read_commands(m, runs);
         (void)sd_bus_message_skip(m, type);
         return NULL;
 }
@@ -101,7 +108,7 @@ static json_t *read_value(sd_bus_message *m, const char *type)
 static int read_property(sd_bus_message *m, json_t *unit)
 {
         const char *name, *type;
-        json_t *value;
+        json_t *value, *runs = NULL;
         int r = sd_bus_message_read(m, "s", &name);
 
         if (r >= 0)
@@ -110,7 +117,10 @@ static int read_property(sd_bus_message *m, json_t *unit)
                 r = sd_bus_message_enter_container(m, 'v', type);
         if (r < 0)
                 return r;
-        value = read_value(m, type);
+        if (strcmp(name, "ExecStop") == 0 &&
+            json_object_set_new(unit, "ExecStopRuns", runs = json_array()) < 0)
+                return -ENOMEM;
+        value = read_value(m, type, runs);
         if (value && json_object_set_new(unit, name, value) < 0)
                 return -ENOMEM;
         r = sd_bus_message_exit_container(m);

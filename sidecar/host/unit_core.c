@@ -285,3 +285,17 @@ int unit_parse_span(const char *text, int64_t *ret_ms)
         *ret_ms = sum;
         return 0;
 }
+
+bool unit_hook_was_due(const json_t *unit)
+{
+        const json_t *run =
+                json_array_get(json_object_get(unit, "ExecStopRuns"), (size_t)unit_find_hook(unit));
+        int64_t started_us = json_get_int(run, "started_us", 0);
+
+        /* Older versions of systemd keep the run of an earlier invocation. */
+        if (started_us <= json_get_int(unit, "InactiveExitTimestampMonotonic", INT64_MAX))
+                return false;
+        /* After a dash, systemd reports success for a program that it cannot find. */
+        return json_get_int(run, "status", 0) != 0 ||
+               json_get_int(unit, "ExecMainExitTimestampMonotonic", 0) > started_us;
+}

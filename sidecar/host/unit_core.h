@@ -51,3 +51,6 @@ const char *unit_hook_config(const json_t *unit);
 int unit_parse_span(const char *text, int64_t *ret_ms) must_check;
 /* The path of a drop-in that systemd reads after ours and that resets ExecStop=, or NULL. */
 const char *unit_overriding_drop_in(const json_t *unit);
+/* Whether systemd has tried to run the stop hook since the unit's last start, and either that has
+ * failed or the main process was still running. Such a hook owes a stop record. */
+bool unit_hook_was_due(const json_t *unit);

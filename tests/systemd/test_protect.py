@@ -505,6 +505,40 @@ class Sandbox(OneHost):
         self.assertNotIn("stepdown.trial", self.sh("systemctl list-units --all; ls /run/systemd/system /run/kafka"))
         self.assertEqual((self.show("SubState"), self.sh("ls /var/lib/stepdown/kafka")), ("running", ""))
 
+    def test_the_dry_run_has_the_units_directories_but_changes_no_owner(self):
+        self.start(PLAIN + "LogsDirectory=kafka\nStateDirectory=kafka\nStateDirectoryMode=0700\n")
+        self.protect()
+        self.sh("rmdir /var/log/kafka; touch /var/log/kafka; chown other /var/lib/kafka")
+        self.addCleanup(self.sh, "rm -rf /var/log/kafka /var/lib/kafka")
+        self.assertIn("LogsDirectory=", self.finding("sandbox")["fix"])
+        self.assertEqual(self.sh("stat -c %U /var/lib/kafka"), "other")
+        self.sh("rm /var/log/kafka; chown broker /var/lib/kafka")
+        self.assertIn("another failure", self.finding("sandbox")["message"])
+        self.assertEqual(self.sh("stat -c %a /var/lib/kafka"), "700")
+
+    def test_a_stop_whose_hook_cannot_start_is_recorded_as_unprotected(self):
+        self.start(PLAIN + "InaccessiblePaths=/usr/libexec\n")
+        self.protect()
+        self.sh("systemctl stop kafka")
+        self.assertIn("unprotected", json.loads(self.sh(f"cat {RECORD}")))
+        self.sh("systemctl start kafka; systemctl kill --kill-who=main kafka")
+        c.wait_for("the unit is inactive", lambda: self.show("ActiveState") == "inactive")
+        self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["why"], "no_drain")
+
+    def test_the_sidecar_reports_a_stop_in_which_no_hook_can_start(self):
+        self.start()
+        self.protect("--set endpoints.refresh=200ms")
+        report = "/var/lib/stepdown-sidecar/stop-without-hook.json"
+        self.finding("sidecar")  # it has responded, so it has seen the unit
+        self.begin_stop()
+        self.end_wait()
+        self.sh("systemctl start kafka; systemctl restart stepdown-sidecar")
+        self.finding("sidecar")
+        self.sh(f"test ! -e {report}")
+        self.write(f"{DROP_INS}/zz.conf", "[Service]\nReadWritePaths=/deleted\n")
+        self.sh("systemctl daemon-reload; systemctl stop kafka")
+        c.wait_for("the sidecar reports it", lambda: "no hook left a record" in self.sh(f"cat {report}", None))
+
     def test_the_doctor_keeps_kafkas_output_and_warns_that_a_hook_would_not(self):
         self.start(PLAIN + "StandardOutput=truncate:/etc/kafka/out\n")
         self.protect()

@@ -234,7 +234,10 @@ static const char *settings_to_blame(int64_t status)
                      {217, "User="},
                      {222, "StandardError="},
                      {224, "PAMName="},
-                     {226, "the paths of ReadWritePaths= and similar settings"}};
+                     {226, "the paths of ReadWritePaths= and similar settings"},
+                     {238, "StateDirectory="},
+                     {239, "CacheDirectory="},
+                     {240, "LogsDirectory="}};
 
         for (size_t i = 0; i < ARRAY_SIZE(steps); i++)
                 if (steps[i].status == status)
