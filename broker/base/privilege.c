@@ -8,10 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/syscall.h>
 
 #include "base/detach.h"
-#include "base/path_writers.h"
 
 #define VARIABLES_MAX 256
 
@@ -30,8 +28,7 @@ static const char *const harmless[] = {"PATH=*",
 
 static struct {
         enum privilege_state state;
-        bool keeps, stays_root, is_hook, reads_input, is_detached;
-        struct account user, root;
+        bool stays_root, reads_input, is_detached;
         char **environment; /* the operator's, if it has been replaced */
 } self;
 
@@ -102,9 +99,7 @@ static int continue_in_child(void)
 {
         int r;
 
-        /* A hook has only what its unit gives to Kafka too, and systemd accepts notifications from its PID
-         * alone. */
-        if (self.is_detached || self.is_hook)
+        if (self.is_detached)
                 return 0;
         r = detach_behind_relay(self.reads_input);
         if (r < 0)
@@ -119,38 +114,18 @@ int privilege_drop(const struct account *user, bool shares_environment)
         self.stays_root |= user->uid == 0;
         if (geteuid() != 0 || self.stays_root)
                 return 0;
-        self.user = *user;
-        self.is_hook = shares_environment;
-        self.root.gid = getegid();
-        self.root.n_groups = getgroups(ACCOUNT_GROUPS_MAX, self.root.groups);
-        if (self.root.n_groups < 0 || setgroups((size_t)user->n_groups, user->groups) < 0)
+        if (setgroups((size_t)user->n_groups, user->groups) < 0)
                 return -errno;
-        if (setresgid(user->gid, user->gid, user->gid) < 0 ||
-            setresuid(user->uid, user->uid, self.keeps ? 0 : user->uid) < 0)
+        if (setresgid(user->gid, user->gid, user->gid) < 0 || setresuid(user->uid, user->uid, user->uid) < 0)
                 abort();
         forbid_tracing();
-        self.state = self.keeps ? PRIVILEGE_KEPT : PRIVILEGE_LOST;
-        if (self.state == PRIVILEGE_LOST)
-                leave_roots_directory();
-        if (!shares_environment)
-                replace_environment(user->uid);
-        return self.state == PRIVILEGE_LOST ? continue_in_child() : 0;
-}
-
-void privilege_keep(void)
-{
-        self.keeps = true;
-}
-
-void privilege_renounce(void)
-{
-        self.keeps = false;
-        if (self.state != PRIVILEGE_KEPT)
-                return;
-        if (setresuid(self.user.uid, self.user.uid, self.user.uid) < 0)
-                abort();
         self.state = PRIVILEGE_LOST;
         leave_roots_directory();
+        /* systemd accepts a hook's notifications from its PID alone. */
+        if (shares_environment)
+                return 0;
+        replace_environment(user->uid);
+        return continue_in_child();
 }
 
 void privilege_share_input(void)
@@ -162,63 +137,13 @@ int privilege_drop_in_child(const struct account *user, int kept_fd)
 {
         int r;
 
-        privilege_renounce();
         self.is_detached = true;
         r = detach_silently(kept_fd) ?: privilege_drop(user, false);
         erase_operators_environment();
         return r;
 }
 
-static bool is_roots_system_file(const char *path)
-{
-        struct path_writers writers;
-
-        /* Elsewhere even a file of root's, such as a log, can hold another user's text. A colon makes a list.
-         */
-        if (strncmp(path, "/etc/", 5) != 0 || strstr(path, "..") || strchr(path, ':') ||
-            strstr(path, "stepdown"))
-                return false;
-        return path_find_writers(path, &writers) == 0 && writers.n == 0;
-}
-
-int privilege_before_loading_code(const char *path)
-{
-        if (!path || !path[0] || self.state == PRIVILEGE_UNCHANGED || is_roots_system_file(path))
-                return 0;
-        privilege_renounce();
-        return continue_in_child();
-}
-
 enum privilege_state privilege_state(void)
 {
         return self.state;
-}
-
-/* The C library would change every thread, including one that is reading the user's files. */
-static void set_thread_user(const struct account *a)
-{
-        if (syscall(SYS_setresuid, 0, 0, 0) < 0 || syscall(SYS_setgroups, a->n_groups, a->groups) < 0 ||
-            syscall(SYS_setresgid, a->gid, a->gid, a->gid) < 0 ||
-            syscall(SYS_setresuid, a->uid, a->uid, 0) < 0)
-                abort();
-        forbid_tracing();
-}
-
-bool privilege_raise(void)
-{
-        if (self.state != PRIVILEGE_KEPT || geteuid() == 0)
-                return false;
-        set_thread_user(&self.root);
-        return true;
-}
-
-void privilege_lower(const bool *raised)
-{
-        if (*raised)
-                set_thread_user(&self.user);
-}
-
-char **privilege_operator_environment(void)
-{
-        return self.environment ?: environ;
 }

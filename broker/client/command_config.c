@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include "base/clock.h"
-#include "base/privilege.h"
 #include "base/slog.h"
 #include "client/client_settings.h"
 #include "client/identity.h"
@@ -74,11 +73,6 @@ static int add_identity(struct reading *r, const char *path, const struct identi
                 return reason_set(&r->why, "security.protocol in %s changed, which needs a restart", path);
         /* The Kerberos library takes another configuration file only from the environment. */
         if (!previous && list->n == 0 && is_set(s->krb5_conf)) {
-                if (privilege_before_loading_code(s->krb5_conf) < 0)
-                        return reason_set(&r->why,
-                                          "cannot start a process without root's terminal for %s; run the "
-                                          "command as Kafka's user",
-                                          s->krb5_conf);
                 if (setenv("KRB5_CONFIG", s->krb5_conf, 1) < 0)
                         return reason_set(&r->why, "out of memory");
         }

@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/parse.h"
-#include "base/privilege.h"
 #include "base/process.h"
 #include "base/text.h"
 #include "transport/stores.h"
@@ -97,12 +96,8 @@ static void relay_errors(struct buf *errors)
 static int run_command(const char *command, struct buf *out, struct reason *why)
 {
         cleanup_with(buf_donep) struct buf errors = {0};
-        /* A process that returns to root stays in root's working directory, which may be closed to the user.
-         */
-        const char *const elsewhere[] = {
-                "/bin/sh", "-c", "cd -P \"$PWD\" 2>/dev/null || cd /; exec /bin/sh -c \"$0\"", command, NULL};
-        const char *const here[] = {"/bin/sh", "-c", command, NULL};
-        const struct process_command c = {.argv = privilege_state() == PRIVILEGE_KEPT ? elsewhere : here,
+        const char *const argv[] = {"/bin/sh", "-c", command, NULL};
+        const struct process_command c = {.argv = argv,
                                           .timeout_ms = TIMEOUT_MS,
                                           .output_max_bytes = TEXT_MAX_BYTES,
                                           .errors = &errors};
