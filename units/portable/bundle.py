@@ -47,7 +47,7 @@ def copy_libraries(programs: list[Path], source: Path, target: Path) -> set[str]
 
 
 def relocate(path: Path, libraries: Path) -> None:
-    subprocess.run(["strip", "--strip-unneeded", path], check=True)
+    subprocess.run([os.environ.get("STRIP", "strip"), "--strip-unneeded", path], check=True)
     # Unlike RUNPATH, RPATH has priority over an LD_LIBRARY_PATH that the hooks inherit from Kafka's unit.
     search = f"$ORIGIN/{os.path.relpath(libraries, path.parent)}"
     subprocess.run(["patchelf", "--force-rpath", "--set-rpath", search, path], check=True)
