@@ -110,6 +110,7 @@ COVERAGE = {
     "units/*": jobs("systemd", "installed shutdown stop"),
     "units/debian/*": jobs("packages", "root"),
     "units/portable/* units/debian/stepdown.prerm": ["portable"],
+    "units/release/* units/portable/stub manifests/emulate": ["release"],
     ".github/*": ["workflow"],
     "manifests/*": ["kubernetes"],
     "manifests/helm/stepdown-gate/* sidecar/kube/*": ["kubernetes-drain", "kubernetes-compare"],

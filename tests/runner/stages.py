@@ -61,7 +61,8 @@ BUILD_TYPES = {
 }
 KAFKA_IN_CI = ("test_contract", "test_large_cluster", "test_restart")
 COMPARISONS = ("test_comparison", "test_comparison_tables")
-OTHER_SYSTEMS = ("test_ansible", "test_arm64", "test_debian_13", "test_portable", "test_portable_logins")
+OTHER_SYSTEMS = ("test_ansible", "test_arm64", "test_debian_13", "test_portable", "test_portable_logins",
+                 "test_release")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
@@ -241,7 +242,7 @@ def program_stages():
         Stage("lint", "formatting, layering and linters", compute, CI, meson("build", "lint"), lint_needs),
         Stage("lint-quick", "lint without its slow tests", compute, QUICK_ONLY, meson("build", "lint", "slow"),
               lint_needs),
-        Stage("workflow", "actionlint on the GitHub workflow", compute, CI, [Job("lint", [SETUP, "actionlint"])], ()),
+        Stage("workflow", "actionlint on the GitHub workflows", compute, CI, [Job("lint", [SETUP, "actionlint"])], ()),
         Stage("clang-tidy", "static analysis of the C files", compute, CI, [tidy]),
         Stage("model", "the Spin models", compute, CI, model_jobs(), ()),
         Stage("sim", "the seeded simulator", compute, CI, meson("build", "sim")),
@@ -375,6 +376,9 @@ def long_stages():
         stage("packages-arm64", "a cross build for arm64, with its unit tests and a drain under emulation",
               slow(python("packages", ["test_arm64"], in_memory=False)), "fetch-debian", "fetch-kafka-4",
               may_skip=False, phase=Phase.ALONE),
+        stage("release", "a release for both architectures, with its arm64 programs under emulation",
+              slow(python("packages", ["test_release"], in_memory=False)), "build-kubernetes", "fetch-kafka-4",
+              phase=Phase.ALONE),
         stage("ansible", "the Ansible role on three Apache Kafka hosts", slow(python("kafka", ["test_ansible"])),
               "build-portable", "fetch-kafka-4", may_skip=False),
         stage("portable", "the portable packages beside Apache Kafka on Debian 11, 12 and 13",
