@@ -165,7 +165,7 @@ static enum admission_action reject_with_hint(struct admission *a, const char *p
 /* Without a verdict from Kafka, readiness is the only sign that tells a repair from a disruption. */
 static enum admission_action reject_if_ready(struct admission *a, const char *problem, const char *detail)
 {
-        if (a->pod_json && !a->pod.ready)
+        if (a->pod_json && !a->pod.may_serve)
                 return conclude(a, ADMISSION_EXEMPT, "the pod is not ready, and %s: %.500s", problem, detail);
         return reject_with_hint(a, problem, detail);
 }
@@ -195,7 +195,7 @@ static enum admission_action judge_outage(struct admission *a, enum outage seen,
                 a->gap = GAP_UNCHECKED;
                 return conclude(a, ADMISSION_CLEARED, "waiting protects no client: %s", proven);
         }
-        if (seen != OUTAGE_UNPROVEN && a->pod.ready && !give_up)
+        if (seen != OUTAGE_UNPROVEN && a->pod.may_serve && !give_up)
                 return conclude(a, ADMISSION_WAITS, "%s; if that lasts, a retry passes in about a minute",
                                 outage_text(seen));
         return admission_on_failure(a, why, give_up);
@@ -297,7 +297,7 @@ static void describe_host(struct admission *a, const struct cluster_doc *c)
         }
         /* A repair and a leaving broker cannot wait for their neighbours, and a rack's brokers stop together
          * anyway. */
-        if (a->host.scope == HOST_GOES_DOWN || !a->pod.ready || a->policy.max_holders > 1 ||
+        if (a->host.scope == HOST_GOES_DOWN || !a->pod.may_serve || a->policy.max_holders > 1 ||
             cluster_node_is_leaving(c, a->node))
                 return;
         peers_add_neighbours(&a->peers, &a->pod, &a->policy.rules, c, &a->host);
@@ -566,7 +566,7 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         if (r->http_status == DRIVER_DENIED)
                 return reject_as_denied(a, r->message);
         if (!r->doc && action == ADMISSION_READ_CLUSTER) {
-                enum outage seen = outage_without_response(r->error, a->policy.bootstrap, &a->pod, &a->peers);
+                enum outage seen = outage_without_response(r->error, a->policy.knows_brokers, &a->peers);
 
                 note_outage(a, seen);
                 return judge_outage(a, seen, r->message, give_up);

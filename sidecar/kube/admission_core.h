@@ -52,7 +52,6 @@ struct admission_policy {
         int32_t id_offset;       /* with `statefulset` */
         const char *namespace, *probe_pod;
         const char *pod_pattern; /* gate.pod.pattern; may be NULL */
-        const char *bootstrap;   /* NULL once a broker has listed the others for this replica */
         struct id_rules rules;
         const struct grants *grants;
         struct placements *placements;    /* may be NULL */
@@ -60,7 +59,8 @@ struct admission_policy {
         const struct wait_limits *limits; /* with `waits` */
         int64_t began_ms, now_ms;         /* of the request; monotonic */
         int64_t wall_ms;
-        bool follows; /* nobody has sent the request: the gate judges one of its waits again */
+        bool follows;       /* nobody has sent the request: the gate judges one of its waits again */
+        bool knows_brokers; /* a broker has listed the others for this replica */
         bool warn_only;
         int32_t max_holders; /* drain.slot.max.unavailable */
         enum single_replica_policy single;

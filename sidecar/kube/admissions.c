@@ -68,7 +68,7 @@ static struct admission *core_of(struct request *q)
         q->core.policy.namespace = c->gate_namespace;
         q->core.policy.probe_pod = c->gate_probe_pod;
         q->core.policy.pod_pattern = c->gate_pod_pattern;
-        q->core.policy.bootstrap = q->set->knows_brokers ? NULL : c->bootstrap_servers;
+        q->core.policy.knows_brokers = q->set->knows_brokers;
         q->core.policy.rules = (struct id_rules){c->gate_id_label, c->gate_id_names};
         q->core.policy.limits = &c->limits;
         q->core.policy.now_ms = clock_mono_ms();

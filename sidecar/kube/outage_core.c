@@ -1,7 +1,5 @@
 #include "kube/outage_core.h"
 
-#include "base/parse.h"
-
 enum outage outage_without_controller(const struct mapping *m, bool delays_drain)
 {
         /* The drain must end before that node can return, and with it the controller. */
@@ -17,29 +15,15 @@ enum outage outage_without_controller(const struct mapping *m, bool delays_drain
         return OUTAGE_UNPROVEN;
 }
 
-/* Whether @bootstrap names @pod, or has an address for every pod. */
-static bool bootstrap_covers(const char *bootstrap, const struct pod *pod, const struct peers *peers)
-{
-        int n_pods = peers->n_ready + peers->n_unready, n_addresses = 0;
-        char host[256];
-        uint16_t port;
-
-        for (; bootstrap_next(&bootstrap, host, &port) > 0; n_addresses++)
-                if (pod_is_at(pod, host))
-                        return true;
-        return n_pods > 0 && n_addresses >= n_pods;
-}
-
-enum outage outage_without_response(int error, const char *bootstrap, const struct pod *pod,
-                                    const struct peers *peers)
+enum outage outage_without_response(int error, bool knows_brokers, const struct peers *peers)
 {
         bool broker_has_reacted = error == 0 || error == -EKEYREJECTED || error == -ECONNRESET ||
                                   error == -EBADMSG || error == -EREMOTEIO;
-        /* Until Kafka has responded once, a new pod may be one that it needs in order to start. */
-        int n_down = peers->n_unready - (bootstrap ? 0 : peers->n_surplus);
+        int n_down = peers->n_unready - peers->n_surplus;
+        bool is_only_pod = peers->n_ready + peers->n_unready == 1; /* its stop could never be safe */
 
-        /* An address leads to one broker, even if it is a Service's, and the others may be serving. */
-        if (error == DRIVER_HANGS && (!bootstrap || bootstrap_covers(bootstrap, pod, peers)))
+        /* An address that has never responded may be another program's, or that of just one broker. */
+        if (error == DRIVER_HANGS && (knows_brokers || is_only_pod))
                 return OUTAGE_BROKERS_HANG;
         /* A broker that rejects the gate's login or protocol may be serving its clients. */
         if (broker_has_reacted)

@@ -19,9 +19,8 @@ enum outage {
 /* A broker has sent @c, which has no active controller. @m maps the pod in it. @delays_drain: the pod is
  * evicted from a Kubernetes node that a pending pod may need. */
 enum outage outage_without_controller(const struct mapping *m, bool delays_drain);
-/* The query for the cluster has failed with @error. It has tried only the addresses @bootstrap, or all
- * brokers if that is NULL. */
-enum outage outage_without_response(int error, const char *bootstrap, const struct pod *pod,
-                                    const struct peers *peers);
+/* The query for the cluster has failed with @error. @knows_brokers: a broker has once listed the others, so
+ * the query has tried them all. */
+enum outage outage_without_response(int error, bool knows_brokers, const struct peers *peers);
 /* NULL for OUTAGE_UNPROVEN. */
 const char *outage_text(enum outage outage);

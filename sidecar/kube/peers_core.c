@@ -48,8 +48,8 @@ int peers_add(struct peers *p, const struct pod *own, const json_t *items)
                         r |= json_object_set_new(p->uids, other.name, json_string(other.uid));
                 if (other.unschedulable)
                         r |= json_array_append(p->unschedulable, json_array_get(items, i));
-                p->n_ready += other.ready;
-                p->n_unready += !other.ready;
+                p->n_ready += other.may_serve;
+                p->n_unready += !other.may_serve;
         }
         return r < 0 ? -ENOMEM : 0;
 }
@@ -70,7 +70,7 @@ const char *peers_find_unannounced_stop(const struct peers *peers, const struct 
                 /* These may be any node. Unready pods without an ID are left out, because one whose
                  * Kubernetes node has failed terminates indefinitely. */
                 if (m.result == MAPPING_CONFLICT ||
-                    (p.ready && (m.result == MAPPING_NONE || m.result == MAPPING_STRANGER)))
+                    (p.may_serve && (m.result == MAPPING_NONE || m.result == MAPPING_STRANGER)))
                         return p.name;
         }
         return NULL;

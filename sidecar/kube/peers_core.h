@@ -8,9 +8,9 @@
 struct peers {
         json_t *nearby; /* an array of the pods that terminate but still run, or share the pod's node */
         json_t *uids;   /* by name, of the pods that do not terminate */
-        json_t *unschedulable; /* an array of such pods */
-        int n_ready, n_unready;
-        int n_surplus; /* of the unready ones; the caller adds placements_count_surplus() */
+        json_t *unschedulable;  /* an array of such pods */
+        int n_ready, n_unready; /* by `may_serve` */
+        int n_surplus;          /* of the unready ones; the caller adds placements_count_surplus() */
 };
 
 void peers_done(struct peers *p);

@@ -6,6 +6,7 @@
 #include "base/json_get.h"
 
 #define ABSENCE_MS   INT64_C(604800000) /* a week, so that a cluster at 0 replicas is remembered */
+#define REMOVAL_MS   INT64_C(600000)    /* far longer than the replacement of a pod takes */
 #define IDENTITY_MAX 256
 
 /* An operator may give each replacement a new name, so the name counts only without an ID.
@@ -23,6 +24,19 @@ static bool identify(const struct pod *pod, const struct id_rules *rules, char o
         return m.node >= 0;
 }
 
+/* Whether @pod may belong to a scale-up, so that Kafka loses nothing while it is unready. */
+static bool may_be_added(const struct placements *p, const struct pod *pod, bool has_id, const json_t *known,
+                         int64_t now_ms)
+{
+        if (pod->may_serve)
+                return false;
+        if (known)
+                return json_get_flag(known, "is_new") ||
+                       now_ms - json_get_int(known, "seen_ms", 0) >= REMOVAL_MS;
+        /* A new replica cannot tell what a pending pod replaces, and unknown is no evidence. */
+        return !pod->started || (has_id && p->is_complete);
+}
+
 static void note_pod(struct placements *p, const struct pod *pod, const struct id_rules *rules,
                      int64_t now_ms)
 {
@@ -31,7 +45,7 @@ static void note_pod(struct placements *p, const struct pod *pod, const struct i
         char identity[IDENTITY_MAX];
         bool has_id = identify(pod, rules, identity);
         const json_t *known = json_object_get(p->by_identity, identity);
-        bool is_new = !pod->ready && (known ? json_get_flag(known, "is_new") : has_id && p->is_complete);
+        bool is_new = may_be_added(p, pod, has_id, known, now_ms);
 
         /* A pod that has failed, or that terminates on a lost node, can outlast its replacements. */
         if (!node[0] || created_ms < json_get_int(known, "created_ms", 0)) {
@@ -88,7 +102,7 @@ int placements_count_surplus(const struct placements *p, const json_t *items, co
                 const json_t *known;
                 struct pod pod;
 
-                if (pod_parse(json_array_get(items, i), &pod) < 0 || pod.ready)
+                if (pod_parse(json_array_get(items, i), &pod) < 0 || pod.may_serve)
                         continue;
                 (void)identify(&pod, rules, identity);
                 known = json_object_get(p->by_identity, identity);

@@ -21,6 +21,6 @@ void placements_expire(struct placements *p, int64_t now_ms);
  * @node. @p may be NULL. */
 bool placements_was_on(const struct placements *p, const struct pod *pod, const struct id_rules *rules,
                        const char *node);
-/* How many of the recorded pods @items are unready although no node has been lost: those of a new node that
- * has never been ready, and those that have been replaced. */
+/* How many of the recorded pods @items are unready without showing that a node has been lost: those that may
+ * belong to a scale-up, and those that have been replaced. */
 int placements_count_surplus(const struct placements *p, const json_t *items, const struct id_rules *rules);

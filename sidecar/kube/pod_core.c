@@ -58,6 +58,16 @@ static bool is_running(const json_t *status)
         return false;
 }
 
+/* A crashing exporter or a readiness gate makes a pod unready while its broker serves. A lost node's pods
+ * keep their containers' last state, but their condition has neither of the kubelet's reasons. */
+static bool is_unready_beside_kafka(const json_t *status, const json_t *ready)
+{
+        const json_t *kafka = find_item(json_object_get(status, "containerStatuses"), "name", "kafka");
+
+        return json_get_flag(kafka, "ready") && (json_has_text(ready, "reason", "ContainersNotReady") ||
+                                                 json_has_text(ready, "reason", "ReadinessGatesNotReady"));
+}
+
 static const char *owner_of(const json_t *meta)
 {
         const json_t *owners = json_object_get(meta, "ownerReferences");
@@ -136,6 +146,7 @@ int pod_parse(const json_t *o, struct pod *ret)
                 .overridden = strcmp(json_get_text(json_object_get(meta, "annotations"), POD_OVERRIDE),
                                      "true") == 0,
         };
+        ret->may_serve = ret->ready || is_unready_beside_kafka(status, ready);
         /* A native sidecar is an init container, and the broker waits behind it. */
         note_stuck_containers(json_object_get(status, "initContainerStatuses"), ret);
         note_stuck_containers(json_object_get(status, "containerStatuses"), ret);

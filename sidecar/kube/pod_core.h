@@ -19,8 +19,9 @@ struct pod {
         int64_t grace_ms;
         int64_t created_ms; /* by the wall clock; 0: unknown */
         bool terminating, running /* any of its containers */, ready, overridden;
-        bool started;  /* its phase is Running */
-        bool finished; /* it will never run again */
+        bool may_serve; /* it is ready, or at least its container "kafka" is */
+        bool started;   /* its phase is Running */
+        bool finished;  /* it will never run again */
         bool unschedulable;
         bool tainted;    /* the taint manager is deleting it */
         char stuck[200]; /* why it will not start without help, or empty */

@@ -1,15 +1,17 @@
 /* The stand-alone gate over time: its exits, its callers and its own pods. */
 #include "admission_fixture.h"
 
+#define STARTED       "'phase':'Running'," RUNNING
 #define ACCOUNT(name) "system:serviceaccount:kube-system:" name
 
 static struct waits waits;
 static struct attempt {
-        const char *pod, *user, *status, *bootstrap;
+        const char *pod, *user, *status;
         const json_t *peers;
         int error;   /* of the query for the cluster */
         int grace_s; /* plus 1 */
         bool eviction, follows;
+        bool never_connected;
 } attempt;
 
 static void begin_attempts(struct attempt first)
@@ -34,7 +36,7 @@ static enum admission_outcome attempt_at(int second)
         a.review.has_grace = attempt.grace_s > 0;
         a.review.grace_s = attempt.grace_s - 1;
         a.has_repeated = true;
-        a.policy.bootstrap = attempt.bootstrap;
+        a.policy.knows_brokers = !attempt.never_connected;
         a.policy.placements = &placements;
         a.policy.waits = &waits;
         a.policy.limits = &limits;
@@ -145,15 +147,58 @@ static void a_new_or_replaced_pod_is_no_witness_of_an_outage(void **state)
                 .pod = "k-broker-0", .error = -ETIMEDOUT, .peers = pending("k-broker-1", "")};
 
         (void)state;
-        placements.is_complete = true;
         assert_int_equal(passes_at(cut_off), -1);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT, .peers = cut_off.peers,
-                                   .bootstrap = "kafka:9092"),
-                         40);
+        cut_off.never_connected = true;
+        assert_int_equal(passes_at(cut_off), -1);
+        placements.is_complete = true;
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT,
+                                   .peers = pod_on("n", "k-broker-2", "", 2, STARTED)),
+                         -1);
         observe(pod_on("n", "k-broker-1", "", 2, READY RUNNING));
         assert_int_equal(passes_at(cut_off), 40);
         cut_off.peers = pod_on("n", "old", "'id':'101'", 1, "'phase':'Failed'");
         assert_int_equal(passes_at(cut_off), -1);
+}
+
+static void a_node_that_returns_after_a_scale_down_is_new_again(void **state)
+{
+        const json_t *items = json_object_get(pending("k-broker-1", ""), "items");
+
+        (void)state;
+        for (int minutes = 1; minutes <= 11; minutes += 10) {
+                observe(pod_on("n", "k-broker-1", "", 2, READY RUNNING));
+                placements_note(&placements, items, &a.policy.rules, (int64_t)minutes * 60000);
+                assert_int_equal(placements_count_surplus(&placements, items, &a.policy.rules), minutes > 10);
+        }
+}
+
+static void a_pod_is_as_ready_as_its_kafka_container(void **state)
+{
+        static const struct {
+                const char *reason, *ready;
+                bool serves;
+        } rows[] = {{"ContainersNotReady", "true", true},
+                    {"ReadinessGatesNotReady", "true", true},
+                    {"ContainersNotReady", "false", false},
+                    {"", "true", false}}; /* its node is lost */
+        char status[300];
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                (void)snprintf(
+                        status, sizeof(status),
+                        "'phase':'Running','conditions':[{'type':'Ready','status':'False','reason':'%s'}],"
+                        "'containerStatuses':[{'name':'proxy','ready':true},"
+                        "{'name':'kafka','ready':%s,'state':{'running':{}}}]",
+                        rows[i].reason, rows[i].ready);
+                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT, .status = status),
+                                 rows[i].serves ? -1 : 0);
+                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT,
+                                           .peers = pod_list("k-broker-1", "", status)),
+                                 rows[i].serves ? -1 : 40);
+                cluster.common.freshness = DOC_NO_CONTROLLER;
+                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .status = status), rows[i].serves ? -1 : 0);
+        }
 }
 
 static void a_stop_that_has_been_safe_for_long_waits_anew(void **state)
@@ -196,7 +241,7 @@ static void an_unreadable_pod_waits_only_if_it_may_be_kafkas_and_is_not_forced(v
 static void the_gates_own_faults_open_no_exit(void **state)
 {
         static const int own_faults[] = {-ECONNREFUSED, -ETIMEDOUT, -EHOSTUNREACH};
-        const json_t *half_down = pod_list("k-broker-1", "", RUNNING);
+        const json_t *half_down = pod_list("k-broker-1", "", STARTED);
 
         (void)state;
         for (size_t i = 0; i < ARRAY_SIZE(own_faults); i++) {
@@ -209,7 +254,7 @@ static void the_gates_own_faults_open_no_exit(void **state)
         assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = DRIVER_HANGS), 40);
 }
 
-static void a_hung_bootstrap_server_is_no_evidence_about_other_brokers(void **state)
+static void an_address_that_has_never_responded_is_no_evidence(void **state)
 {
         json_t *three = pod_list("k-broker-0", "", READY RUNNING), *items = json_object_get(three, "items");
         struct attempt new_replica = {.pod = "k-broker-0", .error = DRIVER_HANGS, .peers = three};
@@ -218,14 +263,9 @@ static void a_hung_bootstrap_server_is_no_evidence_about_other_brokers(void **st
         (void)json_array_extend(items, json_object_get(pod_list("k-broker-1", "", READY RUNNING), "items"));
         (void)json_array_extend(items, json_object_get(pod_list("k-broker-2", "", READY RUNNING), "items"));
         assert_int_equal(passes_at(new_replica), 40);
-        new_replica.bootstrap = "kafka:9092";
+        new_replica.never_connected = true;
         assert_int_equal(passes_at(new_replica), -1);
-        new_replica.bootstrap = "k-broker-1.kafka:9092,k-broker-2.kafka:9092";
-        assert_int_equal(passes_at(new_replica), -1);
-        new_replica.bootstrap = "k-broker-0.kafka:9092";
-        assert_int_equal(passes_at(new_replica), 40);
-        new_replica.bootstrap = "lb:9094,lb:9095,lb:9096";
-        assert_int_equal(passes_at(new_replica), 40);
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = DRIVER_HANGS, .never_connected = true), 40);
 }
 
 static void evidence_starts_anew_after_a_response_or_a_gap(void **state)
@@ -372,10 +412,12 @@ int main(void)
                 TEST(a_drain_ends_if_the_controller_waits_for_it),
                 TEST(without_the_slot_a_pending_pod_must_have_been_seen_on_this_node),
                 TEST(a_new_or_replaced_pod_is_no_witness_of_an_outage),
+                TEST(a_node_that_returns_after_a_scale_down_is_new_again),
+                TEST(a_pod_is_as_ready_as_its_kafka_container),
                 TEST(a_stop_that_has_been_safe_for_long_waits_anew),
                 TEST(an_unreadable_pod_waits_only_if_it_may_be_kafkas_and_is_not_forced),
                 TEST(the_gates_own_faults_open_no_exit),
-                TEST(a_hung_bootstrap_server_is_no_evidence_about_other_brokers),
+                TEST(an_address_that_has_never_responded_is_no_evidence),
                 TEST(evidence_starts_anew_after_a_response_or_a_gap),
                 TEST(only_a_deletion_with_a_deadline_is_forced),
                 TEST(a_deletion_that_nobody_repeats_is_noticed),
