@@ -277,13 +277,15 @@ static bool hook_has_begun(const char *path)
 }
 
 /* A hook that systemd cannot execute leaves no marker. systemd finds a unit by its invocation too. */
-static bool hook_was_due(void)
+static enum hook_outcome find_hook_outcome(bool has_begun)
 {
         const char *invocation = getenv("INVOCATION_ID");
         json_auto_t *unit = NULL;
         struct reason ignored;
 
-        return invocation && unit_load(invocation, &unit, &ignored) == 0 && unit_hook_was_due(unit);
+        if (!invocation || unit_load(invocation, &unit, &ignored) < 0)
+                return unit_hook_outcome(NULL, has_begun, false);
+        return unit_hook_outcome(unit, has_begun, access(unit_hook_program(unit), X_OK) == 0);
 }
 
 /* systemd has continued with the stop, whatever the hook was waiting for. */
@@ -327,14 +329,15 @@ int drain_record_exit(const char *path)
 {
         cleanup_with(json_decrefp) json_t *o = read_object(path);
         bool has_verdict = json_get_text(o, "verdict")[0] && !json_has_text(o, "verdict", "none");
-        bool hook_has_run = hook_has_begun(path);
+        bool has_begun = hook_has_begun(path);
+        enum hook_outcome hook;
         json_t *start;
 
         if (is_of_this_invocation(o))
                 return add_exit(o) ?: write_object(path, o);
-        hook_has_run = hook_has_run || hook_was_due();
+        hook = find_hook_outcome(has_begun);
         /* The operator now needs to know how the broker last stopped. */
-        if (has_verdict && !hook_has_run && start_has_failed(path)) {
+        if (has_verdict && hook == HOOK_NOT_DUE && start_has_failed(path)) {
                 start = json_object();
                 if (json_object_set_new(o, "failed_start", start) < 0)
                         return -ENOMEM;
@@ -343,8 +346,8 @@ int drain_record_exit(const char *path)
         /* The record of an earlier stop must not pass for this one's, even if that cannot be written. */
         (void)unlink(path);
         json_decref(o);
-        o = hook_has_run
+        o = hook == HOOK_DIED
                     ? record_dead_hook("the stop hook died without a verdict; run stepdown doctor as root")
-                    : no_drain("no_drain");
+                    : no_drain(hook == HOOK_LOST_RECORD ? "not_recorded" : "no_drain");
         return o ? add_exit(o) ?: write_object(path, o) : -ENOMEM;
 }

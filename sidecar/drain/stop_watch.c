@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/statvfs.h>
 
 #include "base/slog.h"
 #include "drain/drain_record.h"
@@ -31,6 +32,17 @@ static bool is_unchanged(const struct stat *a, const struct stat *b)
                a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
+/* A hook may then have run without leaving a record. */
+static bool is_disk_full(const char *record)
+{
+        char directory[PATH_MAX];
+        struct statvfs disk;
+
+        (void)snprintf(directory, sizeof(directory), "%.*s", (int)(strrchr(record, '/') - record), record);
+        return statvfs(directory, &disk) == 0 &&
+               (disk.f_bavail == 0 || (disk.f_files > 0 && disk.f_favail == 0));
+}
+
 void stop_watch_poll(struct stop_watch *w, const struct sidecar_config *config, const char *served,
                      const char *path)
 {
@@ -50,7 +62,7 @@ void stop_watch_poll(struct stop_watch *w, const struct sidecar_config *config, 
         has_left_trace = !is_unchanged(&w->record, &now.record) ||
                          drain_record_is_of(config->result_file, w->invocation) ||
                          strcmp(served, w->invocation) == 0;
-        if (w->invocation[0] && !has_left_trace)
+        if (w->invocation[0] && !has_left_trace && !is_disk_full(config->result_file))
                 r = drain_record_no_hook(path);
         if (r < 0)
                 slog_warning("result-not-written", "cannot write the stop record", SL_STR("path", path),

@@ -2,6 +2,7 @@
 
 #include <grp.h>
 #include <pwd.h>
+#include <signal.h>
 #include <string.h>
 #include <systemd/sd-bus.h>
 #include <systemd/sd-daemon.h>
@@ -60,14 +61,15 @@ static json_t *read_commands(sd_bus_message *m, json_t *runs)
         (void)sd_bus_message_enter_container(m, 'a', "(sasbttttuii)");
         while (sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0) {
                 uint64_t started_us = 0;
-                int32_t status = 0;
+                int32_t code = 0, status = 0;
 
                 (void)sd_bus_message_skip(m, "s");
                 (void)json_array_append_new(list, read_nested(m));
-                (void)sd_bus_message_read(m, "bttttuii", NULL, NULL, &started_us, NULL, NULL, NULL, NULL,
+                (void)sd_bus_message_read(m, "bttttuii", NULL, NULL, &started_us, NULL, NULL, NULL, &code,
                                           &status);
-                (void)json_array_append_new(runs, json_pack("{s:I, s:i}", "started_us",
-                                                            (json_int_t)started_us, "status", status));
+                (void)json_array_append_new(runs,
+                                            json_pack("{s:I, s:b}", "started_us", (json_int_t)started_us,
+                                                      "succeeded", code == CLD_EXITED && status == 0));
                 (void)sd_bus_message_exit_container(m);
         }
         (void)sd_bus_message_exit_container(m);

@@ -12,7 +12,7 @@
 
 /* Blocks for at most five seconds per request. The member "Files" lists the unit file and its drop-ins, in
  * systemd's order, as {"path", "text"}; unreadable ones are left out.
- * "ExecStopRuns" has the last run of each stop command, as {"started_us", "status"}.
+ * "ExecStopRuns" has the last run of each stop command, as {"started_us", "succeeded"}.
  * "After" includes the services behind active UNIT_OUTLAST targets.
  * -ENOENT: no such service; -EHOSTDOWN: systemd does not run here; other -errno: D-Bus failed. */
 int unit_load(const char *name, json_t **ret, struct reason *why) must_check;

@@ -286,16 +286,30 @@ int unit_parse_span(const char *text, int64_t *ret_ms)
         return 0;
 }
 
-bool unit_hook_was_due(const json_t *unit)
+const char *unit_hook_program(const json_t *unit)
+{
+        const json_t *hook = json_array_get(json_object_get(unit, "ExecStop"), (size_t)unit_find_hook(unit));
+
+        return json_string_value(json_array_get(hook, 0)) ?: "";
+}
+
+enum hook_outcome unit_hook_outcome(const json_t *unit, bool has_begun, bool is_executable)
 {
         const json_t *run =
                 json_array_get(json_object_get(unit, "ExecStopRuns"), (size_t)unit_find_hook(unit));
         int64_t started_us = json_get_int(run, "started_us", 0);
-
         /* Older versions of systemd keep the run of an earlier invocation. */
-        if (started_us <= json_get_int(unit, "InactiveExitTimestampMonotonic", INT64_MAX))
-                return false;
+        bool is_of_this_stop = started_us > json_get_int(unit, "InactiveExitTimestampMonotonic", INT64_MAX);
+        bool main_process_ran = json_get_int(unit, "ExecMainExitTimestampMonotonic", 0) > started_us;
+
+        if (!is_of_this_stop)
+                return has_begun ? HOOK_DIED : HOOK_NOT_DUE;
+        if (!json_get_flag(run, "succeeded"))
+                return HOOK_DIED;
+        if (has_begun)
+                return HOOK_LOST_RECORD;
+        if (!main_process_ran)
+                return HOOK_NOT_DUE;
         /* After a dash, systemd reports success for a program that it cannot find. */
-        return json_get_int(run, "status", 0) != 0 ||
-               json_get_int(unit, "ExecMainExitTimestampMonotonic", 0) > started_us;
+        return is_executable ? HOOK_LOST_RECORD : HOOK_DIED;
 }

@@ -51,6 +51,16 @@ const char *unit_hook_config(const json_t *unit);
 int unit_parse_span(const char *text, int64_t *ret_ms) must_check;
 /* The path of a drop-in that systemd reads after ours and that resets ExecStop=, or NULL. */
 const char *unit_overriding_drop_in(const json_t *unit);
-/* Whether systemd has tried to run the stop hook since the unit's last start, and either that has
- * failed or the main process was still running. Such a hook owes a stop record. */
-bool unit_hook_was_due(const json_t *unit);
+
+/* Why a stop has no record of its hook. */
+enum hook_outcome {
+        HOOK_NOT_DUE,     /* the main process had exited, or had never started */
+        HOOK_DIED,        /* it failed, or systemd could not start it */
+        HOOK_LOST_RECORD, /* it succeeded, but could not write, as on a full disk */
+};
+
+/* @unit is NULL if systemd does not respond. @has_begun: the hook has left its marker. @is_executable: its
+ * program is, in the unit's sandbox. */
+enum hook_outcome unit_hook_outcome(const json_t *unit, bool has_begun, bool is_executable);
+/* The program of the stop hook, or "". */
+const char *unit_hook_program(const json_t *unit);

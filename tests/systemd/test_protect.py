@@ -165,6 +165,14 @@ class Privileges(OneHost):
         self.sh("install -d -o broker /etc/stepdown")
         self.assertIn("let only root write", self.sh("stepdown protect --no-verify", 1))
 
+    def test_kafkas_user_keeps_roots_configuration_and_reports_a_record_that_it_cannot_write(self):
+        self.start(settings=with_password("first"))
+        self.protect()
+        self.sh("chmod 700 /root; cp /etc/stepdown/sidecar.yaml /root/own.yaml; install -d -o other /srv/other")
+        self.assertIn("no response", self.sh("cd /root; stepdown check 1 --config own.yaml --timeout 1s", 69))
+        self.assertIn("cannot write --result-file",
+                      self.sh("stepdown drain --wait --restart --before-stop --deadline 1s --result-file /srv/other/r", None))
+
     def listen(self):
         self.write("/opt/listener.py", FAKE_LISTENER)
         self.sh("systemd-run -u fake systemd-socket-activate --inetd -a -l 127.0.0.1:10 "
@@ -538,6 +546,19 @@ class Sandbox(OneHost):
         self.write(f"{DROP_INS}/zz.conf", "[Service]\nReadWritePaths=/deleted\n")
         self.sh("systemctl daemon-reload; systemctl stop kafka")
         c.wait_for("the sidecar reports it", lambda: "no hook left a record" in self.sh(f"cat {report}", None))
+
+    def test_a_crash_on_a_full_disk_is_no_unprotected_stop(self):
+        self.start()
+        self.protect("--set endpoints.refresh=200ms")
+        records = os.path.dirname(RECORD)
+        self.sh(f"mount -t tmpfs -o size=4k,uid=broker none {records}; ! cat /dev/zero >{records}/fill")
+        self.addCleanup(self.sh, f"umount {records}")
+        self.finding("sidecar")
+        self.sh("systemctl kill -s KILL --kill-who=main kafka")
+        c.wait_for("the unit has failed", lambda: self.show("ActiveState") == "failed")
+        self.sh("systemctl start kafka")
+        self.finding("sidecar")
+        self.sh("test ! -e /var/lib/stepdown-sidecar/stop-without-hook.json")
 
     def test_the_doctor_keeps_kafkas_output_and_warns_that_a_hook_would_not(self):
         self.start(PLAIN + "StandardOutput=truncate:/etc/kafka/out\n")

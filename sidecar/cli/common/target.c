@@ -3,16 +3,19 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/fs.h"
 #include "base/json_get.h"
 #include "cli/common/cli.h"
 #include "cli/common/kafka_user.h"
 #include "client/command_config.h"
 #include "io/json_lines.h"
 
-#define LOOKUP_MS  5000
-#define BODY_BYTES ((size_t)16 << 20)
+#define CONFIG_BYTES ((size_t)1 << 20)
+#define LOOKUP_MS    5000
+#define BODY_BYTES   ((size_t)16 << 20)
 
 static const char *variable(const char *name)
 {
@@ -35,7 +38,8 @@ int target_log_in(const char *verb, const char *path)
                 return 0;
         if (privilege_state() == PRIVILEGE_UNCHANGED)
                 return report(verb, why.text, -EINVAL);
-        return cli_fail(-EINVAL, verb, "%s (as Kafka's user, ID %u)", why.text, (unsigned)geteuid());
+        return cli_fail(-EINVAL, verb, "%s (as user %u, who can influence the settings)", why.text,
+                        (unsigned)geteuid());
 }
 
 /* A configuration names a token's file and an address to send it to. */
@@ -44,6 +48,28 @@ static int enter_for_file(const char *verb, const struct admin_target *flags, en
         struct reason why;
 
         return kafka_user_enter(target_file(flags, use), &why) < 0 ? report(verb, why.text, -EINVAL) : 0;
+}
+
+/* Some commands load their target repeatedly, and after the login they are Kafka's user, who may be unable to
+ * read a --config of root's. Returns the file to read instead of @path. */
+static const char *keep_readable(const char *path)
+{
+        static char *original, copy[32];
+        cleanup_with(buf_donep) struct buf content = {0};
+        cleanup_with(closep) int fd = -1;
+        struct stat st;
+
+        if (geteuid() != 0)
+                return original && strcmp(original, path) == 0 ? copy : path;
+        if (original || stat(path, &st) < 0 || !S_ISREG(st.st_mode) ||
+            fs_read_file(path, CONFIG_BYTES, &content) < 0)
+                return path;
+        fd = memfd_create("config", MFD_CLOEXEC);
+        if (fd < 0 || fs_write_full(fd, content.data, content.len) < 0)
+                return path;
+        (void)snprintf(copy, sizeof(copy), "/proc/self/fd/%d", TAKE_FD(fd));
+        original = strdup(path);
+        return path;
 }
 
 /* --- comparing clusters --- */
@@ -237,6 +263,8 @@ int target_load(const char *verb, const struct admin_target *flags, enum target_
 
         if (enter_for_file(verb, flags, use) < 0)
                 return -EINVAL;
+        if (flags->config && use != TARGET_HOOK)
+                path = keep_readable(flags->config);
         file_error = sidecar_config_load(path, NULL, &file, NULL);
         anonymous = use == TARGET_QUERY && !flags->config && file.broker_kind != BROKER_REDPANDA;
         choose_address(flags, use, &file, ret);

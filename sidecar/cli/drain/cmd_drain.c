@@ -178,7 +178,11 @@ static void write_result(const struct options *o, const struct sidecar_config *c
         if (!o->result_file && !by_systemd)
                 return;
         r = stop_record_write(path, st);
-        if (r < 0)
+        /* An operator's command logs no warnings. */
+        if (r < 0 && !by_systemd)
+                (void)cli_fail(0, "drain", "cannot write --result-file %s as user %u: %s", path,
+                               (unsigned)geteuid(), strerrordesc_np(-r));
+        else if (r < 0)
                 slog_warning("result-not-written", "cannot write the stop record", SL_STR("path", path),
                              SL_ERR(r));
 }

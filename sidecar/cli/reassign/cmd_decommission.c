@@ -150,7 +150,11 @@ static int stop_brokers(void)
 
         if (status == 0)
                 return CLI_OK;
-        if (status < 0)
+        if (status == -EPIPE)
+                (void)fputs("stepdown decommission: the replicas have moved, but the process that runs the "
+                            "stop command as root has exited; run this command again\n",
+                            stderr);
+        else if (status < 0)
                 (void)fprintf(stderr, "stepdown decommission: cannot run /bin/sh: %s\n", strerror(-status));
         else
                 (void)fprintf(stderr,

@@ -6,6 +6,7 @@
 
 #include "base/fs.h"
 #include "base/json_get.h"
+#include "base/text.h"
 #include "cli/common/deputy.h"
 #include "cli/protect/drop_in_core.h"
 
@@ -49,26 +50,48 @@ static bool names_command(const struct roll_options *o, const char *command)
         return false;
 }
 
-static bool is_operators_command(const struct roll_mandate *m, const char *command)
+static bool names_kafka_command(const struct roll_options *o, const struct sidecar_config *config,
+                                const char *command)
 {
-        struct roll_options for_kafka = *m->options;
+        struct roll_options for_kafka = *o;
         struct roll_kafka_commands storage;
 
-        roll_use_kafka_unit(&for_kafka, m->config, &storage);
-        return names_command(m->options, command) || names_command(&for_kafka, command);
+        roll_use_kafka_unit(&for_kafka, config, &storage);
+        return names_command(&for_kafka, command);
 }
 
-static bool lists_word(const char *text, const char *word)
+static bool is_operators_command(const struct roll_mandate *m, const char *command)
 {
+        const struct roll_options *o = m->options;
+        /* Only after the login does the roll learn that the host's configuration describes another cluster.
+         */
+        bool may_drop_config = !o->target.config && (o->target.bootstrap || getenv("STEPDOWN_BOOTSTRAP"));
+
+        return names_command(o, command) || names_kafka_command(o, m->config, command) ||
+               (may_drop_config && names_kafka_command(o, &(struct sidecar_config){0}, command));
+}
+
+static bool lists_word(const char *text, const char *word, size_t word_len)
+{
+        text += text_bom_length(text, SIZE_MAX);
         while (*(text += strspn(text, BLANKS))) {
                 size_t len = strcspn(text, BLANKS "#");
 
-                if (len == strlen(word) && strncmp(text, word, len) == 0)
+                if (len == word_len && strncmp(text, word, len) == 0)
                         return true;
                 text += len;
                 if (*text == '#')
                         text += strcspn(text, "\r\n");
         }
+        return false;
+}
+
+/* The cluster names the host of a broker that has no line in --hosts. */
+static bool selects_unlisted_broker(const struct roll_options *o)
+{
+        for (const char *id = o->brokers ?: ""; *(id += strspn(id, ", ")); id += strcspn(id, ", "))
+                if (!lists_word(o->hosts_text, id, strcspn(id, ", ")))
+                        return true;
         return false;
 }
 
@@ -79,9 +102,9 @@ static bool is_operators_host(const struct roll_mandate *m, const char *host)
         for (int32_t i = 0; i < m->record->roll.n; i++)
                 if (m->record->roll.brokers[i].ours && strcmp(m->record->notes[i].host, host) == 0)
                         return true;
-        /* A new roll without --hosts takes the hosts from the cluster. */
-        return m->record->roll.n == 0 &&
-               (!m->options->hosts_text || lists_word(m->options->hosts_text, host));
+        /* A new roll has no plan yet. */
+        return m->record->roll.n == 0 && (!m->options->hosts_text || selects_unlisted_broker(m->options) ||
+                                          lists_word(m->options->hosts_text, host, strlen(host)));
 }
 
 static int serve_fork(const struct roll_mandate *m, const json_t *request, json_t *response)

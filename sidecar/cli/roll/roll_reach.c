@@ -34,20 +34,25 @@ static bool is_unreached(int status)
         return status < 0 || status == 126 || status == 127 || status == 255;
 }
 
+static void report_unreached(const struct try *t, int status, const char *output)
+{
+        const struct roll_record *record = t->all->record;
+        char why[400];
+
+        command_describe(status, output, why, sizeof(why));
+        (void)fprintf(stderr,
+                      "stepdown roll: --host-command cannot reach the host of broker %" PRId32 ", '%s': %s\n",
+                      record->roll.brokers[t->at].id, record->notes[t->at].host, why);
+        t->all->status = CLI_FAILED;
+}
+
 static void on_end(int status, const char *output, void *userdata)
 {
         struct try *t = userdata;
         struct reaching *all = t->all;
-        char why[400];
 
-        if (is_unreached(status)) {
-                command_describe(status, output, why, sizeof(why));
-                (void)fprintf(stderr,
-                              "stepdown roll: --host-command cannot reach the host of broker %" PRId32
-                              ", '%s': %s\n",
-                              all->record->roll.brokers[t->at].id, all->record->notes[t->at].host, why);
-                all->status = CLI_FAILED;
-        }
+        if (is_unreached(status))
+                report_unreached(t, status, output);
         t->command = command_free(t->command);
         all->open--;
         begin_next(t);
@@ -70,15 +75,18 @@ static int run_command(struct try *t)
 static void begin_next(struct try *t)
 {
         struct reaching *all = t->all;
+        int r;
 
         while (all->next < all->record->roll.n) {
                 t->at = all->next++;
                 if (!all->record->roll.brokers[t->at].ours)
                         continue;
-                if (run_command(t) == 0) {
+                r = run_command(t);
+                if (r == 0) {
                         all->open++;
                         return;
                 }
+                report_unreached(t, r, "");
         }
 }
 

@@ -541,7 +541,10 @@ int roll_run(const struct roll_setup *s)
                 roll_show_end(s->show, s->record);
         }
         if (r < 0)
-                (void)fprintf(stderr, "stepdown roll: %s\n", strerrordesc_np(-r));
+                (void)fprintf(stderr, "stepdown roll: %s\n",
+                              r == -EPIPE ? "the process that runs the commands as root has exited, and a "
+                                            "broker may still be stopped: use --resume or --abort"
+                                          : strerrordesc_np(-r));
         r = r < 0 ? CLI_FAILED : exit_status(run);
         done(run);
         return r;

@@ -33,10 +33,8 @@ static int tear_down(void **state)
         return rmdir(directory);
 }
 
-static void start_roll(const char *hosts_text, bool dry_run)
+static void describe_roll(const char *hosts_text, bool dry_run)
 {
-        static struct roll_mandate mandate = {&options, &config, &record, path, NULL};
-
         options = (struct roll_options){.host_command = "sh -c",
                                         .restart = "systemctl restart stepdown-broker",
                                         .stop = "exit 3",
@@ -48,8 +46,20 @@ static void start_roll(const char *hosts_text, bool dry_run)
         record.roll.n = 0;
         record.options = json_pack("{s:s}", "stop", options.stop);
         config.broker_unit = NULL;
+}
+
+static void start_deputy(void)
+{
+        static struct roll_mandate mandate = {&options, &config, &record, path, NULL};
+
         roll_deputy_appoint(&mandate);
         assert_int_equal(deputy_start(), 0);
+}
+
+static void start_roll(const char *hosts_text, bool dry_run)
+{
+        describe_roll(hosts_text, dry_run);
+        start_deputy();
 }
 
 static void on_end(int status, const char *output, void *userdata)
@@ -116,6 +126,36 @@ static void a_hosts_file_limits_the_commands_and_the_record(void **state)
         assert_int_equal(roll_deputy_save(&record), -EPERM);
 }
 
+static void the_cluster_names_the_host_of_a_broker_that_the_file_omits(void **state)
+{
+        (void)state;
+        describe_roll("\xef\xbb\xbf"
+                      "1 h1\n2 h2\n",
+                      false);
+        options.brokers = "1, 2";
+        start_deputy();
+        assert_int_equal(prepare("exit 3", "h3"), -EPERM);
+        options.brokers = "1,3";
+        start_deputy();
+        assert_int_equal(prepare("exit 3", "h3"), 0);
+}
+
+static void another_cluster_has_the_default_unit(void **state)
+{
+        static char unit[] = "local.service";
+
+        (void)state;
+        describe_roll(NULL, false);
+        config.broker_unit = unit;
+        start_deputy();
+        assert_int_equal(prepare("systemctl restart kafka", "h1"), -EPERM);
+        options.target.bootstrap = "other:9092";
+        start_deputy();
+        assert_int_equal(prepare("systemctl restart kafka", "h1"), 0);
+        assert_int_equal(prepare("systemctl restart local.service", "h1"), 0);
+        assert_int_equal(prepare("systemctl restart other.service", "h1"), -EPERM);
+}
+
 static void a_dry_run_only_tests_the_connection(void **state)
 {
         (void)state;
@@ -160,6 +200,8 @@ int main(void)
                 cmocka_unit_test(only_the_operators_commands_run),
                 cmocka_unit_test(a_unit_that_is_named_later_is_not_restarted),
                 cmocka_unit_test(a_hosts_file_limits_the_commands_and_the_record),
+                cmocka_unit_test(the_cluster_names_the_host_of_a_broker_that_the_file_omits),
+                cmocka_unit_test(another_cluster_has_the_default_unit),
                 cmocka_unit_test(a_dry_run_only_tests_the_connection),
                 cmocka_unit_test(the_record_keeps_the_operators_options),
                 cmocka_unit_test(a_stop_record_goes_only_to_the_path_that_root_has_chosen),

@@ -35,6 +35,32 @@ static void own_values_leave_out_stepdowns_drop_in_and_later_ones(void **state)
         assert_json(values, "['/a', '/b']");
 }
 
+/* The unit started at 10. */
+static enum hook_outcome outcome(int started_us, bool succeeded, int main_exit_us, bool has_begun,
+                                 bool is_executable)
+{
+        json_auto_t *unit = json_pack("{s:[[s]], s:[{s:i, s:b}], s:i, s:i}", "ExecStop",
+                                      "/usr/libexec/stepdown/execstop", "ExecStopRuns", "started_us",
+                                      started_us, "succeeded", succeeded, "InactiveExitTimestampMonotonic",
+                                      10, "ExecMainExitTimestampMonotonic", main_exit_us);
+
+        return unit_hook_outcome(unit, has_begun, is_executable);
+}
+
+static void a_hook_without_a_record_has_died_unless_systemd_saw_it_succeed(void **state)
+{
+        (void)state;
+        assert_int_equal(outcome(20, true, 30, true, true), HOOK_LOST_RECORD);
+        assert_int_equal(outcome(20, true, 30, false, true), HOOK_LOST_RECORD);
+        assert_int_equal(outcome(20, true, 15, true, true), HOOK_LOST_RECORD);
+        assert_int_equal(outcome(20, true, 30, false, false), HOOK_DIED);
+        assert_int_equal(outcome(20, false, 30, false, true), HOOK_DIED);
+        assert_int_equal(outcome(5, true, 30, true, true), HOOK_DIED);
+        assert_int_equal(unit_hook_outcome(NULL, true, false), HOOK_DIED);
+        assert_int_equal(outcome(20, true, 15, false, true), HOOK_NOT_DUE);
+        assert_int_equal(outcome(5, false, 30, false, true), HOOK_NOT_DUE);
+}
+
 static void the_hook_and_its_configuration_are_found(void **state)
 {
         json_auto_t *script = json_of("{'ExecStop': [['/usr/libexec/stepdown/execstop', '--config', '/x']]}");
@@ -309,6 +335,7 @@ int main(void)
                 cmocka_unit_test(another_manager_is_refused_with_its_name),
                 cmocka_unit_test(unit_files_are_read_as_systemd_reads_them),
                 cmocka_unit_test(own_values_leave_out_stepdowns_drop_in_and_later_ones),
+                cmocka_unit_test(a_hook_without_a_record_has_died_unless_systemd_saw_it_succeed),
                 cmocka_unit_test(the_hook_and_its_configuration_are_found),
                 cmocka_unit_test(a_command_line_gives_the_file_the_overrides_and_the_jaas_file),
                 cmocka_unit_test(the_node_and_its_inter_broker_listener_are_derived),
