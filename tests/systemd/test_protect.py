@@ -170,8 +170,8 @@ class Privileges(OneHost):
         self.protect()
         self.sh("chmod 700 /root; cp /etc/stepdown/sidecar.yaml /root/own.yaml; install -d -o other /srv/other")
         self.assertIn("no response", self.sh("cd /root; stepdown check 1 --config own.yaml --timeout 1s", 69))
-        self.assertIn("cannot write --result-file",
-                      self.sh("stepdown drain --wait --restart --before-stop --deadline 1s --result-file /srv/other/r", None))
+        drain = "stepdown drain --wait --restart --before-stop --deadline 1s --result-file /srv/other/record"
+        self.assertIn("cannot write --result-file", self.sh(drain, None))
 
     def listen(self):
         self.write("/opt/listener.py", FAKE_LISTENER)

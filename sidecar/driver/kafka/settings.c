@@ -375,8 +375,12 @@ int kafka_load_min_isr(struct kafka *k, int32_t broker)
         if (r < 0 || n == 0)
                 return r;
         /* Every broker is asked about the sample, so all must know it. */
-        for (const struct wanted *w = list; !sample && w < list + n; w++)
-                sample = w->reading->inherits ? w->topic : NULL;
+        for (const struct wanted *w = list; w < list + n; w++) {
+                if (w->reading->inherits) {
+                        sample = w->topic;
+                        break;
+                }
+        }
         r = broker >= 0 ? read_unknown_topics(k, list, n) : 0;
         if (r < 0)
                 return r;
