@@ -82,7 +82,7 @@ class Client(HostsCase):
         c.wait_for("the broker does it", lambda: self.cluster.state(1)[0] == "deactivating (stop-sigterm)", interval=0.1)
         self.free_slot()
         self.join(stop)
-        self.assertEqual((self.show(1, "Result"), self.result(1)["verdict"]), ("signal", "none"))
+        self.assertEqual((self.show(1, "Result"), self.result(1)["verdict"]), ("signal", "skipped"))
         self.assertIn("Shutdown status: complete", self.journal(1))
 
     def test_a_client_that_hangs_is_ended_by_the_stop_timer(self):
