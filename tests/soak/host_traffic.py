@@ -61,9 +61,11 @@ class Replays(Round):
     def round(self):
         if self.ended.wait(self.rng.uniform(30, 120)):
             return
+        # kcat takes only an empty response for the end of a partition, and a long poll always finds new records.
         lines = subprocess.run(
             ["kcat", "-b", self.cluster.bootstrap, "-t", "orders", "-C", "-o", "beginning", "-e", "-E", "-q",
-             "-f", "%p %o\n", "-X", "check.crcs=true", "-X", "auto.offset.reset=earliest"],
+             "-f", "%p %o\n", "-X", "check.crcs=true", "-X", "auto.offset.reset=earliest",
+             "-X", "fetch.wait.max.ms=1"],
             capture_output=True, text=True, timeout=900, check=True).stdout.splitlines()
         last = {}
         for partition, offset in (map(int, line.split()) for line in lines):
