@@ -394,7 +394,7 @@ class RestoreFaults(Faults):
         self.expect_recovered(epoch)
 
     def restore_without_a_disk(self, end):
-        """A broker starts without its disk until its serial number no longer shows the restore. Then the disk returns."""
+        """A broker starts without its disk until its serial number hides the restore. Then the disk returns."""
         first = self.choose("all")[0]
         epoch = self.lose_history("shutdown", None, end)
         self.set_clocks(0)
