@@ -200,6 +200,15 @@ static enum host_ensemble judge_groups(const struct ensemble *e, int here, int r
                               "the command srvr in plaintext");
 }
 
+/* A server that listens on another address, or only with TLS, refuses connections but votes. A peer that
+ * serves proves a quorum, which includes this host's server if the @remaining ones are too few. */
+static bool may_vote_unseen(const struct ensemble *e, int remaining)
+{
+        bool quorum_needs_more = e->n_voters > 0 && e->groups.n == 0 && remaining <= e->n_voters / 2;
+
+        return remaining > 0 && (e->has_local_process || quorum_needs_more);
+}
+
 enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_text)
 {
         const struct census c = take_census(e);
@@ -212,7 +221,10 @@ enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_t
         int unlisted = MAX(voters - c.listed - here_unlisted, 0);
         int remaining = remote->serving + MAX(loopback->serving - here_by_loopback, 0);
         int unknown = remote->unknown + loopback->unknown + c.at[PLACE_UNKNOWN].serving;
-        bool has_stopped = local->running + loopback->running + here_unlisted == 0;
+        bool has_stopped =
+                local->running + loopback->running + here_unlisted == 0 && !may_vote_unseen(e, remaining);
+        /* A server that joins, or has been removed, reports that it is a follower but has no vote. */
+        int strangers = MAX(c.listed + here_unlisted - voters, 0), proven = MAX(remaining - strangers, 0);
 
         ret_text->text[0] = '\0';
         if (e->n_servers == 0)
@@ -233,7 +245,7 @@ enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_t
         if (e->n_voters == 0 && c.listed == 1 && c.has_quorum_member)
                 return report_unknown(ret_text, "zookeeper.connect does not list all of its servers");
         if (e->groups.n > 0)
-                return judge_groups(e, here, remaining, remaining + unknown + unlisted, ret_text);
+                return judge_groups(e, here, proven, remaining + unknown + unlisted, ret_text);
         if (voters - here < needed) {
                 reason_format(ret_text,
                               "this host runs %d of ZooKeeper's %d voting servers, so ZooKeeper is "
@@ -247,8 +259,10 @@ enum host_ensemble ensemble_judge(const struct ensemble *e, struct reason *ret_t
         /* Only the configuration proves that there are no further voters, and no groups. */
         if (remaining >= needed && e->n_voters == 0)
                 return report_unknown(ret_text, "/zookeeper/config cannot be read, or has an unknown line");
-        if (remaining >= needed)
+        if (proven >= needed)
                 return ENSEMBLE_SURVIVES;
+        if (remaining >= needed)
+                return report_unknown(ret_text, "zookeeper.connect lists more servers than have a vote");
         /* Too many servers are known to be down, whatever the state of the rest is. */
         if (remaining + unknown + unlisted < needed)
                 return ENSEMBLE_AT_RISK;

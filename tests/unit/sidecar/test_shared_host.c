@@ -45,7 +45,6 @@ static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **stat
                 {"hV eV eE", "", ENSEMBLE_AT_RISK},
                 {"hV eV uS", "", ENSEMBLE_AT_RISK},
                 {"hV eV eD eO", "", ENSEMBLE_AT_RISK},
-                {"hV eV eV eD", "hee", ENSEMBLE_SURVIVES},
                 {"hV eV eV eV eD", "heeee", ENSEMBLE_SURVIVES},
                 {"eV eV eD", "eee", ENSEMBLE_UNAFFECTED},
                 {"eS eS eS", "", ENSEMBLE_UNAFFECTED},
@@ -54,6 +53,14 @@ static void an_ensemble_survives_only_by_voters_that_serve_elsewhere(void **stat
                 {"hD eD eE", "", ENSEMBLE_STOPPED},
                 {"lA", "", ENSEMBLE_TOO_SMALL},
                 {"hV hV eV", "", ENSEMBLE_TOO_SMALL},
+                /* a follower without a vote */
+                {"hV eV eV eD", "hee", ENSEMBLE_UNKNOWN},
+                {"eV eV eD", "hee", ENSEMBLE_UNKNOWN},
+                {"hV eV eV eV", "hee", ENSEMBLE_SURVIVES},
+                /* this host's server refuses connections */
+                {"hD eV eD", "hee", ENSEMBLE_AT_RISK},
+                {"hD eV eV", "hee", ENSEMBLE_UNAFFECTED},
+                {"hD eE eD", "hee", ENSEMBLE_STOPPED},
                 /* TLS only, or srvr disabled */
                 {"hS eS eS", "", ENSEMBLE_UNKNOWN},
                 {"hV eV eC", "", ENSEMBLE_UNKNOWN},
