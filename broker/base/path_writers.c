@@ -35,7 +35,7 @@ static int add_group_class(struct path_writers *w, const char *path, const struc
                 struct posix_acl_xattr_header header;
                 struct posix_acl_xattr_entry entries[ACL_ENTRIES_MAX];
         } acl;
-        ssize_t size = lgetxattr(path, "system.posix_acl_access", &acl, sizeof(acl));
+        ssize_t size = getxattr(path, "system.posix_acl_access", &acl, sizeof(acl));
         int r = 0;
 
         if (size < 0)
@@ -119,13 +119,12 @@ static bool others_can_create(char *path)
                (is_sticky_directory(&parent) && (parent.st_mode & (S_IWGRP | S_IWOTH)));
 }
 
-int path_find_writers(const char *path, struct path_writers *ret)
+static int add_components(const char *path, struct path_writers *ret)
 {
         char whole[PATH_MAX] = "", prefix[PATH_MAX];
         int links = 0, r = make_absolute(path, whole);
         struct stat st;
 
-        ret->n = 0;
         if (r == 0)
                 r = lstat("/", &st) < 0 ? -errno : add_component(ret, "/", &st);
         for (size_t end = 0; r == 0 && whole[end];) {
@@ -140,4 +139,25 @@ int path_find_writers(const char *path, struct path_writers *ret)
                 end = 0;
         }
         return r;
+}
+
+/* A file from memfd_create() has the mode 0777, but no name that another user could open. */
+static bool is_memory_file(const char *path)
+{
+        char target[sizeof("/memfd:")] = "";
+
+        return readlink(path, target, sizeof(target) - 1) > 0 && strcmp(target, "/memfd:") == 0;
+}
+
+int path_find_writers(const char *path, struct path_writers *ret)
+{
+        struct stat st;
+        int r;
+
+        ret->n = 0;
+        r = add_components(path, ret);
+        /* The text of a link in /proc need not lead to its file, which may have been deleted or replaced. */
+        if (r < 0 || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+                return r;
+        return is_memory_file(path) ? add(ret, WRITER_USER, st.st_uid, path) : add_component(ret, path, &st);
 }

@@ -220,6 +220,16 @@ class Privileges(OneHost):
                 else:
                     self.assertEqual(self.sh("cat /tmp/seen").split()[1:5], [str(expected)] * 4, output)
 
+    def test_a_descriptor_does_not_hide_who_wrote_a_file(self):
+        self.start()
+        self.listen()
+        self.write("/srv/file", TOKEN.replace("/etc/kafka", "/tmp"))
+        command = "stepdown topics list --bootstrap-server 127.0.0.1:10 --timeout 1s --command-config"
+        self.sh("rm -f /tmp/seen; chown broker /srv/file")
+        self.assertIn("name the file instead", self.sh(f"! {command} /dev/stdin </srv/file"))
+        self.sh(f"exec 7</srv/file; rm /srv/file; ! {command} /dev/fd/7")
+        self.assertNotIn("Uid:\t0", self.sh("cat /tmp/seen", None))
+
     def test_protect_rejects_a_directory_that_an_acl_opens(self):
         self.start()
         self.sh("mkdir /etc/stepdown")

@@ -178,10 +178,23 @@ void kafka_user_expect_hook(void)
         may_be_hook = true;
 }
 
+static bool names_standard_input(const char *path)
+{
+        return strcmp(path, "/dev/stdin") == 0 || strcmp(path, "/dev/fd/0") == 0 ||
+               strcmp(path, "/proc/self/fd/0") == 0;
+}
+
 static int enter(const struct account *user, const char *path, struct reason *why)
 {
-        int r = change_user(user);
+        int r;
 
+        /* The new process has another input, and would continue without the settings. */
+        if (user->uid != 0 && names_standard_input(path))
+                return reason_set(why,
+                                  "the command must run as user %u, who can influence %s, and that user does "
+                                  "not receive root's input; name the file instead",
+                                  (unsigned)user->uid, path);
+        r = change_user(user);
         if (r < 0)
                 return reason_set(
                         why, "cannot become user %u, who can influence %s: %s; run the command as that user",
