@@ -57,11 +57,11 @@ class Role(unittest.TestCase):
         cls.cluster.up()
         cls.cluster.create_topic("orders", 6)
 
-    def play(self, tasks, *options, fails=False, serial=0, **variables):
+    def play(self, tasks, *options, fails=False, serial=0, strategy="linear", **variables):
         """Returns the output, and the hosts that have changed."""
         directory = self.cluster.dir
         (directory / "play.yml").write_text(json.dumps([{
-            "hosts": "all", "gather_facts": False, "serial": serial,
+            "hosts": "all", "gather_facts": False, "serial": serial, "strategy": strategy,
             "vars": {"ansible_python_interpreter": "/usr/bin/python3", "stepdown_deadline_seconds": 300, **variables},
             "tasks": [{"ansible.builtin.include_role": {"name": "stepdown", "tasks_from": tasks}}]}]))
         began = time.monotonic()
@@ -72,8 +72,9 @@ class Role(unittest.TestCase):
             "ANSIBLE_SSH_ARGS": "-C", "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "0", "ANSIBLE_NOCOLOR": "1"})
         print(f"{tasks} {options} serial={serial}: status {r.returncode} after {time.monotonic() - began:.0f} s",
               flush=True)
-        self.assertEqual(r.returncode, 2 if fails else 0, r.stdout + r.stderr)
-        return r.stdout, [int(i) for i in re.findall(r"(?m)^h(\d) +: ok=\d+ +changed=[1-9]", r.stdout)]
+        self.assertEqual(r.returncode, 1 if strategy != "linear" else 2 if fails else 0, r.stdout + r.stderr)
+        changed = re.findall(r"(?m)^h(\d) +: ok=\d+ +changed=[1-9]", r.stdout)
+        return r.stdout + r.stderr, [int(i) for i in changed]
 
     def install(self, *options):
         return self.play("main", *options, stepdown_package=str(portable.built("deb")))[1]
@@ -183,9 +184,16 @@ class Role(unittest.TestCase):
     def test_a_stopped_unit_is_started_without_the_slot(self):
         self.prepare()
         self.cluster.exec(1, "systemctl", "kill", "--signal=KILL", "kafka")
+        unit = self.cluster.root(1) / "etc/systemd/system/kafka.service"
+        unit.write_text(unit.read_text() + "[Service]\nEnvironment=EDITED=1\n")
         output, changed = self.play("restart", "--limit", "h1")
+        self.assertIn("EDITED=1", self.show("Environment")[0])
         self.assertNotIn("Wait until the node can stop safely", output)
         self.assertEqual((changed, self.show("SubState")), ([1], ["running"] * 3))
+
+    def test_a_strategy_that_lets_hosts_run_ahead_is_rejected(self):
+        for tasks in "restart", "reboot", "shutdown":
+            self.assertIn("not supported in the free strategy", self.play(tasks, strategy="free")[0])
 
     def test_a_shutdown_that_cannot_include_every_broker_leaves_nothing_armed(self):
         self.prepare()

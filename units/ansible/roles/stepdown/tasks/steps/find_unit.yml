@@ -1,4 +1,11 @@
 ---
+# The turns and the shutdown need all hosts at the same task. No variable names the play's strategy, but Ansible ends a
+# play with `free` or `host_pinned` when it reaches this module, even if the task is skipped.
+- name: Require the strategy linear
+  ansible.builtin.pause:
+    seconds: 1
+  when: false
+
 # Unlike `stepdown protect`, this also finds the unit of a Kafka that is down.
 - name: List the protected units
   ansible.builtin.command:

@@ -17,6 +17,15 @@
         name: "{{ stepdown_node.unit }}"
       register: stepdown_service
 
+    # Otherwise the restart would ignore an edit of the unit. A reload could cost a stop that waits its hook.
+    - name: Reload the unit's changed files
+      ansible.builtin.systemd:
+        daemon_reload: true
+      when:
+        - stepdown_action == 'restart'
+        - stepdown_service.status.NeedDaemonReload == 'yes'
+        - stepdown_service.status.ActiveState != 'deactivating'
+
     # If it fails, the command gives up the slot and its place in the queue. A restart of a stopped unit stops nothing,
     # and the cluster cannot tell a stopped controller from a slow one.
     - name: Wait until the node can stop safely
