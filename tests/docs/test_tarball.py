@@ -20,7 +20,7 @@ class Tarball(unittest.TestCase):
             (self.dir / "tree/usr" / name).touch()
         self.sh(f"chmod -R go=rX tree; '{ROOT}/units/portable/archive' tree stepdown-1.tar.gz")
         manual = (ROOT / "docs/operating/install.md").read_text()
-        self.command = re.search(r"(?m)^# (.*tar -C /usr .*)$", manual)[1].replace("/usr", "usr")
+        self.command = "\n".join(re.search(r"(?m)^# (umask .*)\n# (tar .*)$", manual).groups()).replace("/usr", "usr")
 
     def sh(self, script):
         subprocess.run(["sh", "-ec", script], cwd=self.dir, check=True, timeout=60)
