@@ -15,8 +15,8 @@ def demo(program: str, *options: str) -> str:
 
 class Variants(unittest.TestCase):
     @unittest.skipIf(run(HOSTS, "check", check=False).returncode, "no test hosts can be booted here")
-    def test_the_demo_serializes_the_restarts(self) -> None:
-        self.assertIn("lost=0 cleared=3 min_isr=2", demo("kafka_demo.py"))
+    def test_a_restart_waits_for_the_broker_that_is_down(self) -> None:
+        self.assertIn("lost=0 cleared=2 min_isr=2", demo("kafka_demo.py"))
 
     def test_a_bad_configuration_stops_only_one_broker(self) -> None:
         output = demo("demo.py", "--bad-config", "--rate=300")

@@ -1,4 +1,4 @@
-"""Records the restarts of ./demo --kafka, and draws them as the README's timeline."""
+"""Records the restart of ./demo --kafka, and draws them as the README's timeline."""
 
 import itertools
 import math
@@ -11,7 +11,7 @@ from stock_kafka import metadata
 
 INTERVAL = 0.5  # seconds between samples
 WIDTH, HEIGHT, LEFT, RIGHT, ROW = 820, 372, 90, 24, 20
-SERVING, WAITING, RESTARTING = "serving", "serving; its stop waits", "restarting or out of sync"
+SERVING, WAITING, RESTARTING = "serving", "serving; its stop waits", "down or out of sync"
 WRITTEN, STALLED = "writes acknowledged", "no writes"
 COLORS = {SERVING: "#a8c9ee", WAITING: "#f2c14e", RESTARTING: "#57606a", WRITTEN: "#8fd19e", STALLED: "#cf222e"}
 
@@ -53,7 +53,7 @@ class Recording:
         return time.monotonic() - self.started
 
     def watch_node(self, node: Any) -> None:
-        state = SERVING
+        state = node_state(node)
         while not self.over.wait(INTERVAL):
             # The old state holds until the node has responded.
             previous, state = state, node_state(node)
@@ -97,7 +97,7 @@ def draw(before: Recording, after: Recording, waits: dict[int, float]) -> str:
     seconds = max(before.writes[-1][0], after.writes[-1][0])
     scale = (WIDTH - LEFT - RIGHT) / seconds
     shapes = [f'<rect width="{WIDTH}" height="{HEIGHT}" fill="white"/>',
-              text(16, 28, "systemctl restart kafka, on three hosts at the same moment", 'font-size="16"')]
+              text(16, 28, "systemctl restart kafka on broker 1, while broker 3 is down", 'font-size="16"')]
     shapes += panel(52, "Without Stepdown", before, {}, scale)
     shapes += panel(180, "With Stepdown", after, waits, scale)
     for tick in range(0, math.ceil(seconds), 10 * math.ceil(seconds / 100)):
