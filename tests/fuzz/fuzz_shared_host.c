@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         cleanup_with(freep) char *text = strndup(size > 0 ? (const char *)data : "", size);
         char query[HOST_QUERY_SIZE];
         struct host_stop host, again;
-        struct ensemble e;
+        struct ensemble e = {.has_local_process = size % 2};
         struct reason why;
 
         FUZZ_CHECK(text);
