@@ -132,7 +132,7 @@ COVERAGE = {
     "tests/sim/*": ["sim", "sim-asan"],
     "tests/fuzz/*": unit("fuzz/*"),
     "tests/faults/*": ["faults"],
-    "tests/soak/*": ["soak-short", "soak-hosts", "end-to-end-rest/soak-short-test_soak"],
+    "tests/soak/*": ["soak-short", "kafka-all/test_long_run", "end-to-end-rest/soak-short-test_soak"],
     "tests/docs/*": ["docs"],
     "tests/upgrade/*": ["upgrade"],
 }

@@ -279,7 +279,7 @@ def end_to_end_stages(seed):
         stage("hostile", "client floods and malformed znodes", python("hostile", env=seed)),
         stage("faults", "fixed fault schedules", python("faults")),
         stage("upgrade", "a rolling upgrade from the released commits", python("upgrade", env=seed), "build-release"),
-        stage("soak-short", "the soak's measurements", python("soak", without=["test_long_run"], env=seed)),
+        stage("soak-short", "the soak's measurements", python("soak", env=seed)),
         stage("mixed", "a mixed cluster with Apache Kafka 3.9", python("peers", ["test_kafka_peer"]), "fetch-kafka",
               may_skip=False),
         stage("kafka", "the sidecar beside Apache Kafka 4.4", python("kafka", KAFKA_IN_CI), "fetch-kafka-4",
@@ -391,8 +391,6 @@ def long_stages():
         stage("faults-storage", "100 random schedules that compare the content of all replicas",
               [Job(f"run-{i + 1}", [*faults, "--storage"], in_memory=True) for i in range(4)], phase=Phase.ALONE),
         stage("soak", "a ten-minute soak", soak("build", {})),
-        stage("soak-hosts", "each event of the long run, with Stepdown brokers and with Apache Kafka",
-              slow(python("soak", ["test_long_run"])), "fetch-kafka-4", may_skip=False),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
         stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),
     ]

@@ -1,15 +1,15 @@
 """The long run with each of its events once."""
 
 import unittest
-from pathlib import Path
 
+import cluster as c
 from host_cluster import HOSTS, run
 
 
 @unittest.skipIf(run(HOSTS, "check", check=False).returncode, "no test hosts can be booted here")
 class LongRun(unittest.TestCase):
     def check(self, *options):
-        output = run(Path(__file__).with_name("long_run"), "--minutes=0", "--pause=0", "--rate=100", *options).stdout
+        output = run(c.ROOT / "tests/soak/long_run", "--minutes=0", "--pause=0", "--rate=100", *options).stdout
         print(output)
         self.assertRegex(output, r"events=7 acked=[1-9]\d* lost=0 transactions=[1-9]")
 
