@@ -1,4 +1,4 @@
-"""Records the restart of ./demo --kafka, and draws them as the README's timeline."""
+"""Records the restart of ./demo --kafka, and draws it as the README's timeline."""
 
 import itertools
 import math
