@@ -41,16 +41,21 @@ void account_init(uid_t uid, gid_t gid, struct account *ret)
                 ret->n_groups = 0;
 }
 
-static bool is_harmless(const char *assignment)
+bool privilege_passes_variable(const char *assignment, const char *const *patterns, size_t n_patterns)
 {
         char name[128];
 
         (void)snprintf(name, sizeof(name), "%.*s=", (int)strcspn(assignment, "="), assignment);
-        for (size_t i = 0; i < ARRAY_SIZE(harmless); i++)
-                if (fnmatch(harmless[i], name, 0) == 0)
+        for (size_t i = 0; i < n_patterns; i++)
+                if (fnmatch(patterns[i], name, 0) == 0)
                         return true;
         /* A token endpoint may need a proxy, but the proxy's password stays root's. */
         return fnmatch("*_proxy=", name, FNM_CASEFOLD) == 0 && !strchr(assignment, '@');
+}
+
+static bool is_harmless(const char *assignment)
+{
+        return privilege_passes_variable(assignment, harmless, ARRAY_SIZE(harmless));
 }
 
 static void replace_environment(uid_t uid)

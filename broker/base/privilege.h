@@ -28,6 +28,9 @@ int privilege_drop(const struct account *user, bool shares_environment) must_che
 /* For a new child: becomes @user for good, without the terminal, the environment, the working directory and
  * any descriptor but @kept_fd. -errno: the child must exit. */
 int privilege_drop_in_child(const struct account *user, int kept_fd) must_check;
+/* Whether the other user may see @assignment: its "NAME=" matches one of the shell @patterns, or it names a
+ * proxy without a password. */
+bool privilege_passes_variable(const char *assignment, const char *const *patterns, size_t n_patterns);
 /* Declares that the new process needs the standard input. */
 void privilege_share_input(void);
 

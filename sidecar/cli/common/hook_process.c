@@ -2,46 +2,35 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <glob.h>
 #include <pwd.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 
-static const char *const needed[] = {"SERVICE_RESULT",
-                                     "EXIT_CODE",
-                                     "EXIT_STATUS",
-                                     "MAINPID",
-                                     "INVOCATION_ID",
-                                     "NOTIFY_SOCKET",
-                                     "JOURNAL_STREAM",
-                                     "PATH",
-                                     "LANG",
+#include "base/privilege.h"
+
+static const char *const needed[] = {"SERVICE_RESULT=*",
+                                     "EXIT_CODE=*",
+                                     "EXIT_STATUS=*",
+                                     "MAINPID=*",
+                                     "INVOCATION_ID=*",
+                                     "NOTIFY_SOCKET=*",
+                                     "JOURNAL_STREAM=*",
+                                     "PATH=*",
+                                     "LANG=*",
                                      "LC_*",
-                                     "TZ",
+                                     "TZ=*",
                                      "STEPDOWN_*",
                                      "SSL_CERT_*",
-                                     "*SAN_OPTIONS"};
-
-static bool is_needed(const char *assignment)
-{
-        char name[128];
-
-        (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(assignment, "="), assignment);
-        for (size_t i = 0; i < ARRAY_SIZE(needed); i++)
-                if (fnmatch(needed[i], name, 0) == 0)
-                        return true;
-        return fnmatch("*_proxy", name, FNM_CASEFOLD) == 0 && !strchr(assignment, '@');
-}
+                                     "*SAN_OPTIONS=*"};
 
 static void erase_environment(void)
 {
         char **kept = environ;
 
         for (char **e = environ; *e; e++) {
-                if (is_needed(*e))
+                if (privilege_passes_variable(*e, needed, ARRAY_SIZE(needed)))
                         *kept++ = *e;
                 else
                         explicit_bzero(*e, strlen(*e));
