@@ -10,9 +10,10 @@ from confluent_kafka import ElectionType
 
 import cluster as c
 from benchmark import Benchmark
+from broker_cost import BrokerCost
 from kraft_cluster import java, output_of
 from paced_producers import PRODUCERS
-from processes import cpu_seconds, peak_rss_mb
+from processes import peak_rss_mb
 from secure_cluster import write_properties
 
 RECORD_BYTES = 1000
@@ -31,10 +32,10 @@ class Cost(Benchmark):
 
     def run_client(self, *client):
         """Returns its output, its duration and the brokers' CPU time."""
-        pids = [b.pid() for b in self.cluster.brokers]
-        began, before = time.monotonic(), sum(map(cpu_seconds, pids))
+        cost = BrokerCost(b.pid() for b in self.cluster.brokers)
+        began = time.monotonic()
         output = output_of(*client)
-        return output, time.monotonic() - began, sum(map(cpu_seconds, pids)) - before
+        return output, time.monotonic() - began, cost.seconds()
 
     def produce(self, topic, mb):
         security = {"security.protocol": "SSL"} | self.cluster.trust() if self.args.tls else {}
