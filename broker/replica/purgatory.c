@@ -417,28 +417,25 @@ static size_t collect(struct purgatory_key *k, struct delayed_wait *cursor, stru
         return n;
 }
 
-/* Returns those to be woken. */
-static struct key_watcher *note_change(struct purgatory_key *k)
+static void note_change(struct purgatory_key *k, struct purgatory_wakeups *later)
 {
-        struct key_watcher *woken = NULL;
-
         list_for_each (it, &k->watches) {
                 struct key_watch *w = list_entry(it, struct key_watch, node);
 
                 if (!w->watcher->note(w->watcher, w))
                         continue;
-                w->watcher->next = woken;
-                woken = w->watcher;
+                w->watcher->next = later->first;
+                later->first = w->watcher;
         }
-        return woken;
 }
 
-static bool key_is_empty(struct purgatory_key *k, struct delayed_wait *cursor, struct key_watcher **ret_woken)
+static bool key_is_empty(struct purgatory_key *k, struct delayed_wait *cursor,
+                         struct purgatory_wakeups *later)
 {
         bool empty;
 
         pthread_mutex_lock(&k->lock);
-        *ret_woken = note_change(k);
+        note_change(k, later);
         empty = list_empty(&k->waits);
         if (!empty)
                 list_push_front(&k->waits, &cursor->node);
@@ -462,21 +459,30 @@ static int32_t check_waits(struct purgatory_key *k, struct delayed_wait *cursor)
         return completed;
 }
 
-int32_t purgatory_check(struct purgatory_key *k)
+int32_t purgatory_check_later(struct purgatory_key *k, struct purgatory_wakeups *later)
 {
         struct delayed_wait cursor = {.op = NULL, .key = k};
-        struct key_watcher *woken;
-        int32_t completed = 0;
 
         list_init(&cursor.node);
-        if (!key_is_empty(k, &cursor, &woken))
-                completed = check_waits(k, &cursor);
-        while (woken) {
-                struct key_watcher *w = woken;
+        return key_is_empty(k, &cursor, later) ? 0 : check_waits(k, &cursor);
+}
 
-                woken = w->next; /* before another change may use it */
+void purgatory_wake(struct purgatory_wakeups *later)
+{
+        while (later->first) {
+                struct key_watcher *w = later->first;
+
+                later->first = w->next; /* before another change may use it */
                 w->wake(w);
         }
+}
+
+int32_t purgatory_check(struct purgatory_key *k)
+{
+        struct purgatory_wakeups later = {0};
+        int32_t completed = purgatory_check_later(k, &later);
+
+        purgatory_wake(&later);
         return completed;
 }
 

@@ -119,3 +119,12 @@ void purgatory_wait(struct purgatory *p, struct delayed_op *o, struct delayed_wa
 void delayed_op_ripens(struct delayed_op *o, int64_t at_ms);
 /* Complete what waits under @k and is satisfied now; no lock may be held. Returns how many. */
 int32_t purgatory_check(struct purgatory_key *k);
+
+/* For a request that changes several keys. A watcher that was woken by the first would respond without the
+ * others, and need a second round trip for them. Begins as {0}, and must end with purgatory_wake(). */
+struct purgatory_wakeups {
+        struct key_watcher *first;
+};
+/* Like purgatory_check(), but watchers only take note. Until they are woken, no other thread wakes them. */
+int32_t purgatory_check_later(struct purgatory_key *k, struct purgatory_wakeups *later);
+void purgatory_wake(struct purgatory_wakeups *later);

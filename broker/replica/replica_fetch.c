@@ -386,6 +386,7 @@ static bool begin_all(struct fetch_op *op)
         int64_t now_ms = clock_mono_ms(), bytes = 0;
         bool answer = op->n_parts == 0 && !op->session, lease = fetch_lease_valid(op->m);
         bool draining = op->replica_id >= 0 && metadata_cache_is_draining(op->m->metadata, op->replica_id);
+        struct purgatory_wakeups later = {0};
 
         for (size_t i = 0; i < op->n_parts; i++) {
                 struct fetch_part *part = op->parts[i];
@@ -398,10 +399,11 @@ static bool begin_all(struct fetch_op *op)
                 part->fetch.draining = draining;
                 partition_fetch_begin(part->p, &part->fetch, lease, now_ms, &part->state, &e);
                 /* R67: this may complete produce requests, whose answers must not wait for ours. */
-                replica_perform(op->m, part->p, &e);
+                replica_perform_later(op->m, part->p, &e, &later);
                 answer |= must_answer(op, part);
                 bytes += ready_bytes(op, part);
         }
+        purgatory_wake(&later);
         return answer || bytes >= op->min_bytes;
 }
 

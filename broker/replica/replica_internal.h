@@ -109,6 +109,9 @@ int16_t replica_missing_error(struct replica_manager *m, struct wire_str topic, 
 /* --- replica_manager.c --- */
 /* Do what a change of @p asks for. No lock held. */
 void replica_perform(struct replica_manager *m, struct partition *p, const struct partition_effects *e);
+/* The same for one of a request's partitions. Fetch sessions respond only after purgatory_wake(@later). */
+void replica_perform_later(struct replica_manager *m, struct partition *p, const struct partition_effects *e,
+                           struct purgatory_wakeups *later);
 /* Complete whatever waits for @p and can be decided now: after a change of role or epoch. */
 void replica_check_waiting(struct partition *p);
 /* --- replica_map.c, too ---

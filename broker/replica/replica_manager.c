@@ -47,16 +47,25 @@ void replica_check_waiting(struct partition *p)
         (void)purgatory_check(&p->fetch_key);
 }
 
-void replica_perform(struct replica_manager *m, struct partition *p, const struct partition_effects *e)
+void replica_perform_later(struct replica_manager *m, struct partition *p, const struct partition_effects *e,
+                           struct purgatory_wakeups *later)
 {
         if (e->hw_moved || e->settled)
                 (void)purgatory_check(&p->produce_key); /* R67 */
         if (e->hw_moved || e->appended)
-                (void)purgatory_check(&p->fetch_key);
+                (void)purgatory_check_later(&p->fetch_key, later);
         if (e->propose || e->retry_isr)
                 replica_isr_queue(m, p, !e->propose);
         if (e->flush)
                 replica_flush_queue(m, p);
+}
+
+void replica_perform(struct replica_manager *m, struct partition *p, const struct partition_effects *e)
+{
+        struct purgatory_wakeups later = {0};
+
+        replica_perform_later(m, p, e, &later);
+        purgatory_wake(&later);
 }
 
 /* --- timers --- */

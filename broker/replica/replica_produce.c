@@ -485,6 +485,7 @@ static void resume_appending(void *userdata);
 /* Appends at least one partition, and more until the caller's time is up. */
 static void append_some(struct produce_op *op)
 {
+        struct purgatory_wakeups later = {0};
         size_t first = op->n_appended;
 
         if (atomic_load(&op->m->closed))
@@ -497,7 +498,8 @@ static void append_some(struct produce_op *op)
         /* Now, so that a follower that waits is told of all in one answer. */
         for (size_t i = first; i < op->n_appended; i++)
                 if (op->statuses[i].p)
-                        replica_perform(op->m, op->statuses[i].p, &op->statuses[i].effects);
+                        replica_perform_later(op->m, op->statuses[i].p, &op->statuses[i].effects, &later);
+        purgatory_wake(&later);
         if (op->n_appended < op->n)
                 op->call.pause(resume_appending, op, op->call.userdata);
         else
