@@ -262,6 +262,36 @@ static void an_append_ends_the_wait(void **state)
         outcome_done(&o);
 }
 
+static void all_partitions_of_a_produce_reach_a_follower_in_one_response(void **state)
+{
+        struct node *n = *state;
+        int32_t id = begin(n, 2);
+        struct buf batches[MANY] = {0};
+        struct produce_request_partition parts[MANY];
+        struct produce_request_topic topic = {.name = wire_str(TOPIC),
+                                              .partition_data = {.items = parts, .n = MANY}};
+        struct produce_request req = {.acks = 1, .topic_data = {.items = &topic, .n = 1}};
+        struct outcome fetched, written;
+
+        for (int32_t p = 0; p < MANY; p++) {
+                make_batch(&batches[p], &(struct batch){0});
+                parts[p] = (struct produce_request_partition){
+                        .index = p, .records = {.data = batches[p].data, .len = (int32_t)batches[p].len}};
+        }
+        ask(n, &(struct wish){.id = id, .epoch = 1, .replica_id = 2, .wait_ms = 60000}, &fetched);
+        outcome_init(&written);
+        replica_manager_produce(
+                n->rm, &req, &(struct replica_call){.version = 11, .on_done = on_done, .userdata = &written});
+        outcome_await(&written);
+        assert_int_equal(count(answer(&fetched)), MANY);
+        for (int32_t p = 0; p < MANY; p++) {
+                assert_true(said(answer(&fetched), p)->records.len > 0);
+                buf_done(&batches[p]);
+        }
+        outcome_done(&written);
+        outcome_done(&fetched);
+}
+
 static void a_new_high_watermark_is_told(void **state)
 {
         struct node *n = *state;
@@ -838,6 +868,7 @@ int main(void)
                 TEST(who_names_a_partition_again_hears_of_it_again),
                 TEST(who_did_not_take_the_records_gets_them_again),
                 TEST(an_append_ends_the_wait),
+                TEST(all_partitions_of_a_produce_reach_a_follower_in_one_response),
                 TEST(a_new_high_watermark_is_told),
                 TEST(the_next_request_ends_the_wait_of_the_one_before),
                 TEST(records_on_their_way_are_not_sent_twice),
