@@ -13,6 +13,7 @@
 #include "api/transactions.h"
 #include "base/clock.h"
 #include "base/slog.h"
+#include "base/zalloc.h"
 #include "replica/replica_manager.h"
 
 /* What a request may allocate while it is decoded: counts are bounded by the frame, but structs are larger
@@ -264,7 +265,7 @@ static void dispatch(struct api *a, struct net_request *net, const struct wire_r
                      size_t header_len, const struct wire_api *desc, const struct api_handler *handler,
                      bool on_bulk_thread)
 {
-        cleanup_with(api_request_freep) struct api_request *r = calloc(1, sizeof(*r));
+        cleanup_with(api_request_freep) struct api_request *r = zalloc(sizeof(*r));
         int e;
 
         if (!r) {

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/zalloc.h"
+
 /* Many arenas stay small and live long, those of requests that wait; so the first chunk is no page. */
 #define FIRST_CHUNK_BYTES 1024
 #define CHUNK_BYTES       4096
@@ -42,7 +44,7 @@ static struct arena_chunk *chunk_with_room(struct arena *a, size_t bytes)
         if (c && c->cap - c->used >= bytes)
                 return c;
         cap = MAX(bytes, (size_t)(c ? CHUNK_BYTES : FIRST_CHUNK_BYTES) - sizeof(struct arena_chunk));
-        c = calloc(1, sizeof(*c) + cap); /* zeroed here, and no byte is handed out twice */
+        c = zalloc(sizeof(*c) + cap); /* zeroed here, and no byte is handed out twice */
         if (!c)
                 return NULL;
         c->cap = cap;

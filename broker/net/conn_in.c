@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "base/zalloc.h"
 #include "net/net_internal.h"
 
 #define TLS_HANDSHAKE_START 0x1603
@@ -71,7 +72,7 @@ static int conn_deliver(struct net_conn *c)
 
         if (c->on_trial && !conn_stands_trial(c))
                 return CONN_FAIL(CLOSE_OVER_LIMIT);
-        r = calloc(1, sizeof(*r));
+        r = zalloc(sizeof(*r));
         if (!r)
                 return CONN_FAIL(CLOSE_NO_MEMORY);
         r->frame = buf_take(&c->frame);

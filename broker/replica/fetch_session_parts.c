@@ -191,9 +191,9 @@ static void look_for(struct fetch_op *op, struct session_part *sp)
 
         pthread_rwlock_rdlock(&m->map_lock);
         if (sp->session->by_id)
-                p = replica_find_locked(m, &t->id, sizeof(t->id), part->index, true);
+                p = replica_find_id_locked(m, &t->id, part->index);
         else if (t->name.len > 0)
-                p = replica_find_locked(m, t->name.data, (size_t)t->name.len, part->index, false);
+                p = replica_find_locked(m, t->name.data, (size_t)t->name.len, part->index);
         pthread_rwlock_unlock(&m->map_lock);
         if (p == part->p) {
                 (void)partition_unref(p);

@@ -185,9 +185,9 @@ static struct fetch_entry *find_entry(struct fetch_lane *lane, struct wire_str t
 
         pthread_rwlock_rdlock(&m->map_lock);
         if (!lane->by_name)
-                p = replica_find_locked(m, id, sizeof(*id), index, true);
+                p = replica_find_id_locked(m, id, index);
         else if (topic.len > 0)
-                p = replica_find_locked(m, topic.data, (size_t)topic.len, index, false);
+                p = replica_find_locked(m, topic.data, (size_t)topic.len, index);
         pthread_rwlock_unlock(&m->map_lock);
         if (!p)
                 return NULL;
@@ -257,7 +257,7 @@ static int send(struct fetch_lane *lane, struct fetch_request *req)
 {
         const struct replica_manager *m = lane->f->owner->m;
         int16_t version = lane->by_name ? VERSION_WITH_NAMES : VERSION_WITH_IDS;
-        struct sent *sent = calloc(1, sizeof(*sent));
+        struct sent *sent = malloc(sizeof(*sent));
         int r;
 
         if (!sent)

@@ -4,7 +4,7 @@ replica_lib = static_library('replica', files(
         'fetcher_range.c', 'fetcher_throttle.c', 'follower_core.c', 'fresh_copy_core.c', 'internal_host.c', 'internal_log.c', 'leader_core.c',
         'metadata_answer.c', 'metadata_cache.c', 'partition.c', 'partition_ack.c',
         'partition_damage.c', 'partition_deletion.c', 'partition_fetch.c', 'partition_follow.c', 'partition_fresh_copy.c',
-        'partition_isr.c', 'purgatory.c', 'read_replica_core.c', 'repair_core.c', 'repairer.c',
+        'partition_isr.c', 'partition_table.c', 'purgatory.c', 'read_replica_core.c', 'repair_core.c', 'repairer.c',
         'replica_cleaner.c', 'replica_control.c', 'replica_delete_records.c',
         'replica_dirs.c', 'replica_fetch.c', 'replica_flush.c', 'replica_hints.c', 'replica_isr.c',
         'replica_manager.c', 'replica_map.c', 'replica_metrics.c', 'replica_offsets.c', 'replica_produce.c',

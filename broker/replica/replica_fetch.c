@@ -10,6 +10,7 @@
 #include <errno.h>
 
 #include "base/clock.h"
+#include "base/zalloc.h"
 
 /* Partitions of all requests that wait, about 200 bytes each, and of one partition: each of those is tried
  * whenever something is appended to it. Past that a fetch is answered with what is there. */
@@ -224,10 +225,10 @@ int fetch_op_add(struct fetch_op *op, struct fetch_part *part)
 static struct partition *find_part(struct fetch_op *op, const struct fetch_topic *t, int32_t index)
 {
         if (op->call.version >= 13)
-                return replica_find_locked(op->m, &t->id, sizeof(t->id), index, true);
+                return replica_find_id_locked(op->m, &t->id, index);
         if (t->name.len < 1 || t->name.len >= TOPIC_NAME_SIZE)
                 return NULL;
-        return replica_find_locked(op->m, t->name.data, (size_t)t->name.len, index, false);
+        return replica_find_locked(op->m, t->name.data, (size_t)t->name.len, index);
 }
 
 static void find_parts(struct fetch_op *op)
@@ -332,7 +333,7 @@ static bool keeps_epoch(const struct fetch_op *op)
 static int op_new(struct replica_manager *m, const struct fetch_request *req, const struct replica_call *call,
                   struct fetch_op **ret)
 {
-        struct fetch_op *op = calloc(1, sizeof(*op));
+        struct fetch_op *op = zalloc(sizeof(*op));
         int r;
 
         if (!op)

@@ -9,6 +9,7 @@
 #include "replica/damage.h"
 #include "replica/fetcher_threads.h"
 #include "replica/partition.h"
+#include "replica/partition_table.h"
 #include "replica/purgatory.h"
 #include "replica/stale.h"
 #include "replica/throttle.h"
@@ -74,9 +75,9 @@ struct replica_manager {
         struct buf said; /* control thread: lines of the state-change log, not yet handed over */
         int64_t said_ms; /* when its first line came */
 
-        pthread_rwlock_t map_lock; /* the four maps */
-        struct map *partitions;    /* topic name, 4 bytes of index -> struct partition (a reference) */
-        struct map *by_id;         /* topic id, 4 bytes of index -> the same, borrowed */
+        pthread_rwlock_t map_lock;    /* the four maps */
+        struct map *partitions;       /* topic name, 4 bytes of index -> struct partition (a reference) */
+        struct partition_table by_id; /* the same partitions */
         struct map *endpoints; /* broker id -> struct replica_endpoint, from LeaderAndIsr's live leaders */
         struct map *topic_configs; /* name -> struct topic_config */
 
@@ -101,9 +102,9 @@ struct replica_key { /* of a partition in a map: name or id of its topic, and it
 };
 struct replica_key replica_key(const void *prefix, size_t len, int32_t index);
 struct partition *replica_find(struct replica_manager *m, struct wire_str topic, int32_t index);
-/* The same under the map lock, which the caller holds for many look-ups; @prefix: name, or id if @by_id. */
-struct partition *replica_find_locked(struct replica_manager *m, const void *prefix, size_t len,
-                                      int32_t index, bool by_id);
+/* The same under the map lock, which the caller holds for many look-ups. */
+struct partition *replica_find_locked(struct replica_manager *m, const void *name, size_t len, int32_t index);
+struct partition *replica_find_id_locked(struct replica_manager *m, const struct uuid *id, int32_t index);
 /* The code for a partition that is not here: is it somewhere else? */
 int16_t replica_missing_error(struct replica_manager *m, struct wire_str topic, int32_t index);
 /* --- replica_manager.c --- */

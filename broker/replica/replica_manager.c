@@ -340,10 +340,9 @@ static int new_parts(struct replica_manager *m)
         int r;
 
         m->partitions = map_new();
-        m->by_id = map_new();
         m->endpoints = map_new();
         m->topic_configs = map_new();
-        if (!m->partitions || !m->by_id || !m->endpoints || !m->topic_configs)
+        if (!m->partitions || !m->endpoints || !m->topic_configs)
                 return -ENOMEM;
         r = loop_new("replication", &m->replication);
         if (r == 0)
@@ -643,7 +642,7 @@ struct replica_manager *replica_manager_free(struct replica_manager *m)
         (void)loop_free(m->verification);
         (void)repairer_free(m->repairer);
         (void)replica_metrics_free(m->metrics);
-        (void)map_free(m->by_id);
+        partition_table_done(&m->by_id);
         free_values(m->partitions, true);
         free_values(m->endpoints, false);
         free_values(m->topic_configs, false);

@@ -26,11 +26,17 @@ struct replica_key replica_key(const void *prefix, size_t len, int32_t index)
         return k;
 }
 
-struct partition *replica_find_locked(struct replica_manager *m, const void *prefix, size_t len,
-                                      int32_t index, bool by_id)
+struct partition *replica_find_locked(struct replica_manager *m, const void *name, size_t len, int32_t index)
 {
-        struct replica_key k = replica_key(prefix, len, index);
-        struct partition *p = map_get(by_id ? m->by_id : m->partitions, k.bytes, k.len);
+        struct replica_key k = replica_key(name, len, index);
+        struct partition *p = map_get(m->partitions, k.bytes, k.len);
+
+        return p ? partition_ref(p) : NULL;
+}
+
+struct partition *replica_find_id_locked(struct replica_manager *m, const struct uuid *id, int32_t index)
+{
+        struct partition *p = partition_table_get(&m->by_id, id, index);
 
         return p ? partition_ref(p) : NULL;
 }
@@ -40,7 +46,7 @@ static struct partition *find_ref(struct replica_manager *m, const void *prefix,
         struct partition *p;
 
         pthread_rwlock_rdlock(&m->map_lock);
-        p = replica_find_locked(m, prefix, len, index, false);
+        p = replica_find_locked(m, prefix, len, index);
         pthread_rwlock_unlock(&m->map_lock);
         return p;
 }
@@ -119,7 +125,6 @@ static void configure(struct replica_manager *m, struct partition *p)
 
 void replica_set_topic_id(struct replica_manager *m, struct partition *p, const struct uuid *id)
 {
-        struct replica_key k = replica_key(id, sizeof(*id), p->index);
         int r;
 
         if (uuid_is_zero(id))
@@ -132,7 +137,7 @@ void replica_set_topic_id(struct replica_manager *m, struct partition *p, const 
                 slog_warning("topic-id-not-written", "cannot write a replica's topic ID",
                              SL_STR("topic", p->topic), SL_INT("partition", p->index), SL_ERR(r));
         pthread_rwlock_wrlock(&m->map_lock);
-        if (map_get(m->by_id, k.bytes, k.len) != p && map_set(m->by_id, k.bytes, k.len, p, NULL) < 0)
+        if (partition_table_set(&m->by_id, id, p->index, p) < 0)
                 slog_warning("out-of-memory", "a partition can be fetched by name only",
                              SL_STR("topic", p->topic), SL_INT("partition", p->index));
         pthread_rwlock_unlock(&m->map_lock);
@@ -141,15 +146,13 @@ void replica_set_topic_id(struct replica_manager *m, struct partition *p, const 
 void replica_set_aside_foreign(struct replica_manager *m, struct partition *p,
                                const struct partition_assignment *a)
 {
-        struct replica_key k;
         struct uuid old_id;
 
         if (!partition_set_aside_foreign(p, a, &old_id))
                 return;
-        k = replica_key(&old_id, sizeof(old_id), p->index);
         pthread_rwlock_wrlock(&m->map_lock);
-        if (map_get(m->by_id, k.bytes, k.len) == p)
-                (void)map_remove(m->by_id, k.bytes, k.len); /* borrowed */
+        if (partition_table_get(&m->by_id, &old_id, p->index) == p)
+                partition_table_remove(&m->by_id, &old_id, p->index);
         pthread_rwlock_unlock(&m->map_lock);
 }
 
@@ -191,12 +194,11 @@ int replica_create(struct replica_manager *m, const char *topic, int32_t index, 
 void replica_remove(struct replica_manager *m, struct partition *p)
 {
         struct replica_key by_name = replica_key(p->topic, strlen(p->topic), p->index);
-        struct replica_key by_id = replica_key(&p->topic_id, sizeof(p->topic_id), p->index);
         void *removed;
 
         pthread_rwlock_wrlock(&m->map_lock);
         removed = map_remove(m->partitions, by_name.bytes, by_name.len);
-        (void)map_remove(m->by_id, by_id.bytes, by_id.len);
+        partition_table_remove(&m->by_id, &p->topic_id, p->index);
         pthread_rwlock_unlock(&m->map_lock);
         (void)partition_unref(removed);
 }

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "base/zalloc.h"
 #include "log/segment.h"
 #include "wire/internal_topics.h"
 #include "log/produced_core.h"
@@ -48,7 +49,7 @@ struct produce_op {
 
 struct replica_response *replica_response_new(size_t records_ceiling)
 {
-        struct replica_response *r = calloc(1, sizeof(*r));
+        struct replica_response *r = zalloc(sizeof(*r));
 
         if (!r)
                 return NULL;
@@ -285,8 +286,8 @@ static int fill_op(struct produce_op *op, const struct produce_request *req)
         int r;
 
         op->response = replica_response_new(0);
-        op->statuses = calloc(n + 1, sizeof(*op->statuses));
-        op->waits = calloc(n + 1, sizeof(*op->waits));
+        op->statuses = zalloc((n + 1) * sizeof(*op->statuses));
+        op->waits = zalloc((n + 1) * sizeof(*op->waits));
         if (!op->response || !op->statuses || !op->waits)
                 return -ENOMEM;
         op->body = arena_alloc(&op->response->arena, 1, sizeof(*op->body));
@@ -309,7 +310,7 @@ static int fill_op(struct produce_op *op, const struct produce_request *req)
 static int op_new(struct replica_manager *m, const struct produce_request *req,
                   const struct replica_call *call, struct produce_op **ret)
 {
-        struct produce_op *op = calloc(1, sizeof(*op));
+        struct produce_op *op = zalloc(sizeof(*op));
         int r;
 
         if (!op)
@@ -403,7 +404,7 @@ static int16_t find_partition(struct produce_op *op, struct produce_status *s, c
                 s->p = replica_find(op->m, s->topic, s->out->index);
         } else if (s->topic.len > 0) {
                 pthread_rwlock_rdlock(&op->m->map_lock);
-                s->p = replica_find_locked(op->m, topic_id, sizeof(*topic_id), s->out->index, true);
+                s->p = replica_find_id_locked(op->m, topic_id, s->out->index);
                 pthread_rwlock_unlock(&op->m->map_lock);
         } else {
                 return KAFKA_UNKNOWN_TOPIC_ID;

@@ -11,6 +11,8 @@
 #include "wire/cursor.h"
 #include "wire/table.h"
 
+#define USUAL_FRAME_BYTES 512
+
 static int request_header_version(int16_t key, int16_t version, const struct wire_message *m)
 {
         if (key == KEY_CONTROLLED_SHUTDOWN && version == 0)
@@ -77,6 +79,7 @@ int wire_decode_request_header(const void *data, size_t len, struct wire_request
 /* Room for the length that frame_end() fills in. */
 static int frame_begin(struct buf *out)
 {
+        (void)!buf_reserve(out, USUAL_FRAME_BYTES); /* a failure shows when the bytes are really needed */
         return buf_append(out, &(int32_t){0}, sizeof(int32_t));
 }
 
