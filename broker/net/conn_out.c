@@ -8,7 +8,8 @@
 #include "net/net_internal.h"
 
 #define FLUSH_IOVS   64
-#define FLUSH_ROUNDS 16 /* a peer that reads as fast as we write must not hold the loop */
+#define FLUSH_ROUNDS 16                   /* a peer that reads as fast as we write must not hold the loop */
+#define FLUSH_BYTES  ((size_t)512 * 1024) /* nor may several that replay a log */
 /* Encryption makes a round several times longer, and a produce with acks=all needs three turns. */
 #define TLS_FLUSH_ROUNDS 3
 
@@ -182,7 +183,10 @@ static ssize_t conn_write(struct net_conn *c)
 
 int conn_flush(struct net_conn *c)
 {
-        for (int round = 0; round < (c->tls ? TLS_FLUSH_ROUNDS : FLUSH_ROUNDS); round++) {
+        size_t sent = 0;
+
+        for (int round = 0; round < (c->tls ? TLS_FLUSH_ROUNDS : FLUSH_ROUNDS) && sent < FLUSH_BYTES;
+             round++) {
                 ssize_t n = conn_skip_silent(c);
 
                 if (n == 0)
@@ -190,6 +194,7 @@ int conn_flush(struct net_conn *c)
                 if (n <= 0)
                         return (int)n;
                 conn_sent(c, (size_t)n);
+                sent += (size_t)n;
                 c->active_ms = loop_now_ms(c->loop);
                 c->sent_ms = clock_mono_ms(); /* a handler may have taken long since the pass began */
         }
