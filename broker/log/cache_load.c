@@ -2,6 +2,7 @@
 #include "log/cache_load.h"
 
 #include <errno.h>
+#include <limits.h>
 
 #include "base/clock.h"
 #include "base/metrics.h"
@@ -11,12 +12,10 @@
 
 #define MIB             (INT64_C(1) << 20)
 #define AHEAD_MAX_BYTES (4 * MIB)
-/* For another reader close behind, and for responses that are still being sent. */
-#define KEEP_BEHIND_BYTES (2 * MIB)
-#define SCAN_MIN_BYTES    (MIB / 16)
-#define SCAN_MAX_BYTES    (64 * MIB)
-#define MAX_SCAN_LOADS    8
-#define WANTED_MS         10000
+#define SCAN_MIN_BYTES  (MIB / 16)
+#define SCAN_MAX_BYTES  (64 * MIB)
+#define MAX_SCAN_LOADS  8
+#define WANTED_MS       10000
 
 METRIC_HISTOGRAM(wait_time, "stepdown_disk_read_wait_seconds",
                  "Time from a page cache miss until its data is loaded");
@@ -66,26 +65,22 @@ static int fill_holes(int fd, const struct cache_miss *miss, int64_t ahead)
         return r;
 }
 
-/* What lies behind a cold range is no log's tail, and must not displace one. */
 static int load_stream(int fd, const struct cache_miss *miss)
 {
-        int64_t ahead = miss->ahead;
-        int64_t kept = miss->position - KEEP_BEHIND_BYTES, beyond = miss->position + miss->len + ahead;
-        struct segment_warmth *w = &miss->segment->warmth;
-        /* Another reader may be about to send those pages. A later load covers the same range again. */
-        bool is_in_use = miss->segment->file.users > w->n_loads;
+        struct segment *s = miss->segment;
+        int64_t end = MIN(miss->position + miss->len + miss->ahead, (int64_t)s->size);
+        char path[PATH_MAX];
         int r;
 
-        /* Holes in an otherwise cached log make no replay. Releasing pages behind them would widen them
+        /* Holes in an otherwise cached log make no replay. Releasing the pages around them would widen them
          * with every reader. */
-        if (beyond + MIB > miss->segment->size || !page_cache_is_cold(fd, beyond))
-                return fill_holes(fd, miss, ahead);
-        if (w->replayed_from == 0 || miss->position < w->replayed_from)
-                w->replayed_from = miss->position + 1;
-        if (!is_in_use)
-                page_cache_drop(fd, MAX(kept - 4 * (miss->len + ahead), w->replayed_from - 1), kept);
-        r = load_range(fd, miss->position, miss->len, ahead);
-        w->loaded_ms = clock_mono_ms();
+        if (!page_cache_is_cold(fd, miss->position, end - miss->position))
+                return fill_holes(fd, miss, miss->ahead);
+        if (segment_own_path(s, SEGMENT_SUFFIX_LOG, path) == 0)
+                dir_readers_note_replayed(miss->log->readers, path, miss->position, end, clock_mono_ms());
+        r = load_range(fd, miss->position, miss->len, miss->ahead);
+        if (miss->ahead > 0)
+                s->warmth.loaded_ms = clock_mono_ms();
         return r;
 }
 

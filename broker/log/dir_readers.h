@@ -10,6 +10,7 @@ enum read_lane {
         READ_LANE_SMALL, /* indexes and batch headers */
         READ_LANE_FOLLOWERS,
         READ_LANE_CONSUMERS,
+        READ_LANE_LAST_PAGES, /* no client waits for these */
         N_READ_LANES
 };
 
@@ -31,3 +32,9 @@ void dir_readers_cancel(struct dir_readers *r);
 /* How many bytes the client on @connection may have loaded or loading, and not yet sent. All clients that
  * have asked in the last few seconds get the same share of the budget. */
 int64_t dir_readers_window(struct dir_readers *r, uint64_t connection, int64_t now_ms);
+/* A load is about to bring in a cold range. It stays cached for other readers until later loads have taken a
+ * quarter of the directory's memory. Only for the directory's own threads, because it opens files. */
+void dir_readers_note_replayed(struct dir_readers *r, const char *path, int64_t from, int64_t to,
+                               int64_t now_ms);
+/* Whether such a range has been released at @ms or later. */
+bool dir_readers_released_since(const struct dir_readers *r, int64_t ms);

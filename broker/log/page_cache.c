@@ -15,7 +15,6 @@
 #endif
 
 #define QUERY_PAGES   512
-#define SAMPLE_PAGES  256
 #define REQUEST_BYTES (INT64_C(256) * 1024) /* the kernel shortens a request to the device's largest */
 #define SCRATCH_BYTES (INT64_C(64) * 1024)
 
@@ -44,17 +43,16 @@ static size_t count_resident(int fd, int64_t position, size_t n, size_t page_byt
         return count;
 }
 
-bool page_cache_is_cold(int fd, int64_t position)
+bool page_cache_is_cold(int fd, int64_t position, int64_t len)
 {
-        unsigned char resident[SAMPLE_PAGES];
-        int64_t page = getpagesize();
-        int count = 0;
+        unsigned char resident[QUERY_PAGES];
+        int64_t page = getpagesize(), n = MIN((len + page - 1) / page, (int64_t)QUERY_PAGES), count = 0;
 
-        if (!query(fd, position / page * page, SAMPLE_PAGES * (size_t)page, resident))
+        if (n <= 0 || !query(fd, position / page * page, (size_t)(n * page), resident))
                 return false;
-        for (size_t i = 0; i < SAMPLE_PAGES; i++)
+        for (int64_t i = 0; i < n; i++)
                 count += resident[i] & 1;
-        return count < SAMPLE_PAGES / 8;
+        return 2 * count < n;
 }
 
 int64_t page_cache_resident(int fd, int64_t position, int64_t len)

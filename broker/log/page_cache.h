@@ -11,9 +11,9 @@ int64_t page_cache_resident(int fd, int64_t position, int64_t len);
 /* A much cheaper question: whether all pages of the range are cached or being read. false also if the kernel
  * cannot tell, as before Linux 6.5. */
 bool page_cache_is_populated(int fd, int64_t position, int64_t len);
-/* Whether less than an eighth of the 256 pages from @position on is cached. false if the kernel cannot tell.
- */
-bool page_cache_is_cold(int fd, int64_t position);
+/* Whether less than half of the range is cached, judged by its first 512 pages. false if the kernel cannot
+ * tell. */
+bool page_cache_is_cold(int fd, int64_t position, int64_t len);
 /* Starts reading the range, and does not wait for it. */
 void page_cache_request(int fd, int64_t position, int64_t len);
 /* Reads the range, and so waits until it is cached. -ENODATA: the file is shorter. -errno. */

@@ -29,8 +29,7 @@ struct segment_warmth { /* what is known about a segment's pages; times are cloc
                 seen_ms[N_SEGMENT_FILES]; /* the file's name was cached then, and so was all of an index */
         _Atomic int64_t fresh_position, fresh_ms; /* the bytes from there on were written after that time */
         _Atomic int64_t scan_end, scan_bytes;     /* the last load of batch headers */
-        _Atomic int64_t replayed_from; /* 1 + the lowest position at which a reader missed records; 0: none */
-        atomic_int n_loads;            /* under way */
+        atomic_int n_loads;                       /* under way */
         _Atomic int64_t loaded_ms; /* the end of the last one that may have left reads or releases to come */
         _Atomic int64_t wanted_until_ms;            /* a client is reading cold parts of it until then */
         _Atomic int64_t unloadable_ms;              /* a load did not help then */

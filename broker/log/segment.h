@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "log/batch_cursor.h"
 #include "log/file_cache.h"
+#include "log/last_page.h"
 #include "log/read_attempt.h"
 #include "log/sparse_index.h"
 #include "log/write_behind.h"
@@ -64,6 +65,7 @@ struct segment {
         struct cached_file file;
         struct segment_warmth warmth;
         struct write_behind behind;
+        struct last_page last_page;
         struct txn_index txns;
         pthread_mutex_t lock; /* guards what follows; the partition's lock is enough to read it */
         struct sparse_index offsets, times; /* need this lock, except .n: any reader may load them */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/slog.h"
+#include "log/last_page.h"
 #include "wire/error.h"
 
 static int copy_proposal(const struct partition *p, int64_t own_broker_epoch, struct arena *a,
@@ -75,6 +76,8 @@ void partition_tick(struct partition *p, int64_t now_ms, struct partition_effect
                 ret->settled = !lease; /* producers that wait at a fenced leader must look for the new one */
                 partition_take_effects(p, &e, ret);
         }
+        if (p->role == REPLICA_LEADER || p->role == REPLICA_FOLLOWER)
+                partition_log_keep_last_page(p->log, now_ms);
         pthread_mutex_unlock(&p->lock);
 }
 

@@ -15,7 +15,8 @@ from secure_cluster import reconfigure
 
 class RealDisk(DiskCase):
     brokers = 2
-    config = {**PATIENT, "num.replica.fetchers": 3, "log.verify.bytes.per.second": 0, "log.retention.ms": -1}
+    config = {**PATIENT, "num.replica.fetchers": 3, "log.verify.bytes.per.second": 0, "log.retention.ms": -1,
+              "memory.limit.bytes": 128 * MIB}
     count = 6000
 
     @classmethod
@@ -38,12 +39,21 @@ class RealDisk(DiskCase):
     def files(self, broker_id, topic):
         return list(self.cluster[broker_id].dir.glob(f"data/{topic}-0/0*"))
 
-    def test_a_replay_leaves_little_in_the_cache(self):
+    def test_a_replay_leaves_a_quarter_of_the_memory_in_the_cache(self):
         self.fill("replayed", [1])
         page_cache.evict(self.files(1, "replayed"))
         time.sleep(TRUST_S)
         self.assertEqual(self.count_records("replayed"), self.count)
-        self.assertLess(page_cache.cached_bytes(self.files(1, "replayed")), 12 * MIB)
+        self.assertLess(page_cache.cached_bytes(self.files(1, "replayed")), 34 * MIB)
+
+    def test_the_last_page_of_a_paused_log_is_cached_on_each_replica(self):
+        self.require_eviction()
+        self.create("paused", [1, 2])
+        self.produce("paused")
+        logs = list(self.dir.rglob("data/paused-0/*.log"))
+        self.assertEqual(len(logs), 2)
+        page_cache.evict(logs)
+        c.wait_for("both pages are back", lambda: all(page_cache.cached_bytes([log]) > 0 for log in logs))
 
     def test_a_wide_replay_reads_little_more_than_it_sends(self):
         self.require_eviction()

@@ -20,7 +20,7 @@ exe = executable('test_log_file_cache', 'test_file_cache.c', dependencies: log_t
 test('log/file_cache', exe, suite: 'unit', protocol: 'exitcode')
 
 exe = executable('test_log_cache_load', 'test_cache_load.c', dependencies: log_testing_dep,
-    link_args: ['-Wl,--wrap=mincore', '-Wl,--wrap=page_cache_drop'])
+    link_args: ['-Wl,--wrap=mincore', '-Wl,--wrap=page_cache_drop', '-Wl,--wrap=page_cache_await'])
 test('log/cache_load', exe, suite: 'unit', protocol: 'exitcode')
 
 exe = executable('test_log_compaction', 'test_compaction.c', dependencies: log_testing_dep,

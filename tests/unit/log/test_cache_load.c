@@ -1,4 +1,4 @@
-/* Which readers have pages released behind them, with a fake mincore(). */
+/* Which pages are loaded, kept and released, with a fake mincore(). */
 #include "log_testing.h"
 
 #include <semaphore.h>
@@ -11,10 +11,12 @@
 #define MIB (INT64_C(1) << 20)
 
 static _Atomic size_t cached_every; /* of so many pages, the last is cached */
-static _Atomic int64_t released_end;
+static _Atomic int64_t released_end, released_bytes, n_awaits, awaited_position;
 
 int __wrap_mincore(void *address, size_t len, unsigned char *resident);
 void __wrap_page_cache_drop(int fd, int64_t from, int64_t to);
+int __wrap_page_cache_await(int fd, int64_t position, int64_t len);
+int __real_page_cache_await(int fd, int64_t position, int64_t len);
 
 int __wrap_mincore(void *address, size_t len, unsigned char *resident)
 {
@@ -29,6 +31,14 @@ void __wrap_page_cache_drop(int fd, int64_t from, int64_t to)
         (void)fd;
         if (from < to)
                 released_end = to;
+        released_bytes += MAX(to - from, INT64_C(0));
+}
+
+int __wrap_page_cache_await(int fd, int64_t position, int64_t len)
+{
+        awaited_position = position;
+        n_awaits++;
+        return __real_page_cache_await(fd, position, len);
 }
 
 static void on_loaded(void *userdata)
@@ -41,9 +51,10 @@ static struct partition_log *open_filled(void **state)
         struct log_config c = small_config();
         struct partition_log *l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
 
-        released_end = 0;
-        append_many(l, 12 * 1024, (struct made){.value_bytes = 1024}, 1);
+        released_end = released_bytes = n_awaits = 0;
+        append_many(l, 12 * 1024 + 1, (struct made){.value_bytes = 1024}, 1);
         l->readers = dir_readers_new();
+        dir_readers_share_memory(l->readers, 16 * MIB, 1);
         log_active(l)->warmth.loaded_ms = clock_mono_ms(); /* so that readers ask the fake */
         return l;
 }
@@ -59,7 +70,7 @@ static void load_megabyte(struct partition_log *l, int64_t position)
         struct cache_miss miss = {.log = partition_log_ref(l),
                                   .segment = segment_ref(log_active(l)),
                                   .position = position,
-                                  .len = MIB,
+                                  .len = MIN(MIB, log_active(l)->size - position),
                                   .streams = true};
         sem_t loaded;
 
@@ -77,11 +88,65 @@ static void miss_every_megabyte(void **state)
         close_filled(l);
 }
 
-static void a_replay_releases_the_pages_behind_it(void **state)
+static void a_replay_keeps_a_quarter_of_the_memory(void **state)
 {
         cached_every = 100;
         miss_every_megabyte(state);
-        assert_in_range(released_end, 6 * MIB, 10 * MIB);
+        assert_int_equal(released_end, 8 * MIB);
+        assert_int_equal(released_bytes, 8 * MIB);
+}
+
+static void a_replay_of_a_short_log_is_released_except_for_its_last_page(void **state)
+{
+        struct partition_log *l = open_filled(state);
+        int64_t size = log_active(l)->size, page = getpagesize(), begin = size / page * page - 10 * page;
+
+        assert_int_not_equal(size % page, 0);
+        cached_every = 100;
+        load_megabyte(l, begin + 1);
+        for (int64_t at = 0; at < 4 * MIB; at += MIB)
+                load_megabyte(l, at);
+        assert_int_equal(released_bytes, 10 * page);
+        assert_int_equal(released_end, size / page * page);
+        close_filled(l);
+}
+
+static sem_t lane_is_empty;
+
+static void note_empty_lane(struct disk_job *job, bool cancelled)
+{
+        (void)job;
+        (void)cancelled;
+        (void)sem_post(&lane_is_empty);
+}
+
+static bool touches_last_page(struct partition_log *l, int64_t paused_ms)
+{
+        struct disk_job last = {.run = note_empty_lane};
+
+        n_awaits = 0;
+        partition_log_keep_last_page(l, log_active(l)->warmth.fresh_ms + paused_ms);
+        assert_int_equal(sem_init(&lane_is_empty, 0, 0), 0);
+        assert_int_equal(dir_readers_submit(l->readers, READ_LANE_LAST_PAGES, &last), 0);
+        assert_int_equal(sem_wait(&lane_is_empty), 0);
+        if (n_awaits > 0)
+                assert_int_equal(awaited_position, log_active(l)->size / getpagesize() * getpagesize());
+        return n_awaits > 0;
+}
+
+static void the_last_page_is_kept_for_an_hour_after_an_append(void **state)
+{
+        struct partition_log *l = open_filled(state);
+
+        assert_false(touches_last_page(l, 500));
+        assert_true(touches_last_page(l, 1000));
+        assert_false(touches_last_page(l, 2000));
+        append_many(l, 5, (struct made){.value_bytes = getpagesize() / 4}, 1);
+        assert_true(touches_last_page(l, 3000));
+        assert_false(touches_last_page(l, 32000));
+        assert_true(touches_last_page(l, 33000));
+        assert_false(touches_last_page(l, 3600000));
+        close_filled(l);
 }
 
 static void holes_in_a_cached_log_release_nothing(void **state)
@@ -174,11 +239,15 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(recent_clients_share_the_budget),
+                cmocka_unit_test_setup_teardown(a_replay_of_a_short_log_is_released_except_for_its_last_page,
+                                                memdir_setup, tmpdir_teardown),
+                cmocka_unit_test_setup_teardown(the_last_page_is_kept_for_an_hour_after_an_append,
+                                                memdir_setup, tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(no_other_load_waits_behind_those_of_consumers, memdir_setup,
                                                 tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_scan_releases_nothing_that_a_client_waits_for, memdir_setup,
                                                 tmpdir_teardown),
-                cmocka_unit_test_setup_teardown(a_replay_releases_the_pages_behind_it, memdir_setup,
+                cmocka_unit_test_setup_teardown(a_replay_keeps_a_quarter_of_the_memory, memdir_setup,
                                                 tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(holes_in_a_cached_log_release_nothing, memdir_setup,
                                                 tmpdir_teardown),
