@@ -10,6 +10,7 @@
 #define KEPT_BUDGETS 4  /* so that a load is sent long before it is released */
 #define CLIENT_SLOTS 256
 #define CLIENT_MS    5000
+#define REPLAY_MS    10000
 #define MEMORY_MS    10000 /* a container can be resized while it runs */
 
 struct dir_readers {
@@ -17,7 +18,7 @@ struct dir_readers {
         struct replayed_ranges replayed;
         int64_t configured_memory, n_dirs;
         atomic_bool cancelling;
-        _Atomic int64_t budget, budget_until_ms;
+        _Atomic int64_t budget, budget_until_ms, replaying_until_ms;
         _Atomic int64_t client_until_ms[CLIENT_SLOTS]; /* by a hash of the connection */
 };
 
@@ -107,10 +108,11 @@ int64_t dir_readers_window(struct dir_readers *r, uint64_t connection, int64_t n
 void dir_readers_note_replayed(struct dir_readers *r, const char *path, int64_t from, int64_t to,
                                int64_t now_ms)
 {
+        r->replaying_until_ms = now_ms + REPLAY_MS;
         replayed_ranges_add(&r->replayed, path, from, to, KEPT_BUDGETS * budget_of(r, now_ms));
 }
 
-bool dir_readers_released_since(const struct dir_readers *r, int64_t ms)
+bool dir_readers_is_replaying(const struct dir_readers *r, int64_t now_ms)
 {
-        return r && r->replayed.released_ms >= ms;
+        return r && now_ms < r->replaying_until_ms;
 }

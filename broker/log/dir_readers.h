@@ -36,5 +36,6 @@ int64_t dir_readers_window(struct dir_readers *r, uint64_t connection, int64_t n
  * quarter of the directory's memory. Only for the directory's own threads, because it opens files. */
 void dir_readers_note_replayed(struct dir_readers *r, const char *path, int64_t from, int64_t to,
                                int64_t now_ms);
-/* Whether such a range has been released at @ms or later. */
-bool dir_readers_released_since(const struct dir_readers *r, int64_t ms);
+/* Whether that has happened in the last ten seconds. Pages may then be released at any moment, and a read
+ * may take long. Accepts NULL. */
+bool dir_readers_is_replaying(const struct dir_readers *r, int64_t now_ms);

@@ -14,9 +14,10 @@
 #define SYS_cachestat 451
 #endif
 
-#define QUERY_PAGES   512
-#define REQUEST_BYTES (INT64_C(256) * 1024) /* the kernel shortens a request to the device's largest */
-#define SCRATCH_BYTES (INT64_C(64) * 1024)
+#define QUERY_PAGES       512
+#define REQUEST_BYTES     (INT64_C(256) * 1024) /* the kernel shortens a request to the device's largest */
+#define SAMPLE_STEP_BYTES (INT64_C(256) * 1024)
+#define SCRATCH_BYTES     (INT64_C(64) * 1024)
 
 static bool query(int fd, int64_t position, size_t len, unsigned char *ret_resident)
 {
@@ -78,6 +79,16 @@ bool page_cache_is_populated(int fd, int64_t position, int64_t len)
 
         return syscall(SYS_cachestat, fd, range, &pages, 0) == 0 &&
                pages.cached == (position + len - 1) / page - position / page + 1;
+}
+
+bool page_cache_seems_populated(int fd, int64_t position, int64_t len)
+{
+        if (len <= SAMPLE_STEP_BYTES)
+                return page_cache_is_populated(fd, position, len);
+        for (int64_t at = 0; at < len; at += SAMPLE_STEP_BYTES)
+                if (!page_cache_is_populated(fd, position + at, 1))
+                        return false;
+        return page_cache_is_populated(fd, position + len - 1, 1);
 }
 
 void page_cache_request(int fd, int64_t position, int64_t len)

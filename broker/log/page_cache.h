@@ -11,6 +11,9 @@ int64_t page_cache_resident(int fd, int64_t position, int64_t len);
 /* A much cheaper question: whether all pages of the range are cached or being read. false also if the kernel
  * cannot tell, as before Linux 6.5. */
 bool page_cache_is_populated(int fd, int64_t position, int64_t len);
+/* The same for a sample of the pages, which finds every hole of 256 KiB or more. The kernel's answer costs
+ * time for each page. */
+bool page_cache_seems_populated(int fd, int64_t position, int64_t len);
 /* Whether less than half of the range is cached, judged by its first 512 pages. false if the kernel cannot
  * tell. */
 bool page_cache_is_cold(int fd, int64_t position, int64_t len);

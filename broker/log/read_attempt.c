@@ -8,6 +8,7 @@
 #include <limits.h>
 
 #include "base/clock.h"
+#include "log/dir_readers.h"
 #include "log/page_cache.h"
 #include "log/partition_log_internal.h"
 
@@ -115,11 +116,18 @@ bool segment_is_being_loaded(const struct segment *s)
         return s->warmth.n_loads > 0 || is_within(s->warmth.loaded_ms, READ_AHEAD_MS);
 }
 
+/* While no replay keeps the disk busy, a small hole costs one short read, so a sample is enough. */
+static bool is_populated(const struct segment *s, int fd, int64_t position, int64_t len)
+{
+        if (dir_readers_is_replaying(log_of_segment(s)->readers, clock_mono_ms()))
+                return page_cache_is_populated(fd, position, len);
+        return page_cache_seems_populated(fd, position, len);
+}
+
 static int64_t cached_bytes(const struct segment *s, int fd, int64_t position, int64_t len)
 {
         /* Pages that are still being read count as populated, and a load may begin during the query. */
-        if (!segment_is_being_loaded(s) && page_cache_is_populated(fd, position, len) &&
-            !segment_is_being_loaded(s))
+        if (!segment_is_being_loaded(s) && is_populated(s, fd, position, len) && !segment_is_being_loaded(s))
                 return len;
         return page_cache_resident(fd, position, len + QUERY_EXTRA_BYTES);
 }

@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "base/clock.h"
 #include "log/file_cache.h"
 #include "log/page_cache.h"
 
@@ -47,15 +46,12 @@ static struct range *take_excess(struct replayed_ranges *r, int64_t limit)
         return oldest;
 }
 
-static void release(struct replayed_ranges *r, const struct range *range)
+static void release(const struct range *range)
 {
         cleanup_with(closep) int fd = file_cache_open(range->path, O_RDONLY);
 
-        if (fd < 0) /* a deleted file has no pages */
-                return;
-        r->released_ms = clock_mono_ms();
-        page_cache_drop(fd, range->from, range->to);
-        r->released_ms = clock_mono_ms(); /* a reader may have looked in between */
+        if (fd >= 0) /* a deleted file has no pages */
+                page_cache_drop(fd, range->from, range->to);
 }
 
 void replayed_ranges_add(struct replayed_ranges *r, const char *path, int64_t from, int64_t to, int64_t limit)
@@ -74,7 +70,7 @@ void replayed_ranges_add(struct replayed_ranges *r, const char *path, int64_t fr
         r->bytes += charge_of(range);
         pthread_mutex_unlock(&r->lock);
         while ((range = take_excess(r, limit))) {
-                release(r, range);
+                release(range);
                 free(range);
         }
 }

@@ -15,7 +15,6 @@ struct replayed_ranges {
         pthread_mutex_t lock;
         struct list ranges;
         int64_t bytes;
-        _Atomic int64_t released_ms; /* clock_mono_ms() of the last release; 0: never */
 };
 
 void replayed_ranges_init(struct replayed_ranges *r);

@@ -140,7 +140,7 @@ bool segment_loan_misses(struct segment_loan *l, int64_t position, struct cache_
 {
         int64_t now_ms = clock_mono_ms();
         bool may_be_released = segment_is_being_loaded(l->segment) ||
-                               dir_readers_released_since(log_of_segment(l->segment)->readers, l->checked_ms);
+                               dir_readers_is_replaying(log_of_segment(l->segment)->readers, now_ms);
 
         if (now_ms - l->checked_ms < LOAN_TRUST_MS && !may_be_released)
                 return false;
