@@ -32,8 +32,10 @@ int cluster_open(struct cluster *c, const char *verb, const struct cluster_optio
         r = target_load_brokers(verb, &flags, &brokers);
         if (r < 0)
                 return r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE;
-        if (brokers.len > 0)
-                bootstrap = arena_strndup(&c->arena, (char *)brokers.data, brokers.len) ?: "";
+        if (brokers.len > 0) {
+                c->bootstrap = strndup((char *)brokers.data, brokers.len);
+                bootstrap = c->bootstrap ?: "";
+        }
         kafka_admin_init(&c->kafka, bootstrap, o->timeout_ms);
         if (zk_auth_configure(digest_file, digest_file && *digest_file, &why) < 0)
                 return cli_fail(CLI_USAGE, verb, "%s", why.text);
@@ -48,6 +50,7 @@ void cluster_close(struct cluster *c)
         c->zk = zk_admin_close(c->zk);
         kafka_admin_done(&c->kafka);
         arena_done(&c->arena);
+        free(TAKE_PTR(c->bootstrap));
 }
 
 static int by_partition(const void *a, const void *b)

@@ -53,6 +53,7 @@ struct cluster {
         struct kafka_admin kafka;
         struct zk_admin *zk; /* NULL: over Kafka's protocol */
         struct arena arena;  /* what the calls below hand out lives here */
+        char *bootstrap;     /* for `kafka`; not in the arena, which a caller that polls may empty */
         char error[512];
 };
 
