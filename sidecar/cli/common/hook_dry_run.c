@@ -18,8 +18,9 @@
 /* A hook copes if these fail, but a system call filter can kill it here. */
 static void use_optional_services(const struct sidecar_config *config)
 {
-        cleanup_with(closep) int sidecar = json_connect(config->control_socket);
+        int sidecar = json_connect(config->control_socket);
 
+        closep(&sidecar);
         json_decref(host_processes());
         notify_barrier();
 }
