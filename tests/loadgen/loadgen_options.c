@@ -35,6 +35,7 @@ static const struct row rows[] = {
         {"codec", "C", OPT_CHOICE, AT(codec), "none", 0, 0, "none|gzip|snappy|lz4|zstd", "compression"},
         {"acks", "A", OPT_CHOICE, AT(acks), "all", 0, 0, "all|1|0", "other than all turns idempotence off"},
         {"idempotence", "X", OPT_CHOICE, AT(idempotence), "on", 0, 0, "on|off", "idempotent producer"},
+        {"in-flight", "N", OPT_INT, AT(in_flight), "5", 1, 5, NULL, "requests of an idempotent producer"},
         {"linger", "MS", OPT_INT, AT(linger_ms), "5", 0, 60000, NULL, "batching delay in milliseconds"},
         {"delivery-timeout", "S", OPT_DURATION, AT(delivery_timeout_ms), "120s", 0, 0, NULL,
          "after this a message has failed"},

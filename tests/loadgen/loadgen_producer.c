@@ -39,13 +39,13 @@ rd_kafka_t *producer_new(struct run *run)
 {
         const struct options *o = &run->options;
         bool idempotent = strcmp(o->idempotence, "on") == 0;
-        char linger[24], delivery[24], query[24], retry[24];
+        char linger[24], delivery[24], query[24], retry[24], in_flight[24];
         const struct property properties[] = {
                 {"bootstrap.servers", run->bootstrap},
                 {"client.id", "loadgen-producer"},
                 {"acks", o->acks},
                 {"enable.idempotence", idempotent ? "true" : "false"},
-                {"max.in.flight", idempotent ? "5" : "1"}, /* so that a retry never reorders */
+                {"max.in.flight", idempotent ? in_flight : "1"}, /* so that a retry never reorders */
                 {"compression.codec", o->codec},
                 {"linger.ms", linger},
                 {"delivery.timeout.ms", delivery},
@@ -68,6 +68,7 @@ rd_kafka_t *producer_new(struct run *run)
 
         (void)snprintf(query, sizeof(query), "%" PRId64, o->leader_query_ms);
         (void)snprintf(retry, sizeof(retry), "%" PRId64, o->retry_backoff_ms);
+        (void)snprintf(in_flight, sizeof(in_flight), "%" PRId64, o->in_flight);
         (void)snprintf(linger, sizeof(linger), "%" PRId64, o->linger_ms);
         (void)snprintf(delivery, sizeof(delivery), "%" PRId64, o->delivery_timeout_ms);
         return client_new(RD_KAFKA_PRODUCER, properties, o->verbose || o->debug, on_delivery, run);
