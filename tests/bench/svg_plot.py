@@ -100,7 +100,7 @@ def plot(path, title, runs):
     leaders = Panel(0, f"{title}: leaders left", x_max, max(r["moves"][0][1] for r in runs), "ms after the request", "partitions")
     gap_x = max([g[0] for r in runs for g in r["gaps"]] + [1])
     gap_y = max([g[1] for r in runs for g in r["gaps"]] + [1])
-    gaps = Panel(1, "write gap of each written partition, by when it began", gap_x, gap_y, "ms after the request", "gap, ms")
+    gaps = Panel(1, "produce stall of each partition, by when it began", gap_x, gap_y, "ms after the request", "stall, ms")
     for i, r in enumerate(runs):
         colour = COLOURS[i % len(COLOURS)]
         leaders.steps(r["moves"], colour)
