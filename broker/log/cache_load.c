@@ -2,7 +2,6 @@
 #include "log/cache_load.h"
 
 #include <errno.h>
-#include <limits.h>
 
 #include "base/clock.h"
 #include "base/metrics.h"
@@ -55,33 +54,23 @@ static int load_range(int fd, int64_t position, int64_t len, int64_t ahead)
         return r;
 }
 
-/* No read stays in flight, so readers can return to the cheaper question about the cache. */
-static int fill_holes(int fd, const struct cache_miss *miss, int64_t ahead)
-{
-        int r = load_range(fd, miss->position, miss->len, ahead);
-
-        if (r == 0 && ahead > 0) /* an error there concerns the next reader */
-                (void)!page_cache_await(fd, miss->position + miss->len, ahead);
-        return r;
-}
-
 static int load_stream(int fd, const struct cache_miss *miss)
 {
         struct segment *s = miss->segment;
-        int64_t end = MIN(miss->position + miss->len + miss->ahead, (int64_t)s->size);
-        char path[PATH_MAX];
+        int64_t end = miss->position + miss->len, ahead = MAX(MIN(miss->ahead, s->size - end), INT64_C(0));
+        bool is_replay = page_cache_is_cold(fd, miss->position, miss->len);
         int r;
 
-        /* Holes in an otherwise cached log make no replay. Releasing the pages around them would widen them
-         * with every reader. */
-        if (!page_cache_is_cold(fd, miss->position, end - miss->position))
-                return fill_holes(fd, miss, miss->ahead);
-        if (segment_own_path(s, SEGMENT_SUFFIX_LOG, path) == 0)
-                dir_readers_note_replayed(miss->log->readers, path, miss->position, end, clock_mono_ms());
-        r = load_range(fd, miss->position, miss->len, miss->ahead);
-        if (miss->ahead > 0)
+        if (is_replay)
+                dir_readers_note_replay(miss->log->readers, clock_mono_ms());
+        r = load_range(fd, miss->position, miss->len, ahead);
+        if (r < 0 || ahead == 0)
+                return r;
+        if (is_replay)
                 s->warmth.loaded_ms = clock_mono_ms();
-        return r;
+        else /* Only holes: with no read left in flight, readers can return to the cheaper question. */
+                (void)!page_cache_await(fd, end, ahead); /* an error there concerns the next reader */
+        return 0;
 }
 
 /* Without a usable index, every attempt walks the headers from the same start. Doubling keeps the sum of the
@@ -166,6 +155,13 @@ void cache_miss_widen(struct cache_miss *miss, int64_t bytes, bool reads_ahead)
 struct dir_readers *cache_load_readers(const struct partition_log *l)
 {
         return l->readers;
+}
+
+int64_t cache_load_most_bytes(const struct partition_log *l, int64_t offset)
+{
+        const struct segment *active = log_active(l);
+
+        return offset >= active->base_offset ? active->size : INT32_MAX;
 }
 
 static enum read_lane lane_of(const struct cache_miss *miss)

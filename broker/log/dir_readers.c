@@ -4,10 +4,8 @@
 #include <stdatomic.h>
 
 #include "base/cgroup_limit.h"
-#include "log/replayed_ranges.h"
 
 #define MEMORY_PARTS 16 /* the rest is for the process, the logs' tails and responses that are being sent */
-#define KEPT_BUDGETS 4  /* so that a load is sent long before it is released */
 #define CLIENT_SLOTS 256
 #define CLIENT_MS    5000
 #define REPLAY_MS    10000
@@ -15,7 +13,6 @@
 
 struct dir_readers {
         struct disk_queue *lanes[N_READ_LANES];
-        struct replayed_ranges replayed;
         int64_t configured_memory, n_dirs;
         atomic_bool cancelling;
         _Atomic int64_t budget, budget_until_ms, replaying_until_ms;
@@ -34,7 +31,6 @@ struct dir_readers *dir_readers_new(void)
         if (!r)
                 return NULL;
         r->n_dirs = 1;
-        replayed_ranges_init(&r->replayed);
         for (int i = 0; i < N_READ_LANES; i++) {
                 r->lanes[i] = disk_queue_new("disk-read", threads[i]);
                 if (!r->lanes[i])
@@ -60,7 +56,6 @@ struct dir_readers *dir_readers_free(struct dir_readers *r)
         cancel_lanes(r);
         for (int i = 0; i < N_READ_LANES; i++)
                 (void)disk_queue_free(r->lanes[i]);
-        replayed_ranges_done(&r->replayed);
         free(r);
         return NULL;
 }
@@ -105,11 +100,9 @@ int64_t dir_readers_window(struct dir_readers *r, uint64_t connection, int64_t n
         return MIN(MAX(share, READ_WINDOW_MIN_BYTES), READ_WINDOW_MAX_BYTES);
 }
 
-void dir_readers_note_replayed(struct dir_readers *r, const char *path, int64_t from, int64_t to,
-                               int64_t now_ms)
+void dir_readers_note_replay(struct dir_readers *r, int64_t now_ms)
 {
         r->replaying_until_ms = now_ms + REPLAY_MS;
-        replayed_ranges_add(&r->replayed, path, from, to, KEPT_BUDGETS * budget_of(r, now_ms));
 }
 
 bool dir_readers_is_replaying(const struct dir_readers *r, int64_t now_ms)

@@ -32,10 +32,7 @@ void dir_readers_cancel(struct dir_readers *r);
 /* How many bytes the client on @connection may have loaded or loading, and not yet sent. All clients that
  * have asked in the last few seconds get the same share of the budget. */
 int64_t dir_readers_window(struct dir_readers *r, uint64_t connection, int64_t now_ms);
-/* A load is about to bring in a cold range. It stays cached for other readers until later loads have taken a
- * quarter of the directory's memory. Only for the directory's own threads, because it opens files. */
-void dir_readers_note_replayed(struct dir_readers *r, const char *path, int64_t from, int64_t to,
-                               int64_t now_ms);
-/* Whether that has happened in the last ten seconds. Pages may then be released at any moment, and a read
- * may take long. Accepts NULL. */
+void dir_readers_note_replay(struct dir_readers *r, int64_t now_ms);
+/* Whether a cold range of records has been loaded in the last ten seconds. Any other read may then take long.
+ * Accepts NULL. */
 bool dir_readers_is_replaying(const struct dir_readers *r, int64_t now_ms);

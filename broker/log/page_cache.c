@@ -17,7 +17,6 @@
 #define QUERY_PAGES       512
 #define REQUEST_BYTES     (INT64_C(256) * 1024) /* the kernel shortens a request to the device's largest */
 #define SAMPLE_STEP_BYTES (INT64_C(256) * 1024)
-#define SCRATCH_BYTES     (INT64_C(64) * 1024)
 
 static bool query(int fd, int64_t position, size_t len, unsigned char *ret_resident)
 {
@@ -97,13 +96,20 @@ void page_cache_request(int fd, int64_t position, int64_t len)
                 (void)posix_fadvise(fd, position + done, MIN(len - done, REQUEST_BYTES), POSIX_FADV_WILLNEED);
 }
 
+/* The kernel protects pages that were read twice. Had this read them all, sending them would make a replay
+ * look busier than the logs' tails. */
 int page_cache_await(int fd, int64_t position, int64_t len)
 {
-        uint8_t scratch[SCRATCH_BYTES];
-        int r = 0;
+        int64_t page = getpagesize(), end = position + len;
+        uint8_t byte;
+        int r = len > 0 ? fs_pread_full(fd, &byte, 1, end - 1) : 0;
 
-        for (int64_t done = 0; r == 0 && done < len; done += SCRATCH_BYTES)
-                r = fs_pread_full(fd, scratch, (size_t)MIN(len - done, SCRATCH_BYTES), position + done);
+        while (r == 0 && position < end) {
+                position += page_cache_resident(fd, position, end - position);
+                if (position < end)
+                        r = fs_pread_full(fd, &byte, 1, position);
+                position = (position / page + 1) * page;
+        }
         return r;
 }
 

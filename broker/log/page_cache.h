@@ -19,7 +19,8 @@ bool page_cache_seems_populated(int fd, int64_t position, int64_t len);
 bool page_cache_is_cold(int fd, int64_t position, int64_t len);
 /* Starts reading the range, and does not wait for it. */
 void page_cache_request(int fd, int64_t position, int64_t len);
-/* Reads the range, and so waits until it is cached. -ENODATA: the file is shorter. -errno. */
+/* Waits until the range is cached, by reading as few of its pages as possible. -ENODATA: the file is shorter.
+ * -errno. */
 int page_cache_await(int fd, int64_t position, int64_t len) must_check;
 /* Releases the clean pages that lie wholly inside [@from, @to). */
 void page_cache_drop(int fd, int64_t from, int64_t to);

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/clock.h"
-#include "log/dir_readers.h"
 #include "log/partition_log_internal.h"
 
 /* A descriptor stays open while its file is being sent, maybe for long. So clients that do not read may pin
@@ -139,10 +138,8 @@ int segment_lend(struct segment *s, int64_t position, size_t len, struct segment
 bool segment_loan_misses(struct segment_loan *l, int64_t position, struct cache_miss *ret)
 {
         int64_t now_ms = clock_mono_ms();
-        bool may_be_released = segment_is_being_loaded(l->segment) ||
-                               dir_readers_is_replaying(log_of_segment(l->segment)->readers, now_ms);
 
-        if (now_ms - l->checked_ms < LOAN_TRUST_MS && !may_be_released)
+        if (now_ms - l->checked_ms < LOAN_TRUST_MS && !segment_is_being_loaded(l->segment))
                 return false;
         read_attempt_begin();
         if (segment_require_records(l->segment, position, l->position + (int64_t)l->len - position) == 0)

@@ -15,8 +15,7 @@ from secure_cluster import reconfigure
 
 class RealDisk(DiskCase):
     brokers = 2
-    config = {**PATIENT, "num.replica.fetchers": 3, "log.verify.bytes.per.second": 0, "log.retention.ms": -1,
-              "memory.limit.bytes": 128 * MIB}
+    config = {**PATIENT, "num.replica.fetchers": 3, "log.verify.bytes.per.second": 0, "log.retention.ms": -1}
     count = 6000
 
     @classmethod
@@ -39,12 +38,19 @@ class RealDisk(DiskCase):
     def files(self, broker_id, topic):
         return list(self.cluster[broker_id].dir.glob(f"data/{topic}-0/0*"))
 
-    def test_a_replay_leaves_a_quarter_of_the_memory_in_the_cache(self):
+    def test_a_replay_reads_each_page_only_to_send_it(self):
+        """The kernel would protect pages that were read twice, at the expense of the logs' tails."""
+        def copied():
+            threads = Path(f"/proc/{self.cluster[1].pid()}/task").iterdir()
+            return sum(int((t / "io").read_text().split()[1]) for t in threads
+                       if (t / "comm").read_text().startswith("disk-read"))
+
         self.fill("replayed", [1])
         page_cache.evict(self.files(1, "replayed"))
         time.sleep(TRUST_S)
+        before = copied()
         self.assertEqual(self.count_records("replayed"), self.count)
-        self.assertLess(page_cache.cached_bytes(self.files(1, "replayed")), 34 * MIB)
+        self.assertIn(copied() - before, range(1, self.count * len(BATCH) // 10))
 
     def test_the_last_page_of_a_paused_log_is_cached_on_each_replica(self):
         self.require_eviction()

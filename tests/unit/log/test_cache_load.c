@@ -10,8 +10,8 @@
 
 #define MIB (INT64_C(1) << 20)
 
-static _Atomic size_t cached_every; /* of so many pages, the last is cached */
-static _Atomic int64_t released_end, released_bytes, n_awaits, awaited_position;
+static _Atomic size_t cached_every = 1; /* of so many pages, the last is cached */
+static _Atomic int64_t released_end, n_awaits, awaited_position;
 
 int __wrap_mincore(void *address, size_t len, unsigned char *resident);
 void __wrap_page_cache_drop(int fd, int64_t from, int64_t to);
@@ -31,7 +31,6 @@ void __wrap_page_cache_drop(int fd, int64_t from, int64_t to)
         (void)fd;
         if (from < to)
                 released_end = to;
-        released_bytes += MAX(to - from, INT64_C(0));
 }
 
 int __wrap_page_cache_await(int fd, int64_t position, int64_t len)
@@ -51,10 +50,9 @@ static struct partition_log *open_filled(void **state)
         struct log_config c = small_config();
         struct partition_log *l = open_log(tmpdir_path(state, "t-0"), &c, 0, false);
 
-        released_end = released_bytes = n_awaits = 0;
+        released_end = n_awaits = 0;
         append_many(l, 12 * 1024 + 1, (struct made){.value_bytes = 1024}, 1);
         l->readers = dir_readers_new();
-        dir_readers_share_memory(l->readers, 16 * MIB, 1);
         log_active(l)->warmth.loaded_ms = clock_mono_ms(); /* so that readers ask the fake */
         return l;
 }
@@ -70,7 +68,7 @@ static void load_megabyte(struct partition_log *l, int64_t position)
         struct cache_miss miss = {.log = partition_log_ref(l),
                                   .segment = segment_ref(log_active(l)),
                                   .position = position,
-                                  .len = MIN(MIB, log_active(l)->size - position),
+                                  .len = MIB,
                                   .streams = true};
         sem_t loaded;
 
@@ -79,35 +77,18 @@ static void load_megabyte(struct partition_log *l, int64_t position)
         assert_int_equal(sem_wait(&loaded), 0);
 }
 
-static void miss_every_megabyte(void **state)
+static void only_a_cold_range_makes_a_replay(void **state)
 {
         struct partition_log *l = open_filled(state);
 
-        for (int64_t at = 0; at < 12 * MIB; at += MIB)
-                load_megabyte(l, at);
-        close_filled(l);
-}
-
-static void a_replay_keeps_a_quarter_of_the_memory(void **state)
-{
+        cached_every = 2;
+        load_megabyte(l, 0);
+        assert_false(dir_readers_is_replaying(l->readers, clock_mono_ms()));
         cached_every = 100;
-        miss_every_megabyte(state);
-        assert_int_equal(released_end, 8 * MIB);
-        assert_int_equal(released_bytes, 8 * MIB);
-}
-
-static void a_replay_of_a_short_log_is_released_except_for_its_last_page(void **state)
-{
-        struct partition_log *l = open_filled(state);
-        int64_t size = log_active(l)->size, page = getpagesize(), begin = size / page * page - 10 * page;
-
-        assert_int_not_equal(size % page, 0);
-        cached_every = 100;
-        load_megabyte(l, begin + 1);
-        for (int64_t at = 0; at < 4 * MIB; at += MIB)
-                load_megabyte(l, at);
-        assert_int_equal(released_bytes, 10 * page);
-        assert_int_equal(released_end, size / page * page);
+        load_megabyte(l, MIB);
+        assert_true(dir_readers_is_replaying(l->readers, clock_mono_ms()));
+        assert_false(dir_readers_is_replaying(l->readers, clock_mono_ms() + 10000));
+        assert_int_equal(released_end, 0);
         close_filled(l);
 }
 
@@ -147,13 +128,6 @@ static void the_last_page_is_kept_for_an_hour_after_an_append(void **state)
         assert_true(touches_last_page(l, 33000));
         assert_false(touches_last_page(l, 3600000));
         close_filled(l);
-}
-
-static void holes_in_a_cached_log_release_nothing(void **state)
-{
-        cached_every = 2;
-        miss_every_megabyte(state);
-        assert_int_equal(released_end, 0);
 }
 
 static int scan_first_megabyte(void *userdata)
@@ -239,17 +213,13 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(recent_clients_share_the_budget),
-                cmocka_unit_test_setup_teardown(a_replay_of_a_short_log_is_released_except_for_its_last_page,
-                                                memdir_setup, tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(the_last_page_is_kept_for_an_hour_after_an_append,
                                                 memdir_setup, tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(no_other_load_waits_behind_those_of_consumers, memdir_setup,
                                                 tmpdir_teardown),
                 cmocka_unit_test_setup_teardown(a_scan_releases_nothing_that_a_client_waits_for, memdir_setup,
                                                 tmpdir_teardown),
-                cmocka_unit_test_setup_teardown(a_replay_keeps_a_quarter_of_the_memory, memdir_setup,
-                                                tmpdir_teardown),
-                cmocka_unit_test_setup_teardown(holes_in_a_cached_log_release_nothing, memdir_setup,
+                cmocka_unit_test_setup_teardown(only_a_cold_range_makes_a_replay, memdir_setup,
                                                 tmpdir_teardown),
         };
 
