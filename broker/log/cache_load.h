@@ -8,6 +8,8 @@
 void cache_miss_widen(struct cache_miss *miss, int64_t bytes, bool reads_ahead);
 /* Of the log's directory. NULL if it has none, and then no attempt misses. */
 struct dir_readers *cache_load_readers(const struct partition_log *l);
+/* An upper bound for a load at @offset. Under the partition's lock. */
+int64_t cache_load_most_bytes(const struct partition_log *l, int64_t offset);
 
 /* Takes over @miss and queues it with the readers of its log directory, one of which then calls @done. A
  * failed load shows in the next attempt. -errno: @done will not be called. */

@@ -2,6 +2,9 @@
 
 #include "base/clock.h"
 #include "log/dir_readers.h"
+#include "log/segment.h"
+
+#define MIN_CHARGE_BYTES (INT64_C(64) * 1024) /* even a tiny load takes the disk an operation */
 
 static bool has_load(const struct fetch_part *part)
 {
@@ -12,6 +15,14 @@ static bool has_load(const struct fetch_part *part)
 static int64_t load_size(const struct dir_allowance *d, const struct fetch_part *part)
 {
         return MAX(MIN((int64_t)part->max_bytes, d->limit), READ_WINDOW_MIN_BYTES);
+}
+
+/* A short log loads less than it may, and a large batch more. */
+static int64_t charge_of(const struct dir_allowance *d, const struct fetch_part *part)
+{
+        int64_t expected = MIN(load_size(d, part), MAX(part->state.most_bytes, MIN_CHARGE_BYTES));
+
+        return MAX(expected, part->state.load_bytes - SEGMENT_WINDOW);
 }
 
 static struct dir_allowance *find_dir(struct fetch_allowance *a, struct dir_readers *readers)
@@ -34,8 +45,8 @@ static struct dir_allowance *find_dir(struct fetch_allowance *a, struct dir_read
 
                 if (part->state.readers != readers)
                         continue;
-                d->wanted += load_size(d, part);
-                d->used += has_load(part) ? load_size(d, part) : 0;
+                d->wanted += charge_of(d, part);
+                d->used += has_load(part) ? charge_of(d, part) : 0;
         }
         return d;
 }
@@ -45,11 +56,14 @@ struct load_grant fetch_allowance_take(struct fetch_allowance *a, const struct f
         struct dir_allowance *d = find_dir(a, part->state.readers);
         struct load_grant grant = {.bytes = load_size(d, part), .readers = part->state.readers};
 
+        a->taken = charge_of(d, part);
         /* A loaded partition keeps its share, because its records may follow an index or a header. */
-        if (!has_load(part) && d->used + grant.bytes > d->limit)
+        if (!has_load(part) && d->used + a->taken > d->limit)
                 return (struct load_grant){0};
         if (!has_load(part))
-                d->used += grant.bytes;
+                d->used += a->taken;
+        /* A batch is loaded whole, so one at a time may overdraw the limit. */
+        grant.may_exceed = d->used <= d->limit || d->used == a->taken;
         /* Nothing records a read-ahead, so there is one only if all partitions could have theirs at once. */
         grant.reads_ahead = 2 * d->wanted <= d->window;
         return grant;
@@ -57,6 +71,7 @@ struct load_grant fetch_allowance_take(struct fetch_allowance *a, const struct f
 
 void fetch_allowance_settle(struct fetch_allowance *a, const struct fetch_part *part, struct load_grant grant)
 {
-        if (!has_load(part))
-                find_dir(a, grant.readers)->used -= grant.bytes;
+        struct dir_allowance *d = find_dir(a, grant.readers);
+
+        d->used += (has_load(part) ? charge_of(d, part) : 0) - a->taken;
 }

@@ -18,6 +18,7 @@ struct fetch_allowance {
                 int64_t wanted; /* by all of the directory's partitions that have records */
         } dirs[ALLOWANCE_DIRS];
         int n_dirs;
+        int64_t taken; /* by the partition between take and settle */
 };
 
 /* What the next read of @part, which is cold or loaded, may load. Call fetch_allowance_settle() afterwards,

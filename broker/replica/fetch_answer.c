@@ -88,6 +88,8 @@ static void read_or_load(struct fetch_op *op, struct fetch_part *part, bool leas
         read_records(op, part, lease, left, min_one, rd->r);
         part->fetch.grant = (struct load_grant){0};
         fetch_allowance_settle(&rd->allowance, part, grant);
+        op->reloads |= part->state.reloads;
+        op->sends_loaded |= part->read_n > 0;
 }
 
 /* KIP-74: limits are for whole requests and partitions, but the first that has anything gets at least one

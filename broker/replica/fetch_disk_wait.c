@@ -1,6 +1,6 @@
 /* A fetch whose only records are still on the disk waits for them, even beyond its max_wait_ms. Kafka returns
  * records that exist however long the read takes, and a client may take an empty response for the log's end.
- * The wait ends as soon as any partition has something to return. */
+ * The wait ends as soon as any partition has something to return, unless that would starve the cold ones. */
 #include "base/clock.h"
 #include "replica/fetch_op.h"
 
@@ -10,24 +10,31 @@
 struct disk_wait {
         struct delayed_op base;
         struct fetch_op *op; /* a reference */
-        size_t n_loads;      /* that were under way when it began */
+        size_t n_loads;      /* it ends when fewer are under way */
         bool gives_way;
 };
 
-static bool has_result(const struct fetch_part *part)
+/* A consumer that is slower than the page cache would never get its cold records, if cached ones ended each
+ * fetch before the load. Followers come back at once. */
+static bool awaits_all_loads(const struct fetch_op *op)
 {
-        const struct partition_fetch_state *s = &part->state;
-
-        return fetch_part_needs_reaction(part) || (s->bytes > 0 && !s->cold);
+        return op->replica_id < 0 && op->reloads && !op->sends_loaded;
 }
 
-/* The loads that are under way, or 0 if the fetch has something to return. */
+static bool ends_wait(const struct fetch_op *op, const struct fetch_part *part)
+{
+        bool has_records = part->state.bytes > 0 && !part->state.cold;
+
+        return fetch_part_needs_reaction(part) || (has_records && !awaits_all_loads(op));
+}
+
+/* The loads that are under way, or 0 if the fetch is to respond. */
 static size_t count_awaited_loads(const struct fetch_op *op)
 {
         size_t n = 0;
 
         for (size_t i = 0; i < op->n_parts; i++) {
-                if (has_result(op->parts[i]))
+                if (ends_wait(op, op->parts[i]))
                         return 0;
                 n += op->parts[i]->state.load == LOAD_UNDER_WAY;
         }
@@ -90,7 +97,7 @@ bool fetch_await_disk(struct fetch_op *op)
                 return false;
         delayed_op_ref(&op->base);
         w->op = op;
-        w->n_loads = n_loads;
+        w->n_loads = awaits_all_loads(op) ? 1 : n_loads;
         purgatory_wait(op->m->fetch, &TAKE_PTR(w)->base, op->waits, op->n_waits,
                        op->disk_deadline_ms - now_ms);
         return true;

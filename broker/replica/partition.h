@@ -87,8 +87,9 @@ struct partition {
         struct leader leader;                      /* valid while role is LEADER */
         struct transfer transfer;                  /* likewise; inactive otherwise */
         int32_t *replicas, n_replicas;
-        struct list loads; /* see partition_load.c */
-        int64_t cold_end;  /* a fetch has found the offset before this one missing from the page cache */
+        struct list loads;     /* see partition_load.c */
+        int64_t cold_end;      /* a fetch has found the offset before this one missing from the page cache */
+        int64_t cold_until_ms; /* after that, the kernel is asked again */
         int32_t min_isr;
         bool syncs;     /* the topic wants every record synced before it is acknowledged */
         bool caught_up; /* follower: reached the leader's HW since it follows */
@@ -244,6 +245,7 @@ struct load_grant {
         struct dir_readers *readers;
         int64_t bytes;
         bool reads_ahead;
+        bool may_exceed; /* for a first batch that is larger than @bytes */
 };
 struct partition_fetch {
         int32_t replica_id; /* < 0: a consumer */
@@ -268,6 +270,9 @@ struct partition_fetch_state {
         bool cold;                   /* they are probably not cached, and @bytes is only a lower bound */
         enum load_state load;        /* of their first ones */
         struct dir_readers *readers; /* that would load them; NULL without any */
+        int64_t load_bytes;          /* of records in that load */
+        int64_t most_bytes;          /* that their segment can have */
+        bool reloads;                /* the read has missed what an earlier load had brought in */
         int32_t diverging_epoch;     /* -1: none */
         int64_t diverging_end_offset;
         bool redirects; /* the consumer is to read from `read_replica` instead */

@@ -10,9 +10,12 @@
 #include "log/log_damage.h"
 #include "log/log_purge.h"
 #include "log/newest_batch.h"
+#include "log/segment.h"
 #include "replica/stale.h"
 #include "wire/error.h"
 #include "wire/record_batch.h"
+
+#define COLD_MS 1000
 
 #define TIMESTAMP_LATEST         (-1)
 #define TIMESTAMP_EARLIEST       (-2)
@@ -124,25 +127,37 @@ static bool is_at_rest(const struct partition *p, const struct partition_fetch *
         return r && r->in_isr && r->leo == f->offset && p->hw == f->offset;
 }
 
+static void note_cold(struct partition *p, int64_t offset)
+{
+        p->cold_end = MAX(p->cold_end, offset + 1);
+        p->cold_until_ms = clock_mono_ms() + COLD_MS;
+}
+
 /* A wide replay would ask the kernel about thousands of partitions in each fetch. So an offset at or below
- * one that was cold counts as cold too, until the fetch has room to load it. */
+ * one that was just cold counts as cold too, unless the fetch has room to load it. */
+static bool is_presumed_cold(const struct partition *p, int64_t offset)
+{
+        return offset < p->cold_end && clock_mono_ms() < p->cold_until_ms;
+}
+
 static void count_bytes(struct partition *p, int64_t offset, int64_t bound, struct partition_fetch_state *ret)
 {
         struct cache_miss miss;
 
         ret->readers = cache_load_readers(p->log);
-        ret->load = partition_load_state(p, offset);
-        ret->cold = ret->load == LOAD_UNDER_WAY || (ret->load == LOAD_NONE && offset < p->cold_end);
+        ret->most_bytes = cache_load_most_bytes(p->log, offset);
+        partition_load_state(p, offset, ret);
+        ret->cold = ret->load == LOAD_UNDER_WAY || (ret->load == LOAD_NONE && is_presumed_cold(p, offset));
         if (!ret->cold) {
                 read_attempt_begin();
                 ret->bytes = partition_log_bytes_between(p->log, offset, bound);
                 ret->cold = read_attempt_end(&miss);
                 cache_miss_done(&miss);
+                if (ret->cold)
+                        note_cold(p, offset);
         }
-        if (!ret->cold)
-                return;
-        ret->bytes = 1;
-        p->cold_end = MAX(p->cold_end, offset + 1);
+        if (ret->cold)
+                ret->bytes = 1;
 }
 
 static void check_locked(struct partition *p, const struct partition_fetch *f, bool lease,
@@ -320,16 +335,21 @@ static void drop_if_purged(struct partition *p, const struct source_report *repo
 static void note_attempt(struct partition *p, const struct partition_fetch *f, struct cache_miss *miss,
                          struct partition_fetch_state *ret)
 {
+        bool fits = f->grant.may_exceed || !miss->streams || miss->len <= f->grant.bytes + SEGMENT_WINDOW;
+
         pthread_mutex_lock(&p->lock);
+        ret->reloads = ret->cold && partition_load_was_in_vain(p, f->offset, miss);
         partition_use_load(p, f->offset);
         ret->load = LOAD_NONE;
+        ret->load_bytes = 0;
         if (ret->cold)
-                p->cold_end = MAX(p->cold_end, f->offset + 1);
-        if (ret->cold && f->grant.bytes > 0) {
+                note_cold(p, f->offset);
+        if (ret->cold && f->grant.bytes > 0 && fits) {
                 cache_miss_widen(miss, f->grant.bytes, f->grant.reads_ahead);
                 miss->for_follower = f->replica_id >= 0;
-                partition_start_load(p, f->offset, miss);
                 ret->load = LOAD_UNDER_WAY;
+                ret->load_bytes = miss->streams ? miss->len : 0;
+                partition_start_load(p, f->offset, miss);
         } else {
                 cache_miss_done(miss);
         }

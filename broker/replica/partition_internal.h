@@ -37,7 +37,10 @@ int16_t partition_marker_error(const struct partition *p, const struct marker_wr
 int16_t partition_epoch_error(const struct partition *p, int32_t current_leader_epoch);
 
 /* --- partition_load.c --- */
-enum load_state partition_load_state(const struct partition *p, int64_t offset);
+/* Sets `load` and `load_bytes`. */
+void partition_load_state(const struct partition *p, int64_t offset, struct partition_fetch_state *ret);
+/* Whether @miss shows that the load for @offset was evicted before its reader came back. */
+bool partition_load_was_in_vain(const struct partition *p, int64_t offset, const struct cache_miss *miss);
 /* A fetch has read what was loaded for @offset. */
 void partition_use_load(struct partition *p, int64_t offset);
 /* When the partition is freed, so that none is under way. */

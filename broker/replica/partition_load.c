@@ -1,15 +1,32 @@
 /* The loads that a partition's fetches wait for. The end of a load counts as a change of the partition, so
  * it wakes those fetches as an append would. The load stays listed until its records have been read. */
+#include "base/clock.h"
 #include "log/cache_load.h"
 #include "replica/partition_internal.h"
 
-#define MAX_LOADS 8 /* a further reader retries when one of them ends */
+#define MAX_LOADS 8   /* a further reader retries when one of them ends */
+#define PROMPT_MS 100 /* a reader that misses again so soon needs more, and has lost nothing */
+
+/* A cold read may need each of these, in this order. */
+enum load_step { STEP_NAME, STEP_INDEX, STEP_HEADERS, STEP_RECORDS };
 
 struct fetch_load {
         struct list node;    /* the partition's lock */
         struct partition *p; /* a reference while it is under way; otherwise NULL */
         int64_t offset;
+        int64_t bytes; /* of records */
+        int64_t done_ms;
+        enum load_step step;
 };
+
+static enum load_step step_of(const struct cache_miss *miss)
+{
+        if (miss->only_name)
+                return STEP_NAME;
+        if (miss->file != SEGMENT_FILE_LOG)
+                return STEP_INDEX;
+        return miss->streams ? STEP_RECORDS : STEP_HEADERS;
+}
 
 static struct fetch_load *find_load(const struct partition *p, int64_t offset)
 {
@@ -32,18 +49,27 @@ static void on_loaded(void *userdata)
 
         pthread_mutex_lock(&p->lock);
         load->p = NULL;
+        load->done_ms = clock_mono_ms();
         partition_changed(p);
         pthread_mutex_unlock(&p->lock);
         (void)purgatory_check(&p->fetch_key);
 }
 
-enum load_state partition_load_state(const struct partition *p, int64_t offset)
+void partition_load_state(const struct partition *p, int64_t offset, struct partition_fetch_state *ret)
 {
         const struct fetch_load *load = find_load(p, offset);
 
-        if (!load)
-                return LOAD_NONE;
-        return load->p ? LOAD_UNDER_WAY : LOAD_DONE;
+        ret->load = !load ? LOAD_NONE : load->p ? LOAD_UNDER_WAY : LOAD_DONE;
+        ret->load_bytes = load ? load->bytes : 0;
+}
+
+bool partition_load_was_in_vain(const struct partition *p, int64_t offset, const struct cache_miss *miss)
+{
+        const struct fetch_load *load = find_load(p, offset);
+
+        if (!load || load->p || clock_mono_ms() - load->done_ms < PROMPT_MS)
+                return false;
+        return step_of(miss) <= load->step;
 }
 
 void partition_use_load(struct partition *p, int64_t offset)
@@ -83,7 +109,10 @@ void partition_start_load(struct partition *p, int64_t offset, struct cache_miss
                 cache_miss_done(miss);
                 return;
         }
-        *load = (struct fetch_load){.p = partition_ref(p), .offset = offset};
+        *load = (struct fetch_load){.p = partition_ref(p),
+                                    .offset = offset,
+                                    .bytes = miss->streams ? miss->len : 0,
+                                    .step = step_of(miss)};
         if (cache_load_start(miss, on_loaded, load) < 0) {
                 (void)partition_unref(p); /* not the last: the caller has one */
                 free(load);

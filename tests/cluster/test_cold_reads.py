@@ -73,6 +73,33 @@ class BlockedDisk(DiskCase):
         self.produce("old")
         self.assertEqual(self.end_fetch(self.begin_fetch("old", "live"))["old"]["hw"], results["old"]["hw"] + 1)
 
+    def loads_begun(self):
+        return sum(map(self.broker.metric, ("stepdown_disk_read_wait_seconds_count", "stepdown_disk_reads_waiting")))
+
+    def test_a_slow_consumer_gets_cold_records_although_each_load_is_evicted(self):
+        for _ in range(6):
+            before = self.loads_begun()
+            self.fault.write_text("*/old-0/*.log")
+            parts = [(topic, [(0, 0, MIB)]) for topic in ("old", "live")]
+            s = self.send(1, 12, k.fetch_body(12, parts, max_bytes=4 * MIB))
+            c.wait_for("a load has begun", lambda before=before: self.loads_begun() > before)
+            self.fault.unlink()
+            results = self.end_fetch(s)
+            if results["old"]["records"] and results["live"]["records"]:
+                return
+            c.wait_for("the load has ended", lambda: self.broker.metric("stepdown_disk_reads_waiting") == 0)
+            time.sleep(TRUST_S)
+        self.fail("the cached partition ended every fetch")
+
+    def test_a_partition_that_was_cold_once_does_not_queue_behind_a_cold_one(self):
+        self.fault.write_text("*/live-0/*.log")
+        s = self.begin_fetch("live")
+        self.await_loads(1)
+        self.fault.write_text("*/old-0/*.log")
+        self.assertTrue(self.end_fetch(s)["live"]["records"])
+        time.sleep(1 + TRUST_S)  # for which the broker assumes that it is still cold
+        self.assertTrue(self.end_fetch(self.begin_fetch("old", "live"))["live"]["records"])
+
     def test_a_directory_whose_readers_are_all_blocked_does_not_delay_another(self):
         self.fault.write_text("*/old-0/*")
         for offset in range(100, 700, 100):
