@@ -13,6 +13,9 @@
 
 #define MAX_LOANS 64 /* an answer: each keeps a file open until it has been sent */
 
+/* Records that cannot be lent are copied in one turn of the network thread, and held until they are sent. */
+#define MAX_COPIED_BYTES (INT64_C(4) * 1024 * 1024)
+
 struct reading { /* the records of one answer */
         struct replica_response *r;
         struct fetch_allowance allowance;
@@ -92,12 +95,18 @@ static void read_or_load(struct fetch_op *op, struct fetch_part *part, bool leas
         op->sends_loaded |= part->read_n > 0;
 }
 
+/* A follower's own limit is that small, unless its operator has raised it. */
+static bool has_copied_enough(const struct fetch_op *op, const struct reading *rd)
+{
+        return op->replica_id < 0 && (int64_t)rd->r->records.len >= MAX(MAX_COPIED_BYTES, op->min_bytes);
+}
+
 /* KIP-74: limits are for whole requests and partitions, but the first that has anything gets at least one
  * batch, or a reader could never get past a large one. */
 static void read_part(struct fetch_op *op, struct fetch_part *part, bool lease, size_t limit,
                       struct reading *rd)
 {
-        size_t left = rd->n < limit ? limit - rd->n : 0;
+        size_t left = rd->n < limit && !has_copied_enough(op, rd) ? limit - rd->n : 0;
         bool min_one = rd->n == 0 && (limit > 0 || op->max_bytes == 0);
         struct buf *records = &rd->r->records;
 

@@ -92,13 +92,17 @@ class BlockedDisk(DiskCase):
         self.fail("the cached partition ended every fetch")
 
     def test_a_partition_that_was_cold_once_does_not_queue_behind_a_cold_one(self):
-        self.fault.write_text("*/live-0/*.log")
-        s = self.begin_fetch("live")
+        self.create("once")
+        self.assertTrue((self.broker.dir / "data/once-0").exists() and (self.broker.dir / "data/old-0").exists())
+        self.produce("once", count=10)
+        time.sleep(TRUST_S)
+        self.fault.write_text("*/once-0/*.log")
+        s = self.begin_fetch("once")
         self.await_loads(1)
         self.fault.write_text("*/old-0/*.log")
-        self.assertTrue(self.end_fetch(s)["live"]["records"])
+        self.assertTrue(self.end_fetch(s)["once"]["records"])
         time.sleep(1 + TRUST_S)  # for which the broker assumes that it is still cold
-        self.assertTrue(self.end_fetch(self.begin_fetch("old", "live"))["live"]["records"])
+        self.assertTrue(self.end_fetch(self.begin_fetch("old", "once"))["once"]["records"])
 
     def test_a_directory_whose_readers_are_all_blocked_does_not_delay_another(self):
         self.fault.write_text("*/old-0/*")

@@ -61,19 +61,35 @@ class RealDisk(DiskCase):
         page_cache.evict(logs)
         c.wait_for("both pages are back", lambda: all(page_cache.cached_bytes([log]) > 0 for log in logs))
 
-    def test_a_wide_replay_reads_little_more_than_it_sends(self):
-        self.require_eviction()
-        partitions, batches, batch = 60, 10, k.batch([bytes(100_000)])
-        self.place("wide", [[1]] * partitions, 1)
+    def fill_wide(self, topic, partitions, batches, batch):
+        self.place(topic, [[1]] * partitions, 1)
 
         def all_lead():
-            s = self.send(2, 2, k.list_offsets_body(2, [("wide", [(p, -1) for p in range(partitions)])]))
+            s = self.send(2, 2, k.list_offsets_body(2, [(topic, [(p, -1) for p in range(partitions)])]))
             return not any(answer[2] for answer in k.list_offsets_answer(2, self.receive(s, 2, 2)))
 
         c.wait_for("broker 1 serves the topic", all_lead)
         for _ in range(batches):
-            body = k.produce_body(7, [("wide", [(p, batch) for p in range(partitions)])], timeout_ms=60000)
+            body = k.produce_body(7, [(topic, [(p, batch) for p in range(partitions)])], timeout_ms=60000)
             self.receive(self.send(0, 7, body), 0, 7)
+
+    def test_a_wide_fetch_copies_no_more_than_4_mib_unless_it_asks_for_more(self):
+        partitions, batch = 200, k.batch([bytes(30_000)])  # too small to be sent from the file
+        self.fill_wide("copied", partitions, 1, batch)
+
+        def sent(**options):
+            body = k.fetch_body(12, [("copied", [(p, 0, MIB) for p in range(partitions)])], max_bytes=50 * MIB,
+                                **options)
+            parts = k.fetch_answer(12, self.receive(self.send(1, 12, body), 1, 12))[1]
+            return sum(len(part["records"]) for _, _, part in parts)
+
+        c.wait_for("all records are cached", lambda: sent(min_bytes=partitions * len(batch)) == partitions * len(batch))
+        self.assertIn(sent(), range(1, 4 * MIB + len(batch)))
+
+    def test_a_wide_replay_reads_little_more_than_it_sends(self):
+        self.require_eviction()
+        partitions, batches, batch = 60, 10, k.batch([bytes(100_000)])
+        self.fill_wide("wide", partitions, batches, batch)
         page_cache.evict(self.cluster[1].dir.glob("data/wide-*/*.log"))
         time.sleep(TRUST_S)
         pid = self.cluster[1].pid()
