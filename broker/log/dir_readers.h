@@ -32,7 +32,9 @@ void dir_readers_cancel(struct dir_readers *r);
 /* How many bytes the client on @connection may have loaded or loading, and not yet sent. All clients that
  * have asked in the last few seconds get the same share of the budget. */
 int64_t dir_readers_window(struct dir_readers *r, uint64_t connection, int64_t now_ms);
+
+/* A cold range of records is about to be loaded. */
 void dir_readers_note_replay(struct dir_readers *r, int64_t now_ms);
-/* Whether a cold range of records has been loaded in the last ten seconds. Any other read may then take long.
+/* Whether that has happened in the last ten seconds. Any other read may then take long.
  * Accepts NULL. */
 bool dir_readers_is_replaying(const struct dir_readers *r, int64_t now_ms);
