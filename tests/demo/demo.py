@@ -111,6 +111,9 @@ class ProcessCluster:
     def start(self, i):
         self.cluster[i].start()
 
+    def broker_log(self, i):
+        return self.cluster[i].log
+
     def broker_config(self, i):
         return self.cluster[i].dir / "broker.yaml"
 
@@ -379,9 +382,18 @@ class Demo:
         for load, result in zip(self.loads, (totals, *others), strict=True):
             if result["lost"] != "0":
                 self.note(f"topic {load.stats_file.stem} has lost messages:\n{load.output()[-2000:]}")
+                self.report_truncations(load.stats_file.stem)
         for key in ("acked", "lost", "failed"):
             totals[key] = str(sum(int(t[key]) for t in (totals, *others)))
         return self.conclude(totals)
+
+    def report_truncations(self, topic):
+        """A broker that has dropped records has logged it. Without such a line, suspect the clients."""
+        for i in self.cluster.ids:
+            lines = [line for line in self.cluster.broker_log(i).splitlines()
+                     if topic in line and ("truncating" in line or "may be lost" in line)]
+            for line in lines[-20:]:
+                print(f"broker {i}: {line}")
 
     def conclude(self, t):
         drains = sum(r["verdict"] == "drained" for r in self.rows)

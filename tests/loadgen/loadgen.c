@@ -139,6 +139,7 @@ static void wait_for_consumer(struct run *run, const sigset_t *signals, int64_t 
         (void)fprintf(stderr, "loadgen: %" PRId64 " acknowledged messages were not read; %s\n", t.unread,
                       at_end_since_ms ? "the consumer is at the end of every partition"
                                       : "the consumer did not reach the end");
+        ledger_missing_print(run->ledger, stderr);
         client_states_save(&run->states, run->options.state_file);
 }
 

@@ -37,6 +37,8 @@ void ledger_sent(struct ledger *l, int32_t partition);
 void ledger_acked(struct ledger *l, int32_t partition, uint64_t number, int64_t now_us, int64_t latency_us);
 void ledger_failed(struct ledger *l, int32_t partition);
 void ledger_consumed(struct ledger *l, int32_t partition, uint64_t number);
+/* For each partition that lacks any, the first and last number that was acknowledged but not read. */
+void ledger_missing_print(struct ledger *l, FILE *out);
 void ledger_gaps_reset(struct ledger *l, int64_t now_us);
 void ledger_gaps_freeze(struct ledger *l,
                         int64_t now_us); /* gaps under way count with what they have so far */

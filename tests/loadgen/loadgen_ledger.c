@@ -1,4 +1,5 @@
 /* Accounts of one run. Numbers of a partition are consecutive from 0, so a set of them is a bitmap. */
+#include <inttypes.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -217,6 +218,27 @@ static void account_missing(struct account *a, int64_t *ret_unread, int64_t *ret
                         *ret_passed += __builtin_popcountll(missing);
                 else if (i == end_word)
                         *ret_passed += __builtin_popcountll(missing & below_end);
+        }
+}
+
+void ledger_missing_print(struct ledger *l, FILE *out)
+{
+        for (int32_t p = 0; p < l->n; p++) {
+                struct account *a = lock_account(l, p);
+                uint64_t first = UINT64_MAX, last = 0;
+
+                for (uint64_t i = 0; i < a->sent; i++)
+                        if ((bitmap_word(&a->acked, i / 64) & ~bitmap_word(&a->consumed, i / 64)) >> i % 64 &
+                            1) {
+                                first = MIN(first, i);
+                                last = i;
+                        }
+                if (first <= last)
+                        (void)fprintf(out,
+                                      "  partition %" PRId32 ": between numbers %" PRIu64 " and %" PRIu64
+                                      ", of %" PRIu64 " sent\n",
+                                      p, first, last, a->sent);
+                unlock_account(a);
         }
 }
 

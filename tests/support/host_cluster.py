@@ -160,6 +160,9 @@ class HostsCluster:
         self.hosts("down", check=False)
         run(c.SUPPORT / "zookeeper", "stop", "--dir", self.dir / "zk", check=False)
 
+    def broker_log(self, i):
+        return self.exec(i, "journalctl", "--no-pager", "--unit=stepdown-broker", check=False).stdout
+
     def how_to(self):
         h = f"{HOSTS} exec --dir {self.dir}/hosts"
         return [
