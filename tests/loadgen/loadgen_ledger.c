@@ -201,6 +201,12 @@ void ledger_gaps_print(struct ledger *l, int64_t real_minus_mono_us, FILE *out)
         }
 }
 
+/* One word of the numbers that were acknowledged and not consumed. */
+static uint64_t missing_word(const struct account *a, size_t i)
+{
+        return bitmap_word(&a->acked, i) & ~bitmap_word(&a->consumed, i);
+}
+
 /* Numbers acknowledged and not consumed: all of them, and those the consumer has passed. */
 static void account_missing(struct account *a, int64_t *ret_unread, int64_t *ret_passed)
 {
@@ -209,7 +215,7 @@ static void account_missing(struct account *a, int64_t *ret_unread, int64_t *ret
 
         *ret_unread = *ret_passed = 0;
         for (size_t i = a->settled_words; i < n; i++) {
-                uint64_t missing = a->acked.words[i] & ~bitmap_word(&a->consumed, i);
+                uint64_t missing = missing_word(a, i);
 
                 if (i == a->settled_words && ~(a->acked.words[i] & bitmap_word(&a->consumed, i)) == 0)
                         a->settled_words++;
@@ -228,8 +234,7 @@ void ledger_missing_print(struct ledger *l, FILE *out)
                 uint64_t first = UINT64_MAX, last = 0;
 
                 for (uint64_t i = 0; i < a->sent; i++)
-                        if ((bitmap_word(&a->acked, i / 64) & ~bitmap_word(&a->consumed, i / 64)) >> i % 64 &
-                            1) {
+                        if (missing_word(a, i / 64) & (UINT64_C(1) << i % 64)) {
                                 first = MIN(first, i);
                                 last = i;
                         }
