@@ -195,11 +195,12 @@ static int run_turn(struct api_request *r, struct turns *t, struct turn *turn)
                                            &res);
         if (e < 0)
                 return e;
-        t->res->error_code = res.error_code;
-        t->res->coordinators_loading = res.coordinators_loading;
         for (int32_t i = 0; i < res.topics.n; i++)
                 memcpy(turn->first[i], res.topics.items[i].partition_errors.items,
                        (size_t)res.topics.items[i].partition_errors.n * sizeof(*turn->first[i]));
+        /* The topics are those of all turns, and every other field is that of the last turn. */
+        res.topics = t->res->topics;
+        *t->res = res;
         return 0;
 }
 

@@ -17,7 +17,7 @@ RECORDS = 5
 LEADER, SUCCESSOR, BYSTANDER = 1, 2, 3
 
 
-class LaggingSuccessor(DrainCase):
+class SuccessorCase(DrainCase):
     sidecars = False
     config = {**PATIENT, "leadership.return.enable": False, "leader.forwarding.ms": 0}
 
@@ -83,6 +83,24 @@ class LaggingSuccessor(DrainCase):
     def start_drain(self, **body):
         self.assertLess(self.drain(LEADER, **body)[0], 300)
         self.addCleanup(self.undo, LEADER)
+
+    def check_drain_after_a_wide_topic_is_created(self):
+        """The leader creates that many replicas in several turns, and assembles its response from them."""
+        self.create()
+        self.place("wide", [[LEADER]] * 60, min_isr=1)
+        self.addCleanup(self.tool, "topics", "delete", "wide")
+        with Link(self.cluster[LEADER], 60) as link:
+            # The controller sends the metadata after the response to LeaderAndIsr.
+            c.wait_for("the leader knows it", lambda: len(link.metadata(["wide"])["topics"][0]["partitions"]) == 60)
+        self.write_ahead_of_successor()
+        self.start_drain()
+        self.wait_until_move_waits()
+        self.assert_handed_over()
+
+
+class LaggingSuccessor(SuccessorCase):
+    def test_a_drain_waits_after_a_wide_topic_is_created(self):
+        self.check_drain_after_a_wide_topic_is_created()
 
     def test_a_drain_waits_only_for_the_lagging_partition(self):
         self.create()

@@ -59,7 +59,7 @@ struct sender {
         bool full_due;                /* no LeaderAndIsr was acknowledged yet */
         bool sent_brokers, sent_full; /* what the request in flight settles */
         bool coordinators_loading;    /* according to its last response */
-        bool ignores_transfers;       /* according to its last response to LeaderAndIsr */
+        bool ignores_transfers;       /* according to its responses to LeaderAndIsr */
         bool refused;                 /* of some replica the broker could not take its role */
         int64_t refusal_pause_ms, refusal_over_ms; /* loop clock: then it is told again */
         int64_t since_ms; /* loop clock: the request that is not answered yet was first sent; 0: none */
@@ -335,13 +335,14 @@ static bool has_news(const struct leader_and_isr_response_partition_error *e)
 
 static bool settle_lai(struct sender *s, const struct leader_and_isr_response *res)
 {
-        bool changed = false;
+        bool changed = false, has_new_replicas = false;
 
         for (size_t i = 0; i < s->n_items; i++) {
                 struct ctx_slot *slot = ctx_slot(s->items[i], s->broker->id);
 
                 if (!slot)
                         continue;
+                has_new_replicas |= slot->is_new;
                 slot->lai_error = KAFKA_NONE;
                 slot->damage_reported = slot->unverified = false;
         }
@@ -372,7 +373,10 @@ static bool settle_lai(struct sender *s, const struct leader_and_isr_response *r
                 recovery_on_damage_report(s->c, s->items[i], slot);
         }
         s->coordinators_loading = res->coordinators_loading;
-        s->ignores_transfers = !res->transfers;
+        /* Release 0.3 omits the flag when it creates many replicas, so that proves nothing. Believing it
+         * would move the next leaders without their last records. */
+        if (res->transfers || !has_new_replicas)
+                s->ignores_transfers = !res->transfers;
         if (!s->refused)
                 s->refusal_pause_ms = 0;
         s->full_due = s->full_due && !s->sent_full;
