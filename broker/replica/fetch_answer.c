@@ -13,13 +13,15 @@
 
 #define MAX_LOANS 64 /* an answer: each keeps a file open until it has been sent */
 
-/* Records that cannot be lent are copied in one turn of the network thread, and held until they are sent. */
-#define MAX_COPIED_BYTES (INT64_C(4) * 1024 * 1024)
+/* Records that cannot be lent are copied in one turn of the network thread, and held until they are sent. A
+ * response has two such rations: see read_parts(). */
+#define COPY_RATION_BYTES ((size_t)2 * 1024 * 1024)
 
 struct reading { /* the records of one answer */
         struct replica_response *r;
         struct fetch_allowance allowance;
         size_t n;              /* bytes so far */
+        size_t copy_limit;     /* of those that are not lent */
         size_t out[MAX_LOANS]; /* which partition of the answer has them, of each loan */
 };
 
@@ -92,13 +94,13 @@ static void read_or_load(struct fetch_op *op, struct fetch_part *part, bool leas
         part->fetch.grant = (struct load_grant){0};
         fetch_allowance_settle(&rd->allowance, part, grant);
         op->reloads |= part->state.reloads;
-        op->sends_loaded |= part->read_n > 0;
+        op->sends_loaded |= part->read_n > 0 && op->disk_deadline_ms != 0;
 }
 
 /* A follower's own limit is that small, unless its operator has raised it. */
 static bool has_copied_enough(const struct fetch_op *op, const struct reading *rd)
 {
-        return op->replica_id < 0 && (int64_t)rd->r->records.len >= MAX(MAX_COPIED_BYTES, op->min_bytes);
+        return op->replica_id < 0 && rd->r->records.len >= rd->copy_limit;
 }
 
 /* KIP-74: limits are for whole requests and partitions, but the first that has anything gets at least one
@@ -130,15 +132,32 @@ static void read_part(struct fetch_op *op, struct fetch_part *part, bool lease, 
         rd->n += part->read_n;
 }
 
+/* The first ration goes to the partitions in the order of the request. The second begins at an arbitrary one
+ * of the rest. Otherwise a client that keeps its order would never get those, although its own limit has room
+ * for them. */
+static void read_parts(struct fetch_op *op, bool lease, struct reading *rd)
+{
+        size_t limit = response_limit(op), served = 0, rest, start;
+
+        rd->copy_limit = MAX(COPY_RATION_BYTES, (size_t)MAX(op->min_bytes, 0));
+        while (served < op->n_parts && !has_copied_enough(op, rd))
+                read_part(op, op->parts[served++], lease, limit, rd);
+        rest = op->n_parts - served;
+        if (rest == 0)
+                return;
+        rd->copy_limit = rd->r->records.len + COPY_RATION_BYTES;
+        start = (size_t)clock_mono_us() % rest;
+        for (size_t i = 0; i < rest; i++)
+                read_part(op, op->parts[served + (start + i) % rest], lease, limit, rd);
+}
+
 /* F2: asked before and after the reads. A consumer gets nothing that was read while its leader became fenced.
  */
 static void read_all(struct fetch_op *op, struct reading *rd)
 {
-        bool lease = fetch_lease_valid(op->m), stale = false;
-        size_t limit = response_limit(op);
+        bool stale = false;
 
-        for (size_t i = 0; i < op->n_parts; i++)
-                read_part(op, op->parts[i], lease, limit, rd);
+        read_parts(op, fetch_lease_valid(op->m), rd);
         if (op->replica_id >= 0 || fetch_lease_valid(op->m))
                 return;
         for (size_t i = 0; i < op->n_parts; i++) {

@@ -73,7 +73,7 @@ struct fetch_op {
         int64_t throttled_ms; /* how long what a throttle holds back waits for it; INT64_MAX: nothing does */
         int64_t disk_deadline_ms; /* of its waits for the disk; 0: there has been none */
         bool reloads;             /* a partition's earlier load was evicted before it could be sent */
-        bool sends_loaded;        /* the response has records of a partition that was cold */
+        bool sends_loaded;        /* the response has records of a load that this fetch has waited for */
         int16_t error;            /* of the whole request */
 };
 

@@ -91,6 +91,25 @@ class BlockedDisk(DiskCase):
             time.sleep(TRUST_S)
         self.fail("the cached partition ended every fetch")
 
+    def test_a_slow_consumer_waits_for_an_evicted_load_although_another_has_survived(self):
+        self.create("other")
+        self.produce("other", count=10)
+        topics = ("old", "other", "live")
+        for topic in topics:  # opens its files
+            self.assertTrue(self.end_fetch(self.begin_fetch(topic))[topic]["records"])
+        time.sleep(1 + TRUST_S)
+        body = k.fetch_body(12, [(topic, [(0, 0, MIB)]) for topic in topics], max_bytes=8 * MIB)
+        self.fault.write_text("*/o*-0/*.log")
+        self.assertFalse(self.end_fetch(self.send(1, 12, body))["other"]["records"])
+        self.fault.unlink()
+        c.wait_for("the loads have ended", lambda: self.broker.metric("stepdown_disk_reads_waiting") == 0)
+        time.sleep(TRUST_S)
+        self.fault.write_text("*/old-0/*.log")
+        s = self.send(1, 12, body)
+        self.await_loads(1)
+        self.fault.unlink()
+        self.assertTrue(all(result["records"] for result in self.end_fetch(s).values()))
+
     def test_a_partition_that_was_cold_once_does_not_queue_behind_a_cold_one(self):
         self.create("once")
         self.assertTrue((self.broker.dir / "data/once-0").exists() and (self.broker.dir / "data/old-0").exists())
