@@ -1,7 +1,7 @@
 """What three systemd hosts live through in a long run. Host 1 is left alone, so that its growth can be measured."""
 
 import time
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 
 import cluster as c
 from host_cluster import HostsCluster
@@ -20,7 +20,8 @@ class StepdownSite(HostsCluster):
     host_options = ("--memory-mib", MEMORY_MIB)
 
     def __init__(self, directory, build):
-        super().__init__(directory, build, 3)
+        # Every kcat is a new producer. Its state must expire within the run, as it does after a day by default.
+        super().__init__(directory, build, 3, {"producer.id.expiration.ms": 300000})
         self.sidecar_config = {"deadline.policy": "block", "shutdown.detect": "false"}
 
     def protect(self, i):
@@ -44,8 +45,8 @@ class KafkaSite(KafkaHosts):
 
     def shared_state(self):
         sizes = self.hosts("net", "kcat", "-b", self.bootstrap, "-C", "-t", "__stepdown", "-e", "-q", "-f", "%S\n",
-                           timeout=PATIENCE_S).stdout
-        return {"slot_topic_kb": sum(map(int, sizes.split())) / 1024}
+                           timeout=PATIENCE_S).stdout.split()
+        return {"slot_records": len(sizes), "slot_kb": sum(map(int, sizes)) / 1024}
 
 
 class HostLife:
@@ -87,6 +88,13 @@ class HostLife:
             raise c.ClusterError(f"the stop of broker {i} was not protected: {record}")
         return record
 
+    def await_release(self, returning, i, before):
+        """The stop of broker @i waits for broker @returning."""
+        self.wait_in_sync(returning)
+        cause_ended = time.monotonic()
+        self.protected_stop(i, before)
+        self.overruns.append(time.monotonic() - cause_ended)
+
     def restart(self, i, _other):
         before = self.site.result(i)
         self.systemctl(i, "restart", self.site.unit)
@@ -95,9 +103,12 @@ class HostLife:
     def restart_two(self, *ids):
         before = {i: self.site.result(i) for i in ids}
         with ThreadPoolExecutor() as pool:
-            list(pool.map(lambda i: self.systemctl(i, "restart", self.site.unit), ids))
-        for i in ids:
-            self.protected_stop(i, before[i])
+            restarts = {pool.submit(self.systemctl, i, "restart", self.site.unit): i for i in ids}
+            first = restarts[next(as_completed(restarts))]
+            self.overruns.append(self.protected_stop(first, before.pop(first))["seconds"])
+            self.await_release(first, *before.popitem())
+            for restart in restarts:
+                restart.result()
 
     def restart_during_absence(self, i, absent):
         before = self.site.result(i)
@@ -109,10 +120,7 @@ class HostLife:
             self.systemctl(absent, "start", self.site.unit)
             if not has_waited:
                 raise c.ClusterError(f"broker {i} stopped while broker {absent} was down: {self.site.result(i)}")
-            self.wait_in_sync(absent)
-            cause_ended = time.monotonic()
-            self.protected_stop(i, before)
-            self.overruns.append(time.monotonic() - cause_ended)
+            self.await_release(absent, i, before)
             restarting.result()
 
     def reboot(self, i, _other):
