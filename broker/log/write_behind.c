@@ -56,7 +56,13 @@ void partition_log_write_behind(struct partition_log *l, bool unread)
 {
         struct segment *s = log_active(l);
 
-        if (!l->writer || atomic_load(&s->behind.queued) || due_bytes(s) == 0)
+        if (!l->writer || atomic_load(&s->behind.queued))
+                return;
+        if (due_bytes(s) < 0) { /* the segment was truncated */
+                s->behind.written += due_bytes(s);
+                s->behind.released = MIN(s->behind.released, s->behind.written);
+        }
+        if (due_bytes(s) == 0)
                 return;
         atomic_store(&s->behind.queued, true);
         /* The cleaner reads a compacted log on every replica, and a new coordinator reads all of its log. */

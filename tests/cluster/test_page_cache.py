@@ -1,5 +1,6 @@
 """Replays, verification and replication leave the page cache to the logs' tails."""
 
+import signal
 import time
 import unittest
 from pathlib import Path
@@ -10,6 +11,7 @@ import kafka_wire as k
 import page_cache
 from disk_case import BATCH, MIB, TRUST_S, DiskCase
 from harness import PATIENT, Load
+from kafka_link import Link
 from secure_cluster import reconfigure
 
 
@@ -145,6 +147,27 @@ class RealDisk(DiskCase):
         c.wait_for("the follower has released its pages",
                    lambda: page_cache.cached_bytes(self.files(2, "followed")) < 12 * MIB, 20)
         self.assertEqual(self.cluster[2].log_bytes("followed"), self.count * len(BATCH))
+
+    def test_a_follower_still_releases_its_pages_after_a_truncation(self):
+        self.require_eviction()
+        self.place("cut", [[2, 1]], 1)
+        self.cluster.wait_in_sync()
+        successor, leader = self.cluster.brokers
+        large = k.batch([bytes(100 * len(BATCH))])
+        with Link(leader, 60) as link:
+            c.wait_for("broker 2 leads", lambda: link.offset("cut", -1)[0] == 0)
+            successor.freeze()
+            for _ in range(self.count // 100):
+                self.assertEqual(link.produce("cut", large, acks=1)["error"], 0)
+        leader.freeze()
+        leader.end_session()
+        successor.signal(signal.SIGCONT)
+        self.await_leader("cut")
+        leader.signal(signal.SIGCONT)
+        self.cluster.wait_in_sync()
+        self.produce("cut", large, self.count // 200)
+        c.wait_for("the follower has released its pages",
+                   lambda: page_cache.cached_bytes(self.files(2, "cut")) < 12 * MIB, 20)
 
     def test_several_fetcher_threads_catch_up_from_a_cold_disk(self):
         self.place("spread", [[1, 2]] * 12, 1)
