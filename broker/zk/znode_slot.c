@@ -92,6 +92,10 @@ static int put_holder(const struct slot_holder *h, struct buf *out)
         r = r < 0 ? r : put_number(out, "deadline_ms", h->deadline_ms);
         if (h->lease_ms > 0)
                 r = r < 0 ? r : put_number(out, "lease_ms", h->lease_ms);
+        if (h->forced_moves > 0) {
+                r = r < 0 ? r : put_number(out, "forced_moves", h->forced_moves);
+                r = r < 0 ? r : put_number(out, "records_at_risk", h->records_at_risk);
+        }
         r = r < 0 ? r : put_number(out, "leaders", h->leaders);
         r = r < 0 ? r : put_number(out, "asked_ago_ms", h->asked_ago_ms);
         r = r < 0 ? r : put_text(out, "reason", h->reason);
@@ -215,6 +219,9 @@ static int take_holder(const json_t *o, struct slot_holder *h)
         r = r < 0 ? r : take_number(o, "expires_ms", 0, MAX_MS, &h->expires_ms);
         r = r < 0 ? r : take_number(o, "deadline_ms", 0, MAX_MS, &h->deadline_ms);
         r = r < 0 ? r : take_number(o, "lease_ms", 0, MAX_MS, &h->lease_ms);
+        r = r < 0 ? r : take_number(o, "forced_moves", 0, INT32_MAX, &h->forced_moves);
+        if (h->forced_moves > 0)
+                r = r < 0 ? r : take_number(o, "records_at_risk", -1, INT64_MAX, &h->records_at_risk);
         r = r < 0 ? r : take_number(o, "leaders", 0, INT32_MAX, &leaders);
         r = r < 0 ? r : take_number(o, "asked_ago_ms", 0, MAX_MS, &h->asked_ago_ms);
         r = r < 0 ? r : take_text(o, "rack", h->rack);

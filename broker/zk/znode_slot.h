@@ -12,7 +12,7 @@
  * A holder has "rack" if others of that rack may join it, and "concurrent" if it has joined others after a
  * check of all of them. An older controller drops both, and admits no broker until every holder is back.
  * It also drops "host", the advertised address by which the other brokers of a host recognize a holder that
- * is down.
+ * is down, and "forced_moves" and "records_at_risk", which a holder has once a move was forced.
  *
  * Valid is an object of version 1 whose texts fit; what is missing is empty. The znode is persistent and
  * written whole, in a multi with the check of /controller_epoch and its own version. Times are wall clock,
@@ -55,6 +55,7 @@ struct slot_holder {
                            */
         int32_t leaders;  /* with RF > 1, when the drain began */
         int64_t asked_ago_ms;
+        int64_t forced_moves, records_at_risk; /* of this drain; -1 records: unknown */
         /* Not in the znode; the controller's own clock. */
         int64_t until_ms; /* the lease */
         int64_t asked_ms; /* when it asked */

@@ -199,6 +199,35 @@ class LaggingSuccessor(SuccessorCase):
         self.assertIn(status["records_at_risk"], (RECORDS, None))  # None: the leader stalled before its first report
         self.assertIn("leader-transfer-forced", self.cluster.controller().log)
 
+    @staticmethod
+    def slot_with_forced_move(zk):
+        text = zk.get("/stepdown/drain_slot")
+        return b"forced_moves" in text and json.loads(text)
+
+    def test_the_next_controller_reports_a_forced_move_too(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.start_drain()
+        self.wait_until_move_waits()
+        self.start_drain(deadline_ms=1000)
+        with ZooKeeperClient(self.cluster.zookeeper) as zk:
+            c.wait_for("the slot has the move", lambda: self.slot_with_forced_move(zk))
+            epoch = zk.get("/controller_epoch")
+            zk.delete("/controller")
+            c.wait_for("there is a new controller", lambda: zk.get("/controller_epoch") != epoch)
+        status = c.wait_for("it has the drain", lambda: (s := self.drain_status(LEADER)) and s["state"] != "none" and s)
+        self.assertEqual((status["forced_moves"], status["records_at_risk"]), (1, RECORDS))
+
+    def test_the_end_of_the_leaders_session_counts_as_a_forced_move(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.start_drain()
+        self.wait_until_move_waits()
+        self.cluster[LEADER].end_session()
+        with ZooKeeperClient(self.cluster.zookeeper) as zk:
+            slot = c.wait_for("the slot has the move", lambda: self.slot_with_forced_move(zk))
+        self.assertEqual([(h["forced_moves"], h["records_at_risk"]) for h in slot["holders"]], [(1, RECORDS)])
+
     def test_a_move_forced_by_sigterm_is_in_the_brokers_record(self):
         self.create()
         self.write_ahead_of_successor()

@@ -403,20 +403,6 @@ void drain_fill_limits(struct controller *c, const struct ctx_broker *b, struct 
                 f->deadline_ms = MAX(loop_now_ms(c->loop) + d->deadline_ms - clock_real_ms(), INT64_C(1));
 }
 
-void drain_on_forced(struct controller *c, int32_t old_leader, int64_t missing)
-{
-        const struct ctx_broker *b = ctx_broker(&c->ctx, old_leader);
-        struct forced_moves *forced = b && b->drain ? &b->drain->forced : NULL;
-
-        if (!forced)
-                return;
-        forced->n++;
-        if (missing == MOVE_UNKNOWN || forced->records_at_risk == MOVE_UNKNOWN)
-                forced->records_at_risk = MOVE_UNKNOWN; /* a partial sum would pass for the whole */
-        else
-                forced->records_at_risk += missing;
-}
-
 static void note_progress(const struct controller *c, const struct ctx_slot *s)
 {
         if (!s->broker || !s->broker->drain)

@@ -116,7 +116,7 @@ static void answer_shutdown(struct controller *c, const struct ctx_broker *b, st
         struct controller_shutdown_result res = {.remaining = remaining,
                                                  .holder = slot_ahead_of(c->drains->slot.cur, b->id),
                                                  .isr_needed = b->drain->needed,
-                                                 .forced = b->drain->forced};
+                                                 .forced = slot_forced_moves(c, b->id)};
         struct stop_check sum;
 
         if (!remaining) {

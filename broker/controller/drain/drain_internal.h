@@ -12,9 +12,8 @@ struct drain {
         char id[DRAIN_TEXT_SIZE], reason[DRAIN_TEXT_SIZE], requested_by[DRAIN_TEXT_SIZE];
         int64_t since_ms, deadline_ms, updated_ms; /* wall clock */
         int32_t leaders_initial, moved;
-        struct forced_moves forced; /* by this controller */
-        int32_t needed;             /* ISRs that it stays in for min.insync.replicas, as of the last step */
-        int64_t asked_ms;           /* loop's clock: when its broker first asked to stop */
+        int32_t needed;           /* ISRs that it stays in for min.insync.replicas, as of the last step */
+        int64_t asked_ms;         /* loop's clock: when its broker first asked to stop */
         int64_t stop_since_ms;    /* loop's clock: the oldest StopReplica without any answer since; 0: none */
         int64_t telling_since_ms; /* nothing moves any more, but not all brokers have been told; 0: not so */
         enum stop_gap host_gap;   /* of the last ruling on its whole host */

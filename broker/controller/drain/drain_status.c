@@ -103,7 +103,7 @@ static void fill_drain(struct controller *c, const struct ctx_broker *b, struct 
         ret->deadline_passed = d->deadline_ms > 0 && clock_real_ms() > d->deadline_ms;
         ret->leaders_initial = d->leaders_initial;
         ret->leaders_moved = d->moved;
-        ret->forced = d->forced;
+        ret->forced = slot_forced_moves(c, b->id);
         lists.led = arena_alloc(a, DRAIN_MAX_LISTED, sizeof(*lists.led));
         lists.followed = arena_alloc(a, DRAIN_MAX_LISTED, sizeof(*lists.followed));
         lists.single = arena_alloc(a, DRAIN_MAX_LISTED, sizeof(*lists.single));

@@ -21,6 +21,7 @@ struct slot {
         struct list ops;               /* slot_op; the first one is being written while `writing` */
         bool writing, settling;
         bool exists;
+        bool unwritten; /* `cur` has changed outside an operation, and no write has been submitted since */
         int32_t version;
         struct list parked; /* drain_call: ControlledShutdown requests that wait for the slot */
         struct slot_op settle;
@@ -57,7 +58,6 @@ void drain_forget(struct controller *c);
 void drain_on_stopped(struct controller *c, struct ctx_partition *p, struct ctx_slot *s, int16_t error);
 void drain_on_moved(struct controller *c, int32_t old_leader);
 void drain_fill_limits(struct controller *c, const struct ctx_broker *b, struct move_facts *f);
-void drain_on_forced(struct controller *c, int32_t old_leader, int64_t missing);
 void drain_on_written(struct controller *c, struct ctx_partition *p);
 void drain_feed(struct controller *c); /* cheap: go on with followers as far as there is room */
 int drain_init(struct controller *c) must_check;
@@ -96,6 +96,9 @@ bool slot_follow_brokers(const struct controller *c, struct znode_slot *s, const
  * partition, so its stop takes nothing away. */
 bool slot_is_not_needed(const struct controller *c, const struct ctx_broker *b);
 void slot_settle_soon(struct controller *c);
+/* The holder counts the forced moves of its drain, so that the next controller knows them too. */
+void slot_on_forced(struct controller *c, int32_t old_leader, int64_t missing);
+struct forced_moves slot_forced_moves(const struct controller *c, int32_t broker);
 void slot_forget(struct controller *c);
 void slot_free(struct controller *c);
 struct slot_now slot_clock(const struct controller *c); /* slot_clock.c */

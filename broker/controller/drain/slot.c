@@ -214,6 +214,7 @@ static void on_written(struct controller *c, const struct zk_result *res, void *
                 return;
         }
         if (ctl_outcome_unknown(res->r) || res->r == -ESTALE || res->r == -ENOENT || res->r == -EEXIST) {
+                c->drains->slot.unwritten = true;
                 look_again(c);
                 return;
         }
@@ -243,6 +244,7 @@ static int submit(struct controller *c)
         ops[1].data = r == 0 ? buf_cstr(&out) : NULL;
         if (!ops[1].data || (s->demotions_changed && !demotions))
                 return -ENOMEM;
+        s->unwritten = false;
         return ctl_zk_multi(c, ops, demotions ? 3 : 2, on_written, NULL, drop_nothing);
 }
 
@@ -356,7 +358,7 @@ static bool settle_apply(struct controller *c, struct slot_op *op, struct znode_
         peers = slot_peers(c, slot_needs_missing(next), &n);
         changed = peers && slot_follow_brokers(c, next, peers, n, &now);
         free(peers);
-        return changed;
+        return changed || c->drains->slot.unwritten;
 }
 
 static void settle_done(struct controller *c, struct slot_op *op, int r)
@@ -373,6 +375,28 @@ void slot_settle_soon(struct controller *c)
                 return;
         c->drains->slot.settling = true;
         slot_submit(c, &c->drains->slot.settle);
+}
+
+void slot_on_forced(struct controller *c, int32_t old_leader, int64_t missing)
+{
+        struct slot *s = &c->drains->slot;
+
+        if (!slot_holder_of(s->cur, old_leader))
+                return;
+        /* The drain's next status must have it, so it does not wait for the write. */
+        slot_count_forced(s->cur, old_leader, missing);
+        if (s->writing)
+                slot_count_forced(s->next, old_leader, missing);
+        s->unwritten = true;
+        slot_settle_soon(c);
+}
+
+struct forced_moves slot_forced_moves(const struct controller *c, int32_t broker)
+{
+        const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, broker);
+
+        return h ? (struct forced_moves){(int32_t)h->forced_moves, h->records_at_risk}
+                 : (struct forced_moves){0};
 }
 
 /* A broker that is in sync gets no other requests, so its silence would go unnoticed. */

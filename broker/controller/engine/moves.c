@@ -92,6 +92,9 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         enum move_action action;
 
         if (!leader || !is_planned(leader, to->kind)) {
+                /* The drain that wanted the move would otherwise report a clean transfer. */
+                if (to->leader >= 0 && to->leader != p->leader && move_is_cut_short(&p->move, to->leader))
+                        return MOVE_FORCE;
                 moves_cancel(c, p);
                 return MOVE_WRITE;
         }

@@ -99,6 +99,17 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
         return poll ? MOVE_POLL : MOVE_WAIT;
 }
 
+bool move_is_cut_short(struct move *m, int32_t new_leader)
+{
+        bool is_complete = m->state == MOVE_READY && m->successor == new_leader && m->missing != MOVE_UNKNOWN;
+
+        if (m->state == MOVE_NONE || is_complete)
+                return false;
+        if (m->successor != new_leader)
+                m->missing = MOVE_UNKNOWN; /* the reports were about another replica */
+        return true;
+}
+
 bool move_on_report(struct move *m, int32_t successor, int32_t leader_epoch, bool ready, int64_t missing,
                     int64_t now_ms)
 {

@@ -48,6 +48,9 @@ enum move_action {
 
 /* An election wants f->successor to replace a live leader. */
 enum move_action move_decide(struct move *m, const struct move_facts *f);
+/* The leader has failed, and @new_leader replaces it. Whether that forces a pending move, with m->missing
+ * records at risk. */
+bool move_is_cut_short(struct move *m, int32_t new_leader);
 /* The leader's response to a poll. false: it is outdated and was ignored. */
 bool move_on_report(struct move *m, int32_t successor, int32_t leader_epoch, bool ready, int64_t missing,
                     int64_t now_ms);

@@ -362,6 +362,10 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
                                     const struct slot_now *now, const struct slot_holder **ret_holder)
 {
         bool same_life = own->epoch == a->epoch && own->state == SLOT_DRAINING;
+        /* A drain outlives its broker's session, and must still report what that has cost. */
+        bool continues = same_life || strcmp(own->drain_id, a->drain_id) == 0;
+        int64_t forced_moves = own->forced_moves, records_at_risk = own->records_at_risk;
+        enum slot_verdict verdict;
         struct ruling ruling;
 
         if (same_life && (s->cluster_stop || strcmp(own->drain_id, a->drain_id) == 0)) {
@@ -380,7 +384,25 @@ static enum slot_verdict take_again(struct znode_slot *s, struct slot_holder *ow
                 return SLOT_HELD;
         }
         note_end(s, own, same_life ? SLOT_END_REPLACED : SLOT_END_RETURNED, a->reason, now);
-        return grant(s, a, now);
+        verdict = grant(s, a, now);
+        if (continues) {
+                own->forced_moves = forced_moves;
+                own->records_at_risk = records_at_risk;
+        }
+        return verdict;
+}
+
+void slot_count_forced(struct znode_slot *s, int32_t broker, int64_t missing)
+{
+        struct slot_holder *h = slot_holder_of(s, broker);
+
+        if (!h)
+                return;
+        h->forced_moves++;
+        if (missing < 0 || h->records_at_risk < 0)
+                h->records_at_risk = -1; /* a partial sum would pass for the whole */
+        else
+                h->records_at_risk += missing;
 }
 
 enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, const struct slot_peer *peers,

@@ -124,6 +124,8 @@ void slot_touch_waiter(struct znode_slot *s, int32_t broker, const struct slot_n
  * concurrently. */
 const struct slot_holder *slot_ahead_of(const struct znode_slot *s, int32_t broker);
 struct slot_holder *slot_holder_of(struct znode_slot *s, int32_t broker); /* NULL: none */
+/* A leader change from @broker could not wait for a successor that lacked @missing records; -1: unknown. */
+void slot_count_forced(struct znode_slot *s, int32_t broker, int64_t missing);
 const struct slot_waiter *slot_waiter_of(const struct znode_slot *s, int32_t broker);
 /* Has that drain of that broker ended? Whoever names a later epoch means another one: an id may serve a whole
  * roll, and the next one. */

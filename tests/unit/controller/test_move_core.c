@@ -192,6 +192,19 @@ static void a_wait_for_verification_releases_the_leader_from_its_promise(void **
         assert_true(move_is_announced(&m));
 }
 
+static void a_leaders_failure_forces_a_move_that_is_not_ready(void **state)
+{
+        struct move none = {0}, ready = reported(true, 0), lagging = reported(false, 7);
+
+        (void)state;
+        assert_false(move_is_cut_short(&none, 2));
+        assert_false(move_is_cut_short(&ready, 2));
+        assert_true(move_is_cut_short(&lagging, 2));
+        assert_int_equal(lagging.missing, 7);
+        assert_true(move_is_cut_short(&ready, 3));
+        assert_int_equal(ready.missing, MOVE_UNKNOWN);
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -204,6 +217,7 @@ int main(void)
                 cmocka_unit_test(after_sigterm_a_move_waits_four_seconds_for_all_successors_together),
                 cmocka_unit_test(a_leader_that_does_not_respond_leaves_the_risk_unknown),
                 cmocka_unit_test(a_leader_that_has_stepped_down_leaves_the_risk_unknown),
+                cmocka_unit_test(a_leaders_failure_forces_a_move_that_is_not_ready),
                 cmocka_unit_test(a_sick_leader_waits_four_seconds_for_its_successor),
                 cmocka_unit_test(the_wait_for_an_unverified_successor_is_bounded),
                 cmocka_unit_test(a_wait_for_verification_releases_the_leader_from_its_promise),

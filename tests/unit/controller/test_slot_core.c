@@ -454,6 +454,26 @@ static void who_waits_hears_that_its_drain_is_undone(void **state)
         assert_int_equal(s->holders[0].state, SLOT_DRAINING);
 }
 
+static void forced_moves_stay_with_their_drain_across_sessions(void **state)
+{
+        (void)state;
+        assert_int_equal(take(1, "a"), SLOT_GRANTED);
+        slot_count_forced(s, 1, 5);
+        slot_count_forced(s, 1, 2);
+        slot_count_forced(s, 2, 100);
+        peers[0].epoch = 200;
+        assert_int_equal(take_as((struct slot_ask){.broker = 1, .epoch = 200}, "a"), SLOT_GRANTED);
+        assert_int_equal(s->holders[0].forced_moves, 2);
+        assert_int_equal(s->holders[0].records_at_risk, 7);
+        slot_count_forced(s, 1, -1);
+        slot_count_forced(s, 1, 3);
+        assert_int_equal(s->holders[0].records_at_risk, -1);
+        peers[0].epoch = 300;
+        assert_int_equal(take_as((struct slot_ask){.broker = 1, .epoch = 300}, "b"), SLOT_GRANTED);
+        assert_int_equal(s->holders[0].forced_moves, 0);
+        assert_int_equal(s->holders[0].records_at_risk, 0);
+}
+
 static void only_the_last_ended_drains_are_remembered(void **state)
 {
         (void)state;
@@ -504,6 +524,7 @@ int main(void)
                 TEST(a_takeover_is_recorded_with_who_and_why),
                 TEST(long_texts_are_cut_between_characters),
                 TEST(who_waits_hears_that_its_drain_is_undone),
+                TEST(forced_moves_stay_with_their_drain_across_sessions),
                 TEST(only_the_last_ended_drains_are_remembered),
         };
 
