@@ -84,21 +84,17 @@ void drain_metrics_init(void)
                 metrics_register(plain[i]);
 }
 
-static void note_unprotected(const struct drain_status *s)
+static void note_unprotected(int64_t ended_real_ms)
 {
         static int64_t last_ms;
 
-        if (drain_status_unprotected(s))
-                last_ms = MAX(last_ms, s->ended_real_ms);
+        last_ms = MAX(last_ms, ended_real_ms);
         metric_set(&unprotected_at, last_ms / 1000);
 }
 
 void drain_metrics_recall(const char *path)
 {
-        cleanup_with(freep) struct drain_status *s = malloc(sizeof(*s));
-
-        if (s && drain_record_read(path, s) == 0)
-                note_unprotected(s);
+        note_unprotected(drain_record_unprotected_ms(path));
 }
 
 void drain_metrics_note(const struct drain_status *s, enum drain_phase from)
@@ -111,7 +107,7 @@ void drain_metrics_note(const struct drain_status *s, enum drain_phase from)
                 metric_add(&ended[s->state], 1);
         if (s->state != from && drain_status_unprotected(s))
                 metric_add(&unprotected, 1);
-        note_unprotected(s);
+        note_unprotected(drain_status_unprotected(s) ? s->ended_real_ms : 0);
         metric_set(&stalled, s->stalled);
         metric_set(&stop_blocked, s->blocked_ms / 1000);
         metric_set(&open_ended, drain_terms_are_open(s->terms));

@@ -250,8 +250,25 @@ static bool start_has_failed(const char *path)
 int drain_record_none(const char *path, const char *why)
 {
         cleanup_with(json_decrefp) json_t *o = no_drain(why);
+        char now[32];
 
-        return o ? replace(path, o) : -ENOMEM;
+        /* The broker stops although nothing was checked. */
+        format_time_utc(clock_real_ms(), now);
+        if (!o || json_object_set_new(o, "unprotected", json_string("the stop hook failed")) < 0 ||
+            json_object_set_new(o, "ended_at", json_string(now)) < 0)
+                return -ENOMEM;
+        return replace(path, o);
+}
+
+int64_t drain_record_unprotected_ms(const char *path)
+{
+        cleanup_with(json_decrefp) json_t *o = read_object(path);
+        int64_t ended_ms;
+
+        if (!json_is_string(json_object_get(o, "unprotected")) ||
+            parse_time_utc(json_get_text(o, "ended_at"), &ended_ms) < 0)
+                return 0;
+        return ended_ms;
 }
 
 static int add_exit(json_t *o)

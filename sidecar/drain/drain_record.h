@@ -23,8 +23,10 @@ int drain_record_write(const char *path, const struct drain_status *s) must_chec
 int drain_record_write_json(const char *path, json_t *status) must_check;
 /* What drain_record_write() wrote. -ENOENT, -EBADMSG. */
 int drain_record_read(const char *path, struct drain_status *ret) must_check;
-/* For a stop whose drain did not begin: verdict "none", and @why. -errno. */
+/* For a stop whose hook could not begin a drain: verdict "none", @why, and unprotected. -errno. */
 int drain_record_none(const char *path, const char *why) must_check;
+/* When the recorded stop ended by the wall clock, if it was unprotected; otherwise 0. */
+int64_t drain_record_unprotected_ms(const char *path);
 /* ExecStopPost=: add how the service ended ($SERVICE_RESULT, $EXIT_CODE, $EXIT_STATUS) to the record of this
  * invocation; a stop that had no drain gets a record of its own with verdict "none". A start that has failed
  * is added to the record of the stop before it instead. -errno. */

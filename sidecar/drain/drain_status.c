@@ -21,7 +21,7 @@ void format_time_utc(int64_t real_ms, char out[32])
         (void)snprintf(out, 32, "%s.%03dZ", text, (int)(real_ms % 1000));
 }
 
-static int parse_time_utc(const char *text, int64_t *ret_ms)
+int parse_time_utc(const char *text, int64_t *ret_ms)
 {
         struct tm tm = {0};
         const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);

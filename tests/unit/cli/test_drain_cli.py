@@ -617,6 +617,7 @@ class DrainTest(SidecarCase):
         self.assertEqual(self.finish(self.drain("--record-exit", "--result-file", path, env={**env, "EXIT_STATUS": "0"}))[0], 64)
         record = self.record()
         self.assertEqual((record["verdict"], record["why"], record["exit_status"]), ("none", "configuration", "0"))
+        self.assertEqual(record["unprotected"], "the stop hook failed")
 
     # --- signals and terminals ---
 
