@@ -476,6 +476,16 @@ class DropIn(OneHost):
         self.sh(f"kill -KILL {self.jvm()}; systemctl stop kafka")
         self.assertEqual(json.loads(self.sh(f"cat {RECORD}"))["verdict"], "broker-gone")
 
+    def test_the_package_cannot_be_removed_while_a_stop_waits(self):
+        self.start()
+        self.protect()
+        self.write("/opt/prerm", (c.ROOT / "units/debian/stepdown.prerm").read_text())
+        self.begin_stop()
+        self.assertIn("kafka.service is stopping", self.sh("sh /opt/prerm remove", 1))
+        self.sh(f"test -e {DROP_INS}/stepdown.conf")
+        self.end_wait()
+        self.sh(f"sh /opt/prerm remove && test ! -e {DROP_INS}/stepdown.conf")
+
     def test_a_copied_secret_can_be_renewed_while_a_stop_waits(self):
         self.start(PLAIN + "Environment=A=first B=second\n", with_password("${env:A}"))
         self.protect()
