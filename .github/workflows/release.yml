@@ -10,7 +10,7 @@ permissions:
 jobs:
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 240
     container:
       image: debian:12
       # buildah mounts overlays, and cannot put them on the container's own overlay.
