@@ -267,8 +267,7 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
                 text_copy(run->request.drain_id, sizeof(run->request.drain_id), a->drain_id);
         run->status.controller = a->controller;
         run->status.slot = a->slot;
-        /* A new controller of release 0.3 counts from zero, which must not erase what its predecessor forced.
-         */
+        /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
         if (a->forced.reported && a->forced.count >= run->status.forced.count)
                 run->status.forced = a->forced;
         run->status.n_blocked = a->only_single && run->core.params.single == SINGLE_IGNORE ? 0 : a->n_blocked;

@@ -7,9 +7,9 @@
 struct leader_and_isr_response_partition_error;
 
 int moves_init(struct controller *c) must_check;
-/* Whether election result @to may be written now. Any other result cancels a planned move, or forces it
- * if the leader has failed. A poll is queued, and counted in `writer.polled`; the caller kicks the senders.
- */
+/* Whether election result @to may be written now. A result that is not a planned move cancels a pending
+ * one, or forces it if the leader has failed. A poll is queued, and counted in `writer.polled`; the caller
+ * kicks the senders. */
 enum move_action moves_admit(struct controller *c, struct ctx_partition *p, const struct election_result *to);
 void moves_cancel(struct controller *c, struct ctx_partition *p);
 /* Broker @from has reported on a transfer in its response to LeaderAndIsr. */
