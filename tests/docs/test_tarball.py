@@ -18,7 +18,7 @@ class Tarball(unittest.TestCase):
         for name in FILES:
             (self.dir / "tree/usr" / name).parent.mkdir(parents=True, exist_ok=True)
             (self.dir / "tree/usr" / name).touch()
-        self.sh(f"chmod -R go=rX tree; '{ROOT}/units/portable/archive' tree stepdown-1.tar.gz")
+        self.sh(f"chmod -R go=rX tree; '{ROOT}/units/portable/archive' tree stepdown-1.x86_64.tar.gz")
         manual = (ROOT / "docs/operating/install.md").read_text()
         self.command = "\n".join(re.search(r"(?m)^# (umask .*)\n# (tar .*)$", manual).groups()).replace("/usr", "usr")
 
