@@ -164,7 +164,7 @@ class RealDisk(DiskCase):
         successor.signal(signal.SIGCONT)
         self.await_leader("cut")
         leader.signal(signal.SIGCONT)
-        self.cluster.wait_in_sync()
+        self.cluster.wait_in_sync(120)  # its ZooKeeper client may need 40 s to notice the end of its session
         self.produce("cut", large, self.count // 200)
         c.wait_for("the follower has released its pages",
                    lambda: page_cache.cached_bytes(self.files(2, "cut")) < 12 * MIB, 20)

@@ -223,10 +223,12 @@ class LaggingSuccessor(SuccessorCase):
         self.write_ahead_of_successor()
         self.start_drain()
         self.wait_until_move_waits()
-        self.cluster[LEADER].end_session()
+        self.cluster[LEADER].kill(missed=True)
         with ZooKeeperClient(self.cluster.zookeeper) as zk:
             slot = c.wait_for("the slot has the move", lambda: self.slot_with_forced_move(zk))
         self.assertEqual([(h["forced_moves"], h["records_at_risk"]) for h in slot["holders"]], [(1, RECORDS)])
+        self.fault.unlink()
+        self.start_stopped()
 
     def test_a_move_forced_by_sigterm_is_in_the_brokers_record(self):
         self.create()
