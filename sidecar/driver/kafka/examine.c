@@ -97,11 +97,11 @@ static void examine_controller(struct exam *e, struct finding *f)
                 return;
         if (!v->controller_available)
                 conclude(f, FAILED, "start the controllers, or ZooKeeper",
-                         "no active controller responds, so a stop would wait until its deadline");
+                         "no active controller responds, so a stop would wait");
         /* Without ZooKeeper a controller still responds from memory, but can move no leader. */
         else if (v->n_topics > 0 && kafka_probe_store(e->k, NULL, v->topics[0].name) < 0)
-                conclude(f, FAILED, "restore ZooKeeper's quorum; until then, a stop waits until its deadline",
-                         "%s", e->k->reply->why.text);
+                conclude(f, FAILED, "restore ZooKeeper's quorum; until then, a stop waits", "%s",
+                         e->k->reply->why.text);
         else
                 conclude(f, OK, "", "an active controller responds");
         e->can_judge = f->result == OK;

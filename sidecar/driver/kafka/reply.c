@@ -79,6 +79,11 @@ static void describe_quorum(const struct step *s, struct reason *ret)
         const struct kafka_check *c = s->check;
         struct reason fix = {"start the other controllers, or wait until their restarts have ended"};
 
+        /* If the quorum is unknown, a voter that does not count may well be running. */
+        for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++)
+                if (n->voter && n->id != s->broker && !c->quorum_unknown && !view_voter_is_alive(s->view, n))
+                        reason_format(&fix, "node %" PRId32 " is down or behind: start it, or wait for it",
+                                      n->id);
         for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++)
                 if (n->caught_up && n->departing && n->id != s->broker && step_rank(s, n->id) == RANK_LEAVING)
                         reason_format(&fix, LEAVING_CAUSE, n->id, n->id);

@@ -451,7 +451,7 @@ static bool is_opaque(const struct kafka_view *v, const struct kafka_node *n)
 }
 
 /* The active controller still lists a combined node as caught up just after its exit. */
-static bool voter_is_alive(const struct kafka_view *v, const struct kafka_node *n)
+bool view_voter_is_alive(const struct kafka_view *v, const struct kafka_node *n)
 {
         if (n->registered)
                 return n->caught_up && node_shows_life(n);
@@ -466,7 +466,7 @@ static void check_quorum(const struct kafka_view *v, int32_t id, struct kafka_ch
                 const struct kafka_node *n = &v->nodes[i];
 
                 c->voters += n->voter;
-                c->voters_left += voter_is_alive(v, n) && !stops(v, n->id, id) && !n->departing;
+                c->voters_left += view_voter_is_alive(v, n) && !stops(v, n->id, id) && !n->departing;
                 opaque += is_opaque(v, n) && !stops(v, n->id, id) && !n->departing;
                 stopping += n->voter && stops(v, n->id, id);
                 departing += n->voter && n->departing && !stops(v, n->id, id);

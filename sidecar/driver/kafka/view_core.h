@@ -118,6 +118,8 @@ static inline bool node_is_broker(const struct kafka_node *n)
 /* Metadata omits a running broker that lacks the request's listener. Unlike one that is fenced, it stays in
  * ISRs that have other members, and the partitions that it leads have an error of their own. */
 bool view_is_unlisted(const struct kafka_view *v, const struct kafka_node *n);
+/* Whether @n is known to be running and caught up with the controller quorum. */
+bool view_voter_is_alive(const struct kafka_view *v, const struct kafka_node *n);
 /* Whether @n has replicas of any topic but the slot's. */
 bool view_stores_data(const struct kafka_view *v, const struct kafka_node *n);
 
