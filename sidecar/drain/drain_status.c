@@ -285,6 +285,11 @@ static void add_waiting(struct line *l, const struct drain_status *s)
                 add(l, "Waiting a few seconds: %s", stop_cause_text(s->ruling.cause));
                 return;
         }
+        /* Kafka's queue does not record why a stop waits, and a free slot is not the reason. */
+        if (s->ruling.cause == CAUSE_NONE && s->queue.position > 0 && !s->slot.held) {
+                add(l, "Waiting to stop; `stepdown check %" PRId32 "` shows why", s->broker);
+                return;
+        }
         add(l, "Waiting for the drain slot");
         if (s->slot.held)
                 add(l, ", ");
@@ -297,9 +302,12 @@ static void add_waiting(struct line *l, const struct drain_status *s)
 /* D4: what is waited for, the first by name (R52). */
 static void add_unsafe(struct line *l, const struct drain_status *s)
 {
-        add(l, "Waiting until it is safe to stop: %s%s", s->message,
-            s->message[0] && s->blocked_total > 0 ? "; " : "");
-        if (s->blocked_total > 0 || !s->message[0])
+        bool is_explained = s->message[0] || s->blocked_total > 0;
+        const char *message = is_explained ? s->message : stop_cause_text(s->ruling.cause) ?: "";
+
+        add(l, "Waiting until it is safe to stop: %s%s", message,
+            message[0] && s->blocked_total > 0 ? "; " : "");
+        if (s->blocked_total > 0 || !message[0])
                 add(l, "%" PRId32 " partition%s would go offline or below min.insync.replicas",
                     s->blocked_total, s->blocked_total == 1 ? "" : "s");
         /* A wait without a limit needs the space for the command that ends it. */

@@ -130,7 +130,10 @@ class WaysOutOfAnOutage(Forcing):
     def test_force_works_without_a_sidecar(self):
         self.lose_broker(3)
         self.blocked_restart(1)
-        self.sh(1, f"timeout 30 systemctl stop {SIDECAR}; stepdown drain --undo")
+        self.sh(1, f"timeout 30 systemctl stop {SIDECAR}")
+        self.wait("the status does not blame the free slot",
+                  lambda: re.match("Waiting (to|until it is safe)", self.sh(1, "stepdown drain --status", check=False)))
+        self.sh(1, "stepdown drain --undo")
         self.assert_keep_waiting([1], 5)
         self.force(1)
 

@@ -635,6 +635,14 @@ static int status_by_sidecar(struct session *s)
         return drain_status_from_json(json_object_get(response, "status"), &s->last);
 }
 
+/* The queue also holds the stops that wait for safety. */
+static enum drain_phase phase_in_queue(struct ruling ruling)
+{
+        bool is_unsafe = ruling.decision == RULING_WAIT && !stop_cause_is_slot(ruling.cause);
+
+        return is_unsafe ? DRAIN_WAITING_SAFE : DRAIN_WAITING;
+}
+
 static void on_query(const struct drain_answer *a, const char *message, void *userdata)
 {
         static const enum drain_phase phases[N_CONTROLLER_DRAIN_STATES] = {
@@ -662,7 +670,7 @@ static void on_query(const struct drain_answer *a, const char *message, void *us
                         a->slot.held && a->slot.broker == a->broker ? a->slot.intent : STOP_INTENT_UNDECIDED;
                 if (a->affected)
                         st->affected = *a->affected;
-                st->state = a->queue.position > 0 ? DRAIN_WAITING : phases[a->state];
+                st->state = a->queue.position > 0 ? phase_in_queue(a->ruling) : phases[a->state];
                 st->ruling = a->ruling;
                 st->queue = a->queue;
                 if (st->state == DRAIN_DRAINED || st->state == DRAIN_CLEARED)

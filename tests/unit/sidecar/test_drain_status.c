@@ -136,6 +136,17 @@ static void the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_
         assert_string_equal(line, "Draining: 1 leader partition remains");
 }
 
+static void a_wait_without_details_names_its_cause(void **state)
+{
+        struct drain_status s = {
+                .state = DRAIN_WAITING_SAFE, .leaders = DRAIN_UNKNOWN, .ruling.cause = CAUSE_CLUSTER_HEALTH};
+        char line[512];
+
+        (void)state;
+        drain_status_line(&s, line, sizeof(line));
+        assert_string_equal(line, "Waiting until it is safe to stop: the cluster is not healthy");
+}
+
 /* L1: unknown is never done. */
 static void an_undo_that_nobody_confirmed_is_not_called_one(void **state)
 {
@@ -221,6 +232,7 @@ int main(void)
                 cmocka_unit_test(forced_moves_are_recorded_and_shown),
                 cmocka_unit_test(an_object_with_a_member_missing_is_refused),
                 cmocka_unit_test(the_line_says_how_many_remain_how_fast_until_when_and_what_holds_it_up),
+                cmocka_unit_test(a_wait_without_details_names_its_cause),
                 cmocka_unit_test(an_undo_that_nobody_confirmed_is_not_called_one),
                 cmocka_unit_test(the_line_is_one_line_and_within_its_size),
                 cmocka_unit_test(every_state_has_a_line),
