@@ -284,6 +284,7 @@ class InspectTest(ToolCase):
         self.assertEqual(r.out.splitlines()[-2:], ["    and 2 more", "  drain d: draining, 3 moved"])
         r = self.broker(registered=False, epoch=-1, is_controller=False, caught_up=False)
         self.assertEqual((r.status, r.out.splitlines()[0]), (INCOMPLETE, "broker 2: not registered"))
+        self.assertNotIn("catching up", r.out)
 
     # --- drains ---
 
