@@ -23,6 +23,11 @@ bool unit_is_active(const json_t *unit)
         return strcmp(state, "inactive") != 0 && strcmp(state, "failed") != 0;
 }
 
+bool unit_is_stopping(const json_t *unit)
+{
+        return json_has_text(unit, "ActiveState", "deactivating");
+}
+
 bool unit_lists(const json_t *unit, const char *property, const char *name)
 {
         const json_t *list = json_object_get(unit, property);

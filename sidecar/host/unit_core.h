@@ -20,6 +20,7 @@
 #define UNIT_RELOAD_PROOF_PATH "/run/systemd/generator/" UNIT_RELOAD_PROOF
 
 bool unit_is_active(const json_t *unit);
+bool unit_is_stopping(const json_t *unit);
 /* Whether a list such as "After" has @name. */
 bool unit_lists(const json_t *unit, const char *property, const char *name);
 /* Whether NotifyAccess= keeps the stop hook from extending TimeoutStopSec=. False if @unit is NULL. */

@@ -490,7 +490,7 @@ class DropIn(OneHost):
         self.start(PLAIN + "Environment=A=first B=second\n", with_password("${env:A}"))
         self.protect()
         self.begin_stop()
-        self.sh("stepdown protect --no-verify --set drain.deadline=5min")
+        self.assertIn("The waiting stop applies", self.sh("stepdown protect --no-verify --set drain.deadline=5min"))
         self.write(PROPERTIES, with_password("${env:B}"))
         self.protect()
         self.assertIn("second", self.sh(f"cat {CLIENT}"))

@@ -9,6 +9,7 @@
 #include "cli/common/verbs.h"
 #include "cli/protect/findings_print.h"
 #include "cli/protect/install.h"
+#include "host/unit_core.h"
 
 #define VERIFY_MS    (10 * 60 * 1000)
 #define REPORT_BYTES ((size_t)1 << 20)
@@ -152,6 +153,9 @@ static int carry_out(const struct options *o, const struct plan *p, const struct
                 printf("Dry run: nothing was changed.\n");
         else
                 printf("%s. Kafka was not restarted.\n", host ? "Installed" : "Removed");
+        if (host && !o->dry_run && install_changes(&steps) && unit_is_stopping(host->unit))
+                printf("The waiting stop applies the new settings within seconds. Until then, checks may "
+                       "fail.\n");
         if (host && !o->dry_run && !o->no_verify)
                 status = verify(p, document);
         if (o->json)
@@ -166,7 +170,7 @@ static bool is_stopping(const json_t *unit, struct reason *why)
                       "%s is stopping, so its unit files cannot change; retry when it has stopped or "
                       "restarted. To end its wait: stepdown drain --force --reason TEXT",
                       json_get_text(unit, "Id"));
-        return json_has_text(unit, "ActiveState", "deactivating");
+        return unit_is_stopping(unit);
 }
 
 /* A stop that waits may need new settings or credentials, and they need no reload. */

@@ -69,7 +69,7 @@ void install_compare(const struct plan *p, const struct kafka_host *host, struct
                              ret->files[FILE_SIDECAR_DROP_IN] || started_before_its_files(p, sidecar);
         ret->make_record_dir = lstat(p->names.record_dir, &st) < 0 || st.st_uid != host->own.user.uid;
         /* A sidecar exits only when its drain has ended. The hook makes it apply the new files. */
-        if (runs && json_has_text(host->unit, "ActiveState", "deactivating"))
+        if (runs && unit_is_stopping(host->unit))
                 ret->start_sidecar = false;
 }
 
