@@ -62,11 +62,15 @@ class Replays(Round):
         if self.ended.wait(self.rng.uniform(30, 120)):
             return
         # kcat takes only an empty response for the end of a partition, and a long poll always finds new records.
-        lines = subprocess.run(
+        kcat = subprocess.run(
             ["kcat", "-b", self.cluster.bootstrap, "-t", "orders", "-C", "-o", "beginning", "-e", "-E", "-q",
              "-f", "%p %o\n", "-X", "check.crcs=true", "-X", "auto.offset.reset=earliest",
              "-X", "fetch.wait.max.ms=1"],
-            capture_output=True, text=True, timeout=900, check=True).stdout.splitlines()
+            capture_output=True, text=True, timeout=900, check=False)
+        # kcat gives up, before it has read anything, if the first broker that it asks has no metadata yet.
+        if kcat.returncode and "Failed to query metadata" not in kcat.stderr:
+            raise c.ClusterError(f"kcat exited with {kcat.returncode}: {kcat.stderr[-1000:]}")
+        lines = kcat.stdout.splitlines()
         last = {}
         for partition, offset in (map(int, line.split()) for line in lines):
             if offset <= last.get(partition, -1):
