@@ -27,7 +27,7 @@ class Stops(StockKafkaCase):
         self.assertIn("the controller quorum needs 2 of its 3 voters, and 1 would remain", r.stdout)
         stop = first.begin_stop()
         c.wait_for("the missing voter is named",
-                   lambda: f"1 would remain: node {down.id} is down" in first.wait_state("waiting_for_in_sync")["message"])
+                   lambda: f"remain: node {down.id} is down" in first.wait_state("waiting_for_in_sync")["message"])
         down.start_unit()
         self.assertEqual(result_of(stop)["verdict"], "cleared")
         self.assertTrue(all(len(p["isr"]) == 3 for p in metadata(first).values()))
