@@ -215,6 +215,19 @@ class Stops(StockKafkaCase):
                 self.assertEqual(link.produce(SLOT_TOPIC, kafka_wire.batch([value]))["error"], 0)
         self.assertEqual([h["broker"] for h in self.cluster.overview()["slot_holders"]], [1])
 
+    def test_the_slots_topic_is_trimmed_at_any_offset(self):
+        def offsets():
+            command = ["kcat", "-b", self.cluster.bootstrap, "-C", "-t", SLOT_TOPIC, "-e", "-q", "-f", "%o\n"]
+            return subprocess.run(command, capture_output=True, text=True, timeout=120, check=True).stdout.split()
+
+        first = self.cluster[1]
+        self.succeed(first.stepdown("drain", "--wait"))
+        with Link(self.cluster[metadata(first)[SLOT_TOPIC, 0]["leader"]]) as link:
+            self.assertEqual(link.produce(SLOT_TOPIC, kafka_wire.batch([b"void"] * 330))["error"], 0)
+        self.succeed(first.stepdown("drain", "--undo"))
+        c.wait_for("the topic is trimmed", lambda: 256 <= len(offsets()) < 320)
+        self.assertEqual(self.drain(self.cluster[2])["verdict"], "drained")
+
     def test_a_configuration_from_another_host_is_rejected(self):
         node = self.cluster[1]
         node.kill_sidecar()

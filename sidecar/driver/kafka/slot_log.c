@@ -19,10 +19,11 @@
 #define LATEST      (-1)
 #define EARLIEST    (-2)
 #define FETCH_BYTES (1024 * 1024)
-#define TRIM_EVERY  256                       /* records */
-#define LOOK_BACK   (INT64_C(2) * TRIM_EVERY) /* all that a trimmed topic has */
-#define ELECTION_MS 2000                      /* how long a read waits for a new leader */
-#define APPENDS     6                         /* of one record, while it collides only with void ones */
+#define TRIM_AT     320 /* records */
+#define TRIM_TO     256
+#define LOOK_BACK   INT64_C(512) /* all that a topic has if an earlier release trims it */
+#define ELECTION_MS 2000         /* how long a read waits for a new leader */
+#define APPENDS     6            /* of one record, while it collides only with void ones */
 #define RETRY_MS    100
 /* Sidecars renew the state every few minutes, so Kafka's default retention of a week cannot lose it. */
 #define RETENTION_MIN_MS INT64_C(604800000)
@@ -515,7 +516,7 @@ static int produce(struct kafka *k, struct wire_bytes value, struct produce_resp
 static void trim(struct kafka *k)
 {
         const struct kafka_round *round = k->round;
-        struct delete_records_request_partition partition = {.offset = round->step.slot_end - TRIM_EVERY};
+        struct delete_records_request_partition partition = {.offset = round->step.slot_end - TRIM_TO};
         struct delete_records_request_topic topic = {wire_str(k->topic), {&partition, 1}};
         struct delete_records_response res;
 
@@ -570,7 +571,7 @@ static int append(struct kafka *k, const struct replica_order *orders, size_t n)
                 return 1;
         if (r == 0)
                 return conflict(k);
-        if (r > 0 && ++s->slot_end % TRIM_EVERY == 0)
+        if (r > 0 && ++s->slot_end - res.log_start_offset >= TRIM_AT)
                 trim(k);
         return MIN(r, 0);
 }
