@@ -122,8 +122,9 @@ static void raise_file_limit(void)
         }
 }
 
-/* After a large request, glibc raises its thresholds until each thread may keep 64 MiB of freed memory.
- * Within a small memory limit, several threads cannot afford that. */
+/* After a large request, glibc raises its thresholds until each arena may keep 64 MiB of freed memory, and
+ * it creates up to eight arenas per core. A small memory limit cannot afford that. The threshold applies to
+ * each arena, so the total is bounded only if their number is too. */
 static void bound_free_memory(int64_t memory_limit_bytes)
 {
         int64_t bytes = memory_limit_bytes / 32;
@@ -133,6 +134,7 @@ static void bound_free_memory(int64_t memory_limit_bytes)
         /* A failure leaves the defaults. */
         (void)mallopt(M_MMAP_THRESHOLD, (int)bytes);
         (void)mallopt(M_TRIM_THRESHOLD, (int)bytes);
+        (void)mallopt(M_ARENA_MAX, 2);
 }
 
 static int run(const struct broker_config *c)
