@@ -56,7 +56,7 @@ class Replays(Round):
 
     def __init__(self, cluster, seed):
         super().__init__(cluster, seed)
-        self.records = 0
+        self.records = self.not_started = 0
 
     def round(self):
         if self.ended.wait(self.rng.uniform(30, 120)):
@@ -68,7 +68,10 @@ class Replays(Round):
              "-X", "fetch.wait.max.ms=1"],
             capture_output=True, text=True, timeout=900, check=False)
         # kcat gives up, before it has read anything, if the first broker that it asks has no metadata yet.
-        if kcat.returncode and "Failed to query metadata" not in kcat.stderr:
+        if kcat.returncode and not kcat.stdout and "Failed to query metadata" in kcat.stderr:
+            self.not_started += 1
+            print(f"a replay did not start: {kcat.stderr.strip().splitlines()[-1]}", flush=True)
+        elif kcat.returncode:
             raise c.ClusterError(f"kcat exited with {kcat.returncode}: {kcat.stderr[-1000:]}")
         lines = kcat.stdout.splitlines()
         last = {}
