@@ -8,7 +8,7 @@ from certificates import Authority
 from secure_cluster import MECHANISMS, jaas, password, write_properties
 from stock_kafka import SLOT_TOPIC, StockKafka, StockKafkaCase, result_of
 
-USERS = ("admin", "sidecar", "partial", "historian")
+USERS = ("admin", "sidecar", "partial", "historian", "untidy")
 
 
 class SecureKafka(StockKafka):
@@ -122,6 +122,22 @@ class Security(StockKafkaCase):
         self.assertEqual(self.leaders(node), 0)
         self.succeed(node.stepdown("drain", "--undo"))
         c.wait_for("the orders are restored", lambda: self.cluster.orders() == orders)
+
+    def test_a_drain_needs_no_right_to_trim_the_slots_topic(self):
+        self.allow("untidy", "Describe,DescribeConfigs", "--topic", "*")
+        self.allow("untidy", "Read,Write", "--topic", SLOT_TOPIC)
+        self.allow("untidy", "Describe,Alter", "--cluster")
+        for node in self.cluster.brokers:  # they are super users, and would trim it
+            node.kill_sidecar()
+        node = self.cluster[1]
+        node.configure_sidecar({"bootstrap.servers": self.servers(), "client.properties": str(self.login("untidy"))})
+        node.start_sidecar()
+        orders = self.cluster.orders()
+        self.cluster.add_void_records(330)
+        self.expect(lambda: node.stepdown("drain", "--wait"), 0, "Drained")
+        self.succeed(node.stepdown("drain", "--undo"))
+        c.wait_for("the orders are restored", lambda: self.cluster.orders() == orders)
+        self.assertGreater(self.cluster.slot_records(), 330)
 
     def test_the_history_shows_an_expired_lease_without_a_view_of_the_cluster(self):
         self.cluster.use_sidecars({"drain.slot.lease": "15s", "endpoints.refresh": "1s"})

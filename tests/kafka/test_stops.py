@@ -210,22 +210,17 @@ class Stops(StockKafkaCase):
         first = self.cluster[1]
         self.assertEqual(result_of(first.begin_stop())["verdict"], "cleared")
         late = json.dumps({"version": 1, "at": 0, "not_before": 0, "state": {}}).encode()
-        with Link(self.cluster[metadata(first)[SLOT_TOPIC, 0]["leader"]]) as link:
+        with self.cluster.slot_link() as link:
             for value in [b"hello", late] * 20:
                 self.assertEqual(link.produce(SLOT_TOPIC, kafka_wire.batch([value]))["error"], 0)
         self.assertEqual([h["broker"] for h in self.cluster.overview()["slot_holders"]], [1])
 
     def test_the_slots_topic_is_trimmed_at_any_offset(self):
-        def offsets():
-            command = ["kcat", "-b", self.cluster.bootstrap, "-C", "-t", SLOT_TOPIC, "-e", "-q", "-f", "%o\n"]
-            return subprocess.run(command, capture_output=True, text=True, timeout=120, check=True).stdout.split()
-
         first = self.cluster[1]
         self.succeed(first.stepdown("drain", "--wait"))
-        with Link(self.cluster[metadata(first)[SLOT_TOPIC, 0]["leader"]]) as link:
-            self.assertEqual(link.produce(SLOT_TOPIC, kafka_wire.batch([b"void"] * 330))["error"], 0)
+        self.cluster.add_void_records(330)
         self.succeed(first.stepdown("drain", "--undo"))
-        c.wait_for("the topic is trimmed", lambda: 256 <= len(offsets()) < 320)
+        c.wait_for("the topic is trimmed", lambda: 256 <= self.cluster.slot_records() < 320)
         self.assertEqual(self.drain(self.cluster[2])["verdict"], "drained")
 
     def test_a_configuration_from_another_host_is_rejected(self):

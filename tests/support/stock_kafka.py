@@ -14,6 +14,7 @@ from pathlib import Path
 
 import cluster as c
 import kafka_peer
+import kafka_wire
 from downloads import kafka_jars
 from kafka_link import Link
 from secure_cluster import write_properties
@@ -251,6 +252,19 @@ class StockKafka(c.Cluster):
     def orders(self):
         source = next(n for n in self.brokers if n.is_broker and n.running())
         return {key: p["replicas"] for key, p in metadata(source).items() if key[0] != SLOT_TOPIC}
+
+    def slot_link(self):
+        return Link(self[metadata(self[1])[SLOT_TOPIC, 0]["leader"]])
+
+    def add_void_records(self, count):
+        with self.slot_link() as link:
+            assert link.produce(SLOT_TOPIC, kafka_wire.batch([b"void"] * count))["error"] == 0
+
+    def slot_records(self):
+        with self.slot_link() as link:
+            (start_error, _, start), (end_error, _, end) = link.offset(SLOT_TOPIC, -2), link.offset(SLOT_TOPIC, -1)
+        assert (start_error, end_error) == (0, 0)
+        return end - start
 
     def wait_idle(self):
         """Every node is in sync, the slot is free and no replica order awaits its restoration."""
