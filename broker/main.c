@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "base/cgroup_limit.h"
 #include "base/process_metrics.h"
 #include "base/signals.h"
 #include "base/slog.h"
@@ -125,11 +126,12 @@ static void raise_file_limit(void)
 /* After a large request, glibc raises its thresholds until each arena may keep 64 MiB of freed memory, and
  * it creates up to eight arenas per core. A small memory limit cannot afford that. The threshold applies to
  * each arena, so the total is bounded only if their number is too. */
-static void bound_free_memory(int64_t memory_limit_bytes)
+static void bound_free_memory(int64_t configured_bytes)
 {
-        int64_t bytes = memory_limit_bytes / 32;
+        int64_t usable_bytes = cgroup_usable_memory("");
+        int64_t bytes = MIN(usable_bytes, configured_bytes ?: INT64_MAX) / 32;
 
-        if (bytes == 0 || bytes >= 32 * 1024 * 1024)
+        if (bytes >= 32 * 1024 * 1024)
                 return;
         /* A failure leaves the defaults. */
         (void)mallopt(M_MMAP_THRESHOLD, (int)bytes);
