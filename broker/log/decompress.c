@@ -8,6 +8,7 @@
 #include <string.h>
 #include <zlib.h>
 #include <zstd.h>
+#include <zstd_errors.h>
 
 #define STEP              65536
 #define GZIP_WINDOW       (15 + 16)         /* 32 KiB window, gzip header */
@@ -123,6 +124,9 @@ static int unlz4(LZ4F_dctx *ctx, const uint8_t *at, size_t len, struct buf *out)
                         return r;
                 n = room(out);
                 hint = LZ4F_decompress(ctx, out->data + out->len, &n, at, &in, NULL);
+                /* The library's stable interface has only the names of its errors. */
+                if (LZ4F_isError(hint) && strcmp(LZ4F_getErrorName(hint), "ERROR_allocation_failed") == 0)
+                        return -ENOMEM;
                 if (LZ4F_isError(hint) || (in == 0 && n == 0 && hint != 0))
                         return -EBADMSG; /* damaged, or the input ended early */
                 out->len += n;
@@ -157,6 +161,8 @@ static int unzstd(ZSTD_DCtx *ctx, ZSTD_inBuffer *in, struct buf *out)
                         return r;
                 o = (ZSTD_outBuffer){.dst = out->data + out->len, .size = room(out)};
                 hint = ZSTD_decompressStream(ctx, &o, in);
+                if (ZSTD_getErrorCode(hint) == ZSTD_error_memory_allocation)
+                        return -ENOMEM;
                 if (ZSTD_isError(hint) || (hint != 0 && o.pos == 0 && in->pos == before))
                         return -EBADMSG;
                 out->len += o.pos;

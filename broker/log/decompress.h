@@ -6,6 +6,7 @@
 
 /* Append what @data unpacks to to @out, whose ceiling stops decompression bombs.
  * -EBADMSG  damaged   -EMSGSIZE  larger than the ceiling   -ENOPROTOOPT  unknown codec   -ENOMEM
+ * Only -ENOMEM may differ in another attempt. Compaction relies on that when it skips a batch.
  * Snappy comes in two forms: the raw block (librdkafka) and snappy-java's framing (Java); both are read. */
 int decompress(enum record_codec codec, const void *data, size_t len, struct buf *out) must_check;
 
