@@ -32,8 +32,8 @@ static const struct cli_exit_row exits[] = {
 
 static void print_counts(const struct broker_doc *b)
 {
-        printf("  leads %d, first replica of %d, of them %d led by others\n", b->leaders, b->preferred,
-               b->preferred_elsewhere);
+        printf("  leads %d, first replica of %d, of them %d led by others or offline\n", b->leaders,
+               b->preferred, b->preferred_elsewhere);
         printf("  replicas %d, in sync %d, %s %d", b->replicas, b->in_sync,
                b->health.stepped_down || !b->registered ? "out of sync" : "catching up",
                b->behind - MAX(b->failed, 0));

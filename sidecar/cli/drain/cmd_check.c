@@ -116,7 +116,7 @@ static void print_risk(const char *name, const struct doc_risk *risk, bool of_ra
         print_partitions(risk->listed.items, risk->listed.n, risk->partitions, true);
 }
 
-static void print_estimate(const struct check_doc *c)
+static void print_estimate(const struct check_doc *c, enum ruling_decision level)
 {
         static const struct {
                 const char *why, *text;
@@ -143,6 +143,11 @@ static void print_estimate(const struct check_doc *c)
         if (!c->budget_why || c->budget_ms == DOC_UNKNOWN)
                 return;
         admin_format_ms(c->budget_ms, time);
+        /* The estimate excludes waits, which use up the same budget. */
+        if (!c->budget_why[0] && level != RULING_GO) {
+                printf("budget: %s; it suffices for the drain alone, without any wait\n", time);
+                return;
+        }
         for (size_t i = 0; i < ARRAY_SIZE(budgets); i++)
                 if (strcmp(c->budget_why, budgets[i].why) == 0)
                         printf("budget: %s; %s\n", time, budgets[i].text);
@@ -188,7 +193,7 @@ static void print_check(const struct check_doc *c, enum ruling_decision level)
         if (c->rack)
                 printf("not checked: the racks of ZooKeeper servers and controller-only nodes are unknown\n");
         else
-                print_estimate(c);
+                print_estimate(c, level);
         print_draining(c);
         print_slot(&c->common);
         print_staleness(&c->common, "");

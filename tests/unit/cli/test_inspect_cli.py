@@ -144,6 +144,12 @@ class InspectTest(ToolCase):
                     "its own drain is in progress: draining\n"
                     "the controller cannot reach ZooKeeper: this is the last known state\n", "")
 
+    def test_a_budget_is_not_said_to_cover_a_wait(self):
+        v = self.with_risks(below_min_isr=risk(1, {"catch_up": 1}))
+        v["budget"] = {"ms": 60000, "suffices": True, "why": ""}
+        r = self.check(v, "--deadline", "1min", path="/v1/brokers/2/check?budget_ms=60000")
+        self.assertIn("; it suffices for the drain alone, without any wait\n", r.out)
+
     def test_the_budget_is_the_sidecars_on_its_own_host(self):
         config = self.file("sidecar.yaml", "broker.id: 2\ndrain.deadline: 10s\nstop.timeout: 2min\n")
         v = copy.deepcopy(SAFE)
@@ -270,7 +276,7 @@ class InspectTest(ToolCase):
         r = self.broker()
         self.assertEqual(r.status, OK, r.err)
         self.assertRegex(r.out, r"\Abroker 2: registered \d+ min ago at h:9092, epoch 34, the controller\n"
-                         r"  leads 10, first replica of 9, of them 2 led by others\n"
+                         r"  leads 10, first replica of 9, of them 2 led by others or offline\n"
                          r"  replicas 30, in sync 30, catching up 0\n\Z")
 
     def test_a_broker_that_catches_up_or_is_gone(self):
@@ -279,7 +285,7 @@ class InspectTest(ToolCase):
                         drain={"state": "draining", "drain_id": "d", "moved": 3})
         self.assertEqual(r.status, INCOMPLETE)
         self.assertEqual(r.out.splitlines()[1:5],
-                         ["  controller 1", "  leads 10, first replica of 9, of them 2 led by others",
+                         ["  controller 1", "  leads 10, first replica of 9, of them 2 led by others or offline",
                           "  replicas 30, in sync 18, catching up 12", "    [t,0] leader 1 isr 1"])
         self.assertEqual(r.out.splitlines()[-2:], ["    and 2 more", "  drain d: draining, 3 moved"])
         r = self.broker(registered=False, epoch=-1, is_controller=False, caught_up=False)
