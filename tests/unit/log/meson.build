@@ -47,4 +47,10 @@ exe = executable('test_log_out_of_memory', 'test_out_of_memory.c', dependencies:
     link_args: memory_wrap_args, c_args: ['-fno-builtin', '-U_FORTIFY_SOURCE'])
 test('log/out_of_memory', exe, suite: 'unit', protocol: 'exitcode')
 
+if get_option('b_sanitize') == 'none'
+    exe = executable('test_log_decompress_memory', 'test_decompress_memory.c', dependencies: log_testing_dep,
+        c_args: '-fno-builtin')
+    test('log/decompress_memory', exe, suite: 'unit', protocol: 'exitcode')
+endif
+
 executable('bench_log', 'bench_log.c', dependencies: log_testing_dep, build_by_default: false)

@@ -4,9 +4,7 @@
 #include <errno.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
-#include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <zlib.h>
 #include <zstd.h>
 
@@ -150,53 +148,6 @@ static void what_is_cut_short_or_damaged_never_reads_outside(void **state)
         }
 }
 
-/* Lets the process grow by only 1 MiB while it decompresses. */
-static int decompress_without_memory(enum record_codec codec, const uint8_t *data, size_t len,
-                                     struct buf *out)
-{
-        FILE *statm = fopen("/proc/self/statm", "re");
-        struct rlimit usual, low;
-        unsigned long pages;
-        int r;
-
-        assert_non_null(statm);
-        assert_int_equal(fscanf(statm, "%lu", &pages), 1);
-        assert_int_equal(fclose(statm), 0);
-        assert_int_equal(getrlimit(RLIMIT_AS, &usual), 0);
-        low = (struct rlimit){pages * (rlim_t)getpagesize() + (1 << 20), usual.rlim_max};
-        assert_int_equal(setrlimit(RLIMIT_AS, &low), 0);
-        r = decompress(codec, data, len, out);
-        assert_int_equal(setrlimit(RLIMIT_AS, &usual), 0);
-        return r;
-}
-
-static void a_library_without_memory_reports_no_damage(void **state)
-{
-        /* One uncompressed block, "x", in a frame with an 8 MiB window and in one with 4 MiB blocks. */
-        static const struct {
-                enum record_codec codec;
-                uint8_t frame[16];
-                size_t len;
-        } cases[] = {
-                {RECORD_ZSTD, {0x28, 0xb5, 0x2f, 0xfd, 0, 0x68, 0x09, 0, 0, 'x'}, 10},
-                {RECORD_LZ4, {0x04, 0x22, 0x4d, 0x18, 0x60, 0x70, 0x73, 1, 0, 0, 0x80, 'x', 0, 0, 0, 0}, 16},
-        };
-        struct buf out = {0};
-
-        (void)state;
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-        skip(); /* their allocators end the process instead of failing */
-#endif
-        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
-                assert_int_equal(
-                        decompress_without_memory(cases[i].codec, cases[i].frame, cases[i].len, &out),
-                        -ENOMEM);
-        for (size_t i = 0; i < ARRAY_SIZE(cases); i++)
-                assert_int_equal(decompress(cases[i].codec, cases[i].frame, cases[i].len, &out), 0);
-        assert_int_equal(out.len, 2);
-        buf_done(&out);
-}
-
 static void an_unknown_codec_is_refused(void **state)
 {
         struct buf out = {0};
@@ -208,8 +159,6 @@ static void an_unknown_codec_is_refused(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                /* First, while the heap has no large free block. */
-                cmocka_unit_test(a_library_without_memory_reports_no_damage),
                 cmocka_unit_test(every_form_unpacks_to_what_was_packed),
                 cmocka_unit_test(a_bomb_stops_at_the_ceiling),
                 cmocka_unit_test(what_is_cut_short_or_damaged_never_reads_outside),
