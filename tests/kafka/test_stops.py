@@ -7,7 +7,6 @@ import time
 
 import cluster as c
 import kafka_wire
-from kafka_link import Link
 from stock_kafka import SLOT_TOPIC, StockKafkaCase, metadata, result_of
 
 MESSAGE_TOO_LARGE = 10
@@ -56,7 +55,7 @@ class Stops(StockKafkaCase):
                                           "--add-config", f"max.message.bytes={size}"))
 
         def rejects_records():
-            with Link(self.cluster[metadata(node)[SLOT_TOPIC, 0]["leader"]]) as link:
+            with self.cluster.slot_link() as link:
                 return link.produce(SLOT_TOPIC, kafka_wire.batch([b"hello"]))["error"] == MESSAGE_TOO_LARGE
 
         self.addCleanup(limit_records, 4194304)
