@@ -87,3 +87,7 @@ class ThirdRelease(Released):
 
 class FourthRelease(ThirdRelease):
     commit = release.FOURTH
+
+
+class FifthRelease(ThirdRelease):
+    commit = release.FIFTH

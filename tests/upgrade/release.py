@@ -9,7 +9,8 @@ FIRST = "3438131946b10cf85a19d0e570b04ff6479c8ea1"  # has neither consumer group
 SECOND = "45a997c61b135800c4e0e32f275ff1986cfe635e"
 THIRD = "4f6f6c5f83b18330b487862288f1e39f30a80878"  # format version 3
 FOURTH = "7eaedc9dce18e124fb517c2c79013e942508a25a"  # format version 4
-COMMITS = (FIRST, SECOND, THIRD, FOURTH)
+FIFTH = "50c0886baca34033d539048019925e793855a63a"  # format version 5
+COMMITS = (FIRST, SECOND, THIRD, FOURTH, FIFTH)
 PROGRAMS = ("broker/stepdown-broker", "broker/cli/stepdown", "sidecar/stepdown-sidecar")
 CCACHE = (c.SUPPORT / "setup", "ccache")
 

@@ -73,8 +73,8 @@ class NewBackups(BackupCase):
         self.assertNotIn("metadata-backup-unreadable", self.cluster[3].log)
 
 
-class RollingUpgradeFromFourthRelease(test_upgrade.RollingUpgradeFromSecondRelease):
-    commit = release.FOURTH
+class NewBackupsWithFifthRelease(NewBackups):
+    commit = release.FIFTH
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""A planned leader change waits for its successor if the controller or the leader is of release 0.3."""
+"""A planned leader change waits for its successor if the controller or the leader is of release 0.3 or 0.4."""
 
 import sys
 import unittest
@@ -13,10 +13,12 @@ from test_transfer import BYSTANDER, LEADER, SUCCESSOR
 
 
 class MixedReleases(test_transfer.SuccessorCase):
+    commit = release.FOURTH
+
     def run_released_build_on(self, broker_id):
         """The bystander becomes the controller."""
         try:
-            old = release.build(release.FOURTH)
+            old = release.build(self.commit)
         except release.NoHistoryError as e:
             self.skipTest(str(e))
         for broker in self.cluster.brokers:
@@ -35,6 +37,10 @@ class MixedReleases(test_transfer.SuccessorCase):
     def test_an_old_leader_is_waited_for(self):
         self.run_released_build_on(LEADER)
         self.check_drain_after_a_wide_topic_is_created()
+
+
+class FifthRelease(MixedReleases):
+    commit = release.FIFTH
 
 
 if __name__ == "__main__":

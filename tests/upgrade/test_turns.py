@@ -1,4 +1,4 @@
-"""Hosts of the latest release and of this version restart concurrently, under a controller of each."""
+"""Hosts of a release and of this version restart concurrently, under a controller of each."""
 
 import unittest
 from pathlib import Path
@@ -10,6 +10,7 @@ from harness import ClusterCase
 
 
 class NewController(ClusterCase):
+    commit = release.FOURTH
     brokers = 5  # the controller, and two of each version
     sidecars = False
     sidecar_config = {"broker.unit": ""}
@@ -18,7 +19,7 @@ class NewController(ClusterCase):
     @classmethod
     def setUpClass(cls):
         try:
-            cls.old = release.build(release.FOURTH)
+            cls.old = release.build(cls.commit)
         except release.NoHistoryError as e:
             raise unittest.SkipTest(str(e)) from e
         super().setUpClass()
@@ -55,3 +56,11 @@ class NewController(ClusterCase):
 
 class ReleasedController(NewController):
     controller_is_released = True
+
+
+class NewControllerWithFifthRelease(NewController):
+    commit = release.FIFTH
+
+
+class ControllerOfFifthRelease(ReleasedController):
+    commit = release.FIFTH

@@ -256,5 +256,9 @@ class RollingUpgradeFromFourthRelease(RollingUpgradeFromSecondRelease):
     commit = release.FOURTH
 
 
+class RollingUpgradeFromFifthRelease(RollingUpgradeFromSecondRelease):
+    commit = release.FIFTH
+
+
 if __name__ == "__main__":
     unittest.main()
