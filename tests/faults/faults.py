@@ -72,6 +72,10 @@ class Faults:
         self.rng = random.Random(f"{seed}-faults")
         self.life = Life(self.cluster, seed)
 
+    def run_step(self, name, parameters):
+        getattr(self, name)(**parameters)
+        self.loaded.expect_healthy()
+
     def choose(self, count):
         brokers = self.cluster.brokers
         chosen = self.rng.sample(brokers, {"one": 1, "two": 2, "all": len(brokers)}[count])

@@ -34,15 +34,19 @@ class LoadedCluster:
             workload.close()
         self.cluster.down()
 
-    def drain(self, broker, *flags, verdicts=("drained",)):
-        """Run the drain as ExecStop= does, with the broker's own version of the client, and check its verdict."""
+    def run_drain(self, broker, *flags):
+        """Run the drain as ExecStop= does, with the broker's own version of the client. Returns its record too."""
         file = broker.dir / "last-stop.json"
         file.unlink(missing_ok=True)
         r = subprocess.run(
             [*broker.launcher, broker.build / "broker/cli/stepdown", "drain", "--wait", "--deadline", "90s",
              "--config", broker.dir / "sidecar.yaml", "--result-file", file, *flags],
             stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=150, check=False)
-        verdict = json.loads(file.read_text())["verdict"] if file.exists() else None
+        return r, json.loads(file.read_text()) if file.exists() else {}
+
+    def drain(self, broker, *flags, verdicts=("drained",)):
+        r, record = self.run_drain(broker, *flags)
+        verdict = record.get("verdict")
         require(verdict in verdicts and r.returncode == 0,
                 f"the drain of broker {broker.id} returned {verdict} with status {r.returncode}, "
                 f"expected {' or '.join(verdicts)}: {(r.stdout + r.stderr)[-500:]}")

@@ -5,6 +5,7 @@ ZooKeeper. The namespaces have no names and no route out, and they disappear wit
 """
 
 import contextlib
+import functools
 import os
 import subprocess
 
@@ -27,6 +28,12 @@ def ip(*commands, launcher=()):
     subprocess.run([*launcher, "ip", "-batch", "-"], input="\n".join(commands) + "\n", text=True, check=True)
 
 
+@functools.cache
+def create_switch():
+    ip("link set lo up", "link add name switch address 02:00:00:00:00:01 type bridge",
+       f"address add {CLIENTS}/24 dev switch", f"address add {ZOOKEEPER}/24 dev switch", "link set switch up")
+
+
 class NamespacedBroker(c.Broker):
     def __init__(self, cluster, number):
         super().__init__(cluster, number)
@@ -40,6 +47,10 @@ class NamespacedBroker(c.Broker):
            f"link set port{number} master switch up")
         ip("link set lo up", f"address add {self.host}/24 dev eth0", "link set eth0 up", launcher=self.launcher)
 
+    def unplug(self):
+        ip(f"link delete port{self.id}", f"neighbour flush to {self.host}")
+        self.holder.communicate()
+
 
 class NamespacedCluster(c.Cluster):
     broker_class = NamespacedBroker
@@ -47,8 +58,11 @@ class NamespacedCluster(c.Cluster):
 
     def __init__(self, directory, build=None):
         super().__init__(directory, build)
-        ip("link set lo up", "link add name switch address 02:00:00:00:00:01 type bridge",
-           f"address add {CLIENTS}/24 dev switch", f"address add {ZOOKEEPER}/24 dev switch", "link set switch up")
+        create_switch()
+
+    def prepare_for_next(self):
+        """After down(): returns whether another cluster can follow in this process."""
+        return False
 
 
 @contextlib.contextmanager

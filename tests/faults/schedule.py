@@ -1,10 +1,12 @@
-"""Runs one schedule, inside the network namespace that `run` created: schedule.py DIRECTORY SEED STEPS [MODE]
+"""Runs schedules, inside the network namespace that `run` created: schedule.py MODE STEPS
 
-Prints each step and writes DIRECTORY/result.json.
+For each input line [SEED, DIRECTORY], it writes steps.log and result.json there. It then prints a line if the schedule
+passed and it can run another. Otherwise it exits, with status 1 after a failure.
 """
 
 import contextlib
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -17,6 +19,7 @@ from faults import FAULTS, PLANNED, SESSION_S, Faults, describe, plan
 from life import Elections
 from loaded_cluster import LoadedCluster, require
 from network import NamespacedCluster
+from pauses import JUDGES, PAUSES, PausableCluster, Pauses
 from racks import RACKS, RackedCluster, RackFaults
 from restores import RESTORES, Orders, RestoredCluster, RestoreFaults
 from sickness import SICKNESS, Sickness, VulnerableCluster
@@ -30,6 +33,7 @@ MODES = {
     "faults": (FAULTS, Faults, NamespacedCluster, WORKLOADS),
     "sick": (SICKNESS, Sickness, VulnerableCluster, WORKLOADS),
     "planned": (PLANNED, Faults, NamespacedCluster, (*WORKLOADS, LeaderAcks)),
+    "pauses": (PAUSES, Pauses, PausableCluster, JUDGES),
     "racks": (RACKS, RackFaults, RackedCluster, WORKLOADS),
     "storage": (STORAGE, StorageFaults, StorageCluster, LEDGERS),
     "restores": (RESTORES, RestoreFaults, RestoredCluster, (Orders,)),
@@ -94,8 +98,7 @@ class Schedule:
         with self.recording_failure():
             for name, parameters in steps:
                 note(describe(name, parameters))
-                getattr(faults, name)(**parameters)
-                self.loaded.expect_healthy()
+                faults.run_step(name, parameters)
                 self.steps += 1
         note("verify")
         for check in (*(w.verify for w in self.loaded.workloads), self.check_history):
@@ -112,18 +115,28 @@ class Schedule:
             "verdicts": len(self.loaded.verdicts),
             "concurrent": self.loaded.concurrent,
             "leader_changes": self.leader_changes,
+            **{key: n for w in workloads for key, n in w.figures.items()},
         }
 
 
-def main(directory, seed, length, mode="faults"):
+def main(mode, length):
     if len(Path("/proc/net/route").read_text().splitlines()) > 1:
         sys.exit("schedule.py needs an empty network namespace: use tests/faults/run")
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that a frozen disk is thawed
-    schedule = Schedule(Path(directory), mode)
-    with contextlib.closing(schedule.loaded):
-        schedule.run(int(seed), int(length))
-    (Path(directory) / "result.json").write_text(json.dumps(schedule.figures()))
-    return 1 if schedule.failures else 0
+    responses = os.dup(1)
+    for line in sys.stdin:
+        seed, directory = json.loads(line)
+        with open(Path(directory, "steps.log"), "ab") as log:
+            os.dup2(log.fileno(), 1)
+            os.dup2(log.fileno(), 2)
+        schedule = Schedule(Path(directory), mode)
+        with contextlib.closing(schedule.loaded):
+            schedule.run(seed, int(length))
+        Path(directory, "result.json").write_text(json.dumps(schedule.figures()))
+        if schedule.failures or not schedule.cluster.prepare_for_next():
+            return 1 if schedule.failures else 0
+        os.write(responses, b"ready\n")
+    return 0
 
 
 if __name__ == "__main__":

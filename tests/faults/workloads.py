@@ -1,5 +1,6 @@
 """Clients that run through the faults and check their own guarantees. To add one, list it in schedule.py."""
 
+import collections
 import contextlib
 import itertools
 import struct
@@ -22,6 +23,7 @@ class Workload:
 
     def __init__(self, cluster):
         self.cluster, self.acked, self.lost = cluster, 0, None  # None: not verified
+        self.figures = collections.Counter()  # further counts for the summary line
 
     def start(self):
         self.cluster.create_topic(self.topic, PARTITIONS, REPLICAS, min_insync_replicas=MIN_ISR)

@@ -118,7 +118,7 @@ DEFERRED = {
 # Files, or else directories, that run several clusters or JVMs, or that keep a CPU busy.
 SLOTS = {"faults/test_faults": 3, "hostile/test_floods": 2, "soak/test_soak": 2, "peers": 2, "kafka": 2,
          "kafka/test_streams": 3, "clients": 2, "clients/test_debian": 1, "clients/test_published": 1,
-         "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3, "demo": 3}
+         "cluster/test_zookeeper_tls": 2, "kafka/test_comparison_tables": 3, "demo": 3, "faults/test_pauses": 2}
 
 
 def build(directory, *options, cc="gcc"):
@@ -390,6 +390,8 @@ def long_stages():
               [Job(f"run-{i + 1}", [*faults, "--sick"], in_memory=True) for i in range(2)], phase=Phase.ALONE),
         stage("faults-storage", "100 random schedules that compare the content of all replicas",
               [Job(f"run-{i + 1}", [*faults, "--storage"], in_memory=True) for i in range(4)], phase=Phase.ALONE),
+        stage("faults-pauses", "100 random schedules that pause one part during planned operations",
+              [Job(f"run-{i + 1}", [*faults, "--pauses", "--steps=2"]) for i in range(4)], phase=Phase.ALONE),
         stage("soak", "a ten-minute soak", soak("build", {})),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
         stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),

@@ -83,9 +83,9 @@ class Life(Round):
         with ZooKeeperClient(self.cluster.zookeeper) as z:
             return z.session_of(f"/brokers/ids/{b.id}") not in (0, session)
 
-    def reassign(self, topic="moved", replicas=2, meanwhile=lambda: None):
+    def reassign(self, topic="moved", replicas=2, meanwhile=lambda: None, among=None):
         parts = c.wait_for("partitions are listed", lambda: self.cluster.partitions(topic))
-        ids = [b.id for b in self.cluster.brokers]
+        ids = among or [b.id for b in self.cluster.brokers]
         wanted = {p["partition"]: self.rng.sample(ids, replicas) for p in parts}
         file = self.cluster.dir / "reassign.json"
         rows = [{"topic": topic, "partition": p, "replicas": r} for p, r in wanted.items()]
