@@ -114,6 +114,7 @@ void drain_view(const struct controller *c, const struct ctx_broker *b, size_t i
                 .min_isr = p->topic->min_isr,
                 .busy = writer_busy_with(c, p) || p->move.state != MOVE_NONE,
                 .successor_lags = p->move.state != MOVE_NONE && p->move.missing > 0,
+                .leader_silent = p->move.state == MOVE_POLLING && b->voice == VOICE_SILENT,
                 .write_failed = p->write_failed,
                 .zk_available = zk_available,
                 .deleting = p->topic->deleting,

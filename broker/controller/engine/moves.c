@@ -93,7 +93,8 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
 
         if (!leader || !is_planned(leader, to->kind)) {
                 /* The drain that wanted the move would otherwise report a clean transfer. */
-                if (to->leader >= 0 && to->leader != p->leader && move_is_cut_short(&p->move, to->leader))
+                if (to->leader >= 0 && to->leader != p->leader &&
+                    move_is_cut_short(&p->move, to->leader, leader && leader->drain))
                         return MOVE_FORCE;
                 moves_cancel(c, p);
                 return MOVE_WRITE;
@@ -101,7 +102,6 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         f.supported = sender_may_transfer(leader->sender);
         f.sick = to->kind == ELECTION_SICK;
         f.unverified = is_unverified(p, to->leader) && !is_unverified(p, p->leader);
-        f.silent_since_ms = sender_waits_since_ms(leader->sender);
         if (leader->drain)
                 c->events->drain_limits(c, leader, &f);
         count(c, &p->move, -1);
@@ -165,8 +165,8 @@ static void report_forced(struct controller *c, const struct ctx_partition *p, i
                        p->topic->name, (int)p->number, (int)old_leader, (int)p->leader, records);
         if (slog_gate_pass(&c->writer.forced_gate, loop_now_ms(c->loop), &suppressed))
                 slog_warning("leader-transfer-forced",
-                             "moved leadership before the successor had caught up; records written with "
-                             "acks=0 or acks=1 may be lost",
+                             "moved leadership without proof that the successor had caught up; records "
+                             "written with acks=0 or acks=1 may be lost",
                              SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
                              SL_INT("from", old_leader), SL_INT("to", p->leader),
                              SL_STR("records_at_risk", records), SL_INT("suppressed", suppressed));

@@ -29,6 +29,10 @@ static const struct {
         [DRAIN_REASON_SUCCESSOR_LAGS] =
                 {"successor_catching_up",
                  "the next leader is still copying records written with acks=0 or acks=1"},
+        [DRAIN_REASON_LEADER_SILENT] =
+                {"leader_does_not_answer",
+                 "the broker is not responding to the controller, but may still acknowledge writes; "
+                 "leadership moves when it responds, steps down or exits"},
 };
 
 static const char *const state_names[N_DRAIN_STATES] = {
@@ -80,6 +84,8 @@ static void judge_led(const struct drain_partition *p, struct drain_verdict *ret
                 ret->stuck = !p->busy;
         } else if (p->write_failed) {
                 ret->reason = DRAIN_REASON_ZK_WRITE_FAILED;
+        } else if (p->leader_silent) {
+                ret->reason = DRAIN_REASON_LEADER_SILENT;
         } else {
                 ret->reason = p->successor_lags ? DRAIN_REASON_SUCCESSOR_LAGS : DRAIN_REASON_QUEUED;
         }

@@ -12,6 +12,7 @@ struct drain_partition {
         int32_t min_isr;
         bool busy;           /* queued for a write, or its write is in flight */
         bool successor_lags; /* its move waits for the successor */
+        bool leader_silent;  /* or for a response from the leader */
         bool write_failed;   /* the last write failed for good; it is tried again later */
         bool zk_available;
         bool reassigning;        /* a reassignment of it goes on */

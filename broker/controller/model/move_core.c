@@ -4,7 +4,7 @@
 
 #include "base/util.h"
 
-/* For a leader that does not respond, or may be killed soon. Docker sends SIGKILL after ten seconds. */
+/* For a leader that is sick, or may be killed soon. Docker sends SIGKILL after ten seconds. */
 #define PATIENCE_MS 4000
 /* Before a drain's deadline, to write the move and report it. */
 #define DEADLINE_MARGIN_MS 3000
@@ -21,11 +21,6 @@ bool move_is_announced(const struct move *m)
         return m->state != MOVE_NONE && m->state != MOVE_VERIFYING;
 }
 
-static bool leader_is_silent(const struct move_facts *f)
-{
-        return f->silent_since_ms > 0 && f->now_ms - f->silent_since_ms >= PATIENCE_MS;
-}
-
 static bool awaits_verification(const struct move *m, const struct move_facts *f)
 {
         int64_t waited_ms = m->state == MOVE_NONE ? 0 : f->now_ms - m->since_ms;
@@ -33,7 +28,7 @@ static bool awaits_verification(const struct move *m, const struct move_facts *f
         if (!f->unverified || (move_is_announced(m) && m->successor == f->successor))
                 return false;
         /* The leader's fault is certain, and the successor's is only possible. */
-        if (f->sick || leader_is_silent(f))
+        if (f->sick)
                 return false;
         if (f->signalled && waited_ms >= VERIFY_SIGNALLED_MS)
                 return false;
@@ -56,9 +51,10 @@ static enum move_action wait_for_verification(struct move *m, const struct move_
 
 static bool must_force(const struct move *m, const struct move_facts *f)
 {
-        /* A leader that does not respond serves no client either, and would keep its partitions forever. */
-        if (leader_is_silent(f))
-                return true;
+        /* Only a report proves that the leader acknowledges nothing more without this successor. A leader
+         * whose control requests stall keeps serving clients, and would not learn of its replacement. */
+        if (m->missing == MOVE_UNKNOWN)
+                return false;
         /* If the process ends first, the same records are lost and the partition goes offline too. */
         if (f->signalled && f->now_ms - m->since_ms >= PATIENCE_MS)
                 return true;
@@ -79,9 +75,10 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
 
         if (awaits_verification(m, f))
                 return wait_for_verification(m, f);
+        /* Such a leader never reports, so no wait would protect its last records or count them. */
         if (!f->supported) {
-                *m = (struct move){0};
-                return MOVE_WRITE;
+                *m = (struct move){.missing = MOVE_UNKNOWN};
+                return MOVE_FORCE;
         }
         if (announce)
                 *m = (struct move){.successor = f->successor,
@@ -99,14 +96,15 @@ enum move_action move_decide(struct move *m, const struct move_facts *f)
         return poll ? MOVE_POLL : MOVE_WAIT;
 }
 
-bool move_is_cut_short(struct move *m, int32_t new_leader)
+bool move_is_cut_short(struct move *m, int32_t new_leader, bool drains)
 {
         bool is_complete = m->state == MOVE_READY && m->successor == new_leader && m->missing != MOVE_UNKNOWN;
 
-        if (m->state == MOVE_NONE || is_complete)
+        /* A drain promises a transfer even for the partitions that it has not reached yet. */
+        if ((m->state == MOVE_NONE && !drains) || is_complete)
                 return false;
-        if (m->successor != new_leader)
-                m->missing = MOVE_UNKNOWN; /* the reports were about another replica */
+        if (m->state == MOVE_NONE || m->successor != new_leader)
+                m->missing = MOVE_UNKNOWN; /* no report was about this replica */
         return true;
 }
 

@@ -8,6 +8,9 @@
  *
  * If the successor is unverified since a crash, the move first spends a bounded time in MOVE_VERIFYING.
  *
+ * Time alone never replaces a leader. A deadline shortens only the wait for the successor, after the leader
+ * has reported. A leader that stays silent keeps the partition until it loses its session or steps down.
+ *
  * A move is kept in memory only. A new controller cancels it with its first LeaderAndIsr and begins again. */
 #pragma once
 
@@ -30,12 +33,11 @@ struct move {
 
 struct move_facts {
         int32_t successor, leader_epoch;
-        bool supported;          /* false: the leader is Apache Kafka or an older release */
-        int64_t silent_since_ms; /* of the leader's oldest unanswered request; 0: it has none */
-        int64_t deadline_ms;     /* of the drain that wants the move; 0: none */
-        bool signalled;          /* the leader has received SIGTERM */
-        bool sick;               /* the leader is replaced because its log is damaged or its disk is full */
-        bool unverified;         /* the successor is, since a crash, and the leader is not */
+        bool supported;      /* false: the leader is Apache Kafka or an older release */
+        int64_t deadline_ms; /* of the drain that wants the move; 0: none */
+        bool signalled;      /* the leader has received SIGTERM */
+        bool sick;           /* the leader is replaced because its log is damaged or its disk is full */
+        bool unverified;     /* the successor is, since a crash, and the leader is not */
         int64_t now_ms;
 };
 
@@ -49,8 +51,8 @@ enum move_action {
 /* An election wants f->successor to replace a live leader. */
 enum move_action move_decide(struct move *m, const struct move_facts *f);
 /* The leader has failed, and @new_leader replaces it. Whether that forces a pending move, with m->missing
- * records at risk. */
-bool move_is_cut_short(struct move *m, int32_t new_leader);
+ * records at risk. @drains: the leader is being drained. */
+bool move_is_cut_short(struct move *m, int32_t new_leader, bool drains);
 /* The leader's response to a poll. false: it is outdated and was ignored. */
 bool move_on_report(struct move *m, int32_t successor, int32_t leader_epoch, bool ready, int64_t missing,
                     int64_t now_ms);

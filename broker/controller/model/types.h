@@ -33,7 +33,7 @@ const char *drain_state_name(enum drain_state s); /* "none" "draining" "incomple
 /* Leader changes of one drain that could not wait for their successor. */
 struct forced_moves {
         int32_t n;
-        int64_t records_at_risk; /* written with acks=0 or acks=1; -1: unknown, the leader did not respond */
+        int64_t records_at_risk; /* written with acks=0 or acks=1; -1: unknown */
 };
 
 /* Why a partition is still led by, or has in its ISR, the broker that drains (D5). */
@@ -49,6 +49,7 @@ enum drain_reason {
         DRAIN_REASON_MIN_ISR,              /* follower: the ISR would be below min.insync.replicas (D4) */
         DRAIN_REASON_SINGLE_REPLICA,       /* RF = 1: cannot be moved; listed, not counted (R16) */
         DRAIN_REASON_SUCCESSOR_LAGS,       /* it lacks records that were written with acks=0 or acks=1 */
+        DRAIN_REASON_LEADER_SILENT, /* it has not confirmed the transfer, and may still acknowledge writes */
         N_DRAIN_REASONS,
 };
 const char *drain_reason_name(enum drain_reason r); /* "no_other_in_sync_replica" … */

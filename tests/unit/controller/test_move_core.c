@@ -51,7 +51,8 @@ static void a_leader_without_support_is_replaced_immediately(void **state)
 
         (void)state;
         f.supported = false;
-        assert_int_equal(move_decide(&m, &f), MOVE_WRITE);
+        assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
+        assert_int_equal(m.missing, MOVE_UNKNOWN);
         assert_int_equal(m.state, MOVE_NONE);
 }
 
@@ -111,20 +112,25 @@ static void after_sigterm_a_move_waits_four_seconds_for_all_successors_together(
         f.successor = 3;
         assert_int_equal(move_decide(&m, &f), MOVE_POLL);
         f.now_ms++;
+        assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
+        assert_true(move_on_report(&m, 3, 5, false, 7, f.now_ms));
         assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
 }
 
-static void a_leader_that_does_not_respond_leaves_the_risk_unknown(void **state)
+static void nothing_forces_a_move_that_the_leader_has_not_confirmed(void **state)
 {
-        struct move m = {0};
-        struct move_facts f = facts_at(0);
+        const struct move_facts hurries[] = {{0}, {.deadline_ms = 1}, {.signalled = true}, {.sick = true}};
 
         (void)state;
-        f.silent_since_ms = f.now_ms;
-        assert_int_equal(move_decide(&m, &f), MOVE_POLL);
-        f.now_ms += 4000;
-        assert_int_equal(move_decide(&m, &f), MOVE_FORCE);
-        assert_int_equal(m.missing, MOVE_UNKNOWN);
+        for (size_t i = 0; i < sizeof(hurries) / sizeof(hurries[0]); i++) {
+                struct move_facts f = hurries[i];
+                struct move m = {0};
+
+                f.supported = true;
+                assert_int_equal(move_decide(&m, &f), MOVE_POLL);
+                f.now_ms += HOUR_MS;
+                assert_int_equal(move_decide(&m, &f), MOVE_WAIT);
+        }
 }
 
 static void a_leader_that_has_stepped_down_leaves_the_risk_unknown(void **state)
@@ -197,11 +203,13 @@ static void a_leaders_failure_forces_a_move_that_is_not_ready(void **state)
         struct move none = {0}, ready = reported(true, 0), lagging = reported(false, 7);
 
         (void)state;
-        assert_false(move_is_cut_short(&none, 2));
-        assert_false(move_is_cut_short(&ready, 2));
-        assert_true(move_is_cut_short(&lagging, 2));
+        assert_false(move_is_cut_short(&none, 2, false));
+        assert_true(move_is_cut_short(&none, 0, true));
+        assert_int_equal(none.missing, MOVE_UNKNOWN);
+        assert_false(move_is_cut_short(&ready, 2, false));
+        assert_true(move_is_cut_short(&lagging, 2, false));
         assert_int_equal(lagging.missing, 7);
-        assert_true(move_is_cut_short(&ready, 3));
+        assert_true(move_is_cut_short(&ready, 3, false));
         assert_int_equal(ready.missing, MOVE_UNKNOWN);
 }
 
@@ -215,7 +223,7 @@ int main(void)
                 cmocka_unit_test(a_move_is_forced_shortly_before_the_deadline),
                 cmocka_unit_test(a_passed_deadline_still_gives_the_successor_a_chance),
                 cmocka_unit_test(after_sigterm_a_move_waits_four_seconds_for_all_successors_together),
-                cmocka_unit_test(a_leader_that_does_not_respond_leaves_the_risk_unknown),
+                cmocka_unit_test(nothing_forces_a_move_that_the_leader_has_not_confirmed),
                 cmocka_unit_test(a_leader_that_has_stepped_down_leaves_the_risk_unknown),
                 cmocka_unit_test(a_leaders_failure_forces_a_move_that_is_not_ready),
                 cmocka_unit_test(a_sick_leader_waits_four_seconds_for_its_successor),
