@@ -19,6 +19,11 @@ static void add_endpoint(struct replica_manager *m, struct replica_hints *hints,
                 hints->n++;
 }
 
+bool replica_manager_controller_transfers(struct replica_manager *m)
+{
+        return atomic_load(&m->controller_transfers);
+}
+
 int64_t replica_manager_transfer_ms(struct replica_manager *m)
 {
         return atomic_load(&m->transfer_ms);

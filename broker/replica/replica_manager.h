@@ -104,6 +104,8 @@ struct replica_ops {
 int replica_manager_new(const struct replica_options *o, const struct replica_ops *ops,
                         struct log_manager *logs, struct metadata_cache *metadata,
                         struct replica_manager **ret) must_check;
+/* Whether the controller waits for a successor to catch up before it moves a leader. [any thread] */
+bool replica_manager_controller_transfers(struct replica_manager *m);
 /* From here on becoming a follower starts no fetcher, so that a drained broker stays out of the ISR (R9).
  * [any thread] */
 void replica_manager_begin_shutdown(struct replica_manager *m);

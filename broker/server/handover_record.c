@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/slog.h"
+#include "stop/causes.h"
 
 #define FILE_NAME "last-handover.json"
 
@@ -27,8 +28,10 @@ static void copy_plain(char *out, size_t size, const char *s)
 
 void handover_record_begin(struct handover_record *r, const char *reason, int32_t leaders)
 {
-        *r = (struct handover_record){
-                .started_real_ms = clock_real_ms(), .started_mono_ms = clock_mono_ms(), .leaders = leaders};
+        *r = (struct handover_record){.started_real_ms = clock_real_ms(),
+                                      .started_mono_ms = clock_mono_ms(),
+                                      .leaders = leaders,
+                                      .records_at_risk = leaders > 0 ? -1 : 0};
         copy_plain(r->reason, sizeof(r->reason), reason);
 }
 
@@ -62,6 +65,9 @@ static int print(const struct handover_record *r, const struct handover_end *e, 
 
         if (r->consequence[0] || (e->leaders_left > 0 && strcmp(e->verdict, "drained") != 0))
                 (void)snprintf(unprotected, sizeof(unprotected), "\"%s\"", why[0] ? why : "leaders remained");
+        else if (stop_transfer_gap(r->forced_moves, r->records_at_risk) != GAP_NONE)
+                (void)snprintf(unprotected, sizeof(unprotected), "\"%s\"",
+                               stop_gap_text(GAP_RECORDS_AT_RISK));
         if (r->records_at_risk >= 0)
                 (void)snprintf(at_risk, sizeof(at_risk), "%" PRId64, r->records_at_risk);
         format_utc(r->started_real_ms, started);

@@ -197,6 +197,18 @@ static bool wait_for_controller(struct server *s, int64_t began_ms, int r,
         return true;
 }
 
+static void note_records_at_risk(struct server *s, const struct controlled_shutdown_response *res)
+{
+        /* Apache Kafka's controller moves leaders without a transfer, and its response has no count. */
+        bool skipped = s->led_at_stop > 0 && !replica_manager_controller_transfers(s->replicas);
+
+        /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
+        if (res->forced_moves < s->handover.forced_moves)
+                return;
+        s->handover.forced_moves = res->forced_moves;
+        s->handover.records_at_risk = skipped || res->remaining_partitions.n > 0 ? -1 : res->records_at_risk;
+}
+
 static void on_answer(int r, const void *response, struct arena *arena, void *userdata)
 {
         const struct controlled_shutdown_response *res = response;
@@ -212,10 +224,8 @@ static void on_answer(int r, const void *response, struct arena *arena, void *us
                 return;
         if (r >= 0)
                 s->isr_needed = MAX(res->isr_needed, 0);
-        if (r >= 0 && res->forced_moves > 0) {
-                s->handover.forced_moves = res->forced_moves;
-                s->handover.records_at_risk = res->records_at_risk;
-        }
+        if (r >= 0 && res->error_code == KAFKA_NONE)
+                note_records_at_risk(s, res);
         if (r >= 0 && (res->error_code == KAFKA_OPERATION_NOT_ATTEMPTED ||
                        (res->error_code == KAFKA_NONE && res->slot_holder.len > 0))) {
                 wait_for_turn(s, res);
@@ -380,8 +390,15 @@ void server_stop(struct server *s, const char *why)
                 server_take_down(s);
                 return;
         }
-        if (s->state == SERVER_STARTING || !s->config->controlled_shutdown_enable ||
-            atomic_load(&s->broker_epoch) < 0) {
+        if (s->state == SERVER_STARTING || atomic_load(&s->broker_epoch) < 0) {
+                server_take_down(s);
+                return;
+        }
+        s->led_at_stop = leaders_left(s);
+        handover_record_begin(&s->handover, why, s->led_at_stop);
+        if (!s->config->controlled_shutdown_enable) {
+                handover_record_trouble(&s->handover, "controlled.shutdown.enable is false");
+                record(s, "cut-short", s->led_at_stop);
                 server_take_down(s);
                 return;
         }
@@ -390,8 +407,6 @@ void server_stop(struct server *s, const char *why)
         server_set_state(s, SERVER_HANDING_OVER);
         /* What is moved away now is not fetched any more, so that this broker stays out of the ISR (R9). */
         replica_manager_begin_shutdown(s->replicas);
-        s->led_at_stop = leaders_left(s);
-        handover_record_begin(&s->handover, why, s->led_at_stop);
         s->attempts_left = s->config->controlled_shutdown_max_retries;
         s->moves_left = CONTROLLERS_MAX;
         s->lease_seen_ms = loop_now_ms(s->control_loop);

@@ -89,6 +89,9 @@ static const struct {
         [GAP_TOO_FEW_REPLICAS] = {"too_few_replicas", INHERENT,
                                   "partitions with no replica to spare reject acks=all writes during every "
                                   "stop of this broker: add replicas, or lower min.insync.replicas"},
+        [GAP_RECORDS_AT_RISK] = {"records_at_risk", LOCAL,
+                                 "a leadership transfer was forced or skipped, so records written with "
+                                 "acks=0 or acks=1 may be lost"},
         [GAP_NO_SLOT] = {"no_slot", UNCOORDINATED,
                          "the broker does not hold the drain slot, so others may be stopping too"},
         [GAP_UNCHECKED] = {"unchecked", MAY_BE_UNSAFE, "the safety of the stop could not be checked"},
@@ -121,6 +124,12 @@ enum stop_cause stop_cause_parse(const char *name)
 enum stop_gap stop_cause_gap(enum stop_cause cause)
 {
         return causes[cause].gap;
+}
+
+enum stop_gap stop_transfer_gap(int64_t forced_moves, int64_t records_at_risk)
+{
+        /* The count leaves out what was written with acks=0 after the leader's last report. */
+        return forced_moves > 0 || records_at_risk != 0 ? GAP_RECORDS_AT_RISK : GAP_NONE;
 }
 
 bool stop_cause_is_slot(enum stop_cause cause)

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stdint.h>
 
 /* Of several causes with the same effect, a ruling names the first. */
 enum stop_cause {
@@ -54,6 +55,7 @@ enum stop_gap {
         GAP_SINGLE_REPLICA,
         GAP_TOO_FEW_VOTERS,
         GAP_TOO_FEW_REPLICAS,
+        GAP_RECORDS_AT_RISK,
         GAP_NO_SLOT,
         GAP_UNCHECKED,
         GAP_QUORUM_UNKNOWN,
@@ -85,6 +87,8 @@ enum stop_gap stop_gap_parse(const char *name);
 
 /* What a stop lacks if it goes ahead although @cause holds. */
 enum stop_gap stop_cause_gap(enum stop_cause cause);
+/* What a stop lacks after its leadership transfers. A negative @records_at_risk is unknown. */
+enum stop_gap stop_transfer_gap(int64_t forced_moves, int64_t records_at_risk);
 /* Whether a stop that waits for @cause waits for the drain slot. Otherwise it waits until it is safe. */
 bool stop_cause_is_slot(enum stop_cause cause);
 /* Whether @cause lets a stop go ahead because waiting cannot help. */

@@ -284,6 +284,9 @@ const char *drain_why_name(enum drain_why w); /* "" for none */
 const char *drain_why_text(enum drain_why w); /* for people */
 /* The protection that a stop lacks if it follows a drain in @state. @ruled: the gap of the last ruling. */
 enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled);
+/* Whether the drain has ended without proof that all leaders were transferred. Nothing counts their records.
+ */
+bool drain_left_leaders(const struct drain *d);
 
 bool drain_is_stalled(const struct drain *d, int64_t now_ms);
 /* May the stop timer be extended (L6)? Only while active, the deadline ahead, and a controller with a quorum

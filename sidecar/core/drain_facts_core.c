@@ -22,6 +22,12 @@ int64_t drain_rate_milli(const struct drain *d, int64_t now_ms)
         return (int64_t)(d->initial - d->remaining) * 1000 * 1000 / (end_ms - d->started_ms);
 }
 
+bool drain_left_leaders(const struct drain *d)
+{
+        /* In a cluster shutdown the leaders stay, and the controller counts what their followers lack. */
+        return drain_phase_is_ended(d->state) && d->state != DRAIN_CLUSTER_STOP && d->remaining != 0;
+}
+
 enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled)
 {
         static const enum stop_gap gaps[N_DRAIN_WHYS] = {

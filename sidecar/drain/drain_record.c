@@ -97,7 +97,7 @@ void drain_record_change(struct drain_record *r, const struct drain_status *s, e
                 if (drain_status_unprotected(s))
                         slog_warning("stop-unprotected", "the broker stops without protection",
                                      SL_STR("drain_id", s->drain_id), SL_INT("broker", s->broker),
-                                     SL_STR("gap", stop_gap_name(drain_gap(s->state, s->why, s->ruling.gap))),
+                                     SL_STR("gap", stop_gap_name(drain_status_gap(s))),
                                      SL_STR("why", drain_status_unprotected(s)));
                 emit(endings[s->state], s);
         } else if (has_new_cause(r, s, now_ms)) {

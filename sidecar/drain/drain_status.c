@@ -129,8 +129,7 @@ json_t *drain_status_to_json(const struct drain_status *s)
                 json_decref(o);
                 return NULL;
         }
-        return ruling_add_json(o, (struct ruling){s->ruling.decision, s->ruling.cause,
-                                                  drain_gap(s->state, s->why, s->ruling.gap)});
+        return ruling_add_json(o, (struct ruling){s->ruling.decision, s->ruling.cause, drain_status_gap(s)});
 }
 
 static int read_ms(const json_t *o, const char *key, int64_t *ret)
@@ -543,13 +542,23 @@ bool drain_status_affects_topics(const struct drain_status *s)
         return s->affected.known && (s->affected.unavailable[0] || s->affected.unwritable[0]);
 }
 
-const char *drain_status_unprotected(const struct drain_status *s)
+enum stop_gap drain_status_gap(const struct drain_status *s)
 {
         enum stop_gap gap = drain_gap(s->state, s->why, s->ruling.gap);
+
+        /* The gap of a failed drain already says why its leaders were not transferred. */
+        if (gap != GAP_NONE && s->forced.count == 0)
+                return gap;
+        return MAX(gap, stop_transfer_gap(s->forced.count, s->forced.records_at_risk));
+}
+
+const char *drain_status_unprotected(const struct drain_status *s)
+{
+        enum stop_gap gap = drain_status_gap(s);
         /* A drain is lost only if its broker has kept running. */
         bool stops = s->before_stop && drain_phase_is_ended(s->state) && s->state != DRAIN_LOST;
 
         if (!stops || gap == GAP_NONE)
                 return NULL;
-        return s->message[0] ? s->message : stop_gap_text(gap);
+        return s->message[0] && gap != GAP_RECORDS_AT_RISK ? s->message : stop_gap_text(gap);
 }

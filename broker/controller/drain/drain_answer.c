@@ -54,6 +54,7 @@ static struct ruling rule_and_record(struct controller *c, const struct ctx_brok
         /* The drain keeps the broker in an ISR until its neighbour is back, which a reboot cannot wait for.
          */
         bool stays_needed = host->scope == HOST_GOES_DOWN && host->n_neighbours > 0 && sum->doomed > 0;
+        const struct forced_moves forced = slot_forced_moves(c, b->id);
         struct ruling ruling;
 
         if (isr_needed > 0 && !stays_needed && facts.cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING)
@@ -64,7 +65,9 @@ static struct ruling rule_and_record(struct controller *c, const struct ctx_brok
         /* The ControlledShutdown that follows knows nothing of the host, and must not erase its gap. */
         if (host->scope == HOST_GOES_DOWN)
                 b->drain->host_gap = ruling.gap;
-        drain_history_gap(c, b->drain, b->drain->host_gap ?: ruling.gap);
+        drain_history_gap(
+                c, b->drain,
+                MAX(b->drain->host_gap ?: ruling.gap, stop_transfer_gap(forced.n, forced.records_at_risk)));
         return ruling;
 }
 

@@ -99,6 +99,8 @@ static void report_gap(const struct work *w, const struct drain_status *st, stru
         char text[600];
 
         note->verdict[0] = '\0';
+        /* The next broker could lose records for the same reason. */
+        roll_find(&w->drains->record->roll, w->id)->unclean = st->forced.count > 0;
         if (!drain_status_unprotected(st))
                 return;
         (void)snprintf(note->verdict, sizeof(note->verdict), "%s, unprotected", drain_phase_name(st->state));

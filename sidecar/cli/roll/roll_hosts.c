@@ -103,7 +103,7 @@ static void read_verdict(const struct host_job *j, const char *output)
         char text[64];
 
         if (verdict && !older) {
-                harm = ends_roll(verdict, result, gap);
+                harm = b->unclean || ends_roll(verdict, result, gap);
                 (void)snprintf(text, sizeof(text), "%.24s%s%.20s%s", verdict, harm && result ? ", " : "",
                                harm && result ? result : "", unprotected ? ", unprotected" : "");
                 ev->verdict(j->id, text, !harm, ev->userdata);
