@@ -54,6 +54,7 @@ static void forget_cluster(struct controller *c)
         topic_settings_forget(c);
         deletion_forget(c);
         slot_forget(c);
+        shutdown_copy_forget(c);
         recovery_forget(c);
         drain_forget(c);
         drain_history_forget(c);
@@ -103,6 +104,7 @@ static int on_tick(struct loop *l, void *userdata)
         drain_history_tick(c);
         demotion_tick(c);
         slot_tick(c);
+        shutdown_copy_tick(c);
         recovery_tick(c);
         health_tick(c);
         leader_return_tick(c);
@@ -134,6 +136,7 @@ static void on_progress(struct controller *c)
         reassign_progress(c);
         deletion_progress(c);
         drain_feed(c);
+        shutdown_copy_update(c);
         drain_schedule(c);
 }
 

@@ -599,6 +599,9 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         *ret = (struct partition_append){.base_offset = -1, .append_time_ms = -1, .log_start_offset = -1};
         pthread_mutex_lock(&p->lock);
         ret->term = p->term;
+        /* No successor will copy this record, and any replica with the committed ones may lead next. */
+        if (atomic_load(&p->env->cluster_stops))
+                acks = -1;
         ret->error = partition_write_error(p, lease, acks);
         ret->transfers = acks != -1 && p->transfer.active;
         /* The controller may already be electing a successor that would not have this batch. */
@@ -630,6 +633,7 @@ void partition_produce(struct partition *p, uint8_t *data, size_t len, int16_t a
         ret->replicates = ret->error == KAFKA_NONE && !partition_lease_valid(p);
         if (ret->replicates && !partition_is_confirmed(p))
                 ret->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
+        ret->replicates |= acks == -1;
 }
 
 /* --- syncs that the topic asks for --- */

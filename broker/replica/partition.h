@@ -36,6 +36,7 @@ struct partition_env { /* the same for all partitions of a broker; outlives them
         /* A replica has become damaged, or sound. Under its lock: only to post. NULL allowed. */
         void (*damage_changed)(void *userdata, bool damaged);
         atomic_bool leadership_doubtful; /* see replica_manager_doubt_leadership() */
+        atomic_bool cluster_stops;       /* see replica/last_records.h */
         atomic_bool *consumed;           /* set with any partition's consumed_offset. NULL allowed */
         _Atomic int32_t *n_loading;      /* partitions with `loading` set */
         _Atomic int64_t *transfer_ms;    /* see replica_manager_transfer_ms() */

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/slog.h"
+#include "replica/last_records.h"
 #include "wire/error.h"
 #include "wire/internal_topics.h"
 #include "wire/leader_and_isr.h"
@@ -528,11 +529,14 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
 {
         int r;
 
-        *ret = (struct update_metadata_response){0};
+        *ret = (struct update_metadata_response){.uncopied_records = -1};
         ret->error_code = check_epochs(m, req->controller_id, req->controller_epoch, req->broker_epoch);
         if (ret->error_code != KAFKA_NONE)
                 return 0;
         r = metadata_cache_apply(m->metadata, req, version);
+        if (r < 0)
+                return r;
+        r = last_records_update(m, req->cluster_stops, &ret->uncopied_records);
         if (r < 0)
                 return r;
         if (m->ops.metadata_changed)

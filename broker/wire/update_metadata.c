@@ -57,6 +57,7 @@ static const struct wire_field update_metadata_request_fields[] = {
                  0, 4),
         ARRAY_OF(update_metadata_request, topic_states, update_metadata_request_topic_state, 5, LAST),
         ARRAY_OF(update_metadata_request, live_brokers, update_metadata_request_live_broker, 0, LAST),
+        FIELD(update_metadata_request, cluster_stops, BOOL, 6, LAST, TAG(7310), IGNORABLE),
 };
 const struct wire_message update_metadata_request_wire =
         MESSAGE(update_metadata_request, "UpdateMetadataRequest", 6, 0, 8, 6);
@@ -64,6 +65,7 @@ const struct wire_message update_metadata_request_wire =
 static const struct wire_field update_metadata_response_fields[] = {
         FIELD(update_metadata_response, error_code, INT16, 0, LAST),
         FIELD(update_metadata_response, coordinators_loading, BOOL, 6, LAST, TAG(7300), IGNORABLE),
+        FIELD(update_metadata_response, uncopied_records, INT64, 6, LAST, TAG(7301), DEFAULT(-1), IGNORABLE),
 };
 const struct wire_message update_metadata_response_wire =
         MESSAGE(update_metadata_response, "UpdateMetadataResponse", 6, 0, 8, 6);

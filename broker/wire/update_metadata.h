@@ -51,6 +51,7 @@ struct update_metadata_request {
         WIRE_ARRAY(struct update_metadata_request_partition_state) ungrouped_partition_states; /* v0-4 */
         WIRE_ARRAY(struct update_metadata_request_topic_state) topic_states;                   /* v5+ */
         WIRE_ARRAY(struct update_metadata_request_live_broker) live_brokers;
+        bool cluster_stops; /* Stepdown's tagged field, v6+ */
 };
 
 extern const struct wire_struct update_metadata_request_partition_state_wire;
@@ -62,6 +63,7 @@ extern const struct wire_message update_metadata_request_wire;
 struct update_metadata_response {
         int16_t error_code;
         bool coordinators_loading; /* Stepdown's tagged field, v6+ */
+        int64_t uncopied_records;  /* likewise, in response to cluster_stops; default -1: not counted */
 };
 
 extern const struct wire_message update_metadata_response_wire;

@@ -392,6 +392,20 @@ static void add_progress(struct line *l, const struct drain_status *s)
                     s->blocked[0].reason);
 }
 
+static void add_records_at_risk(struct line *l, const struct drain_status *s)
+{
+        if (s->forced.count > 0)
+                add(l, "; %" PRId64 " forced, records at risk: ", s->forced.count);
+        else if (drain_status_gap(s) == GAP_RECORDS_AT_RISK)
+                add(l, "; records at risk: ");
+        else
+                return;
+        if (s->forced.records_at_risk == DRAIN_UNKNOWN)
+                add(l, "unknown");
+        else
+                add(l, "%" PRId64, s->forced.records_at_risk);
+}
+
 static void add_verdict(struct line *l, const struct drain_status *s)
 {
         switch (s->state) {
@@ -440,11 +454,7 @@ static void add_verdict(struct line *l, const struct drain_status *s)
                                                        : "Drain undone");
                 break;
         }
-        if (s->forced.count > 0 && s->forced.records_at_risk == DRAIN_UNKNOWN)
-                add(l, "; %" PRId64 " forced, records at risk: unknown", s->forced.count);
-        else if (s->forced.count > 0)
-                add(l, "; %" PRId64 " forced, records at risk: %" PRId64, s->forced.count,
-                    s->forced.records_at_risk);
+        add_records_at_risk(l, s);
         if (s->rf1_led > 0)
                 add(l, "; %" PRId32 " with a single replica stay%s", s->rf1_led, s->rf1_led == 1 ? "s" : "");
         if (s->why == DRAIN_WHY_SLOT && s->slot.held) {

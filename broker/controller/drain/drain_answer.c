@@ -173,7 +173,8 @@ void drain_refuse_shutdowns(struct drain *d)
 void drain_answer_stop(struct controller *c, struct drain_call *q)
 {
         if (q->ask == ASK_SHUTDOWN)
-                reply(q, &(struct controller_shutdown_result){.error = KAFKA_NONE});
+                reply(q, &(struct controller_shutdown_result){.error = KAFKA_NONE,
+                                                              .forced = shutdown_copy_risk(c, q->broker_id)});
         else
                 drain_answer(c, q, KAFKA_NONE, false);
 }

@@ -69,6 +69,7 @@ int drain_begin(struct controller *c, struct ctx_broker *b, const struct slot_ho
  * partitions, so this comes last of all that is loaded. */
 void drain_resume_all(struct controller *c)
 {
+        shutdown_copy_update(c); /* the first UpdateMetadata must not call a shutdown off */
         for (size_t i = 0; i < c->drains->slot.cur->n_holders; i++) {
                 const struct slot_holder *h = &c->drains->slot.cur->holders[i];
                 struct ctx_broker *b = ctx_broker(&c->ctx, h->broker);
@@ -187,6 +188,7 @@ void drain_follow_slot(struct controller *c)
                 ctl_log_change(c, "Drain %s of broker %d is undone", b->drain->id, (int)b->id);
                 drain_end(c, b, !b->stopping, b->stopping ? DRAIN_ENDED_NOT : how_it_ended(slot, b->drain));
         }
+        shutdown_copy_update(c);
 }
 
 void drain_forget(struct controller *c)

@@ -166,7 +166,7 @@ static void granted(struct controller *c, struct ctx_broker *b, struct drain_cal
 
         if (h && c->drains->slot.cur->cluster_stop) {
                 drain_follow_slot(c);
-                drain_answer_stop(c, q);
+                shutdown_copy_hold(c, q);
                 return;
         }
         if (b->drain && strcmp(b->drain->id, q->id) != 0) {

@@ -128,6 +128,7 @@ static void fill_without_drain(struct controller *c, const struct ctx_broker *b,
 
         if (b->stopping && own) {
                 ret->holder = own;
+                ret->forced = shutdown_copy_risk(c, b->id);
                 ret->since_ms = own->since_ms;
                 (void)snprintf(ret->drain_id, sizeof(ret->drain_id), "%s", own->drain_id);
                 (void)snprintf(ret->reason, sizeof(ret->reason), "%s", own->reason);
@@ -188,6 +189,6 @@ enum drain_state drain_state_shown(const struct controller *c, const struct ctx_
         if (b->drain)
                 return b->drain->state;
         if (b->stopping)
-                return DRAIN_CLUSTER_STOP;
+                return shutdown_copy_holds_stops(c) ? DRAIN_WAITING : DRAIN_CLUSTER_STOP;
         return b->alive && slot_waiter_of(c->drains->slot.cur, b->id) ? DRAIN_WAITING : DRAIN_NONE;
 }

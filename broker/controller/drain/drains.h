@@ -2,6 +2,7 @@
  * Controller thread only. The engine and topics/ do not include this header. */
 #pragma once
 
+#include "controller/drain/shutdown_copy.h"
 #include "controller/engine/controller_internal.h"
 #include "controller/model/drain_core.h"
 #include "controller/model/slot_core.h"
@@ -40,6 +41,7 @@ struct listener_check {
 
 struct drains {
         struct slot slot;
+        struct shutdown_copy copy;
         int64_t drain_step_us; /* what the last step took, and when it ended */
         int64_t drain_step_at_us;
         struct loop_timer *drain_timer, *stall_timer;

@@ -479,6 +479,7 @@ int slot_init(struct controller *c)
 
         list_init(&s->ops);
         list_init(&s->parked);
+        list_init(&c->drains->copy.held);
         s->settle = (struct slot_op){.apply = settle_apply, .done = settle_done};
         s->cur = calloc(1, sizeof(*s->cur));
         s->next = calloc(1, sizeof(*s->next));

@@ -144,6 +144,7 @@ struct controller {
         struct dir_events dir_events;
         struct reported health;
         struct topic_settings settings;
+        bool cluster_stops;        /* announced in every UpdateMetadata */
         struct map *topic_watches; /* topic name -> watched; of any term */
         size_t topic_watch_bytes;
         size_t topic_poll; /* the partition index at which the search for unwatched topics goes on */
@@ -342,8 +343,10 @@ void sender_cancel_stop(struct controller *c, struct sender *s, struct ctx_parti
 void sender_brokers_changed(struct sender *s);
 /* What brokers could not carry out, for want of memory say, they are told again. */
 void sender_tell_refused(struct controller *c);
-void sender_kick(struct sender *s);               /* send if something waits and nothing is under way */
-void sender_kick_all(struct controller *c);       /* new leaders' brokers first, draining ones last (D6) */
+void sender_kick(struct sender *s);         /* send if something waits and nothing is under way */
+void sender_kick_all(struct controller *c); /* new leaders' brokers first, draining ones last (D6) */
+/* Whether the broker has responded to c->cluster_stops, and has taken no role since. *ret: its count. */
+bool sender_uncopied_records(const struct sender *s, int64_t *ret);
 bool sender_may_transfer(const struct sender *s); /* false: the broker is known to ignore announcements */
 bool sender_coordinators_loading(const struct sender *s);
 bool sender_told(const struct sender *s); /* no LeaderAndIsr waits or is under way */

@@ -280,6 +280,7 @@ int request_um(struct controller *c, const struct ctx_broker *to, struct ctx_par
                         return -ENOMEM;
                 ret->topic_states.items[ret->topic_states.n - 1].partition_states.n++;
         }
+        ret->cluster_stops = c->cluster_stops;
         return um_brokers(c, a, ret);
 }
 

@@ -61,6 +61,9 @@ struct sender {
         bool coordinators_loading;    /* according to its last response */
         bool ignores_transfers;       /* according to its responses to LeaderAndIsr */
         bool refused;                 /* of some replica the broker could not take its role */
+        bool sent_cluster_stops,
+                counted; /* the request in flight, and the last one, asked for the next count */
+        int64_t uncopied_records;
         int64_t refusal_pause_ms, refusal_over_ms; /* loop clock: then it is told again */
         int64_t since_ms; /* loop clock: the request that is not answered yet was first sent; 0: none */
         unsigned attempts, streak;
@@ -200,6 +203,14 @@ bool sender_told(const struct sender *s)
 bool sender_may_transfer(const struct sender *s)
 {
         return !s->ignores_transfers;
+}
+
+bool sender_uncopied_records(const struct sender *s, int64_t *ret)
+{
+        if (!s->counted || !sender_told(s))
+                return false;
+        *ret = s->uncopied_records;
+        return true;
 }
 
 bool sender_coordinators_loading(const struct sender *s)
@@ -423,6 +434,13 @@ static int16_t error_of(const struct sender *s, const void *response)
         }
 }
 
+static void settle_um(struct sender *s, const struct update_metadata_response *res)
+{
+        s->coordinators_loading = res->coordinators_loading;
+        s->uncopied_records = res->uncopied_records;
+        s->counted = s->sent_cluster_stops;
+}
+
 static void settle(struct sender *s, const void *response)
 {
         struct controller *c = s->c;
@@ -433,8 +451,7 @@ static void settle(struct sender *s, const void *response)
         else if (s->kind == KIND_STOP)
                 settle_stop(s, response);
         else
-                s->coordinators_loading =
-                        ((const struct update_metadata_response *)response)->coordinators_loading;
+                settle_um(s, response);
         unref_items(c, s);
         s->acked[s->kind] = s->taken;
         s->attempts = 0;
@@ -622,6 +639,8 @@ static int send_items(struct sender *s)
 
         arena_init(&a, 0);
         s->sent_brokers = s->kind == KIND_UM;
+        s->sent_cluster_stops = s->kind == KIND_UM && c->cluster_stops;
+        s->counted = s->counted && s->sent_cluster_stops;
         s->sent_full = s->kind == KIND_LAI && s->full_due;
         if (s->kind == KIND_LAI)
                 r = request_lai(c, s->broker, s->items, s->n_items, s->full_due, &a, &body.lai);

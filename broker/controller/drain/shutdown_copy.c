@@ -1,0 +1,99 @@
+#include "controller/drain/shutdown_copy.h"
+
+#include "controller/drain/drain_call.h"
+#include "wire/error.h"
+
+static bool is_unproven(const struct controller *c)
+{
+        return c->cluster_stops && copy_tally_at_risk(&c->drains->copy.tally) != 0;
+}
+
+static struct copy_tally count(const struct controller *c)
+{
+        struct copy_tally tally = {0};
+
+        map_for_each (struct ctx_broker, b, c->ctx.brokers) {
+                int64_t uncopied = 0;
+                bool reported = b->sender && sender_uncopied_records(b->sender, &uncopied);
+
+                if (b->alive && b->leaders_multi > 0)
+                        copy_tally_add(&tally, reported, uncopied);
+        }
+        return tally;
+}
+
+static struct drain_call *take_held(struct controller *c)
+{
+        struct list *held = &c->drains->copy.held;
+        struct drain_call *q;
+
+        if (!held->next || list_empty(held))
+                return NULL;
+        q = list_entry(held->next, struct drain_call, node);
+        list_remove(&q->node);
+        return q;
+}
+
+bool shutdown_copy_holds_stops(const struct controller *c)
+{
+        const struct shutdown_copy *copy = &c->drains->copy;
+
+        return c->cluster_stops &&
+               copy_tally_holds_stops(&copy->tally, loop_now_ms(c->loop) - copy->since_ms);
+}
+
+void shutdown_copy_update(struct controller *c)
+{
+        struct shutdown_copy *copy = &c->drains->copy;
+        struct drain_call *q;
+
+        if (c->cluster_stops != c->drains->slot.cur->cluster_stop) {
+                c->cluster_stops = c->drains->slot.cur->cluster_stop;
+                copy->since_ms = loop_now_ms(c->loop);
+                copy->tally = (struct copy_tally){.awaits_report = true};
+                sender_announce_brokers(c);
+                sender_kick_all(c);
+        }
+        if (is_unproven(c) && ctl_is_active(c))
+                copy->tally = count(c);
+        while (!shutdown_copy_holds_stops(c) && (q = take_held(c))) {
+                /* The shutdown was called off, so this broker has to transfer its leaders after all. */
+                if (!c->cluster_stops && q->ask == ASK_SHUTDOWN)
+                        drain_answer_held(c, q);
+                else
+                        drain_answer_stop(c, q);
+        }
+}
+
+void shutdown_copy_tick(struct controller *c)
+{
+        if (!is_unproven(c))
+                return;
+        sender_announce_brokers(c); /* the responses carry new counts */
+        sender_kick_all(c);
+}
+
+void shutdown_copy_hold(struct controller *c, struct drain_call *q)
+{
+        list_push_back(&c->drains->copy.held, &q->node);
+        shutdown_copy_update(c);
+}
+
+struct forced_moves shutdown_copy_risk(const struct controller *c, int32_t broker)
+{
+        struct forced_moves forced = slot_forced_moves(c, broker);
+        struct copy_tally tally = c->drains->copy.tally;
+
+        copy_tally_add(&tally, true, forced.records_at_risk);
+        forced.records_at_risk = copy_tally_at_risk(&tally);
+        return forced;
+}
+
+void shutdown_copy_forget(struct controller *c)
+{
+        struct drain_call *q;
+
+        c->cluster_stops = false;
+        while ((q = take_held(c)))
+                drain_refuse(q, KAFKA_NOT_CONTROLLER);
+}

@@ -1,0 +1,11 @@
+/* A broker's part in a cluster shutdown (controller/drain/shutdown_copy.h). Control thread.
+ *
+ * While the cluster stops, leaders treat every write as if it had acks=all. The unprotected records
+ * (transfer_core.h) are then a fixed set, so a count of zero stays true until the shutdown ends. */
+#pragma once
+
+#include "replica/replica_manager.h"
+
+/* Begins, continues or ends the shutdown. *ret_uncopied: the unprotected records that followers still lack,
+ * or -1 without @cluster_stops. -ENOMEM. */
+int last_records_update(struct replica_manager *m, bool cluster_stops, int64_t *ret_uncopied) must_check;
