@@ -84,7 +84,10 @@ void zk_metrics_register(void); /* stepdown_zk_*; once, at start-up */
  * -ENOMEM and -EINVAL (a malformed path, data over 1,000,000 bytes). Path and data are copied. While
  * disconnected they wait in FIFO order until the session is back, gone, or op_timeout_ms is over. version -1:
  * any. watch NULL: none. Inside a callback @z is
- * always safe to use, even after zk_free(): then everything answers -ECANCELED. */
+ * always safe to use, even after zk_free(): then everything answers -ECANCELED.
+ *
+ * A read sees every write that the ensemble's leader had applied when the read was submitted (zk_barrier.c).
+ */
 int zk_get(struct zk *z, struct loop *loop, const char *path, zk_watch_fn watch, zk_fn fn, void *userdata)
         must_check;
 int zk_exists(struct zk *z, struct loop *loop, const char *path, zk_watch_fn watch, zk_fn fn, void *userdata)

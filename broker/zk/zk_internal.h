@@ -85,6 +85,7 @@ struct zk_req {
         int refs;
         int64_t deadline_ms, sent_us; /* CLOCK_MONOTONIC */
         int64_t sent_boot_ms;
+        uint64_t serial; /* its place among the submissions; for a barrier, the last one that it covers */
         const char *path, *data;
         size_t data_len;
         int32_t version;
@@ -143,6 +144,8 @@ struct zk {
         struct list retired;
         struct list queue, sent; /* both in order of submission, hence of deadline */
         struct list delayed;
+        struct zk_req *barrier;     /* the sync in flight, for which the head of the queue waits */
+        uint64_t submitted, synced; /* serials: the latest, and the latest that a completed barrier covers */
         struct list watches;
         struct loop_task work_task;
         bool work_posted;
@@ -198,6 +201,11 @@ void zk_fail_sent(struct zk *z, int r);
 void zk_sweep(struct zk *z, int64_t now_ms);
 void zk_forget_reqs(struct zk_handle *h); /* after zookeeper_close() */
 extern struct metric zk_metric_expired, zk_metric_disconnects;
+
+/* zk_barrier.c; locked */
+bool zk_needs_barrier(const struct zk_req *q);
+/* The sync that must complete before @read is sent. It has no callback. NULL without memory. */
+struct zk_req *zk_barrier_new(const struct zk_req *read);
 
 /* zk_calls.c; locked */
 int zk_call(struct zk_req *q); /* hand it to the library; its code */

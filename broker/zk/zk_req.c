@@ -156,7 +156,14 @@ static void finish(struct zk_req *q, int r)
                 q->res.op_stats = q->op_stats;
                 q->res.n_ops = q->n_ops;
         }
-        loop_post_task(q->loop, &q->task);
+        if (q != z->barrier) {
+                loop_post_task(q->loop, &q->task);
+                return;
+        }
+        z->barrier = NULL;
+        if (r == 0)
+                z->synced = q->serial;
+        req_put(q);
 }
 
 static void extend_lease(struct zk *z, int64_t sent_boot_ms)
@@ -192,21 +199,56 @@ static int send_now(struct zk_req *q, int *counter)
         return zk_error(rc);
 }
 
+static int send_operation(struct zk_req *q)
+{
+        int r;
+
+        list_remove(&q->node);
+        r = send_now(q, &q->z->h->n_reqs);
+        if (r < 0) {
+                finish(q, r);
+                return r;
+        }
+        q->state = REQ_SENT;
+        list_push_back(&q->z->sent, &q->node);
+        return 0;
+}
+
+static void send_barrier(struct zk_req *read)
+{
+        struct zk *z = read->z;
+        int r;
+
+        z->barrier = zk_barrier_new(read);
+        r = z->barrier ? send_operation(z->barrier) : -ENOMEM;
+        if (r < 0)
+                finish(read, r);
+}
+
 void zk_pump(struct zk *z)
 {
-        while (z->state == ZKS_CONNECTED && !list_empty(&z->queue) && z->h->n_reqs < z->max_inflight) {
+        while (z->state == ZKS_CONNECTED && !z->barrier && !list_empty(&z->queue) &&
+               z->h->n_reqs < z->max_inflight) {
                 struct zk_req *q = list_entry(z->queue.next, struct zk_req, node);
-                int r;
 
-                list_remove(&q->node);
-                r = send_now(q, &z->h->n_reqs);
-                if (r < 0) {
-                        finish(q, r);
-                        continue;
-                }
-                q->state = REQ_SENT;
-                list_push_back(&z->sent, &q->node);
+                if (zk_needs_barrier(q))
+                        send_barrier(q);
+                else
+                        (void)send_operation(q); /* its callback reports a failure */
         }
+}
+
+/* The reads that waited for a barrier fail with it, as they would have done in flight. */
+static void finish_reply(struct zk_req *q, int r)
+{
+        if (q == q->z->barrier && r < 0)
+                list_for_each_safe (it, tmp, &q->z->queue) {
+                        struct zk_req *read = list_entry(it, struct zk_req, node);
+
+                        if (zk_needs_barrier(read))
+                                finish(read, r == -ENOENT ? -EIO : r);
+                }
+        finish(q, r);
 }
 
 static void submit_to(struct zk_req *q, struct list *list)
@@ -215,6 +257,7 @@ static void submit_to(struct zk_req *q, struct list *list)
 
         (void)pthread_mutex_lock(&z->lock);
         z->refs++;
+        q->serial = ++z->submitted;
         if (q->watch)
                 zk_watch_submitted(q->watch);
         if (z->state == ZKS_CLOSED) {
@@ -290,7 +333,7 @@ void zk_reply_end(struct zk_req *q, int rc, int copied)
                 h->n_reqs--;
                 metric_observe_us(&metric_latency, clock_mono_us() - q->sent_us);
                 if (q->state == REQ_SENT)
-                        finish(q, copied < 0 ? copied : reply_error(h, rc));
+                        finish_reply(q, copied < 0 ? copied : reply_error(h, rc));
         }
         req_put(q);
         /* The server may say so while the connection stands (the session was closed by someone who knows its
@@ -375,6 +418,7 @@ void zk_sweep(struct zk *z, int64_t now_ms)
 {
         sweep_list(&z->sent, now_ms);
         sweep_list(&z->queue, now_ms);
+        zk_pump(z); /* a barrier may have timed out */
         list_for_each_safe (it, tmp, &z->delayed) {
                 struct zk_req *q = list_entry(it, struct zk_req, node);
 

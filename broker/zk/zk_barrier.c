@@ -1,0 +1,27 @@
+/* Makes every read current.
+ *
+ * A ZooKeeper server responds to reads from its own copy, which can lag behind what another broker has
+ * already written and announced. A read is therefore sent only after a sync that began after its submission.
+ * One sync covers all reads that are waiting, so a burst of any size costs two. */
+#include "zk/zk_internal.h"
+
+bool zk_needs_barrier(const struct zk_req *q)
+{
+        bool is_read = q->kind == REQ_GET || q->kind == REQ_EXISTS || q->kind == REQ_CHILDREN;
+
+        return is_read && q->serial > q->z->synced;
+}
+
+struct zk_req *zk_barrier_new(const struct zk_req *read)
+{
+        struct zk *z = read->z;
+        struct zk_req *q = zk_req_new(z, NULL, REQ_SYNC, 0, NULL, NULL);
+
+        if (!q)
+                return NULL;
+        q->path = "/";
+        q->serial = z->submitted;
+        q->deadline_ms = read->deadline_ms;
+        z->refs++;
+        return q;
+}
