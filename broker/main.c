@@ -10,6 +10,7 @@
 #include "base/cgroup_limit.h"
 #include "base/process_metrics.h"
 #include "base/signals.h"
+#include "base/no_memory.h"
 #include "base/slog.h"
 #include "config/config.h"
 #include "config/kafka_keys.h"
@@ -189,6 +190,7 @@ int main(int argc, char **argv)
         if (r >= 0)
                 return r;
         slog_init("stepdown-broker");
+        no_memory_guard_json();
         raise_file_limit();
         r = broker_config_load(a.config, a.overrides, &c, &error);
         if (a.check)

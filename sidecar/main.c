@@ -7,6 +7,7 @@
 
 #include "base/parse.h"
 #include "base/process_metrics.h"
+#include "base/no_memory.h"
 #include "base/slog.h"
 #include "drain/unused_keys.h"
 #include "kube/gate.h"
@@ -175,6 +176,7 @@ int main(int argc, char **argv)
 
         /* By default the threshold rises, and each thread's heap would keep the size of its largest view. */
         (void)mallopt(M_MMAP_THRESHOLD, 128 * 1024);
+        no_memory_guard_json();
         for (int i = 1; i < argc; i++)
                 if (parse_option(&o, argc, argv, &i) < 0)
                         return 64;

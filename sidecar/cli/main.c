@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/no_memory.h"
 #include "base/slog.h"
 #include "base/text.h"
 #include "cli/common/json_out.h"
@@ -55,6 +56,7 @@ int main(int argc, char **argv)
         const char *name = argc > 1 ? argv[1] : NULL;
 
         slog_init("stepdown");
+        no_memory_guard_json();
         if (!name) {
                 print_help(stderr);
                 return CLI_USAGE;
