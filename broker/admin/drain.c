@@ -174,6 +174,10 @@ static void reply_unsafe(struct http_request *r, const struct drain_status *s)
         if (s->ruling.cause == CAUSE_ZOOKEEPER_QUORUM || s->ruling.cause == CAUSE_HOST_UNKNOWN)
                 (void)snprintf(message, sizeof(message), "stopping the host of broker %d is not safe yet",
                                (int)s->broker_id);
+        if (s->ruling.cause == CAUSE_SETTINGS_UNKNOWN)
+                (void)snprintf(message, sizeof(message),
+                               "%s: the log of broker %d names the settings to repair",
+                               stop_cause_text(s->ruling.cause), (int)s->controller_id);
         o = json_pack("{s:s, s:s, s:i, s:s, s:I}", "error", "unsafe", "message", message, "broker",
                       (int)s->broker_id, "state", "waiting_for_in_sync", "since_ms", (json_int_t)s->since_ms);
         if (o)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/no_memory.h"
 #include "base/slog.h"
 #include "zk/znode.h"
 
@@ -34,6 +35,8 @@ static void start(struct broker_configs *b)
 static void end(struct broker_configs *b, int r)
 {
         b->reading = false;
+        if (r == -ENOMEM)
+                no_memory_exit("broker settings");
         if (r < 0 && r != -EOWNERDEAD && r != -ECANCELED) /* those: the next session reads them */
                 slog_warning("broker-config-unread",
                              "cannot read the dynamic broker configuration; keeping the previous values and "
@@ -104,10 +107,8 @@ static void read_next(struct broker_configs *b)
 
         znode_path_broker_config(b->names[b->at], path);
         r = zk_get(b->o.zk, b->o.loop, path, NULL, on_read, b);
-        if (r < 0) {
-                b->again = false; /* there is no memory to try with */
+        if (r < 0)
                 end(b, r);
-        }
 }
 
 void broker_configs_changed(struct broker_configs *b, const char *name)

@@ -6,11 +6,14 @@
 #include <string.h>
 
 #include "base/map.h"
+#include "base/no_memory.h"
 #include "base/parse.h"
 #include "base/slog.h"
 #include "zk/znode.h"
 
 #define RETRY_MS     200
+#define DENIED_MS    5000 /* between reads that need an operator to succeed */
+#define WHAT         "topic settings"
 #define NOTHING_SEEN (-2) /* of this session's notifications */
 
 struct topic_configs {
@@ -20,14 +23,6 @@ struct topic_configs {
         bool paused, retention_unknown;
         struct config_read *parked; /* to be repeated after the pause */
 };
-
-/* How long records are to be kept is not known. The default is a week, and what was to stay for ever would be
- * gone from every replica, a compacted topic's newest values, too. */
-static void keep_everything(struct topic_config *c)
-{
-        c->log.cleanup = CLEANUP_DELETE;
-        c->log.retention_ms = c->log.retention_bytes = -1;
-}
 
 static void decode(const struct topic_configs *t, const char *topic, const struct znode_config *z,
                    struct topic_config *ret)
@@ -46,7 +41,7 @@ static void decode(const struct topic_configs *t, const char *topic, const struc
                              SL_STR("topic", topic), SL_STR("why", error));
         }
         if (keep)
-                keep_everything(ret);
+                log_config_keep_everything(&ret->log);
 }
 
 /* Half of an id is random enough to tell two topics of a name apart. */
@@ -56,6 +51,13 @@ static void *mark_of(const struct uuid *id)
 
         memcpy(&mark, id->bytes + sizeof(id->bytes) - sizeof(mark), sizeof(mark));
         return (void *)(mark | 1); /* never NULL */
+}
+
+/* Changes to a topic that is not remembered would be ignored. */
+static void remember(struct topic_configs *t, const char *topic, void *mark)
+{
+        if (map_set(t->known, topic, strlen(topic), mark, NULL) < 0)
+                no_memory_exit(WHAT);
 }
 
 /* @mark NULL: of the topic that is known. */
@@ -71,8 +73,8 @@ static int take(struct topic_configs *t, const char *topic, const struct zk_resu
                 return r;
         decode(t, topic, &z, &config);
         t->o.on_config(topic, &config, t->o.userdata);
-        if (mark) /* a lost one costs one more read */
-                (void)!map_set(t->known, topic, strlen(topic), mark, NULL);
+        if (mark)
+                remember(t, topic, mark);
         znode_config_done(&z);
         return 0;
 }
@@ -100,24 +102,19 @@ static void wait_done(struct config_wait *w)
         free(w);
 }
 
-/* What was known of this very topic holds. */
+static bool ends_session(int r)
+{
+        return r == -EOWNERDEAD || r == -ECANCELED;
+}
+
+/* The unread change may be a longer retention, so the previous settings are no reason to delete either. */
 static void do_without(struct topic_configs *t, const struct config_read *c, int r)
 {
-        struct topic_config config = t->o.defaults;
-        const void *known = map_get_str(t->known, c->topic);
-
         slog_warning("topic-config-unread",
-                     "cannot read a topic's configuration; keeping the previous one, or using the defaults "
-                     "without deleting records",
+                     "cannot read a topic's configuration; deleting and compacting nothing until it is read",
                      SL_STR("topic", c->topic), SL_ERR(r));
-        if (r == -EOWNERDEAD || r == -ECANCELED)
-                return; /* the session is gone, and it is read before anything is done */
-        if (known && known != t && (!c->mark || c->mark == known))
-                return;
-        keep_everything(&config);
-        t->o.on_config(c->topic, &config, t->o.userdata);
-        /* Read again by the next LeaderAndIsr, and when it changes. */
-        (void)!map_set(t->known, c->topic, strlen(c->topic), t, NULL);
+        t->o.on_config(c->topic, NULL, t->o.userdata);
+        remember(t, c->topic, t); /* read again by the next LeaderAndIsr or session, and when it changes */
 }
 
 static int ask(struct config_read *c);
@@ -126,7 +123,7 @@ static int ask(struct config_read *c);
  * for days, with another min.insync.replicas than the topic's. */
 static bool retryable(int r)
 {
-        return r == -ECONNRESET || r == -ETIMEDOUT;
+        return r == -ECONNRESET || r == -ETIMEDOUT || r == -ENOMEM;
 }
 
 static void on_read(const struct zk_result *res, void *userdata);
@@ -156,6 +153,8 @@ static void on_read(const struct zk_result *res, void *userdata)
         }
         if (r == 0)
                 r = take(t, c->topic, res, c->mark);
+        if (r == -ENOMEM)
+                no_memory_exit(WHAT);
         if (r < 0)
                 do_without(t, c, r);
         wait_done(c->wait);
@@ -166,27 +165,26 @@ static int ask(struct config_read *c)
         char path[ZNODE_PATH_SIZE];
 
         znode_path_topic_config(c->topic, path);
-        return zk_get(c->owner->o.zk, c->owner->o.loop, path, NULL, on_read, c);
+        return zk_get_proven(c->owner->o.zk, c->owner->o.loop, path, on_read, c);
 }
 
-static int start_read(struct topic_configs *t, const char *topic, struct config_wait *wait, void *mark)
+static void start_read(struct topic_configs *t, const char *topic, struct config_wait *wait, void *mark)
 {
         size_t n = strlen(topic) + 1;
         struct config_read *c = malloc(sizeof(*c) + n);
         int r;
 
         if (!c)
-                return -ENOMEM;
+                no_memory_exit(WHAT);
         c->owner = t;
         c->wait = wait;
         c->mark = mark;
         memcpy(c->topic, topic, n);
+        if (wait)
+                wait->pending++;
         r = ask(c);
         if (r < 0)
-                free(c);
-        else if (wait)
-                wait->pending++;
-        return r;
+                on_read(&(struct zk_result){.r = r}, c);
 }
 
 int topic_configs_prepare(struct topic_configs *t, const struct api_topic *topics, size_t n,
@@ -205,10 +203,7 @@ int topic_configs_prepare(struct topic_configs *t, const struct api_topic *topic
                                 return -ENOMEM;
                         *w = (struct config_wait){.pending = 1, .fn = fn, .userdata = userdata};
                 }
-                if (start_read(t, topics[i].name, w, mark) < 0)
-                        slog_warning("topic-config-unread",
-                                     "not enough memory to read a topic's configuration",
-                                     SL_STR("topic", topics[i].name));
+                start_read(t, topics[i].name, w, mark);
         }
         if (w)
                 wait_done(w);
@@ -243,7 +238,7 @@ static void read_known(struct topic_configs *t)
                 char name[256];
 
                 (void)snprintf(name, sizeof(name), "%.*s", (int)len, (const char *)topic);
-                (void)start_read(t, name, NULL, NULL);
+                start_read(t, name, NULL, NULL);
         }
 }
 
@@ -291,7 +286,7 @@ static void act_on(struct topic_configs *t, const char *entity)
         if (strncmp(entity, topics, sizeof(topics) - 1) == 0) {
                 entity += sizeof(topics) - 1;
                 if (map_get_str(t->known, entity)) /* else it is read before it is needed */
-                        (void)start_read(t, entity, NULL, NULL);
+                        start_read(t, entity, NULL, NULL);
                 if (t->o.on_topic_change)
                         t->o.on_topic_change(entity, t->o.userdata);
         } else if (strncmp(entity, brokers, sizeof(brokers) - 1) == 0 && t->o.on_broker_change) {
@@ -323,16 +318,17 @@ static void on_change_read(const struct zk_result *res, void *userdata)
                 TAKE_PTR(c);
                 return;
         }
-        if (r == -EOWNERDEAD || r == -ECANCELED)
+        if (ends_session(r))
                 return;
         if (r == 0)
                 r = znode_config_change_decode(res->data ? res->data : "", res->data_len, &entity);
+        if (r == -EBADMSG)
+                slog_warning("config-change-ignored",
+                             "malformed configuration change notification; reading all settings again",
+                             SL_STR("path", c->path));
         if (r == 0)
                 act_on(c->owner, entity);
-        else if (r == -EBADMSG)
-                slog_warning("config-change-ignored", "malformed configuration change notification",
-                             SL_STR("path", c->path));
-        else /* deleted already, which tells nothing of what it said */
+        else /* it may have been about anything */
                 read_everything(c->owner);
 }
 
@@ -368,6 +364,21 @@ static int64_t sequence_of(const char *child)
         return n;
 }
 
+/* No watch was armed. While the notifications are missing or forbidden, only polling finds a change. */
+static void watch_later(struct topic_configs *t, int r)
+{
+        if (!retryable(r)) {
+                slog_warning("topic-config-unwatched",
+                             "cannot watch " ZNODE_CONFIG_CHANGES
+                             "; polling all settings until it exists and is readable",
+                             SL_ERR(r));
+                t->last_seen = NOTHING_SEEN;
+                read_everything(t);
+        }
+        if (zk_delay(t->o.zk, t->o.loop, retryable(r) ? RETRY_MS : DENIED_MS, on_watch_again, t) < 0)
+                no_memory_exit(WHAT);
+}
+
 /* What was changed before this session began is not told by what is left of the notifications: they are
  * deleted after a quarter of an hour. From then on each is read once. That there are some, but older ones
  * than were seen, means that somebody made the parent anew. */
@@ -377,13 +388,12 @@ static void on_children(const struct zk_result *res, void *userdata)
         int64_t seen = t->last_seen, newest = -1;
         int r = 0;
 
-        if (retryable(
-                    res->r)) { /* no watch was armed: without another try no change would be seen any more */
-                (void)!zk_delay(t->o.zk, t->o.loop, RETRY_MS, on_watch_again, t);
+        if (ends_session(res->r))
+                return; /* on_session() comes */
+        if (res->r < 0) {
+                watch_later(t, res->r);
                 return;
         }
-        if (res->r < 0 && res->r != -ENOENT)
-                return; /* the session is gone: on_session() comes */
         for (size_t i = 0; i < res->n_children; i++)
                 newest = MAX(newest, sequence_of(res->children[i]));
         t->last_seen = res->n_children > 0 ? newest : MAX(seen, newest);
@@ -402,8 +412,7 @@ static void on_children(const struct zk_result *res, void *userdata)
 static void watch_changes(struct topic_configs *t)
 {
         if (zk_children(t->o.zk, t->o.loop, ZNODE_CONFIG_CHANGES, on_change, on_children, t) < 0)
-                slog_warning("topic-config-unwatched",
-                             "not enough memory to watch for configuration changes");
+                no_memory_exit(WHAT);
 }
 
 void topic_configs_on_session(struct topic_configs *t)

@@ -14,7 +14,7 @@ struct topic_configs_options {
         struct zk *zk;
         struct loop *loop;
         struct topic_config defaults;
-        /* A topic's configuration is known, or changed; valid during the call. */
+        /* A topic's configuration is known, or changed; valid during the call. NULL: it is unknown. */
         void (*on_config)(const char *topic, const struct topic_config *c, void *userdata);
         /* That of a broker changed, or may have: @name as in /config/brokers/NAME; NULL: any. NULL allowed.
          */
@@ -37,7 +37,7 @@ void topic_configs_resume(struct topic_configs *t, const struct topic_config *de
 /* Start (or, in a new session, start again) watching for changes. */
 void topic_configs_on_session(struct topic_configs *t);
 /* Make sure that these topics' configurations have been handed to on_config, then call @fn: at once when all
- * are known, else when ZooKeeper has answered. A topic whose configuration cannot be read has the defaults,
- * but nothing of it is deleted, and is read again with its next call. -ENOMEM: @fn was not called. */
+ * are known, else when ZooKeeper has answered. A topic whose configuration cannot be read is reported as
+ * unknown, and is read again with its next call. -ENOMEM: @fn was not called. */
 int topic_configs_prepare(struct topic_configs *t, const struct api_topic *topics, size_t n,
                           void (*fn)(void *userdata), void *userdata) must_check;

@@ -100,6 +100,7 @@ static int on_tick(struct loop *l, void *userdata)
         }
         sender_tell_refused(c);
         topic_poll(c);
+        topic_settings_tick(c);
         writer_read_unreadable(c);
         drain_history_tick(c);
         demotion_tick(c);

@@ -111,8 +111,8 @@ void controller_on_session(struct controller *c, enum zk_event e);
 void controller_on_registered(struct controller *c, int64_t broker_epoch);
 /* /config/topics/@topic has changed; NULL: any may have. */
 void controller_on_topic_settings(struct controller *c, const char *topic);
-/* A broker's dynamic settings may have changed. @min_isr and @unclean are this broker's topic defaults. Any
- * thread. */
+/* A broker's dynamic settings may have changed. @min_isr and @unclean are this broker's topic defaults; a
+ * @min_isr of 0 is unknown. Any thread. */
 void controller_on_broker_settings(struct controller *c, int32_t min_isr, bool unclean);
 
 /* The health reports of all registered brokers, which are copied. With @yields this broker resigns as the

@@ -42,6 +42,12 @@ void log_config_default(struct log_config *ret)
         };
 }
 
+void log_config_keep_everything(struct log_config *c)
+{
+        c->cleanup = CLEANUP_DELETE;
+        c->retention_ms = c->retention_bytes = -1;
+}
+
 /* --- segment lists --- */
 
 void segment_list_done(struct segment_list *l)

@@ -44,6 +44,8 @@ struct log_config { /* per topic; defaults are Kafka's */
         int64_t timestamp_before_max_ms, timestamp_after_max_ms, timestamp_difference_max_ms;
 };
 void log_config_default(struct log_config *ret);
+/* For settings that are unknown: neither retention nor compaction removes a record. */
+void log_config_keep_everything(struct log_config *c);
 
 /* Open or create @dir ("<log.dirs entry>/<topic>-<partition>").
  * @clean: the clean-shutdown marker was there: no scan. Else everything past @recovery_point is scanned: CRC

@@ -241,13 +241,30 @@ static int put_topic_config(struct replica_manager *m, const char *topic,
         return r;
 }
 
+/* Settings that remove no record keep their last value, such as min.insync.replicas. */
+static int put_unknown_config(struct replica_manager *m, const char *topic)
+{
+        struct log_config log = m->options.log_defaults;
+        struct topic_config *last;
+
+        pthread_rwlock_wrlock(&m->map_lock);
+        last = map_get_str(m->topic_configs, topic);
+        if (last) {
+                log_config_keep_everything(&last->log);
+                last->unclean_leader_election = false;
+        }
+        pthread_rwlock_unlock(&m->map_lock);
+        log_config_keep_everything(&log);
+        return last ? 0 : put_topic_config(m, topic, &(struct replica_topic_config){.log = &log});
+}
+
 int replica_manager_set_topic_config(struct replica_manager *m, const char *topic,
                                      const struct replica_topic_config *c)
 {
         struct replica_snapshot s;
         int r;
 
-        r = put_topic_config(m, topic, c);
+        r = c ? put_topic_config(m, topic, c) : put_unknown_config(m, topic);
         if (r == 0)
                 r = replica_snapshot(m, &s);
         if (r < 0)

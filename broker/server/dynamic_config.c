@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/no_memory.h"
 #include "wire/internal_topics.h"
 
 void server_log_defaults(const struct broker_config *c, struct log_config *ret)
@@ -18,9 +19,8 @@ static bool allows_unclean(const struct topic_config *c)
         return strcmp(c->unclean_leader_election, "true") == 0;
 }
 
-static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
+static int apply(struct server *s, const char *topic, const struct topic_config *c)
 {
-        struct server *s = userdata;
         enum internal_topic internal = internal_topic_find(wire_str(topic));
         struct log_config log = c->log;
         const struct replica_topic_config config = {
@@ -39,16 +39,26 @@ static void on_topic_config(const char *topic, const struct topic_config *c, voi
         /* The offsets that a transaction commits are part of its outcome. */
         if (internal == INTERNAL_TRANSACTIONS && log.flush_messages <= 1)
                 coordinator_topic_want_synced(s->coordinator_topics[INTERNAL_OFFSETS]);
-        if (replica_manager_set_topic_config(s->replicas, topic, &config) < 0)
-                slog_warning("topic-config-lost",
-                             "not enough memory for a topic's configuration; using the defaults",
-                             SL_STR("topic", topic));
+        return replica_manager_set_topic_config(s->replicas, topic, &config);
+}
+
+static void on_topic_config(const char *topic, const struct topic_config *c, void *userdata)
+{
+        struct server *s = userdata;
+
+        if (s->state >= SERVER_STOPPING)
+                return;
+        if ((c ? apply(s, topic, c) : replica_manager_set_topic_config(s->replicas, topic, NULL)) < 0)
+                no_memory_exit("topic settings");
 }
 
 static void tell_controller(struct server *s)
 {
-        controller_on_broker_settings(s->controller, s->topic_defaults.min_insync_replicas,
-                                      allows_unclean(&s->topic_defaults));
+        if (s->dynamic.unread)
+                controller_on_broker_settings(s->controller, 0, false);
+        else
+                controller_on_broker_settings(s->controller, s->topic_defaults.min_insync_replicas,
+                                              allows_unclean(&s->topic_defaults));
 }
 
 static void on_broker_change(const char *name, void *userdata)
@@ -76,7 +86,8 @@ static void on_reading(void *userdata)
 /* Returns whether the topic defaults changed. */
 static bool adopt(struct server *s, const struct broker_dynamic *c)
 {
-        bool defaults_changed = c->retention_unknown != s->dynamic.retention_unknown ||
+        bool defaults_changed = c->unread != s->dynamic.unread ||
+                                c->retention_unknown != s->dynamic.retention_unknown ||
                                 memcmp(c->values, s->dynamic.values, sizeof(c->values)) != 0;
         bool throttles_changed = c->leader_throttle != s->dynamic.leader_throttle ||
                                  c->follower_throttle != s->dynamic.follower_throttle;
@@ -105,7 +116,7 @@ static void on_broker_config(int r, const struct broker_dynamic *c, void *userda
         bool session_ended = r == -EOWNERDEAD || r == -ECANCELED;
         bool changed;
 
-        previous.retention_unknown = true;
+        previous.retention_unknown = previous.unread = true;
         changed = !session_ended && s->state < SERVER_STOPPING && adopt(s, c ? c : &previous);
         topic_configs_resume(s->topic_configs, changed ? &s->topic_defaults : NULL,
                              s->dynamic.retention_unknown);

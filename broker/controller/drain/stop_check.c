@@ -27,6 +27,7 @@ static void add(const struct controller *c, const int32_t *group, int32_t n_grou
         ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &view.state);
         stop_check_judge(&view, &item.verdict);
         stop_check_add(sum, &item);
+        sum->settings_unknown += p->topic->settings_unknown && p->n_slots > 1;
 }
 
 static bool is_on_any(const struct ctx_partition *p, const int32_t *ids, int32_t n)

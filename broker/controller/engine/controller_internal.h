@@ -81,7 +81,8 @@ struct brokers {
 
 struct topic_settings {
         size_t reading;
-        size_t left; /* partitions below this index: their topics are still to be read */
+        size_t left;       /* partitions below this index: their topics are still to be read */
+        int64_t reread_ms; /* when to retry the unreadable ones; 0: there are none */
 };
 
 struct reported {
@@ -144,6 +145,7 @@ struct controller {
         struct dir_events dir_events;
         struct reported health;
         struct topic_settings settings;
+        bool defaults_unknown;     /* this broker cannot read its dynamic settings */
         bool cluster_stops;        /* announced in every UpdateMetadata */
         struct map *topic_watches; /* topic name -> watched; of any term */
         size_t topic_watch_bytes;
@@ -407,7 +409,8 @@ void topic_poll(struct controller *c);                       /* look at some tha
 
 /* --- topic_settings.c --- */
 void topic_settings_take(const struct controller *c, struct ctx_topic *t, const struct znode_config *config);
-void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, const struct zk_result *res);
+void topic_settings_tick(struct controller *c);
+void topic_settings_on_read(struct controller *c, struct ctx_topic *t, const struct zk_result *res);
 void topic_settings_forget(struct controller *c);
 
 /* --- znode_tree.c --- */

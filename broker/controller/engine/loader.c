@@ -83,7 +83,7 @@ static void on_config(struct controller *c, const struct zk_result *res, void *a
         if (repeat(res)) {
                 znode_path_topic_config(op->name, path);
                 (void)op_read(c, j, path, on_config, op->name, NULL);
-        } else if (t && res->r == 0) {
+        } else if (t) {
                 topic_settings_on_read(c, t, res);
         }
         free(op);

@@ -6,15 +6,18 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/no_memory.h"
 #include "base/properties.h"
 #include "base/slog.h"
 #include "controller/engine/controller_internal.h"
 
 #define MAX_READS 100
+#define REREAD_MS 5000
 
 static void say_ignored(const struct ctx_topic *t, const struct znode_config_entry *e)
 {
-        slog_warning("topic-config-malformed", "invalid topic setting; using the default",
+        slog_warning("topic-config-malformed",
+                     "invalid topic setting; correct it with stepdown configs alter",
                      SL_STR("topic", t->name), SL_STR("setting", e->key), SL_STR("value", e->value));
 }
 
@@ -25,13 +28,16 @@ static void take_one(struct ctx_topic *t, const struct znode_config_entry *e)
         if (strcmp(e->key, "min.insync.replicas") == 0) {
                 if (properties_int64(e->value, 1, INT32_MAX, &min_isr) < 0) {
                         say_ignored(t, e);
+                        t->settings_unknown = true;
                         return;
                 }
                 t->min_isr = (int32_t)min_isr;
                 t->own_min_isr = true;
+                t->settings_unknown = false;
         } else if (strcmp(e->key, "unclean.leader.election.enable") == 0 &&
                    properties_bool(e->value, &t->unclean) < 0) {
                 say_ignored(t, e);
+                t->unclean = false;
         }
 }
 
@@ -39,22 +45,32 @@ void topic_settings_take(const struct controller *c, struct ctx_topic *t, const 
 {
         t->min_isr = c->o.default_min_insync_replicas;
         t->own_min_isr = false;
+        t->settings_unknown = c->defaults_unknown;
         t->unclean = c->o.unclean_leader_election;
         for (size_t i = 0; i < config->n; i++)
                 take_one(t, &config->entries[i]);
 }
 
-/* No settings, or none that can be read: the defaults hold. */
-void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, const struct zk_result *res)
+void topic_settings_on_read(struct controller *c, struct ctx_topic *t, const struct zk_result *res)
 {
-        struct znode_config config = {0};
+        cleanup_with(znode_config_done) struct znode_config config = {0};
+        int r = res->r == -ENOENT ? 0 : res->r;
 
-        if (res->r == 0 && res->data && znode_config_decode(res->data, res->data_len, &config) < 0)
+        if (res->r == 0 && res->data)
+                r = znode_config_decode(res->data, res->data_len, &config);
+        if (r == 0) {
+                topic_settings_take(c, t, &config);
+                return;
+        }
+        if (!t->settings_unknown)
                 slog_warning("topic-config-malformed",
-                             "cannot read a topic's configuration; using the defaults",
-                             SL_STR("topic", t->name));
-        topic_settings_take(c, t, &config);
-        znode_config_done(&config);
+                             "cannot read a topic's configuration, so stops of its brokers wait; repair its "
+                             "znode in /config/topics, or its ACL",
+                             SL_STR("topic", t->name), SL_ERR(r));
+        /* The defaults could call a stop safe, or allow an election that loses records. */
+        t->settings_unknown = true;
+        t->unclean = false;
+        c->settings.reread_ms = loop_now_ms(c->loop) + REREAD_MS;
 }
 
 /* --- changes --- */
@@ -80,7 +96,7 @@ static void on_settings(struct controller *c, const struct zk_result *res, void 
         c->settings.reading--;
         if (ctl_outcome_unknown(res->r)) {
                 (void)!read_settings(c, topic); /* it says what happens without memory */
-        } else if (t && (res->r == 0 || res->r == -ENOENT)) {
+        } else if (t) {
                 topic_settings_on_read(c, t, res);
                 look_again(c, t);
         }
@@ -111,6 +127,17 @@ static void pump(struct controller *c)
                     read_settings(c, p->topic->name) < 0)
                         return;
         }
+}
+
+/* A znode that is repaired by hand comes with no notification. */
+void topic_settings_tick(struct controller *c)
+{
+        if (c->settings.reread_ms == 0 || loop_now_ms(c->loop) < c->settings.reread_ms)
+                return;
+        c->settings.reread_ms = 0;
+        map_for_each (struct ctx_topic, t, c->ctx.topics)
+                if (t->settings_unknown && read_settings(c, t->name) < 0)
+                        return;
 }
 
 void topic_settings_forget(struct controller *c)
@@ -144,13 +171,8 @@ void controller_on_topic_settings(struct controller *c, const char *topic)
         size_t len = topic ? strlen(topic) : 0;
         struct settings_call *call = calloc(1, sizeof(*call) + len + 1);
 
-        if (!call) {
-                slog_warning(
-                        "topic-config-unread",
-                        "not enough memory to notify the controller that a topic's settings have changed",
-                        SL_STR("topic", topic ? topic : ""));
-                return;
-        }
+        if (!call)
+                no_memory_exit("topic settings");
         *call = (struct settings_call){.c = c, .all = !topic};
         if (topic)
                 memcpy(call->topic, topic, len);
@@ -169,10 +191,12 @@ static void on_defaults(void *userdata)
 {
         cleanup_with(freep) struct defaults_call *call = userdata;
         struct controller *c = call->c;
-        bool changed = c->o.default_min_insync_replicas != call->min_isr ||
+        bool changed = c->defaults_unknown || c->o.default_min_insync_replicas != call->min_isr ||
                        c->o.unclean_leader_election != call->unclean;
 
-        c->o.default_min_insync_replicas = call->min_isr;
+        c->defaults_unknown = call->min_isr == 0;
+        if (!c->defaults_unknown)
+                c->o.default_min_insync_replicas = call->min_isr;
         c->o.unclean_leader_election = call->unclean;
         if (c->state != CTL_LOADING && c->state != CTL_ACTIVE)
                 return;
@@ -186,11 +210,8 @@ void controller_on_broker_settings(struct controller *c, int32_t min_isr, bool u
 {
         struct defaults_call *call = malloc(sizeof(*call));
 
-        if (!call) {
-                slog_warning("broker-config-unread",
-                             "not enough memory to notify the controller of a change");
-                return;
-        }
+        if (!call)
+                no_memory_exit("broker settings");
         *call = (struct defaults_call){{.fn = on_defaults, .userdata = call}, c, min_isr, unclean};
         loop_post_task(c->loop, &call->task);
 }

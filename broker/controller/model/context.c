@@ -579,6 +579,14 @@ bool ctx_slot_is_sick(const struct ctx_slot *s)
         return s->damaged || s->broker->health.stepped_down;
 }
 
+static int32_t min_isr_applied_by(const struct ctx_broker *b, const struct ctx_topic *t)
+{
+        /* The leader may then commit alone, so no replica outside the ISR stays eligible. */
+        if (t->settings_unknown)
+                return 1;
+        return t->own_min_isr || !b->alive ? t->min_isr : b->info.min_insync_replicas;
+}
+
 void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool unclean,
                         struct election_replica *replicas, struct election_input *ret)
 {
@@ -607,9 +615,7 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
                         .leaving = p->finishing && s->removing,
                         .eligible = s->eligible,
                         .reports = s->broker->alive && s->broker->info.min_insync_replicas > 0,
-                        .min_isr = p->topic->own_min_isr || !s->broker->alive
-                                           ? p->topic->min_isr
-                                           : s->broker->info.min_insync_replicas,
+                        .min_isr = min_isr_applied_by(s->broker, p->topic),
                         .broker_epoch = s->broker->epoch,
                         .in_sync_epoch = s->in_sync_epoch,
                         .report = s->report,

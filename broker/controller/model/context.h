@@ -97,8 +97,9 @@ struct ctx_topic {
         struct ctx_partition **partitions; /* by number; NULL where a number is not used */
         int32_t n_partitions;              /* highest number + 1 */
         int32_t min_isr;
-        bool own_min_isr; /* set for the topic; otherwise each leader applies its own default */
-        bool unclean;     /* a replica that is out of sync may lead when there is no other */
+        bool own_min_isr;      /* set for the topic; otherwise each leader applies its own default */
+        bool unclean;          /* a replica that is out of sync may lead when there is no other */
+        bool settings_unknown; /* min_isr is only its last value, or the default */
         bool deleting;
         bool doomed;         /* its deletion was asked for before this term: nobody is told anything else */
         uint8_t delete_step; /* deletion's own, as are the next three */

@@ -316,6 +316,8 @@ struct stop_facts stop_facts_of_partitions(const struct stop_check *sum)
 
         if (sum->gate > 0 || sum->unconfirmed > 0)
                 f.cure[CAUSE_REPLICAS] = outage_cure(sum, STOP_WAIT_OFFLINE);
+        if (sum->settings_unknown > 0)
+                f.cure[CAUSE_SETTINGS_UNKNOWN] = STOP_WAIT_OFFLINE;
         if (sum->doomed > 0)
                 f.cure[CAUSE_TOO_FEW_REPLICAS] = STOP_WAIT_NEVER;
         if (affected > (int64_t)sum->gate + sum->doomed)

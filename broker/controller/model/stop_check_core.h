@@ -66,7 +66,8 @@ struct stop_check {
                            waiting can change it */
         int32_t doomed; /* the same, but no wait can change it */
         int32_t delays, unclean, never_safe, unconfirmed; /* partitions of which that holds */
-        struct stop_check_item *listed[N_STOP_RISKS];     /* the caller's memory, `max` each; NULL: no list */
+        int32_t settings_unknown; /* replicated partitions whose min.insync.replicas is not known */
+        struct stop_check_item *listed[N_STOP_RISKS]; /* the caller's memory, `max` each; NULL: no list */
         size_t n_listed[N_STOP_RISKS], max;
 };
 

@@ -152,7 +152,8 @@ static bool removal_is_safe(const struct ctx_partition *p)
                 }
         }
         /* A target that is smaller than min.insync.replicas is the operator's explicit choice. */
-        return !deletes_complete_copy || n_reliable >= MIN(p->topic->min_isr, n_target);
+        return !deletes_complete_copy ||
+               n_reliable >= (p->topic->settings_unknown ? n_target : MIN(p->topic->min_isr, n_target));
 }
 
 static bool ready(const struct controller *c, const struct ctx_partition *p)

@@ -10,7 +10,7 @@ foreach name, wrapped : {
     'security': [],
     'session_core': [],
     'settings': [],
-    'topic_configs': ['zk_get', 'zk_children', 'zk_delay'],
+    'topic_configs': ['zk_get', 'zk_get_proven', 'zk_children', 'zk_delay'],
     'znode_health': [],
 }
     link_args = []

@@ -28,6 +28,7 @@ static struct call *add(void)
 
 int __wrap_zk_get(struct zk *z, struct loop *l, const char *path, zk_watch_fn watch, zk_fn fn,
                   void *userdata);
+int __wrap_zk_get_proven(struct zk *z, struct loop *l, const char *path, zk_fn fn, void *userdata);
 int __wrap_zk_children(struct zk *z, struct loop *l, const char *path, zk_watch_fn watch, zk_fn fn,
                        void *userdata);
 int __wrap_zk_delay(struct zk *z, struct loop *l, int64_t delay_ms, zk_fn fn, void *userdata);
@@ -64,6 +65,11 @@ int __wrap_zk_delay(struct zk *z, struct loop *l, int64_t delay_ms, zk_fn fn, vo
         return 0;
 }
 
+int __wrap_zk_get_proven(struct zk *z, struct loop *l, const char *path, zk_fn fn, void *userdata)
+{
+        return __wrap_zk_get(z, l, path, NULL, fn, userdata);
+}
+
 /* Answer the oldest call. */
 static void answer(int what, int r, const char *data)
 {
@@ -89,7 +95,7 @@ static void answer_changes(const char *const *children, size_t n)
 struct fixture {
         struct topic_configs *configs;
         char brokers[64];
-        int ready, told;
+        int ready, told, unknown;
         int32_t min_isr;
         struct log_config log;
 };
@@ -99,6 +105,9 @@ static void on_config(const char *topic, const struct topic_config *c, void *use
         struct fixture *f = userdata;
 
         assert_string_equal(topic, "orders");
+        f->unknown += !c;
+        if (!c)
+                return;
         f->told++;
         f->min_isr = c->min_insync_replicas;
         f->log = c->log;
@@ -196,6 +205,7 @@ static void with_the_session_gone_the_wait_ends_and_the_topic_is_read_again_late
         answer(DELAY, -EOWNERDEAD, NULL);
         assert_int_equal(f.ready, 2);
         assert_int_equal(f.told, 0);
+        assert_int_equal(f.unknown, 2);
 
         prepare(&f, false);
         answer(GET, -ENOENT, NULL); /* no settings of its own */
@@ -226,7 +236,7 @@ static void with_settings_that_nobody_understands_nothing_is_deleted(void **stat
         prepare(&f, false);
         answer(GET, 0, "{\"version\":1,\"config\":{\"cleanup.policy\":\"compact\"");
         assert_int_equal(f.ready, 1);
-        keeps_everything(&f);
+        assert_int_equal(f.unknown, 1);
         for (size_t i = 0; i < ARRAY_SIZE(wrong); i++) {
                 f.log.retention_ms = 1;
                 prepare(&f, true);
@@ -239,7 +249,8 @@ static void with_settings_that_nobody_understands_nothing_is_deleted(void **stat
         assert_int_equal(f.log.retention_ms, 5);
         f.told = 0;
         prepare(&f, true);
-        answer(GET, 0, "nonsense"); /* what was known holds */
+        answer(GET, 0, "nonsense");
+        assert_int_equal(f.unknown, 2);
         assert_int_equal(f.told, 0);
         tear_down(&f);
 }
@@ -329,6 +340,24 @@ static void a_watch_that_was_not_armed_is_armed_later(void **state)
         tear_down(&f);
 }
 
+static void settings_are_polled_while_notifications_cannot_be_watched(void **state)
+{
+        struct fixture f;
+
+        (void)state;
+        set_up(&f);
+        prepare(&f, false);
+        answer(GET, -ENOENT, NULL);
+        topic_configs_on_session(f.configs);
+        answer(CHILDREN, -EPERM, NULL);
+        answer(GET, 0, TWO);
+        assert_int_equal(f.min_isr, 2);
+        answer(DELAY, 0, NULL);
+        answer(CHILDREN, 0, NULL);
+        answer(GET, 0, TWO);
+        tear_down(&f);
+}
+
 static void fire(struct fixture *f, struct call *watched, const char *const *children, size_t n)
 {
         (void)f;
@@ -376,7 +405,8 @@ static void a_change_is_read_once_and_only_what_it_names(void **state)
         answer(GET, 0, "nonsense");
         answer(GET, -ENOENT, NULL); /* deleted before it could be read: it may have been about anything */
         answer(GET, 0, TWO);
-        assert_string_equal(f.brokers, "any <default> any ");
+        answer(GET, 0, TWO);
+        assert_string_equal(f.brokers, "any <default> any any ");
         tear_down(&f);
 }
 
@@ -410,6 +440,7 @@ int main(void)
                 cmocka_unit_test(a_new_topic_of_an_old_name_is_read_anew),
                 cmocka_unit_test(another_topic_of_an_old_name_is_known_by_its_id),
                 cmocka_unit_test(a_watch_that_was_not_armed_is_armed_later),
+                cmocka_unit_test(settings_are_polled_while_notifications_cannot_be_watched),
                 cmocka_unit_test(a_change_is_read_once_and_only_what_it_names),
         };
 
