@@ -196,7 +196,7 @@ class LaggingSuccessor(SuccessorCase):
         self.start_drain(deadline_ms=1000)
         status = c.wait_for("the move is forced", lambda: (s := self.drain_status(LEADER)) and s["forced_moves"] and s)
         self.assertEqual((status["forced_moves"], self.leader()), (1, SUCCESSOR))
-        self.assertIn(status["records_at_risk"], (RECORDS, None))  # None: the leader stalled before its first report
+        self.assertEqual(status["records_at_risk"], RECORDS)
         self.assertIn("leader-transfer-forced", self.cluster.controller().log)
 
     @staticmethod
@@ -240,6 +240,7 @@ class LaggingSuccessor(SuccessorCase):
         c.wait_for("the broker has stopped", lambda: not self.cluster[LEADER].running())
         record = json.loads((self.cluster[LEADER].dir / "data" / "last-handover.json").read_text())
         self.assertEqual((record["forced_moves"], record["records_at_risk"]), (1, RECORDS))
+        self.assertIn("acks=1", record["unprotected"])
         self.start_stopped()
 
 

@@ -53,7 +53,10 @@ COVERAGE = {
     "broker/*health*.[ch]": cluster("health"),
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),
     "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
-    "broker/*transfer_core* broker/*/move* broker/replica/partition_ack.c": cluster("transfer"),
+    "broker/*transfer_core* broker/*/move* broker/replica/partition_ack.c": cluster("transfer paused_zookeeper"),
+    "broker/*shutdown_copy* broker/replica/last_records*": cluster("records_at_risk"),
+    "broker/zk/zk_barrier.c broker/zk/zk_proven.c broker/*topic_configs* broker/*topic_settings.c":
+        cluster("paused_zookeeper unknown_settings"),
     "broker/api/forward* broker/api/relay* broker/api/metadata.c broker/replica/*fetch* broker/replica/read_replica*":
         cluster("forwarding follower_reads"),
     "broker/group/*": ["sim", "clients-debian", *unit("group/* fuzz/group"), *cluster("groups groups_cli")],

@@ -15,3 +15,6 @@ endforeach
 exe = executable('test_out_of_memory', 'test_out_of_memory.c', dependencies: base_testing_dep,
     link_args: wrap_args, c_args: ['-fno-builtin', '-U_FORTIFY_SOURCE'])
 test('base/out_of_memory', exe, suite: 'unit', protocol: 'exitcode')
+
+exe = executable('test_no_memory', 'test_no_memory.c', dependencies: base_testing_dep, link_args: '-Wl,--wrap=malloc')
+test('base/no_memory', exe, suite: 'unit', protocol: 'exitcode')

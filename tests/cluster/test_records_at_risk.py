@@ -1,0 +1,92 @@
+"""A stop either keeps the records that were written with acks=1, or reports that it may not have."""
+
+import json
+import subprocess
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from kafka_link import Link
+from test_transfer import BYSTANDER, LEADER, RECORDS, SUCCESSOR, SuccessorCase
+
+NOT_ENOUGH_REPLICAS = 19
+
+
+class StopRecords(SuccessorCase):
+    def hook(self, *args):
+        process = self.start_client(LEADER, "--before-stop", *args)
+        self.addCleanup(process.kill)
+        return process
+
+    def record_of(self, hook):
+        return json.loads(hook.communicate(timeout=120)[0])
+
+    def force_a_move(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.drain(LEADER, deadline_ms=1)
+        c.wait_for("the move is forced", lambda: self.leader() == SUCCESSOR)
+        self.fault.unlink()
+
+    def test_a_stop_after_a_forced_move_is_unprotected(self):
+        self.addCleanup(self.undo, LEADER)
+        self.force_a_move()
+        record = self.record_of(self.hook())
+        self.assertEqual((record["verdict"], record["gap"], record["records_at_risk"]),
+                         ("drained", "records_at_risk", RECORDS))
+        self.assertIn("acks=1", record["unprotected"])
+
+    def test_a_shutdown_waits_until_the_follower_has_the_records(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.addCleanup(self.undo, LEADER)
+        hook = self.hook("--cluster-shutdown")
+        status = c.wait_for("it is declared", lambda: (s := self.drain_status(LEADER)) and s["slot"] and s)
+        self.assertEqual(status["state"], "waiting_for_slot")
+        self.fault.unlink()
+        record = self.record_of(hook)
+        self.assertEqual((record["verdict"], record["unprotected"], record["records_at_risk"]),
+                         ("cluster-stop", None, 0))
+        self.assertEqual(self.cluster[SUCCESSOR].log_bytes(self.topic), self.cluster[LEADER].log_bytes(self.topic))
+
+    def test_a_shutdown_reports_what_a_hung_follower_lacks(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.addCleanup(self.undo, LEADER)
+        record = self.record_of(self.hook("--cluster-shutdown"))
+        self.assertEqual((record["verdict"], record["gap"], record["records_at_risk"]),
+                         ("cluster-stop", "records_at_risk", RECORDS))
+
+    def test_a_shutdown_acknowledges_only_what_the_next_leader_has(self):
+        self.place(self.topic, [[LEADER, BYSTANDER]], min_isr=2)
+        self.addCleanup(self.start_stopped)
+        self.record_of(self.hook("--cluster-shutdown"))
+        self.cluster[BYSTANDER].stop()
+        with Link(self.cluster[LEADER], 60) as link:
+            c.wait_for("the leader is alone", lambda: link.produce(self.topic, k.batch(), timeout_ms=100)["error"]
+                       == NOT_ENOUGH_REPLICAS)
+            self.assertEqual(link.produce(self.topic, k.batch(), acks=1)["error"], NOT_ENOUGH_REPLICAS)
+            self.undo(LEADER)
+            c.wait_for("acks=1 works again", lambda: link.produce(self.topic, k.batch(), acks=1)["error"] == 0)
+
+    def test_a_forced_move_ends_a_roll(self):
+        self.create()
+        self.write_ahead_of_successor()
+        with subprocess.Popen(
+            [self.cluster.build / "broker/cli/stepdown", "roll", "--endpoints", self.cluster.endpoints(),
+             "--brokers", str(LEADER), "--state", self.dir / "roll.json", "--verdict", "", "--host-command", "sh -c",
+             "--restart", f"{c.SUPPORT}/service --dir {self.cluster.dir} restart {LEADER}"],
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+        ) as roll:
+            self.addCleanup(roll.kill)
+            self.wait_until_move_waits()
+            self.drain(LEADER, deadline_ms=1)
+            c.wait_for("the move is forced", lambda: self.leader() == SUCCESSOR)
+            self.fault.unlink()
+            output = roll.communicate(timeout=120)[0]
+        self.assertEqual(roll.returncode, 80, output)
+        self.assertIn("transfer was forced", output)
+
+
+if __name__ == "__main__":
+    unittest.main()

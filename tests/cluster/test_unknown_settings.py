@@ -1,0 +1,72 @@
+"""Settings that cannot be read are unknown: no record is deleted, and no stop is called safe."""
+
+import time
+import unittest
+
+import cluster as c
+import kafka_wire as k
+from harness import PATIENT, ClusterCase
+from kafka_link import Link
+from zk_client import OPEN, ZooKeeperClient
+
+ADMIN_ONLY = [(16, "world", "anyone")]
+NO_SETTINGS = b'{"version":1,"config":{}}'
+
+
+class UnknownSettings(ClusterCase):
+    sidecars = False
+    brokers = 2
+    config = {**PATIENT, "log.retention.check.interval.ms": 100}
+
+    def setUp(self):
+        self.topic = self.id().rpartition(".")[2]
+        self.place(self.topic, [[1, 2]], min_isr=1)
+        self.zk = self.enterContext(ZooKeeperClient(self.cluster.zookeeper, 60))
+
+    def notify(self, entity):
+        number = len(self.zk.children("/config/changes"))
+        self.zk.create(f"/config/changes/config_change_{number:010}", b'{"version":2,"entity_path":"%s"}' % entity.encode())
+
+    def wait_for_cause(self, cause):
+        c.wait_for(f"the cause is {cause}", lambda: (check := self.cluster.get("/v1/brokers/1/check"))
+                   and (check["ruling_cause"] == "settings_unknown") == (cause == "unknown"))
+
+    def check_topic(self, damage, repair):
+        self.place(witness := self.topic + "-witness", [[1, 2]], min_isr=1)
+        damage(path := f"/config/topics/{self.topic}")
+        self.notify(f"topics/{self.topic}")
+        self.wait_for_cause("unknown")
+        self.assertEqual(self.drain(1)[0], 429)
+        for broker in self.cluster.brokers:
+            c.wait_for("it has noticed", lambda broker=broker: any(
+                "topic-config-unread" in line and self.topic in line for line in broker.log.splitlines()))
+        expired = k.batch(timestamp=int(time.time() - 30 * 86400) * 1000)
+        with Link(self.cluster[1], 60) as link:
+            self.assertEqual(link.produce(self.topic, expired)["error"], 0)
+            for end in (1, 2):  # a whole pass of retention lies between two deletions
+                self.assertEqual(link.produce(witness, expired)["error"], 0)
+                c.wait_for("retention has run", lambda end=end: link.offset(witness, -2)[2] == end)
+            self.assertEqual(link.offset(self.topic, -2)[2], 0)
+            repair(path)
+            self.wait_for_cause("gone")
+            self.notify(f"topics/{self.topic}")
+            c.wait_for("retention applies again", lambda: link.offset(self.topic, -2)[2] == 1)
+
+    def test_a_malformed_znode(self):
+        self.check_topic(lambda path: self.zk.set(path, b"{"), lambda path: self.zk.set(path, NO_SETTINGS))
+
+    def test_a_forbidden_znode(self):
+        self.check_topic(lambda path: self.zk.set_acl(path, ADMIN_ONLY), lambda path: self.zk.set_acl(path, OPEN))
+
+    def test_malformed_defaults(self):
+        self.cluster.create_topic("plain", 1, 2)
+        self.zk.make("/config/brokers/<default>", b"{")
+        self.notify("brokers/<default>")
+        self.wait_for_cause("unknown")
+        self.zk.set("/config/brokers/<default>", NO_SETTINGS)
+        self.notify("brokers/<default>")
+        self.wait_for_cause("gone")
+
+
+if __name__ == "__main__":
+    unittest.main()
