@@ -246,8 +246,10 @@ static void on_answer(int r, const void *response, struct arena *arena, void *us
         } else if (res->error_code != KAFKA_NONE) {
                 attempt_failed(s, kafka_error_name(res->error_code));
         } else if (res->remaining_partitions.n > 0) {
-                (void)snprintf(why, sizeof(why), "%d partitions have no other in-sync replica",
-                               res->remaining_partitions.n);
+                (void)snprintf(
+                        why, sizeof(why),
+                        "%d partitions have no other in-sync replica, or their transfer is unconfirmed",
+                        res->remaining_partitions.n);
                 attempt_failed(s, why);
         } else {
                 finish_handover(s, true);
