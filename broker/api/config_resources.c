@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/clock.h"
 #include "replica/metadata_cache.h"
 #include "wire/describe_configs.h"
 #include "wire/list_config_resources.h"
@@ -26,6 +27,8 @@ static int list_resources(struct api_request *r, struct list_config_resources_re
         char *ids;
         int32_t n = 0;
 
+        if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
+                return -EAGAIN; /* the missing topics would pass for deleted */
         if (metadata_cache_fill_response(r->api->env.metadata, &(struct metadata_request){.topics.n = -1}, 12,
                                          &r->arena, &m) < 0)
                 return -ENOMEM;

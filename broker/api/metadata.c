@@ -199,17 +199,24 @@ static void turn_away(struct api_request *r)
         int64_t suppressed;
 
         if (slog_gate_pass(&r->api->too_early, clock_mono_ms(), &suppressed))
-                slog_info("metadata-unavailable",
-                          "closing a client's connection because the controller has sent no metadata yet",
-                          SL_STR("peer", r->net->peer), SL_INT("suppressed", suppressed));
+                slog_info(
+                        "metadata-unavailable",
+                        "closing a client's connection because the controller has not sent all metadata yet",
+                        SL_STR("peer", r->net->peer), SL_INT("suppressed", suppressed));
         api_abort(r);
 }
 
 static void respond(struct api_request *r)
 {
         const struct metadata_request *req = r->body;
+        const bool is_filling = metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms());
         struct metadata_response *res = api_response_new(r);
 
+        /* No error code marks a list as partial, and clients take the missing topics for deleted. */
+        if (is_filling && metadata_request_wants_all(req, r->header.api_version)) {
+                turn_away(r);
+                return;
+        }
         if (!res || metadata_cache_fill_response(r->api->env.metadata, req, r->header.api_version, &r->arena,
                                                  res) < 0) {
                 api_abort(r);
@@ -225,7 +232,7 @@ static void respond(struct api_request *r)
         if (r->api->env.auto_create_topics && req->topics.n > 0 &&
             (r->header.api_version < 4 || req->allow_auto_topic_creation))
                 create_missing(r, res);
-        if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
+        if (is_filling)
                 metadata_admit_filling(res);
         if (may_omit(r) && is_from_application(r, res))
                 omit_drained(r, res);

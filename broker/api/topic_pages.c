@@ -24,7 +24,10 @@ static int read_metadata(struct api_request *r, struct metadata_response *ret)
         struct metadata_request ask = {
                 .topics = {WIRE_NEW(&r->arena, metadata_request_topic, (size_t)req->topics.n),
                            req->topics.n > 0 ? req->topics.n : -1}};
+        const bool is_filling = metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms());
 
+        if (is_filling && ask.topics.n < 0) /* the missing topics would pass for deleted */
+                return -EAGAIN;
         if (!ask.topics.items)
                 return -ENOMEM;
         for (int32_t i = 0; i < req->topics.n; i++)
@@ -33,7 +36,7 @@ static int read_metadata(struct api_request *r, struct metadata_response *ret)
                 return -ENOMEM;
         filter_metadata(r, &ask, ret);
         api_translate_metadata(r, ret);
-        if (metadata_cache_is_filling(r->api->env.metadata, clock_mono_ms()))
+        if (is_filling)
                 metadata_admit_filling(ret);
         if (ret->topics.n > 1)
                 qsort(ret->topics.items, (size_t)ret->topics.n, sizeof(*ret->topics.items), compare_topics);
@@ -110,9 +113,10 @@ static int respond(struct api_request *r, struct describe_topic_partitions_curso
         const struct describe_topic_partitions_request *req = r->body;
         bool valid = !req->cursor || is_valid_cursor(req);
         struct metadata_response m = {0};
+        int error = valid ? read_metadata(r, &m) : 0;
 
-        if (valid && read_metadata(r, &m) < 0)
-                return -ENOMEM;
+        if (error < 0)
+                return error;
         res->topics.items = WIRE_NEW(&r->arena, describe_topic_partitions_response_topic,
                                      (size_t)MAX(m.topics.n, req->topics.n));
         if (!res->topics.items)

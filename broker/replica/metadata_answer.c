@@ -153,13 +153,18 @@ struct asked {
         size_t n;
 };
 
+bool metadata_request_wants_all(const struct metadata_request *req, int16_t version)
+{
+        return req->topics.n < 0 || (version == 0 && req->topics.n == 0);
+}
+
 static int collect_asked(const struct metadata_request *req, int16_t version, struct arena *a,
                          struct asked *ret)
 {
         cleanup_with(map_freep) struct map *names = NULL;
         cleanup_with(map_freep) struct map *ids = NULL;
 
-        *ret = (struct asked){.all = req->topics.n < 0 || (version == 0 && req->topics.n == 0)};
+        *ret = (struct asked){.all = metadata_request_wants_all(req, version)};
         if (req->topics.n <= 0)
                 return 0;
         names = map_new();
@@ -250,7 +255,8 @@ void metadata_admit_filling(struct metadata_response *res)
         for (int32_t i = 0; i < res->topics.n; i++) {
                 struct metadata_response_topic *t = &res->topics.items[i];
 
-                if (t->error_code != KAFKA_NONE && t->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION)
+                if (t->error_code != KAFKA_NONE && t->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
+                    t->error_code != KAFKA_UNKNOWN_TOPIC_ID)
                         continue;
                 t->error_code = KAFKA_LEADER_NOT_AVAILABLE;
                 t->partitions.n = 0;

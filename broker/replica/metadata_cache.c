@@ -9,8 +9,6 @@
 #include "wire/update_metadata.h"
 
 #define LEADER_DELETED (-2)
-/* At most: Apache Kafka's controller tells everything at once, however much it is. */
-#define FILLING_MS 10000
 
 bool topic_name_valid(struct wire_str name)
 {
@@ -438,10 +436,8 @@ int metadata_cache_apply(struct metadata_cache *m, const struct update_metadata_
         r = apply_brokers(m, req, version);
         if (r == 0)
                 r = apply_partitions(m, req);
-        if (m->first_ms == 0)
-                m->first_ms = clock_mono_ms();
-        m->filled =
-                m->filled || (r == 0 && n < UPDATE_METADATA_MAX_PARTITIONS && (n > 0 || !m->expects_topics));
+        if (r == 0)
+                filling_note_update(&m->filling, req->backlog, n, clock_mono_ms());
         pthread_rwlock_unlock(&m->lock);
         return r;
 }
@@ -449,7 +445,7 @@ int metadata_cache_apply(struct metadata_cache *m, const struct update_metadata_
 void metadata_cache_expect_topics(struct metadata_cache *m)
 {
         pthread_rwlock_wrlock(&m->lock);
-        m->expects_topics = true;
+        m->filling.expects_topics = true;
         pthread_rwlock_unlock(&m->lock);
 }
 
@@ -493,7 +489,7 @@ bool metadata_cache_is_filling(struct metadata_cache *m, int64_t now_ms)
         bool filling;
 
         pthread_rwlock_rdlock(&m->lock);
-        filling = !m->filled && (m->first_ms == 0 || now_ms - m->first_ms < FILLING_MS);
+        filling = !filling_is_complete(&m->filling, now_ms);
         pthread_rwlock_unlock(&m->lock);
         return filling;
 }

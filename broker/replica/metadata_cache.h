@@ -69,6 +69,7 @@ int metadata_cache_apply(struct metadata_cache *m, const struct update_metadata_
 void metadata_cache_lead(struct metadata_cache *m, struct wire_str topic, int32_t partition, int32_t leader,
                          int32_t leader_epoch);
 
+bool metadata_request_wants_all(const struct metadata_request *req, int16_t version);
 /* Fill the whole answer to a Metadata request: unknown names get UNKNOWN_TOPIC_OR_PARTITION (illegal ones
  * INVALID_TOPIC_EXCEPTION), unknown ids UNKNOWN_TOPIC_ID, partitions without a live leader
  * LEADER_NOT_AVAILABLE. Creates no topic. Strings are copied into @a. -ENOMEM. */
@@ -102,7 +103,8 @@ void metadata_cache_set_cluster_id(struct metadata_cache *m, const char *cluster
 bool metadata_cache_is_other_cluster(struct metadata_cache *m, struct wire_str cluster_id);
 
 /* May there be topics that this broker has not heard of yet? The controller tells a broker that has just
- * registered of all of them, in as many requests as it takes. */
+ * registered of all of them, in as many requests as it takes. Call it before reading the topics: the rest may
+ * arrive in between. */
 bool metadata_cache_is_filling(struct metadata_cache *m, int64_t now_ms);
 /* The broker has logs, so an update without partitions does not end the filling. A newly elected Apache
  * Kafka controller sends such an update first. */

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/map.h"
+#include "replica/filling_core.h"
 #include "replica/metadata_cache.h"
 
 struct cached_partition {
@@ -31,9 +32,7 @@ struct metadata_cache {
         char *listener;
         char *cluster_id;
         int32_t controller_id;
-        int64_t first_ms; /* the first update; 0: none yet */
-        bool filled;      /* everything there was to tell then has been told */
-        bool expects_topics;
+        struct filling filling;
         struct metadata_broker *brokers; /* ascending by id */
         int32_t n_brokers;
         _Atomic int64_t drain_began_ms; /* read without the lock */

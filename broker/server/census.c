@@ -4,6 +4,7 @@
 #include <pthread.h>
 #include <time.h>
 
+#include "base/clock.h"
 #include "base/loop.h"
 #include "replica/damage.h"
 
@@ -50,8 +51,9 @@ static void count(const struct census *c, struct census_result *ret)
 {
         struct sync_check sync = {.census = c};
         struct metadata_broker self;
-        /* Before the controller's first UpdateMetadata nothing is known, and unknown is not in sync. */
-        bool known = metadata_cache_broker(c->metadata, c->broker_id, &self);
+        /* A partition that the controller has yet to send is unknown, and unknown is not in sync. */
+        bool known = !metadata_cache_is_filling(c->metadata, clock_mono_ms()) &&
+                     metadata_cache_broker(c->metadata, c->broker_id, &self);
 
         replica_manager_get_counts(c->replicas, &ret->counts);
         metadata_cache_each(c->metadata, check_partition, &sync);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/clock.h"
 #include "controller/controller.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
@@ -304,6 +305,7 @@ static int read_next(struct item *it)
 static int16_t check_resource(struct item *it, char error[TEXT_SIZE])
 {
         const struct server *s = it->d->s;
+        const bool is_filling = metadata_cache_is_filling(s->metadata, clock_mono_ms());
         char self[16];
 
         (void)snprintf(self, sizeof(self), "%d", s->config->broker_id);
@@ -311,6 +313,11 @@ static int16_t check_resource(struct item *it, char error[TEXT_SIZE])
         case CONFIG_SCOPE_TOPIC:
                 if (it->name[0] && metadata_cache_partition_count(s->metadata, it->in->resource_name) > 0)
                         return KAFKA_NONE;
+                if (is_filling) {
+                        (void)snprintf(error, TEXT_SIZE,
+                                       "The broker has not received all topics yet; retry.");
+                        return KAFKA_LEADER_NOT_AVAILABLE;
+                }
                 (void)snprintf(error, TEXT_SIZE, "The topic '%.250s' does not exist.", it->name);
                 return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         case CONFIG_SCOPE_BROKER:

@@ -58,6 +58,7 @@ static const struct wire_field update_metadata_request_fields[] = {
         ARRAY_OF(update_metadata_request, topic_states, update_metadata_request_topic_state, 5, LAST),
         ARRAY_OF(update_metadata_request, live_brokers, update_metadata_request_live_broker, 0, LAST),
         FIELD(update_metadata_request, cluster_stops, BOOL, 6, LAST, TAG(7310), IGNORABLE),
+        FIELD(update_metadata_request, backlog, INT8, 6, LAST, TAG(7311), IGNORABLE),
 };
 const struct wire_message update_metadata_request_wire =
         MESSAGE(update_metadata_request, "UpdateMetadataRequest", 6, 0, 8, 6);

@@ -6,6 +6,9 @@
 /* Our controller puts no more into one request: one with fewer is the last for now. */
 #define UPDATE_METADATA_MAX_PARTITIONS 2000
 
+/* Whether the controller has partitions for this broker besides those that it has sent. */
+enum metadata_backlog { BACKLOG_UNREPORTED, BACKLOG_SOME, BACKLOG_NONE };
+
 struct update_metadata_request_partition_state {
         struct wire_str topic_name; /* v0-4 */
         int32_t partition_index;
@@ -52,6 +55,7 @@ struct update_metadata_request {
         WIRE_ARRAY(struct update_metadata_request_topic_state) topic_states;                   /* v5+ */
         WIRE_ARRAY(struct update_metadata_request_live_broker) live_brokers;
         bool cluster_stops; /* Stepdown's tagged field, v6+ */
+        int8_t backlog;     /* Stepdown's tagged field, v6+: enum metadata_backlog */
 };
 
 extern const struct wire_struct update_metadata_request_partition_state_wire;

@@ -1,11 +1,13 @@
-"""Clients that reach a restarted broker before the controller has sent it any metadata."""
+"""Clients that reach a restarted broker before the controller has sent it all metadata."""
 
+import contextlib
 import re
 import subprocess
 import unittest
 
 import cluster as c
 from harness import ClusterCase
+from kafka_link import Link
 from kafka_load import KafkaLoad
 
 UNAVAILABLE = 69
@@ -64,6 +66,27 @@ class EarlyClients(ClusterCase):
         self.let_register()
         self.assertEqual((r.returncode, r.stdout), (UNAVAILABLE, ""), r.stderr)
         self.assertIn("has no cluster metadata yet", r.stderr)
+
+
+class ManyPartitions(ClusterCase):
+    brokers = 2
+    sidecars = False
+
+    def test_the_first_list_of_topics_is_complete(self):
+        """The controller needs two requests for these partitions."""
+        controller = self.cluster.controller()
+        broker = next(b for b in self.cluster.brokers if b is not controller)
+        with Link(controller, 300) as link:
+            results = link.create([(f"t{i}", 100, 1, [], []) for i in range(21)], timeout_ms=240000)
+        self.assertEqual({r[1] for r in results}, {0})
+
+        def ask():
+            with contextlib.suppress(OSError, EOFError), Link(broker) as link:
+                return link.metadata(None, version=4)
+
+        broker.stop()
+        broker.start(wait=False)
+        self.assertEqual(len(c.wait_for("it responds", ask, 240, 0.005)["topics"]), 21)
 
 
 if __name__ == "__main__":

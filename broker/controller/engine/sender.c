@@ -56,6 +56,7 @@ struct sender {
         uint64_t acked[N_KINDS];      /* everything before this position of a queue has been acknowledged */
         bool repeat;                  /* begin with this kind again */
         bool brokers_due;             /* the set of live brokers changed */
+        bool has_backlog;             /* according to the last UpdateMetadata */
         bool full_due;                /* no LeaderAndIsr was acknowledged yet */
         bool sent_brokers, sent_full; /* what the request in flight settles */
         bool coordinators_loading;    /* according to its last response */
@@ -623,7 +624,9 @@ static bool choose(struct sender *s)
                 }
                 s->acked[s->kind] = s->queue[s->kind].popped; /* nothing of it was wanted any more */
         }
-        return false;
+        if (s->has_backlog) /* a starting broker lists no topics until it learns that it has them all */
+                s->kind = KIND_UM;
+        return s->has_backlog;
 }
 
 static int send_items(struct sender *s)
@@ -650,6 +653,11 @@ static int send_items(struct sender *s)
                 r = request_stop(c, s->broker, s->items, s->n_items, &a, &body.stop);
         if (r < 0)
                 return r;
+        if (s->kind == KIND_UM) {
+                /* A new controller has queued its partitions only once it is publicly active. */
+                s->has_backlog = s->queue[KIND_UM].count > 0 || !atomic_load(&c->active);
+                body.um.backlog = s->has_backlog ? BACKLOG_SOME : BACKLOG_NONE;
+        }
         metric_add(&controller_metric_sent, 1);
         return kclient_request(s->client, wire_api_find(kinds[s->kind].api_key), kinds[s->kind].version,
                                &body, c->o.request_timeout_ms, on_answer, s);

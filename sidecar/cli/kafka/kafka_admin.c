@@ -91,7 +91,7 @@ static int ask_metadata(struct kafka_admin *k, const char *host, uint16_t port,
         int r = call(k, host, port, timeout_ms, REQUEST(api, 12, req, res));
 
         /* A listener that requires TLS or SASL disconnects too, but does so for every request. */
-        if (r == -ECONNRESET && req->topics.n > 0 &&
+        if (r == -ECONNRESET && req->topics.n != 0 &&
             call(k, host, port, ms_left(until_ms), REQUEST(api, 12, &no_topics, res)) == 0)
                 return -EAGAIN;
         return r == 0 && res->brokers.n == 0 ? -EAGAIN : r;

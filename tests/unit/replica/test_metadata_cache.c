@@ -466,6 +466,24 @@ static void many_partitions_come_in_several_requests(void **state)
         free(p);
 }
 
+static void a_reported_backlog_outlasts_any_pause(void **state)
+{
+        struct metadata_cache *m = *state;
+        struct update_metadata_request req;
+
+        wire_init(&update_metadata_request_wire, &req);
+        req.backlog = BACKLOG_SOME;
+        assert_int_equal(metadata_cache_apply(m, &req, 8), 0);
+        assert_true(metadata_cache_is_filling(m, INT64_MAX));
+        metadata_cache_expect_topics(m);
+        req.backlog = BACKLOG_NONE;
+        assert_int_equal(metadata_cache_apply(m, &req, 8), 0);
+        assert_false(metadata_cache_is_filling(m, 0));
+        req.backlog = BACKLOG_SOME; /* of later changes */
+        assert_int_equal(metadata_cache_apply(m, &req, 8), 0);
+        assert_false(metadata_cache_is_filling(m, 0));
+}
+
 int main(void)
 {
 #define TEST(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
@@ -482,6 +500,7 @@ int main(void)
                 TEST(what_is_unknown_is_said_to_be),
                 TEST(counts_and_brokers_are_current),
                 TEST(it_is_filling_until_the_controller_has_told_all),
+                TEST(a_reported_backlog_outlasts_any_pause),
                 TEST(an_empty_update_ends_the_filling_only_without_logs),
                 TEST(many_partitions_come_in_several_requests),
                 TEST(names_follow_kafkas_rule),
