@@ -48,6 +48,11 @@ static void format_header(const char *body, size_t len, char ret[HEADER_BYTES + 
         (void)snprintf(ret, HEADER_BYTES + 1, "%08" PRIx32 "\n", crc32c(0, body, len));
 }
 
+static json_t *owner_to_json(const struct backup_owner *owner)
+{
+        return json_pack("{s:i, s:s}", "broker_id", owner->broker_id, "cluster_id", owner->cluster_id);
+}
+
 int backup_format(const struct backup *b, struct buf *out)
 {
         json_auto_t *o = json_pack("{s:i, s:I, s:I, s:I, s:i, s:i, s:I, s:I, s:O}", "version", 1, "serial",
@@ -59,6 +64,7 @@ int backup_format(const struct backup *b, struct buf *out)
         char header[HEADER_BYTES + 1];
 
         if ((b->lineage.writers && json_object_set_new(o, "lineage", lineage_to_json(&b->lineage)) < 0) ||
+            (b->owner.cluster_id[0] && json_object_set_new(o, "owner", owner_to_json(&b->owner)) < 0) ||
             (b->deleting && json_object_set(o, "deleting", b->deleting) < 0) ||
             (b->retired && json_object_set(o, "retired", b->retired) < 0))
                 return -ENOMEM;
@@ -75,6 +81,19 @@ static int64_t get_count(const json_t *o, const char *key, int64_t max, bool *va
 
         *valid &= value >= 0 && value <= max;
         return value;
+}
+
+static struct backup_owner owner_from_json(const json_t *o, bool *valid)
+{
+        const char *cluster_id = json_get_text(o, "cluster_id");
+        struct backup_owner owner = {0};
+
+        if (!o)
+                return owner;
+        owner.broker_id = (int32_t)get_count(o, "broker_id", INT32_MAX, valid);
+        *valid &= cluster_id[0] && strlen(cluster_id) < sizeof(owner.cluster_id);
+        (void)snprintf(owner.cluster_id, sizeof(owner.cluster_id), "%s", cluster_id);
+        return owner;
 }
 
 static json_t *ref_object(const json_t *o, const char *key)
@@ -108,6 +127,7 @@ int backup_parse(const char *text, size_t len, struct backup *ret)
         b.leader_epoch = (int32_t)get_count(o, "leader_epoch", ZNODE_MAX_EPOCH, &valid);
         b.producer_id = get_count(o, "producer_id", INT64_MAX / 2, &valid);
         b.recovery_id = get_count(o, "recovery_id", INT64_MAX, &valid);
+        b.owner = owner_from_json(json_object_get(o, "owner"), &valid);
         b.znodes = json_object_get(o, "znodes");
         /* A recovery writes these paths with an operator's credentials. */
         json_object_foreach(b.znodes, path, data)

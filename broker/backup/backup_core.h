@@ -3,7 +3,7 @@
  *
  * The file is the CRC-32C of the rest in eight hexadecimal digits, a newline, and one JSON object with
  * "version": 1 and the members of struct backup. Release 0.3 wrote none of `lineage`, `deleting` and
- * `retired`, and ignores them.
+ * `retired`, and ignores them. Releases up to 0.4 do the same with `owner`.
  *
  * Before a broker writes a backup, it stores the backup's serial number in ZooKeeper. So a ZooKeeper with a
  * lower number has lost writes. Transaction IDs would not show that: they catch up after a restore. So does
@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 #include "backup/lineage_core.h"
+#include "backup/owner_core.h"
 #include "base/buf.h"
 
 #define BACKUP_FILE      ".stepdown_metadata"
@@ -32,6 +33,7 @@ struct backup {
         json_t *deleting; /* topic -> "": its deletion is requested. May be NULL */
         json_t *retired;  /* topic -> ID; see leftover_core.h. May be NULL */
         struct lineage lineage;
+        struct backup_owner owner;
 };
 
 void backup_done(struct backup *b);

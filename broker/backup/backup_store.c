@@ -24,6 +24,15 @@ int backup_load(const char *dir, struct backup *ret)
                        ?: backup_parse((const char *)text.data, text.len, ret);
 }
 
+int backup_set_aside(const char *dir)
+{
+        char from[PATH_MAX], to[PATH_MAX];
+
+        (void)snprintf(from, sizeof(from), "%s/" BACKUP_FILE, dir);
+        (void)snprintf(to, sizeof(to), "%s/" BACKUP_FOREIGN_FILE, dir);
+        return rename(from, to) < 0 ? -errno : 0;
+}
+
 /* --- reading ZooKeeper --- */
 
 static int note_znode(json_t *znodes, const char *path, const struct zk_value *v)
@@ -148,7 +157,7 @@ int backup_read_marks(struct zk_admin *z, struct backup_marks *m)
         return 0;
 }
 
-int backup_read_serial(struct zk_admin *z, int32_t broker, int64_t *ret)
+static int read_serial(struct zk_admin *z, int32_t broker, int64_t *ret, int32_t *ret_version)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         char path[ZNODE_PATH_SIZE];
@@ -161,7 +170,15 @@ int backup_read_serial(struct zk_admin *z, int32_t broker, int64_t *ret)
                 return r;
         if (r < 0 || parse_int64(v.data, 0, INT64_MAX / 4, ret) < 0)
                 *ret = 0;
+        *ret_version = r < 0 ? -1 : v.version;
         return 0;
+}
+
+int backup_read_serial(struct zk_admin *z, int32_t broker, int64_t *ret)
+{
+        int32_t version;
+
+        return read_serial(z, broker, ret, &version);
 }
 
 /* --- writing ZooKeeper --- */
@@ -173,16 +190,31 @@ int backup_put(struct zk_admin *z, const char *path, const char *data)
         return r == -ENOENT ? zk_admin_create(z, path, data) : r;
 }
 
-int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t serial, int64_t *ret_ms)
+/* @version -1: the znode did not exist. */
+static int put_if_unchanged(struct zk_admin *z, const char *path, const char *data, int32_t version)
+{
+        int r = version < 0 ? zk_admin_create(z, path, data) : zk_admin_set(z, path, data, version);
+
+        return r == -EEXIST ? -ESTALE : r;
+}
+
+int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int64_t serial, int64_t *ret_ms)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         char path[ZNODE_PATH_SIZE], text[24];
         struct zk_value v = {0};
-        int r;
+        int32_t version = -1;
+        int64_t present = 0;
+        int r = read_serial(z, broker, &present, &version);
 
+        if (r < 0)
+                return r;
+        /* A session can outlive a restore, and this write would then erase the proof of it. */
+        if (present != judged)
+                return -ESTALE;
         (void)snprintf(path, sizeof(path), ZNODE_SERIAL, broker);
         (void)snprintf(text, sizeof(text), "%" PRId64, serial);
-        r = backup_put(z, path, text) ?: zk_admin_get(z, path, &a, &v);
+        r = put_if_unchanged(z, path, text, version) ?: zk_admin_get(z, path, &a, &v);
         if (r == 0)
                 *ret_ms = v.changed_ms;
         return r;
@@ -192,13 +224,8 @@ int backup_write_lineage(struct zk_admin *z, const struct lineage *l, int32_t ve
 {
         json_auto_t *o = lineage_to_json(l);
         cleanup_with(freep) char *text = json_dumps(o, JSON_COMPACT);
-        int r;
 
-        if (!text)
-                return -ENOMEM;
-        r = version < 0 ? zk_admin_create(z, ZNODE_LINEAGE, text)
-                        : zk_admin_set(z, ZNODE_LINEAGE, text, version);
-        return r == -EEXIST ? -ESTALE : r;
+        return text ? put_if_unchanged(z, ZNODE_LINEAGE, text, version) : -ENOMEM;
 }
 
 int backup_raise_producer_ids(struct zk_admin *z, const struct backup *b)

@@ -11,10 +11,13 @@
 #include "backup/backup_core.h"
 #include "zk/zk_admin.h"
 
-#define ZNODE_RECOVERY "/stepdown/recovery"
+#define ZNODE_RECOVERY      "/stepdown/recovery"
+#define BACKUP_FOREIGN_FILE BACKUP_FILE ".foreign"
 
 /* From the log directory @dir. -ENOENT, the errors of backup_parse(), and those of the disk. */
 int backup_load(const char *dir, struct backup *ret) must_check;
+/* Renames it to BACKUP_FOREIGN_FILE. The errors are those of the disk. */
+int backup_set_aside(const char *dir) must_check;
 
 /* Replaces `znodes` and `deleting`. */
 int backup_read_content(struct zk_admin *z, struct backup *b) must_check;
@@ -27,8 +30,9 @@ int backup_read_serial(struct zk_admin *z, int32_t broker, int64_t *ret) must_ch
 
 /* Creates or replaces a znode. */
 int backup_put(struct zk_admin *z, const char *path, const char *data) must_check;
-/* *@ret_ms: ZooKeeper's time of the write. */
-int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t serial, int64_t *ret_ms) must_check;
+/* *@ret_ms: ZooKeeper's time of the write. -ESTALE: ZooKeeper's number is no longer @judged. */
+int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int64_t serial, int64_t *ret_ms)
+        must_check;
 /* -ESTALE: another client has written the lineage since it was read at @version. */
 int backup_write_lineage(struct zk_admin *z, const struct lineage *l, int32_t version) must_check;
 /* Puts the counter above every producer ID that may have been issued, even by a clock that was ahead. */

@@ -62,19 +62,34 @@ struct message {
         struct keeper_result result;
 };
 
-void keeper_load(const struct keeper_options *o, struct backup *ret, struct backup *ret_rival)
+/* Once the broker has joined a cluster, a backup without an owner would pass for its own. */
+static void set_aside(const char *dir, const char *why)
+{
+        int r = backup_set_aside(dir);
+
+        slog_warning("metadata-backup-foreign",
+                     "ignoring a metadata backup from an earlier use of this directory", SL_STR("dir", dir),
+                     SL_STR("why", why), SL_STR("file", r < 0 ? BACKUP_FILE : BACKUP_FOREIGN_FILE));
+}
+
+void keeper_load(const struct keeper_options *o, const struct backup_finder *self, struct backup *ret,
+                 struct backup *ret_rival)
 {
         const char *dir;
 
         for (size_t i = 0; (dir = o->dir(i, o->userdata)); i++) {
                 cleanup_with(backup_done) struct backup found = {0};
                 int r = dir[0] ? backup_load(dir, &found) : 0;
+                const char *why_foreign = found.znodes ? backup_why_foreign(&found.owner, self) : NULL;
 
                 if (r < 0 && r != -ENOENT)
                         slog_warning("metadata-backup-unreadable",
                                      "cannot read the backup of ZooKeeper's metadata; writing a new one",
                                      SL_STR("dir", dir), SL_ERR(r));
-                backup_collect(ret, ret_rival, &found);
+                if (why_foreign)
+                        set_aside(dir, why_foreign);
+                else
+                        backup_collect(ret, ret_rival, &found);
         }
 }
 
@@ -143,7 +158,7 @@ static int judge(struct keeper *k, struct reading *z, struct keeper_result *ret)
 static int raise_serial(struct keeper *k, const struct reading *z, int64_t *ret_ms)
 {
         int64_t serial = MAX(z->serial, k->last.serial) + 1;
-        int r = backup_write_serial(k->admin, k->o.broker_id, serial, ret_ms);
+        int r = backup_write_serial(k->admin, k->o.broker_id, z->serial, serial, ret_ms);
 
         if (r == 0)
                 k->last.serial = serial;
@@ -369,6 +384,8 @@ static int renew(struct keeper *k, struct reading *z, int64_t began_ms)
                 return r;
         if (!is_overtaken)
                 lineage_assign(&k->last.lineage, &z->marks.lineage);
+        k->last.owner.broker_id = k->o.broker_id;
+        (void)snprintf(k->last.owner.cluster_id, sizeof(k->last.owner.cluster_id), "%s", k->o.cluster_id);
         k->last.leader_epoch = MAX(k->last.leader_epoch, atomic_load(&k->leader_epoch));
         return save(k);
 }

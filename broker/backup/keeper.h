@@ -26,6 +26,8 @@ struct keeper_options {
         struct zk *zk;
         struct loop *loop;
         int32_t broker_id;
+        const char
+                *cluster_id; /* borrowed; filled in before the first keeper_resume(), and constant after it */
         /* The @i-th log directory: NULL behind the last, "" if it has failed. Any thread. */
         const char *(*dir)(size_t i, void *userdata);
         void (*on_checked)(const struct keeper_result *result, void *userdata);
@@ -33,8 +35,10 @@ struct keeper_options {
         void *userdata;
 };
 
-/* Reads the directories' backups with backup_collect(). The results start zeroed. Blocks; any thread. */
-void keeper_load(const struct keeper_options *o, struct backup *ret, struct backup *ret_rival);
+/* Reads the directories' backups with backup_collect(), and sets aside those that are foreign to @self. The
+ * results start zeroed. Blocks; any thread. */
+void keeper_load(const struct keeper_options *o, const struct backup_finder *self, struct backup *ret,
+                 struct backup *ret_rival);
 /* Takes the content of @last and @rival. */
 int keeper_new(const struct keeper_options *o, struct backup *last, struct backup *rival, struct keeper **ret)
         must_check;

@@ -323,6 +323,7 @@ struct keeper_options server_keeper_options(struct server *s)
         return (struct keeper_options){.zk = s->zk,
                                        .loop = s->control_loop,
                                        .broker_id = s->config->broker_id,
+                                       .cluster_id = s->cluster_id,
                                        .dir = backup_dir,
                                        .on_checked = on_zookeeper_checked,
                                        .on_unusable = on_zookeeper_unusable,

@@ -47,6 +47,31 @@ static int open_state_change_log(struct server *s, char **ret_error)
         return r < 0 ? say(ret_error, r, "cannot open the state-change log", path) : 0;
 }
 
+static void note_log(const char *topic, int32_t partition, struct partition_log *l, void *found)
+{
+        (void)topic;
+        (void)partition;
+        (void)l;
+        *(bool *)found = true;
+}
+
+static bool has_logs(struct server *s)
+{
+        bool found = false;
+
+        log_manager_each(s->logs, note_log, &found);
+        return found;
+}
+
+static void load_backups(struct server *s)
+{
+        const struct backup_finder self = {s->config->broker_id, log_manager_cluster_id(s->logs),
+                                           has_logs(s)};
+        const struct keeper_options keeper = server_keeper_options(s);
+
+        keeper_load(&keeper, &self, &s->loaded_backup, &s->loaded_rival);
+}
+
 static int load_logs(void *userdata)
 {
         struct server *s = userdata;
@@ -57,23 +82,14 @@ static int load_logs(void *userdata)
                 .recovery_threads = c->num_recovery_threads,
                 .memory_limit_bytes = c->memory_limit_bytes,
         };
-        const struct keeper_options keeper = server_keeper_options(s);
         int r;
 
         server_log_defaults(c, &o.defaults);
         log_producer_budget()->max_entries = producer_budget_for_memory(c->memory_limit_bytes);
         r = log_manager_open(&o, NULL, &s->logs, &s->work_error);
         if (r == 0)
-                keeper_load(&keeper, &s->loaded_backup, &s->loaded_rival);
+                load_backups(s);
         return r < 0 ? say(&s->work_error, r, "cannot open the log directories", c->log_dirs) : 0;
-}
-
-static void expect_topic(const char *topic, int32_t partition, struct partition_log *l, void *metadata)
-{
-        (void)topic;
-        (void)partition;
-        (void)l;
-        metadata_cache_expect_topics(metadata);
 }
 
 static void on_damage_changed(void *userdata)
@@ -112,7 +128,8 @@ static int start_replicas(struct server *s)
         r = metadata_cache_new("", broker_config_inter_broker(c)->name, &s->metadata);
         if (r < 0)
                 return r;
-        log_manager_each(s->logs, expect_topic, s->metadata);
+        if (has_logs(s))
+                metadata_cache_expect_topics(s->metadata);
         replica_options_default(&o);
         o.broker_id = c->broker_id;
         o.min_insync_replicas = c->min_insync_replicas;

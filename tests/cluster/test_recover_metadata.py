@@ -208,16 +208,12 @@ class Restored(LossCase):
 
     def test_a_running_broker_that_finds_an_old_serial_number_exits(self):
         broker = next(b for b in self.cluster.brokers if b.id != self.cluster.controller().id)
-
-        def set_back():
-            with self.zk() as zk:
-                zk.set(f"/stepdown/backups/{broker.id}", b"0")
-                zk.create("/config/changes/wake")
-                zk.delete("/config/changes/wake")
-            return not broker.running()
-
         self.await_backups()
-        c.wait_for("it has exited", set_back, interval=1)  # a backup in progress overwrites the number
+        with self.zk() as zk:  # each change starts a backup, which must not overwrite the number
+            zk.create("/config/changes/wake")
+            zk.set(f"/stepdown/backups/{broker.id}", b"0")
+            zk.delete("/config/changes/wake")
+        c.wait_for("it has exited", lambda: not broker.running())
         self.assertIn("gone back in time while this broker was running", broker.log)
         self.assert_start_fails(broker.id, "ZooKeeper has gone back in time")
         self.recover("--execute")

@@ -23,6 +23,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         FUZZ_CHECK(backup_format(&first, &formatted) == 0);
         FUZZ_CHECK(backup_parse((const char *)formatted.data, formatted.len, &second) == 0);
         FUZZ_CHECK(backup_content_digest(&first) == backup_content_digest(&second));
+        FUZZ_CHECK(!backup_why_foreign(
+                &second.owner, &(struct backup_finder){first.owner.broker_id, first.owner.cluster_id, true}));
         FUZZ_CHECK(first.lineage.head.number == second.lineage.head.number);
         FUZZ_CHECK(lineage_merge(&second.lineage, &first.lineage) == 0 &&
                    lineage_extend(&second.lineage, "w") == 0);

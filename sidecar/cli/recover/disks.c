@@ -66,13 +66,18 @@ int disks_add(struct disks *d, const char *dir, struct reason *why)
 {
         cleanup_with(backup_done) struct backup b = {0};
         const int loaded = backup_load(dir, &b);
-        struct scan scan = {d, meta_properties_broker_id(dir), b.lineage.head};
+        struct scan scan = {.disks = d, .broker = meta_properties_broker_id(dir)};
         char cluster_id[sizeof(d->cluster_id)];
-        int r = log_survey(dir, on_log, &scan);
+        const char *why_foreign;
+        int r;
 
+        meta_properties_cluster_id(dir, cluster_id);
+        why_foreign = backup_why_foreign(&b.owner, &(struct backup_finder){scan.broker, cluster_id, true});
+        if (!why_foreign)
+                scan.last_step = b.lineage.head;
+        r = log_survey(dir, on_log, &scan);
         if (r < 0)
                 return reason_set(why, "cannot read %s: %s", dir, strerror(-r));
-        meta_properties_cluster_id(dir, cluster_id);
         if (scan.broker < 0 || !cluster_id[0])
                 return reason_set(why,
                                   "%s has no meta.properties with a broker ID and a cluster ID: name each "
@@ -88,6 +93,10 @@ int disks_add(struct disks *d, const char *dir, struct reason *why)
         r = loaded;
         if (buf_append(&d->brokers, &scan.broker, sizeof(scan.broker)) < 0)
                 return reason_set(why, "out of memory");
+        if (why_foreign) {
+                reason_format(why, "%s/" BACKUP_FILE " is ignored, because %s", dir, why_foreign);
+                return 1;
+        }
         if (r == -ENOENT || r == -EBADMSG) {
                 reason_format(why, "%s/" BACKUP_FILE " is %s", dir, r == -ENOENT ? "missing" : "damaged");
                 return 1;
