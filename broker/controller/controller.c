@@ -47,6 +47,7 @@ static void forget_cluster(struct controller *c)
         roll_call_forget(c);
         topics_forget(c);
         growths_forget(c);
+        roster_forget(c);
         elections_forget(c);
         log_dirs_forget(c);
         reassign_forget(c);
@@ -104,6 +105,7 @@ static int on_tick(struct loop *l, void *userdata)
         writer_read_unreadable(c);
         drain_history_tick(c);
         demotion_tick(c);
+        roster_tick(c);
         slot_tick(c);
         shutdown_copy_tick(c);
         recovery_tick(c);
@@ -143,6 +145,7 @@ static void on_progress(struct controller *c)
 
 static void on_broker_up(struct controller *c, struct ctx_broker *b)
 {
+        roster_tick(c);
         deletion_resume(c, b);
         leader_return_on_back(c, b);
         drain_schedule(c); /* what other drains wait for may come back with it */
@@ -159,6 +162,7 @@ static void on_broker_down(struct controller *c, struct ctx_broker *b)
 {
         drain_clear(c, b, "the broker is offline");
         b->stopping = false;
+        roster_tick(c);
         slot_settle_soon(c);
 }
 

@@ -123,6 +123,8 @@ void controller_on_health(struct controller *c, const struct health_member *memb
 int32_t controller_active_id(const struct controller *c); /* last known controller, -1: unknown */
 bool controller_is_active(const struct controller *c);    /* elected and loaded; a hint, never a fence */
 int32_t controller_epoch(const struct controller *c);     /* of our own term, 0 while not active */
+/* Whether it is active, and no offline broker is expected back. */
+bool controller_expects_no_broker(const struct controller *c);
 
 struct controller_location {
         int32_t id;

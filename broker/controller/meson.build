@@ -57,6 +57,7 @@ controller_lib = static_library('controller', files(
         'topics/reassign.c',
         'topics/reassign_api.c',
         'topics/rebalance.c',
+        'topics/roster.c',
         'topics/tool_znode.c',
         'topics/topics.c',
         'topics/topics_check.c',

@@ -107,6 +107,7 @@ static void activate(struct controller *c)
         tool_znode_read(c, WATCH_REASSIGNMENTS);
         log_dirs_on_changed(c);
         rebalance_start(c);
+        roster_tick(c);
         leader_return_active(c);
         slot_settle_soon(c);
         ctl_progress(c);
@@ -286,9 +287,14 @@ static void on_deletions(struct controller *c, const struct zk_result *res, void
 
 /* --- loading --- */
 
-static void on_demotions_known(void *arg)
+static void on_roster_known(void *arg)
 {
         read_topics(arg);
+}
+
+static void on_demotions_known(void *arg)
+{
+        roster_load(arg, on_roster_known);
 }
 
 static void on_slot_known(void *arg)

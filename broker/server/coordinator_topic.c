@@ -42,6 +42,7 @@ struct coordinator_topic {
         /* A round of ApiVersions requests precedes the creation. */
         struct peers peers;
         int32_t n_asked, n_waiting, n_capable, n_outdated;
+        int32_t trial_factor; /* of a creation in flight that counts on offline brokers; 0: none */
 };
 
 static _Atomic int32_t *partition_count(const struct coordinator_topic *t)
@@ -79,9 +80,27 @@ static void send_to_controller(struct coordinator_topic *t, int16_t key, const v
         retry_later(t);
 }
 
-static void create(struct coordinator_topic *t)
+static void create(struct coordinator_topic *t, int32_t factor);
+
+static void on_trial(int r, const void *response, struct arena *arena, void *userdata)
 {
-        int32_t factor = MIN(t->config->replication_factor, t->n_asked);
+        const struct create_topics_response *res = response;
+        struct coordinator_topic *t = userdata;
+        const int32_t factor = t->trial_factor;
+
+        (void)arena;
+        t->trial_factor = 0;
+        if (t->server->state >= SERVER_STOPPING)
+                return;
+        retry_later(t);
+        if (r == 0 && res->topics.n == 1 &&
+            res->topics.items[0].error_code == KAFKA_INVALID_REPLICATION_FACTOR)
+                create(t, factor - 1);
+}
+
+/* Only the controller knows which brokers are expected back, so @factor falls only when it is rejected. */
+static void create(struct coordinator_topic *t, int32_t factor)
+{
         struct create_topics_request_config configs[] = {
                 {wire_str("flush.messages"), wire_str("1")}, /* only if it is wanted */
                 {wire_str("cleanup.policy"), wire_str("compact")},
@@ -100,11 +119,23 @@ static void create(struct coordinator_topic *t)
                 .replication_factor = (int16_t)factor,
                 .configs = {configs + first, end - first},
         };
+        const struct create_topics_request req = {.topics = {&topic, 1}, .timeout_ms = REQUEST_TIMEOUT_MS};
 
         *partition_count(t) = PARTITIONS_UNKNOWN;
-        server_auto_create(
-                &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = REQUEST_TIMEOUT_MS},
-                t->server);
+        if (factor <= t->n_asked)
+                server_auto_create(&req, t->server);
+        else if (controller_link_request(t->server->link, wire_api_find(KEY_CREATE_TOPICS), 7, &req,
+                                         REQUEST_TIMEOUT_MS, on_trial, t) == 0)
+                t->trial_factor = factor;
+}
+
+/* If the online brokers could not write to the full topic, it starts with them alone and grows. */
+static int32_t first_factor(const struct coordinator_topic *t)
+{
+        const int32_t min_isr =
+                t->which == INTERNAL_OFFSETS ? t->server->config->min_insync_replicas : t->config->min_isr;
+
+        return MIN(t->config->replication_factor, t->n_asked < min_isr ? t->n_asked : INT32_MAX);
 }
 
 /* Once the topic exists, a broker without a coordinator stops serving consumers that use assign(), and one
@@ -133,7 +164,7 @@ static void on_versions(int r, const void *response, struct arena *arena, void *
                 return;
         retry_later(t);
         if (!exists(t) && t->n_capable == t->n_asked)
-                create(t);
+                create(t, first_factor(t));
         else if (!exists(t) && t->n_outdated > 0)
                 defer(t);
 }
@@ -241,16 +272,30 @@ static void read_sync_setting(struct coordinator_topic *t)
         retry_later(t);
 }
 
-/* Rotating by partition spreads the new replicas, and the preferred leaders. */
+static bool uses_rack(const struct metadata_response *m, const int32_t *ids, int32_t n, struct wire_str rack)
+{
+        for (int32_t i = 0; rack.len > 0 && i < m->brokers.n; i++)
+                if (ids_contain(ids, n, m->brokers.items[i].node_id) && m->brokers.items[i].rack.len > 0 &&
+                    wire_str_compare(m->brokers.items[i].rack, rack) == 0)
+                        return true;
+        return false;
+}
+
+/* The first round takes only unused racks. Rotating by partition spreads the new replicas, and the preferred
+ * leaders. */
 static void choose_replicas(const struct metadata_response *m, const struct metadata_response_partition *p,
                             int32_t *ids, int32_t factor)
 {
         int32_t n = p->replica_nodes.n, preferred;
 
         memcpy(ids, p->replica_nodes.items, (size_t)n * sizeof(*ids));
-        for (int32_t i = p->partition_index; n < factor; i++)
-                if (!ids_contain(ids, n, m->brokers.items[i % m->brokers.n].node_id))
-                        ids[n++] = m->brokers.items[i % m->brokers.n].node_id;
+        for (int32_t i = 0; n < factor; i++) {
+                const struct metadata_response_broker *b =
+                        &m->brokers.items[(p->partition_index + i) % m->brokers.n];
+
+                if (!ids_contain(ids, n, b->node_id) && (i >= m->brokers.n || !uses_rack(m, ids, n, b->rack)))
+                        ids[n++] = b->node_id;
+        }
         preferred = ids[p->partition_index % factor];
         ids[p->partition_index % factor] = ids[0];
         ids[0] = preferred;
@@ -282,6 +327,9 @@ static void add_replicas(struct coordinator_topic *t, const struct metadata_resp
         if (topic.partitions.n == 0)
                 return;
         retry_later(t);
+        /* The last step would leave a restarting broker, and perhaps its rack, out for good. */
+        if (factor == t->config->replication_factor && !controller_expects_no_broker(t->server->controller))
+                return;
         if (clock_mono_ms() < t->next_growth_ms)
                 return;
         t->next_growth_ms = clock_mono_ms() + REQUEST_TIMEOUT_MS;
@@ -308,7 +356,7 @@ static int on_timer(struct loop *l, void *userdata)
         struct metadata_request_topic name = {.name = wire_str(t->name)};
         struct metadata_response m;
 
-        if (s->state >= SERVER_STOPPING || t->n_waiting > 0)
+        if (s->state >= SERVER_STOPPING || t->n_waiting > 0 || t->trial_factor > 0)
                 return 0;
         peers_close(&t->peers);
         track_partition_count(t);

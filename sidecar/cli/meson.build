@@ -37,6 +37,7 @@ cli_lib = static_library('cli', files(
         'groups/group_reset.c',
         'groups/group_view.c',
         'kafka/cluster.c',
+        'kafka/cluster_roster.c',
         'kafka/config_change.c',
         'kafka/elect_leaders.c',
         'kafka/hidden_topics.c',

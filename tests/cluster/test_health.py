@@ -119,7 +119,7 @@ class Disks(HealthCase):
         self.assertEqual(producer.init(), 0)
 
         self.cluster.create_topic("meanwhile", 3, 2)
-        self.assertFalse([p for p in self.cluster.partitions("meanwhile") if victim.id in p["replicas"]])
+        self.assertFalse([p for p in self.cluster.partitions("meanwhile") if victim.id in p["isr"]])
         pings = [self.pings(b) for b in (victim, others[0])]
         c.wait_for("a healthy broker notifies its watchdog", lambda: self.pings(others[0]) > pings[1] + 5)
         self.assertLessEqual(self.pings(victim), pings[0] + 1)

@@ -8,6 +8,7 @@
 #include "zk/znode.h"
 #include "zk/znode_drains.h"
 #include "zk/znode_health.h"
+#include "zk/znode_roster.h"
 #include "zk/znode_slot.h"
 
 static void check_broker(const char *s, size_t len)
@@ -161,9 +162,28 @@ static void check_health(const char *s, size_t len)
         FUZZ_CHECK(again.status.state == report.status.state && again.unreachable.n == report.unreachable.n);
 }
 
+static void check_roster(const char *s, size_t len)
+{
+        const struct assignment_request request = {.n_partitions = 1, .replication_factor = 2};
+        cleanup_with(buf_donep) struct buf out = {};
+        char error[ASSIGNMENT_TEXT_SIZE];
+        struct znode_roster z, again;
+        enum assignment_fault fault;
+        int32_t ids[2];
+
+        if (znode_roster_decode(s, len, 0, &z) < 0)
+                return;
+        FUZZ_CHECK(znode_roster_encode(&z, 0, &out) == 0);
+        FUZZ_CHECK(znode_roster_decode((const char *)out.data, out.len, 0, &again) == 0);
+        if (roster_place(&z.roster, request, z.min_isr, ids, error, &fault) == 0)
+                FUZZ_CHECK(roster_check(&again.roster, 0, ids, 2, 2, error, &fault) == 0);
+        roster_done(&again.roster);
+        roster_done(&z.roster);
+}
+
 static void (*const checks[])(const char *s, size_t len) = {
-        check_broker, check_topic, check_state,  check_partitions, check_config,
-        check_small,  check_path,  check_drains, check_slot,       check_health,
+        check_broker, check_topic,  check_state, check_partitions, check_config, check_small,
+        check_path,   check_drains, check_slot,  check_health,     check_roster,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -89,7 +89,7 @@ static int fill_draining(struct controller *c, const struct ctx_broker *self, st
 static int fill_unhealthy(const struct controller *c, struct arena *a, struct broker_check *ret)
 {
         int32_t n = 0;
-        cleanup_with(freep) int32_t *alive = ctx_alive_ids(&c->ctx, true, &n);
+        cleanup_with(freep) int32_t *alive = ctx_alive_ids(&c->ctx, &n);
         struct unhealthy_broker *list = arena_alloc(a, (size_t)n + 1, sizeof(*list));
 
         if (!alive || !list)
@@ -124,7 +124,7 @@ static void count_work(const struct controller *c, const struct ctx_broker *b, s
 static int fill_group(const struct controller *c, struct arena *a, struct broker_check *ret)
 {
         int32_t n = 0;
-        cleanup_with(freep) int32_t *alive = ctx_alive_ids(&c->ctx, true, &n);
+        cleanup_with(freep) int32_t *alive = ctx_alive_ids(&c->ctx, &n);
         int32_t *group = arena_alloc(a, (size_t)n + 1, sizeof(*group));
         const char *rack;
 

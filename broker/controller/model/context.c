@@ -121,7 +121,7 @@ void ctx_broker_set_dead(struct ctx *c, struct ctx_broker *b)
         b->epoch = -1;
 }
 
-int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n)
+int32_t *ctx_alive_ids(const struct ctx *c, int32_t *ret_n)
 {
         int32_t *ids = calloc(c->n_alive + 1, sizeof(*ids)), n = 0;
         size_t cursor = 0;
@@ -132,7 +132,7 @@ int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n)
         while (map_next(c->brokers, &cursor, NULL, NULL, &v)) {
                 struct ctx_broker *b = v;
 
-                if (b->alive && (with_draining || (!b->drain && !b->health.stepped_down)))
+                if (b->alive)
                         ids[n++] = b->id;
         }
         qsort(ids, (size_t)n, sizeof(*ids), compare_int32);
@@ -665,9 +665,9 @@ bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s
         return true;
 }
 
-size_t ctx_rack_of(const void *context, int32_t broker, const char **ret_name)
+size_t ctx_rack_of(const struct ctx *c, int32_t broker, const char **ret_name)
 {
-        const struct ctx_broker *b = ctx_broker(context, broker);
+        const struct ctx_broker *b = ctx_broker(c, broker);
 
         *ret_name = b && b->alive && b->info.rack ? b->info.rack : "";
         return strlen(*ret_name);

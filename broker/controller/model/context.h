@@ -185,9 +185,8 @@ static inline bool ctx_broker_is_unresponsive(const struct ctx_broker *b)
 {
         return b->health.stepped_down && health_is_unresponsive(b->health.state);
 }
-/* Ascending ids of live brokers; @with_draining false leaves out those that drain or have stepped down.
- * Caller frees. NULL: no memory. */
-int32_t *ctx_alive_ids(const struct ctx *c, bool with_draining, int32_t *ret_n) must_check;
+/* Ascending ids of live brokers. Caller frees. NULL: no memory. */
+int32_t *ctx_alive_ids(const struct ctx *c, int32_t *ret_n) must_check;
 
 /* --- topics and partitions --- */
 /* A partition's assignment as it is to be: ctx_partition_assign(). */
@@ -233,5 +232,5 @@ void ctx_election_input(const struct ctx *c, const struct ctx_partition *p, bool
 /* Whether a finishing reassignment removes the replica now. */
 bool reassign_is_leaving(const struct ctx_partition *p, const struct ctx_slot *s);
 
-/* For struct assignment_request. @context: a struct ctx. */
-size_t ctx_rack_of(const void *context, int32_t broker, const char **ret_name);
+/* The length of a live broker's rack; 0 if it has none. */
+size_t ctx_rack_of(const struct ctx *c, int32_t broker, const char **ret_name);

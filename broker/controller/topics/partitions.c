@@ -141,8 +141,8 @@ static void add_change(struct topic_rewrite *rw, int32_t partition, const int32_
 static int16_t take_manual(struct controller *c, const struct grow_item *it, const struct ctx_topic *t,
                            struct topic_rewrite *rw, char error[ASSIGNMENT_TEXT_SIZE])
 {
-        int32_t n = it->in->assignments.n, more = it->in->count - t->n_partitions, n_brokers = 0;
-        cleanup_with(freep) int32_t *brokers = ctx_alive_ids(&c->ctx, true, &n_brokers);
+        int32_t n = it->in->assignments.n, more = it->in->count - t->n_partitions;
+        const struct roster *roster = roster_current(c);
         enum assignment_fault fault;
 
         if (n != more) {
@@ -151,13 +151,13 @@ static int16_t take_manual(struct controller *c, const struct grow_item *it, con
                                (int)more, (int)n);
                 return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         }
-        if (!brokers)
+        if (!roster)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
         for (int32_t i = 0; i < n; i++) {
                 const struct create_partitions_request_assignment *a = &it->in->assignments.items[i];
 
-                if (assignment_check(t->n_partitions + i, a->broker_ids.items, a->broker_ids.n,
-                                     t->partitions[0]->n_slots, brokers, n_brokers, error, &fault) < 0)
+                if (roster_check(roster, t->n_partitions + i, a->broker_ids.items, a->broker_ids.n,
+                                 t->partitions[0]->n_slots, error, &fault) < 0)
                         return fault_codes[fault];
                 add_change(rw, t->n_partitions + i, a->broker_ids.items, (size_t)a->broker_ids.n);
         }
@@ -165,31 +165,24 @@ static int16_t take_manual(struct controller *c, const struct grow_item *it, con
 }
 
 /* Goes on from the first partition's place, as the old tool did; it took a broker's id where its index in the
- * list is meant (§1.7). Brokers that drain get nothing new while there are enough others. */
+ * list is meant (§1.7). */
 static int16_t place(struct controller *c, const struct grow_item *it, const struct ctx_topic *t,
                      struct topic_rewrite *rw, char error[ASSIGNMENT_TEXT_SIZE])
 {
         struct assignment_request r = {.n_partitions = it->in->count - t->n_partitions,
                                        .replication_factor = t->partitions[0]->n_slots,
                                        .start_partition = t->n_partitions};
-        cleanup_with(freep) int32_t *brokers = ctx_alive_ids(&c->ctx, false, &r.n_brokers);
-        cleanup_with(freep) int32_t *ids = NULL;
+        cleanup_with(freep) int32_t *ids =
+                calloc((size_t)r.n_partitions * (size_t)r.replication_factor, sizeof(*ids));
+        const struct roster *roster = roster_current(c);
         enum assignment_fault fault;
 
-        if (brokers && r.n_brokers < r.replication_factor) {
-                free(brokers);
-                brokers = ctx_alive_ids(&c->ctx, true, &r.n_brokers);
-        }
-        ids = calloc((size_t)r.n_partitions * (size_t)r.replication_factor, sizeof(*ids));
-        if (!brokers || !ids)
+        if (!roster || !ids)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
-        r.brokers = brokers;
-        r.rack_of = ctx_rack_of;
-        r.cluster = &c->ctx;
-        for (int32_t i = 0; i < r.n_brokers; i++)
-                if (brokers[i] == t->partitions[0]->replicas[0])
+        for (int32_t i = 0; i < roster->n; i++)
+                if (roster->items[i].broker == t->partitions[0]->replicas[0])
                         r.start_index = r.start_shift = (uint32_t)i;
-        if (assignment_make(&r, ids, error, &fault) < 0)
+        if (roster_place(roster, r, t->settings_unknown ? INT32_MAX : t->min_isr, ids, error, &fault) < 0)
                 return fault_codes[fault];
         for (int32_t i = 0; i < r.n_partitions; i++)
                 add_change(rw, t->n_partitions + i, ids + (size_t)i * (size_t)r.replication_factor,

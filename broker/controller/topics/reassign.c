@@ -34,13 +34,16 @@ static size_t assignment_of(const struct ctx_partition *p, struct ctx_assigned r
 
 /* --- wishes --- */
 
-static int16_t check_ids(const struct controller *c, struct ctx_partition *p, const int32_t *ids, int32_t n,
+static int16_t check_ids(struct controller *c, struct ctx_partition *p, const int32_t *ids, int32_t n,
                          char error[256])
 {
+        const struct roster *roster = roster_current(c);
+
+        if (!roster)
+                return KAFKA_UNKNOWN_SERVER_ERROR;
         if (n > ASSIGNMENT_MAX)
                 return KAFKA_INVALID_REPLICA_ASSIGNMENT;
         for (int32_t i = 0; i < n; i++) {
-                const struct ctx_broker *b = ctx_broker(&c->ctx, ids[i]);
                 const struct ctx_slot *s = ctx_slot(p, ids[i]);
 
                 for (int32_t k = 0; k < i; k++)
@@ -49,8 +52,8 @@ static int16_t check_ids(const struct controller *c, struct ctx_partition *p, co
                                                (int)ids[i]);
                                 return KAFKA_INVALID_REPLICA_ASSIGNMENT;
                         }
-                /* Who is there already may be down for the moment; nobody new may. */
-                if ((!b || !b->alive) && !s) {
+                /* The move waits for each new replica, so its broker must be online or expected back. */
+                if (!roster_find(roster, ids[i]) && !s) {
                         (void)snprintf(error, 256, "Replica assignment has brokers that are not alive: %d",
                                        (int)ids[i]);
                         return KAFKA_INVALID_REPLICA_ASSIGNMENT;

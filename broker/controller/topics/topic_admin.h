@@ -4,6 +4,7 @@
 #pragma once
 
 #include "controller/engine/controller_internal.h"
+#include "controller/topics/roster.h"
 
 /* A znode by which a tool asks for something: read when it appears, deleted when it has been done. */
 struct tool_znode {
@@ -27,6 +28,7 @@ struct topic_admin {
         uint64_t moves_pass;
         struct tool_znode elections_znode, moves_znode;
         struct loop_timer *rebalance;
+        struct roster_store roster;
 };
 
 /* --- topics.c, deletion.c --- */

@@ -115,17 +115,6 @@ static int16_t check_amount(const struct controller *c, struct create_item *it, 
         return KAFKA_NONE;
 }
 
-/* Brokers that drain get no new replicas while there are enough others. */
-static int32_t *usable_brokers(struct controller *c, int32_t factor, int32_t *ret_n)
-{
-        int32_t *ids = ctx_alive_ids(&c->ctx, false, ret_n);
-
-        if (ids && *ret_n >= factor)
-                return ids;
-        free(ids);
-        return ctx_alive_ids(&c->ctx, true, ret_n);
-}
-
 static int allocate_partitions(struct create_item *it, int32_t n)
 {
         it->topic.partitions = arena_alloc(&it->q->w.arena, (size_t)n + 1, sizeof(*it->topic.partitions));
@@ -141,7 +130,9 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
                 .replication_factor = it->in->replication_factor == -1 ? c->o.default_replication_factor
                                                                        : it->in->replication_factor,
         };
-        cleanup_with(freep) int32_t *brokers = usable_brokers(c, r.replication_factor, &r.n_brokers);
+        const int32_t min_isr = znode_roster_min_isr(
+                &it->config, c->defaults_unknown ? INT32_MAX : c->o.default_min_insync_replicas);
+        const struct roster *roster = roster_current(c);
         enum assignment_fault fault;
         uint32_t start[2] = {0, 0};
         int32_t *ids;
@@ -149,19 +140,18 @@ static int16_t place(struct controller *c, struct create_item *it, char error[AS
 
         if (code != KAFKA_NONE)
                 return code;
+        if (!roster)
+                return KAFKA_UNKNOWN_SERVER_ERROR;
         (void)!getrandom(start, sizeof(start), GRND_NONBLOCK); /* zeroes do as well, if less evenly */
-        r.brokers = brokers;
-        r.rack_of = ctx_rack_of;
-        r.cluster = &c->ctx;
         r.start_index = start[0];
         r.start_shift = start[1];
         ids = arena_alloc(&it->q->w.arena,
                           (size_t)MAX(r.n_partitions, 1) *
-                                  (size_t)MIN(MAX(r.replication_factor, 1), MAX(r.n_brokers, 1)),
+                                  (size_t)MIN(MAX(r.replication_factor, 1), MAX(roster->n, 1)),
                           sizeof(int32_t));
-        if (!brokers || !ids)
+        if (!ids)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
-        if (assignment_make(&r, ids, error, &fault) < 0)
+        if (roster_place(roster, r, min_isr, ids, error, &fault) < 0)
                 return fault_codes[fault];
         if (allocate_partitions(it, r.n_partitions) < 0)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
@@ -182,8 +172,8 @@ static int compare_assignments(const void *a, const void *b)
 
 static int16_t take_manual(struct controller *c, struct create_item *it, char error[ASSIGNMENT_TEXT_SIZE])
 {
-        int32_t n = it->in->assignments.n, n_brokers = 0;
-        cleanup_with(freep) int32_t *brokers = ctx_alive_ids(&c->ctx, true, &n_brokers);
+        int32_t n = it->in->assignments.n;
+        const struct roster *roster = roster_current(c);
         enum assignment_fault fault;
         int16_t code = check_amount(c, it, n, error);
 
@@ -195,7 +185,7 @@ static int16_t take_manual(struct controller *c, struct create_item *it, char er
                                "were set");
                 return KAFKA_INVALID_REQUEST;
         }
-        if (!brokers || allocate_partitions(it, n) < 0)
+        if (!roster || allocate_partitions(it, n) < 0)
                 return KAFKA_UNKNOWN_SERVER_ERROR;
         for (int32_t i = 0; i < n; i++)
                 it->topic.partitions[i] = (struct znode_assignment){
@@ -212,9 +202,8 @@ static int16_t take_manual(struct controller *c, struct create_item *it, char er
                                        "partitions should be a consecutive 0-based integer sequence");
                         return KAFKA_INVALID_REPLICA_ASSIGNMENT;
                 }
-                if (assignment_check(i, a->replicas, (int32_t)a->n_replicas,
-                                     (int32_t)it->topic.partitions[0].n_replicas, brokers, n_brokers, error,
-                                     &fault) < 0)
+                if (roster_check(roster, i, a->replicas, (int32_t)a->n_replicas,
+                                 (int32_t)it->topic.partitions[0].n_replicas, error, &fault) < 0)
                         return fault_codes[fault];
         }
         return KAFKA_NONE;
@@ -352,11 +341,11 @@ int16_t topics_check(struct controller *c, struct create_item *it, char error[AS
                 code = KAFKA_INVALID_REQUEST;
         }
         if (code == KAFKA_NONE)
+                code = encode_config(c, it, error);
+        if (code == KAFKA_NONE)
                 code = it->in->assignments.n > 0 ? take_manual(c, it, error) : place(c, it, error);
         if (code == KAFKA_NONE)
                 code = check_factor(it, error);
-        if (code == KAFKA_NONE)
-                code = encode_config(c, it, error);
         if (code == KAFKA_NONE)
                 code = encode_topic(it);
         if (code == KAFKA_NONE)

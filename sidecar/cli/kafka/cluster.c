@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/compare.h"
 #include "base/slog.h"
 #include "cli/common/target.h"
 #include "cli/kafka/zk_cluster.h"
@@ -142,19 +141,4 @@ bool cluster_is_live(const struct metadata_response *m, int32_t broker)
                 if (m->brokers.items[i].node_id == broker)
                         return true;
         return false;
-}
-
-int cluster_broker_ids(struct cluster *c, const struct metadata_response *m, int32_t **ret, int32_t *ret_n)
-{
-        int32_t *ids = arena_alloc(&c->arena, (size_t)MAX(m->brokers.n, 0) + 1, sizeof(*ids));
-
-        if (!ids)
-                return -ENOMEM;
-        for (int32_t i = 0; i < m->brokers.n; i++)
-                ids[i] = m->brokers.items[i].node_id;
-        if (m->brokers.n > 1)
-                qsort(ids, (size_t)m->brokers.n, sizeof(*ids), compare_int32);
-        *ret = ids;
-        *ret_n = MAX(m->brokers.n, 0);
-        return 0;
 }

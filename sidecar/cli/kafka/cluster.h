@@ -78,6 +78,3 @@ const struct metadata_response_topic *cluster_topic(const struct metadata_respon
 const struct metadata_response_partition *cluster_partition(const struct metadata_response_topic *t,
                                                             int32_t partition);
 bool cluster_is_live(const struct metadata_response *m, int32_t broker);
-/* Ascending ids of the brokers that live, in @c's arena. */
-int cluster_broker_ids(struct cluster *c, const struct metadata_response *m, int32_t **ret, int32_t *ret_n)
-        must_check;

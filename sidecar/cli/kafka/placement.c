@@ -42,33 +42,33 @@ int placement_parse(struct arena *a, const char *text, int32_t first, struct zno
         return r;
 }
 
-int placement_check(const struct znode_topic *t, const int32_t *brokers, int32_t n_brokers,
+int placement_check(const struct znode_topic *t, const struct roster *roster,
                     char error[ASSIGNMENT_TEXT_SIZE])
 {
         enum assignment_fault fault;
         int r = 0;
 
         for (size_t i = 0; r == 0 && i < t->n_partitions; i++)
-                r = assignment_check(t->partitions[i].partition, t->partitions[i].replicas,
-                                     (int32_t)t->partitions[i].n_replicas,
-                                     (int32_t)t->partitions[0].n_replicas, brokers, n_brokers, error, &fault);
+                r = roster_check(roster, t->partitions[i].partition, t->partitions[i].replicas,
+                                 (int32_t)t->partitions[i].n_replicas, (int32_t)t->partitions[0].n_replicas,
+                                 error, &fault);
         return r;
 }
 
-static size_t rack_of(const void *cluster, int32_t broker, const char **ret_name)
+int placement_admit(struct roster *roster, const struct metadata_response *m, int32_t broker)
 {
-        const struct metadata_response *m = cluster;
+        cleanup_with(freep) char *copy = NULL;
+        struct wire_str rack = wire_str("");
 
         for (int32_t i = 0; i < m->brokers.n; i++)
-                if (m->brokers.items[i].node_id == broker) {
-                        *ret_name = m->brokers.items[i].rack.data;
-                        return (size_t)MAX(m->brokers.items[i].rack.len, 0);
-                }
-        return 0;
+                if (m->brokers.items[i].node_id == broker && m->brokers.items[i].rack.len > 0)
+                        rack = m->brokers.items[i].rack;
+        copy = strndup(rack.data, (size_t)rack.len);
+        return copy ? roster_put(roster, &(struct roster_entry){.broker = broker, .rack = copy}) : -ENOMEM;
 }
 
-int placement_make(struct arena *a, const struct metadata_response *m, struct assignment_request *r,
-                   struct znode_topic *ret, char error[ASSIGNMENT_TEXT_SIZE])
+int placement_make(struct arena *a, const struct roster *roster, const struct assignment_request *r,
+                   int32_t min_isr, struct znode_topic *ret, char error[ASSIGNMENT_TEXT_SIZE])
 {
         size_t n = (size_t)MAX(r->n_partitions, 0), factor = (size_t)MAX(r->replication_factor, 0);
         struct znode_topic t = {.n_partitions = n};
@@ -76,13 +76,11 @@ int placement_make(struct arena *a, const struct metadata_response *m, struct as
         int32_t *ids;
         int q;
 
-        ids = arena_alloc(a, n * MIN(factor, (size_t)MAX(r->n_brokers, 0)) + 1, sizeof(*ids));
+        ids = arena_alloc(a, n * MIN(factor, (size_t)roster->n) + 1, sizeof(*ids));
         t.partitions = arena_alloc(a, n + 1, sizeof(*t.partitions));
         if (!ids || !t.partitions)
                 return -ENOMEM;
-        r->rack_of = rack_of;
-        r->cluster = m;
-        q = assignment_make(r, ids, error, &fault);
+        q = roster_place(roster, *r, min_isr, ids, error, &fault);
         if (q < 0)
                 return q;
         for (size_t i = 0; i < n; i++)

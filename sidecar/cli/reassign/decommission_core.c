@@ -21,6 +21,8 @@ struct planner {
         struct candidate *candidates;
         size_t n_candidates;
         int64_t choices;
+        size_t n_racks; /* of the candidates */
+        int32_t absent; /* an offline broker that has replicas and stays; -1: none */
 };
 
 static bool is_leaving(const struct planner *p, int32_t id)
@@ -57,6 +59,54 @@ static void count_load(struct planner *p, const struct znode_partition *a, int s
 }
 
 /* --- which partitions move --- */
+
+static int32_t find_absent(const struct planner *p, const struct metadata_response_topic *t)
+{
+        for (int32_t i = 0; i < t->partitions.n; i++)
+                for (int32_t k = 0; k < t->partitions.items[i].replica_nodes.n; k++) {
+                        int32_t id = t->partitions.items[i].replica_nodes.items[k];
+
+                        if (!is_leaving(p, id) && !find_candidate(p, id))
+                                return id;
+                }
+        return -1;
+}
+
+static bool is_same_rack(const struct candidate *a, const struct candidate *b)
+{
+        return a->rack.len > 0 && a->rack.len == b->rack.len &&
+               memcmp(a->rack.data, b->rack.data, (size_t)a->rack.len) == 0;
+}
+
+static size_t count_racks(const struct planner *p)
+{
+        size_t n = 0;
+
+        for (size_t i = 0; i < p->n_candidates; i++) {
+                bool is_first = p->candidates[i].rack.len > 0;
+
+                for (size_t k = 0; is_first && k < i; k++)
+                        is_first = !is_same_rack(&p->candidates[i], &p->candidates[k]);
+                n += is_first;
+        }
+        return n;
+}
+
+/* Metadata has no rack for an offline broker, which may be in the one that the partition would lack for good.
+ */
+static bool awaits_rack(struct planner *p, const struct znode_partition *a)
+{
+        const bool must_share_rack = p->n_racks > 0 && p->n_racks < a->n_replicas;
+
+        if (p->absent < 0 || !must_share_rack)
+                return false;
+        if (!p->plan.too_few_brokers)
+                (void)snprintf(p->plan.problem, sizeof(p->plan.problem),
+                               "partition %.249s-%d would get two replicas in one rack while broker %d is "
+                               "offline: start that broker, or add it to the brokers to decommission",
+                               a->topic, a->partition, p->absent);
+        return true;
+}
 
 /* A reassignment completes only when the partition has a leader and all target replicas are in sync. */
 static bool can_complete(struct planner *p, const struct znode_partition *a, int32_t leader)
@@ -130,7 +180,7 @@ static int visit_partition(struct planner *p, char *topic, const struct metadata
         p->plan.remaining += affected;
         /* A running reassignment is redirected only if an offline leaving broker keeps it from completing. */
         if (any_leaving(p, a.replicas, a.n_replicas, m != NULL)) {
-                if (can_complete(p, &a, now->leader_id))
+                if (can_complete(p, &a, now->leader_id) && !awaits_rack(p, &a))
                         return add_move(p, a);
                 p->plan.blocked++;
         } else if (m) {
@@ -166,8 +216,7 @@ static bool shares_rack(const struct planner *p, const struct znode_partition *a
         for (size_t i = 0; c->rack.len > 0 && i < a->n_replicas; i++) {
                 const struct candidate *other = find_candidate(p, a->replicas[i]);
 
-                if (other && other->rack.len == c->rack.len &&
-                    memcmp(other->rack.data, c->rack.data, (size_t)c->rack.len) == 0)
+                if (other && is_same_rack(other, c))
                         return true;
         }
         return false;
@@ -226,7 +275,7 @@ static void place(struct planner *p, const struct znode_partition *before, struc
 int decommission_plan(struct arena *arena, const struct decommission_input *in, struct decommission_plan *ret)
 {
         const struct metadata_response *m = in->metadata;
-        struct planner p = {.arena = arena, .in = in};
+        struct planner p = {.arena = arena, .in = in, .absent = -1};
         size_t partitions = 0;
         int r = 0;
 
@@ -244,6 +293,9 @@ int decommission_plan(struct arena *arena, const struct decommission_input *in, 
                         p.candidates[p.n_candidates++] =
                                 (struct candidate){.id = b->node_id, .rack = b->rack};
         }
+        p.n_racks = count_racks(&p);
+        for (int32_t i = 0; p.absent < 0 && i < m->topics.n; i++)
+                p.absent = find_absent(&p, &m->topics.items[i]);
         for (int32_t i = 0; r == 0 && i < m->topics.n; i++)
                 r = visit_topic(&p, &m->topics.items[i]);
         if (r < 0)

@@ -30,17 +30,19 @@ static int spread_topic(struct arena *a, const struct metadata_response *m,
                         int32_t n_brokers, struct znode_partition_list *l, char error[JSON_FILE_TEXT_SIZE])
 {
         struct assignment_request request = {
-                .brokers = brokers,
-                .n_brokers = n_brokers,
                 .n_partitions = t->partitions.n,
                 .replication_factor = t->partitions.n > 0 ? t->partitions.items[0].replica_nodes.n : 0,
         };
+        cleanup_with(roster_done) struct roster roster = {0};
         char why[ASSIGNMENT_TEXT_SIZE];
         struct znode_topic placed;
         int r;
 
+        for (int32_t i = 0; i < n_brokers; i++)
+                if (placement_admit(&roster, m, brokers[i]) < 0)
+                        return -ENOMEM;
         placement_random_start(&request);
-        r = placement_make(a, m, &request, &placed, why);
+        r = placement_make(a, &roster, &request, 1, &placed, why);
         if (r == -EINVAL)
                 (void)snprintf(error, JSON_FILE_TEXT_SIZE, "topic %.250s: %.200s", name, why);
         for (size_t i = 0; r == 0 && i < placed.n_partitions; i++)

@@ -9,6 +9,7 @@
 
 #include "cli/kafka/cluster.h"
 #include "cli/common/json_out.h"
+#include "cli/kafka/cluster_roster.h"
 #include "cli/kafka/placement.h"
 #include "cli/topics/topic_change.h"
 #include "cli/topics/topic_report.h"
@@ -69,8 +70,9 @@ static int succeeded(const struct partitions_options *o, const struct znode_topi
 
 /* --- where they go --- */
 
+/* @roster NULL: the controller checks the brokers. */
 static int check_by_hand(const struct partitions_options *o, const struct znode_topic *t, int32_t factor,
-                         const int32_t *brokers, int32_t n_brokers, char error[ASSIGNMENT_TEXT_SIZE])
+                         const struct roster *roster, char error[ASSIGNMENT_TEXT_SIZE])
 {
         if (t->n_partitions != (size_t)o->add) {
                 (void)snprintf(error, ASSIGNMENT_TEXT_SIZE,
@@ -78,7 +80,7 @@ static int check_by_hand(const struct partitions_options *o, const struct znode_
                                t->n_partitions);
                 return -EINVAL;
         }
-        if (placement_check(t, brokers, n_brokers, error) < 0)
+        if (roster && placement_check(t, roster, error) < 0)
                 return -EINVAL;
         if (t->partitions[0].n_replicas == (size_t)factor)
                 return 0;
@@ -88,10 +90,10 @@ static int check_by_hand(const struct partitions_options *o, const struct znode_
         return -EINVAL;
 }
 
-static uint32_t place_of(const int32_t *sorted, int32_t n, int32_t id)
+static uint32_t place_of(const struct roster *roster, int32_t id)
 {
-        for (int32_t i = 0; i < n; i++)
-                if (sorted[i] >= id)
+        for (int32_t i = 0; i < roster->n; i++)
+                if (roster->items[i].broker >= id)
                         return (uint32_t)i;
         return 0;
 }
@@ -114,7 +116,8 @@ static int place(struct cluster *c, const struct partitions_options *o, const st
 {
         const struct metadata_response_partition *zero = cluster_partition(topic, 0);
         struct assignment_request request = {.n_partitions = o->add, .start_partition = topic->partitions.n};
-        int32_t *ids;
+        cleanup_with(roster_done) struct roster roster = {0};
+        int32_t min_isr = 1;
         int r;
 
         if (!zero || zero->replica_nodes.n <= 0) {
@@ -122,21 +125,19 @@ static int place(struct cluster *c, const struct partitions_options *o, const st
                                o->topic);
                 return -EINVAL;
         }
-        r = cluster_broker_ids(c, m, &ids, &request.n_brokers);
+        r = c->zk ? cluster_roster_read(c, m, o->topic, NULL, &roster, &min_isr) : 0;
         if (r < 0)
                 return r;
         if (o->assignment) {
                 r = placement_parse(&c->arena, o->assignment, topic->partitions.n, ret);
                 return r < 0 ? r
-                             : check_by_hand(o, ret, zero->replica_nodes.n, ids, request.n_brokers, error);
+                             : check_by_hand(o, ret, zero->replica_nodes.n, c->zk ? &roster : NULL, error);
         }
         if (!c->zk)
                 return leave_to_controller(&c->arena, o, topic->partitions.n, ret);
-        request.brokers = ids;
         request.replication_factor = zero->replica_nodes.n;
-        request.start_index = request.start_shift =
-                place_of(ids, request.n_brokers, zero->replica_nodes.items[0]);
-        return placement_make(&c->arena, m, &request, ret, error);
+        request.start_index = request.start_shift = place_of(&roster, zero->replica_nodes.items[0]);
+        return placement_make(&c->arena, &roster, &request, min_isr, ret, error);
 }
 
 /* --- over Kafka's protocol --- */

@@ -5,6 +5,7 @@
 
 #include "cli/kafka/cluster.h"
 #include "cli/kafka/config_change.h"
+#include "cli/kafka/cluster_roster.h"
 #include "cli/kafka/placement.h"
 #include "cli/kafka/setting_list.h"
 #include "cli/topics/topic_change.h"
@@ -160,17 +161,17 @@ static int place(struct cluster *c, const struct topics_options *o, const struct
                 .n_partitions = o->partitions ? o->partitions : 1,
                 .replication_factor = o->replication_factor ? o->replication_factor : 1,
         };
-        int32_t *ids;
+        cleanup_with(roster_done) struct roster roster = {0};
+        int32_t min_isr = 1;
         int r;
 
-        r = cluster_broker_ids(c, m, &ids, &request.n_brokers);
+        r = cluster_roster_read(c, m, o->topic, &w->config, &roster, &min_isr);
         if (r < 0)
                 return r;
         if (o->assignment)
-                return placement_check(&w->assignment, ids, request.n_brokers, error);
-        request.brokers = ids;
+                return placement_check(&w->assignment, &roster, error);
         placement_random_start(&request);
-        return placement_make(&c->arena, m, &request, &w->assignment, error);
+        return placement_make(&c->arena, &roster, &request, min_isr, &w->assignment, error);
 }
 
 /* Only names with one of these characters can collide with others, so that only they need to know all topics.

@@ -1,7 +1,7 @@
 base_testing = static_library('base_testing', 'testing.c', dependencies: [base_dep, cmocka_dep])
 base_testing_dep = declare_dependency(link_with: base_testing, dependencies: [base_dep, cmocka_dep])
 
-foreach name : ['arena', 'buf', 'catch_up', 'clock', 'config', 'fs', 'list', 'loop', 'map', 'metrics', 'parse', 'process', 'processors', 'replica_assignment', 'signals', 'slog', 'throttled_list', 'timer_wheel', 'uuid']
+foreach name : ['arena', 'buf', 'catch_up', 'clock', 'config', 'fs', 'list', 'loop', 'map', 'metrics', 'parse', 'process', 'processors', 'replica_assignment', 'roster_core', 'signals', 'slog', 'throttled_list', 'timer_wheel', 'uuid']
     exe = executable('test_' + name, 'test_@0@.c'.format(name), dependencies: base_testing_dep,
         link_args: name == 'loop' ? ['-Wl,--wrap=clock_mono_ms'] : [])
     test('base/' + name, exe, suite: 'unit', protocol: 'exitcode')

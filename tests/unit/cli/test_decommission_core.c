@@ -101,6 +101,23 @@ static void a_new_replica_prefers_an_unused_rack(void **state)
         assert_true(ids_contain(f.plan.moves.items[0].replicas, 2, 3));
 }
 
+static void a_move_waits_for_a_broker_that_may_be_in_the_missing_rack(void **state)
+{
+        cleanup_with(fixture_done) struct fixture f = {0};
+
+        (void)state;
+        fill(&f, 4, 3, 2);
+        f.brokers[0].rack = wire_str("a");
+        f.brokers[1].rack = f.brokers[2].rack = wire_str("b");
+        f.metadata.brokers.n = 3;
+        plan(&f, 0, NULL);
+        assert_int_equal(f.plan.moves.n, 0);
+        assert_non_null(strstr(f.plan.problem, "while broker 3 is offline"));
+        f.brokers[2].rack = wire_str("c");
+        plan(&f, 0, NULL);
+        assert_int_equal(f.plan.moves.n, 1);
+}
+
 static void a_reassignment_is_redirected_only_from_an_offline_broker(void **state)
 {
         cleanup_with(fixture_done) struct fixture f = {0};
@@ -137,6 +154,7 @@ int main(void)
         const struct CMUnitTest tests[] = {
                 cmocka_unit_test(replicas_and_preferred_leaders_stay_balanced),
                 cmocka_unit_test(a_new_replica_prefers_an_unused_rack),
+                cmocka_unit_test(a_move_waits_for_a_broker_that_may_be_in_the_missing_rack),
                 cmocka_unit_test(a_reassignment_is_redirected_only_from_an_offline_broker),
                 cmocka_unit_test(a_topic_without_metadata_is_not_assumed_empty),
         };

@@ -58,32 +58,32 @@ static void every_partition_of_a_list_is_checked(void **state)
                  "some specified brokers not available. specified brokers: 2,9 available broker: 1,2,3"},
                 {"1:2,2", "partition 1 has different replication factor: 2"},
         };
-        const int32_t brokers[] = {1, 2, 3};
+        struct roster_entry brokers[] = {
+                {.broker = 1, .rack = ""}, {.broker = 2, .rack = ""}, {.broker = 3, .rack = ""}};
+        const struct roster roster = {.items = brokers, .n = 3};
         char error[ASSIGNMENT_TEXT_SIZE];
         struct znode_topic t;
 
         for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
                 assert_int_equal(placement_parse(*state, rows[i].list, 0, &t), 0);
-                assert_int_equal(placement_check(&t, brokers, 3, error), -EINVAL);
+                assert_int_equal(placement_check(&t, &roster, error), -EINVAL);
                 assert_string_equal(error, rows[i].why);
         }
         assert_int_equal(placement_parse(*state, "1:2,3:1", 0, &t), 0);
-        assert_int_equal(placement_check(&t, brokers, 3, error), 0);
+        assert_int_equal(placement_check(&t, &roster, error), 0);
 }
 
 static void new_partitions_have_their_numbers_and_replicas(void **state)
 {
-        const int32_t brokers[] = {10, 20, 30};
-        struct assignment_request r = {.brokers = brokers,
-                                       .n_brokers = 3,
-                                       .n_partitions = 2,
-                                       .replication_factor = 2,
-                                       .start_partition = 1};
+        struct roster_entry brokers[] = {
+                {.broker = 10, .rack = ""}, {.broker = 20, .rack = ""}, {.broker = 30, .rack = ""}};
+        const struct roster roster = {.items = brokers, .n = 3};
+        struct assignment_request r = {.n_partitions = 2, .replication_factor = 2, .start_partition = 1};
         struct assignment_request too_many = r;
         char error[ASSIGNMENT_TEXT_SIZE];
         struct znode_topic t;
 
-        assert_int_equal(placement_make(*state, &(struct metadata_response){0}, &r, &t, error), 0);
+        assert_int_equal(placement_make(*state, &roster, &r, 1, &t, error), 0);
         assert_int_equal(t.n_partitions, 2);
         assert_int_equal(t.partitions[0].partition, 1);
         assert_int_equal(t.partitions[0].replicas[0], 20);
@@ -93,8 +93,7 @@ static void new_partitions_have_their_numbers_and_replicas(void **state)
         assert_int_equal(t.partitions[1].replicas[1], 10);
 
         too_many.replication_factor = 4;
-        assert_int_equal(placement_make(*state, &(struct metadata_response){0}, &too_many, &t, error),
-                         -EINVAL);
+        assert_int_equal(placement_make(*state, &roster, &too_many, 1, &t, error), -EINVAL);
         assert_string_equal(error, "replication factor: 4 larger than available brokers: 3");
 }
 

@@ -170,14 +170,10 @@ static void live_brokers_are_listed_with_or_without_the_draining(void **state)
                 ctx_broker_set_alive(&ctx, b, 100 + id, &info);
         }
         ctx_broker(&ctx, 2)->drain = (struct drain *)&mark;
-        ids = ctx_alive_ids(&ctx, true, &n);
+        ids = ctx_alive_ids(&ctx, &n);
         assert_int_equal(n, 3);
         assert_int_equal(ids[0], 1);
         assert_int_equal(ids[2], 3);
-        free(ids);
-        ids = ctx_alive_ids(&ctx, false, &n); /* R13 */
-        assert_int_equal(n, 2);
-        assert_int_equal(ids[1], 3);
         free(ids);
         ctx_broker_set_dead(&ctx, ctx_broker(&ctx, 3));
         assert_int_equal(ctx.n_alive, 2);

@@ -46,7 +46,7 @@ static int scenario(struct ctx *c)
                 r = add(c, "c", 7, here);
         }
         if (r == 0) {
-                ids = ctx_alive_ids(c, true, &n);
+                ids = ctx_alive_ids(c, &n);
                 r = ids ? 0 : -ENOMEM;
                 free(ids);
         }
