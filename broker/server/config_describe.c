@@ -296,7 +296,8 @@ static int read_next(struct item *it)
                 znode_path_topic_config(it->name, path);
         else
                 znode_path_broker_config(it->wants_all ? ZNODE_DEFAULT_ENTITY : it->name, path);
-        return zk_get(it->d->s->zk, it->d->s->control_loop, path, NULL, on_read, it);
+        return it->d->s->zk ? zk_get(it->d->s->zk, it->d->s->control_loop, path, NULL, on_read, it)
+                            : -ECANCELED;
 }
 
 /* --- beginning --- */

@@ -151,7 +151,7 @@ static bool lease_valid(void *userdata)
 {
         struct server *s = userdata;
 
-        return zk_lease_valid(s->zk);
+        return s->zk && zk_lease_valid(s->zk); /* completions still run after the session is closed */
 }
 
 static void replica_offline(void *userdata)
