@@ -10,6 +10,7 @@
 #include <sys/prctl.h>
 
 #include "base/detach.h"
+#include "base/privilege_inherited.h"
 
 #define VARIABLES_MAX 256
 
@@ -116,14 +117,23 @@ static int continue_in_child(void)
 
 int privilege_drop(const struct account *user, bool shares_environment)
 {
+        int has_keyring;
+
         self.stays_root |= user->uid == 0;
         if (geteuid() != 0 || self.stays_root)
                 return 0;
+        has_keyring = privilege_leave_keyring();
+        if (has_keyring < 0)
+                return has_keyring;
         if (setgroups((size_t)user->n_groups, user->groups) < 0)
                 return -errno;
         if (setresgid(user->gid, user->gid, user->gid) < 0 || setresuid(user->uid, user->uid, user->uid) < 0)
                 abort();
         forbid_tracing();
+        if (privilege_clear_capabilities() < 0)
+                abort();
+        if (has_keyring)
+                privilege_link_user_keyring();
         self.state = PRIVILEGE_LOST;
         leave_roots_directory();
         /* systemd accepts a hook's notifications from its PID alone. */

@@ -20,10 +20,11 @@ struct account {
 /* With the supplementary groups of the user database, if it knows @uid. */
 void account_init(uid_t uid, gid_t gid, struct account *ret);
 
-/* Makes the process run as @user for good, and leaves a working directory that @user cannot reach. The first
- * call decides, even if @user is root. Unless @shares_environment, it returns in a new process that has
- * nothing of root's but a few harmless variables; see detach_behind_relay(). Call it before other threads
- * exist. -errno: the caller must not use the user's files. */
+/* Makes the process run as @user for good, without root's keyring and capabilities, and leaves a working
+ * directory that @user cannot reach. The first call decides, even if @user is root. Unless
+ * @shares_environment, it returns in a new process that has nothing of root's but a few harmless variables;
+ * see detach_behind_relay(). Call it before other threads exist. -errno: the caller must not use the user's
+ * files. */
 int privilege_drop(const struct account *user, bool shares_environment) must_check;
 /* For a new child: becomes @user for good, without the terminal, the environment, the working directory and
  * any descriptor but @kept_fd. -errno: the child must exit. */
