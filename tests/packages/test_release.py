@@ -46,7 +46,9 @@ def release() -> Path:
     if built := os.environ.get("STEPDOWN_RELEASE"):
         return Path(built)
     out = scratch() / "release"
-    run(checkout() / "units/release/build", *([] if channel_has_arm64() else ["--without-portable", "arm64"]), out,
+    # A test must not depend on the libraries' own servers. test_sources.py covers the download.
+    run(checkout() / "units/release/build", "--without-sources",
+        *([] if channel_has_arm64() else ["--without-portable", "arm64"]), out,
         env=os.environ | {"KUBE_BIN_DIR": str(HELM.parent)})
     return out
 
@@ -102,6 +104,10 @@ class Files(unittest.TestCase):
         for arch in "amd64", "arm64":
             self.assertRegex(inside[file("stepdown-image-*").name], rf"/libgnutls30@\S+arch={arch}")
             self.assertRegex(inside[file("stepdown-zookeeper-image-*").name], rf"/default-jre-headless@\S+arch={arch}")
+
+    def test_the_rpm_names_the_licences_of_its_libraries(self) -> None:
+        licences = run("rpm", "-qp", "--qf", "%{LICENSE}", file("*.x86_64.rpm")).stdout.split(" AND ")
+        self.assertLessEqual({"Apache-2.0", "LGPL-2.1-or-later"}, set(licences))
 
     def test_each_image_has_the_programs_of_its_debian_packages(self) -> None:
         for arch, machine in ("amd64", "X86-64"), ("arm64", "AArch64"):

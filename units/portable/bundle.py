@@ -66,6 +66,8 @@ def list_packages(environment: Path, names: set[str], target: Path) -> None:
         if not licences:
             sys.exit(f"bundle: {unpacked} has no licence text; run `micromamba clean --all` and retry")
         shutil.copytree(licences[0], directory)
+        if "GPL" in package["license"]:  # its patches and build scripts are a part of its source
+            shutil.copytree(unpacked / "info/recipe", directory / "recipe")
         for recipe in [*unpacked.glob("info/recipe/meta.yaml"), *unpacked.glob("info/recipe/recipe.yaml")]:
             shutil.copy(recipe, directory)
     (target / "libraries.txt").write_text("".join(lines))

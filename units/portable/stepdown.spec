@@ -7,7 +7,7 @@ Name: stepdown
 Version: %{package_version}
 Release: %{package_release}
 Summary: Graceful shutdown and rolling restarts for Kafka brokers
-License: Apache-2.0
+License: %{package_licences}
 # The bundled libraries must not satisfy another package's dependencies.
 AutoReqProv: no
 Requires: glibc >= 2.28, systemd >= 239
