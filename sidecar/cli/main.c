@@ -13,7 +13,9 @@ static void print_help(FILE *to)
 {
         const struct cli_section *next = cli_tasks;
 
-        (void)fprintf(to, "usage: stepdown SUBCOMMAND [OPTIONS]\n"
+        (void)fprintf(to, "Stepdown is a Kafka-compatible broker with a sidecar, which waits until a stop\n"
+                          "is safe and drains the broker's leadership. It also protects Apache Kafka.\n\n"
+                          "usage: stepdown SUBCOMMAND [OPTIONS]\n"
                           "       stepdown SUBCOMMAND --help\n"
                           "       stepdown --version\n");
         for (size_t i = 0; i < cli_n_verbs; i++) {

@@ -15,7 +15,7 @@ class Readme(unittest.TestCase):
         """All blocks of shell commands of a page, one after the other in one shell. What they print."""
         text = (c.ROOT / page).read_text(encoding="utf-8")
         blocks = re.findall(r"^```sh\n(.*?)^```", text, re.M | re.S)
-        self.assertGreater(len(blocks), 2)
+        self.assertTrue(blocks)
         commands = "".join(blocks)
         # What runs this test is ./check itself.
         commands = re.sub(r"^\./check$", "test -x ./check", commands, flags=re.M)
@@ -36,12 +36,13 @@ class Readme(unittest.TestCase):
     def test_every_command_of_the_readme_runs(self):
         demo = not os.environ.get("STEPDOWN_SKIP_DEMO")
         out = self.run_commands("README.md", demo)
-        self.assertRegex(out, r"(?m)^1000$")
         if demo:
             self.assertIn("lost=0", out)
 
     def test_every_command_to_try_it_runs(self):
-        self.assertIn("complete: 3 brokers", self.run_commands("docs/quickstart.md", demo=False))
+        out = self.run_commands("docs/quickstart.md", demo=False)
+        self.assertRegex(out, r"(?m)^1000$")
+        self.assertIn("complete: 3 brokers", out)
 
     def test_a_second_cluster_in_the_same_folder_leaves_the_first_alone(self):
         with tempfile.TemporaryDirectory(prefix="stepdown-twice-") as folder:

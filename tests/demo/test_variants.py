@@ -1,4 +1,4 @@
-"""The variants of ./demo that the README names. Each checks its own outcome; test_readme.py runs the plain one."""
+"""The variants of ./demo that the manual names. Each checks its own outcome; test_readme.py runs the plain one."""
 
 import sys
 import unittest

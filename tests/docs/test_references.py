@@ -87,6 +87,11 @@ class References(unittest.TestCase):
 
         self.assert_all(find(r"(?m)^\|.*\| [\d,.]+ \|$", {"README.md": pages()["README.md"]}), is_published)
 
+    def test_the_readme_is_short_and_begins_with_its_two_commands(self):
+        text = pages()["README.md"]
+        self.assertLessEqual(len(text.split()), 900)
+        self.assertLessEqual({"./demo", "./check"}, set(text.splitlines()[:20]))
+
     def test_the_charts_have_the_version_of_the_programs(self):
         (version,) = re.findall(r"(?m)^    version: '(.*)',$", sources()["meson.build"])
         charts = {name: text for name, text in sources().items() if name.endswith("/Chart.yaml")}
