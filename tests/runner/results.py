@@ -67,14 +67,17 @@ def from_meson_test(test):
         names = re.findall(rf"^\[ +{verdict} +\] (\w+)$", output, re.M)
         return [f"{program}: {name}" for name in dict.fromkeys(names)]
 
+    reasons = {f"{program}: {name}": why for name, why in
+               re.findall(r"^\[ RUN +\] (\w+)\n(?:(?!\[ RUN).*\n)*?skipped because (.+)$", output, re.M)}
+    skipped = [f"{case} ({reasons[case]})" if case in reasons else case for case in cases("SKIPPED")]
     passed = sum(map(int, re.findall(r"^\[  PASSED  \] (\d+) test\(s\)", output, re.M)))
     if test["result"] == "SKIP":
         return Result(skipped=[f"{program} ({(output.strip() or 'no reason given').splitlines()[-1]})"])
     if test["result"] in ("OK", "EXPECTEDFAIL"):
         # meson sees only the exit status of a Python test, which is 0 after skips.
         unittest_skips = [f"{program} ({count})" for count in re.findall(r"^OK \(.*(skipped=\d+)", output, re.M)]
-        return Result(max(passed, 1), cases("FAILED"), cases("SKIPPED") + unittest_skips)
-    return Result(passed, cases("FAILED") or [f"{program}: {test['result']}"], cases("SKIPPED"))
+        return Result(max(passed, 1), cases("FAILED"), skipped + unittest_skips)
+    return Result(passed, cases("FAILED") or [f"{program}: {test['result']}"], skipped)
 
 
 def from_meson(status, json_log):

@@ -10,6 +10,7 @@ class Authority:
         self.cert = self.folder / f"{name}.pem"
         self.key = self.folder / f"{name}.key"
         self._run("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2",
+                  "-addext", "keyUsage=critical,digitalSignature,keyCertSign,cRLSign",  # Python 3.13 requires it
                   "-subj", f"/CN={name}", "-keyout", self.key, "-out", self.cert)
 
     def _run(self, *command, **options):

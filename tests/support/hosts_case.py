@@ -11,6 +11,7 @@ import cluster as c
 from host_cluster import HOSTS, HostsCluster, run
 
 BROKER, SIDECAR = "stepdown-broker", "stepdown-sidecar"
+PROBE = run(HOSTS, "check", check=False)
 
 
 def boot():
@@ -24,7 +25,7 @@ def boot():
     return cluster
 
 
-@unittest.skipIf(run(HOSTS, "check", check=False).returncode, "no test hosts can be booted here")
+@unittest.skipIf(PROBE.returncode, f"no test hosts can be booted here: {PROBE.stdout.strip()}")
 class HostsCase(unittest.TestCase):
     """Each test begins with all three brokers in sync, their units as installed, and every one leading something."""
 

@@ -15,6 +15,9 @@
 #include "base/fs.h"
 #include "base/slog.h"
 
+#include "../../support/skip.h"
+#include "../../support/user_namespace.h"
+
 /* stderr goes into a pipe while a test runs: a pipe is neither terminal nor journal, so JSON is written. */
 struct capture {
         int saved, pipe[2];
@@ -198,7 +201,8 @@ static int open_fake_journal(void)
         struct sockaddr_un address = {.sun_family = AF_UNIX, .sun_path = "/run/systemd/journal/socket"};
         cleanup_with(closep) int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-        if (unshare(CLONE_NEWNS) < 0 && unshare(CLONE_NEWUSER | CLONE_NEWNS) < 0)
+        (void)user_namespace_enter();
+        if (unshare(CLONE_NEWNS) < 0)
                 return -EPERM;
         if (mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
             mount("tmpfs", "/run", "tmpfs", 0, NULL) < 0)
@@ -262,14 +266,14 @@ static void journal_fields_are_upper_case_and_complete(void **state)
         assert_int_equal(waitpid(child, &status, 0), child);
         assert_true(WIFEXITED(status));
         if (WEXITSTATUS(status) == JOURNAL_UNTESTABLE)
-                skip();
+                skip_because("mount namespaces are not permitted");
         assert_int_equal(WEXITSTATUS(status), JOURNAL_OK);
 }
 
 static void without_a_journal_the_event_goes_to_stderr(void **state)
 {
         if (access("/run/systemd/journal/socket", F_OK) == 0)
-                skip();
+                skip_because("this machine runs journald");
         init_as_service(true);
         slog_info("x", "nobody listens");
         assert_non_null(strstr(captured(state), "\"message\":\"nobody listens\"}\n"));

@@ -185,9 +185,11 @@ static void a_stop_record_goes_only_to_the_path_that_root_has_chosen(void **stat
         static struct stop_record_paths paths = {&option, &configured};
 
         (void)state;
+        /* In a directory of an ordinary user's, the record would need no deputy. */
+        (void)unlink(path);
+        (void)snprintf(path, sizeof(path), "%s.record", directory);
         stop_record_prepare(&paths);
         assert_int_equal(deputy_start(), 0);
-        (void)unlink(path);
         assert_true(deputy_call(json_pack("{s:s, s:s}", "op", "none", "path", directory), NULL) > 0);
         assert_int_equal(access(path, F_OK), -1);
         assert_int_equal(stop_record_none(path, "failed"), 0);

@@ -11,6 +11,9 @@
 #include "base/slog.h"
 #include "log/log_manager.h"
 
+#include "../../support/skip.h"
+#include "../../support/user_namespace.h"
+
 static int setup(void **state)
 {
         slog_set_level((enum slog_level)0);
@@ -27,7 +30,7 @@ static void mount_small(void **state)
 {
         if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
             mount("none", *state, "tmpfs", 0, "size=1m") < 0)
-                skip();
+                skip_because("mounting a tmpfs is not permitted");
 }
 
 /* Append until there is no room. Returns how many records were taken. */
@@ -288,5 +291,6 @@ int main(void)
 #undef T
         };
 
+        (void)user_namespace_enter();
         return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,6 +12,8 @@
 
 #include "log/segment.h"
 
+#include "../../support/skip.h"
+
 static struct partition_log *open_small(void **state, int64_t recovery_point, bool clean)
 {
         struct log_config c = small_config();
@@ -332,7 +334,7 @@ static void what_waits_in_a_socket_does_not_change_with_a_cut(void **state)
         static const int64_t cuts[] = {13, 1, 0};
 
         if (!can_exchange_pages(*state))
-                skip();
+                skip_because("this file system cannot exchange cached pages");
         for (size_t i = 0; i < ARRAY_SIZE(cuts); i++) {
                 cleanup_with(buf_donep) struct buf before = {0}, got = {0};
                 struct partition_log *l = open_log(tmpdir_path(state, "t-0"), NULL, 0, false);

@@ -11,6 +11,8 @@
 
 #include "net_fixture.h"
 
+#include "../../support/skip.h"
+
 static void a_slow_loris_is_closed_within_the_frame_timeout_while_others_are_served(void **state)
 {
         cleanup_with(fixture_done) struct fixture f;
@@ -281,7 +283,7 @@ static void skip_without_ipv6(void)
         int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
         if (fd < 0 || bind(fd, (struct sockaddr *)&sa, sizeof(sa)) < 0)
-                skip();
+                skip_because("this machine has no IPv6 loopback");
         (void)close(fd);
 }
 

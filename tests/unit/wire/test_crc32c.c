@@ -10,6 +10,8 @@
 
 #include "wire/crc32c.h"
 
+#include "../../support/skip.h"
+
 typedef uint32_t (*crc_fn)(uint32_t crc, const void *data, size_t len);
 
 /* RFC 3720, B.4, and the check value of the CRC catalogue. */
@@ -42,7 +44,7 @@ static void the_hardware_gives_the_published_checksums(void **state)
 {
         (void)state;
         if (!crc32c_hardware_available())
-                skip();
+                skip_because("this CPU has no CRC instructions");
         check_known_vectors(crc32c_hardware);
 }
 
@@ -53,7 +55,7 @@ static void both_agree_at_every_length_and_alignment(void **state)
 
         (void)state;
         if (!crc32c_hardware_available())
-                skip();
+                skip_because("this CPU has no CRC instructions");
         for (size_t i = 0; i < sizeof(bytes); i++)
                 bytes[i] = (uint8_t)rng_next(&rng);
         for (size_t start = 0; start < 16; start++)
@@ -70,7 +72,7 @@ static void both_agree_on_long_data(void **state)
 
         (void)state;
         if (!crc32c_hardware_available())
-                skip();
+                skip_because("this CPU has no CRC instructions");
         for (size_t i = 0; i < sizeof(bytes); i++)
                 bytes[i] = (uint8_t)rng_next(&rng);
         for (size_t len = 1500; len < sizeof(bytes) - 3; len += 7)
