@@ -12,6 +12,30 @@ permissions:
   contents: read
 
 jobs:
+  newcomer:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        debian: [12, 13]
+        user: [root, newcomer]
+    container:
+      image: debian:${{ matrix.debian }}
+      options: --privileged --init --shm-size=8g --volume /tmp
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git sudo
+      - uses: actions/checkout@v4
+        with:
+          path: stepdown
+          persist-credentials: false
+      - run: |
+          useradd --create-home newcomer
+          echo 'newcomer ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/newcomer
+          cp -r stepdown /srv
+          chown -R ${{ matrix.user }} /srv/stepdown
+      - run: su --login ${{ matrix.user }} --command 'cd /srv/stepdown && ./demo && ./check'
+
   check:
     name: ${{ matrix.shard && format('shard {0}', matrix.shard) || 'ci' }}
     runs-on: ubuntu-24.04

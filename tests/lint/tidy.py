@@ -20,7 +20,7 @@ sys.path.append(str(ROOT / "tests/support"))
 
 import result_cache
 
-TIDY, CLANG = "clang-tidy-14", "clang-14"
+TIDY, CLANG = "clang-tidy", "clang"
 
 
 def compilations(build):

@@ -132,6 +132,8 @@ COVERAGE = {
     "tests/unit/zk/*": unit("controller/*"),
     "tests/unit/group/*": ["sim", *unit("fuzz/group")],
     "tests/unit/sidecar/fake_controller": unit("cli/drain"),
+    "units/release/*.py": ["sources"],
+    "broker/base/privilege*": jobs("systemd", "inheritance"),
     "tests/model/*": ["model"],
     "tests/sim/*": ["sim", "sim-asan"],
     "tests/fuzz/*": unit("fuzz/*"),

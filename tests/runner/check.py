@@ -1,6 +1,6 @@
 """Install the test dependencies, build Stepdown and run its tests.
 
-  ./check           one build, the unit tests, and the README's paths end to end
+  ./check           the unit tests, and one real drain each in plain processes and under systemd
   ./check ci        also lint, models, sanitizers, upgrades and every end-to-end area, with fixed seeds
   ./check changed   the tests of the files that differ from the upstream branch
   ./check --failed  what failed in the last run
@@ -37,7 +37,7 @@ from stages import Phase
 LOGS = jobs.ROOT / "build/check"
 LAST_RUN = "last-run.json"
 NEED_ALL_PACKAGES = ("build-kubernetes", "build-images", "fetch-clients", "build-packages", "build-portable",
-                     "fetch-debian")
+                     "fetch-debian", "newcomer")
 
 
 class Run:
@@ -149,6 +149,7 @@ class Run:
         self.save()
         self.print_slowest()
         skips = [f"skipped: {name}: {skip}" for name, result in self.results.items() for skip in result.skipped]
+        skips += [f"{len(skips)} skipped"] if skips else []
         print(*self.reused, *skips, *self.failures, sum(self.results.values(), Result()), sep="\n")
         return int(bool(self.failures))
 
@@ -227,6 +228,13 @@ def package_set(selected):
     return "readme" if names(selected) <= names(stages.select(stages.table(), ["default"])) else "check"
 
 
+def request_sudo(selected):
+    """A job cannot prompt for the password, so sudo must remember it from here."""
+    if (os.geteuid() != 0 and sys.stdin.isatty() and shutil.which("sudo")
+            and any(stage.name == "drains" for stage in selected)):
+        subprocess.call(["sudo", "--prompt=check: the drain under systemd needs sudo; password for %p: ", "true"])
+
+
 def main():
     parser = make_parser()
     args = parser.parse_intermixed_args()
@@ -244,6 +252,7 @@ def main():
     if subprocess.call([stages.SETUP, "packages", package_set(selected)], cwd=jobs.ROOT) != 0:
         print("failed: cannot install the Debian packages", Result(failed=["packages"]), sep="\n")
         return 1
+    request_sudo(selected)
     result_cache.prune()
     run = Run(LOGS, args.jobs, not everything, allowed_skips() if os.environ.get("CI") == "true" else None)
     status = run.run(run.extend_last_run(selected) if args.extend else selected)

@@ -28,8 +28,6 @@ class Phase(enum.Enum):
 
 MODES = ("quick", "default", "ci", "all")
 DEFAULT, CI, ALL_ONLY, QUICK_ONLY = ("default", "ci", "all"), ("ci", "all"), ("all",), ("quick",)
-# The default mode also runs these jobs of larger stages: the README's commands, and `stepdown protect`.
-DEFAULT_JOBS = ("cluster/test_readme", "systemd/test_protect")
 
 
 @dataclass
@@ -62,7 +60,7 @@ BUILD_TYPES = {
 KAFKA_IN_CI = ("test_contract", "test_large_cluster", "test_restart")
 COMPARISONS = ("test_comparison", "test_comparison_tables")
 OTHER_SYSTEMS = ("test_ansible", "test_arm64", "test_debian_13", "test_portable", "test_portable_logins",
-                 "test_release")
+                 "test_release", "test_newcomer", "test_sources")
 CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
@@ -198,6 +196,7 @@ def build_stages():
     prepare = [PYTHON, "tests/runner/prepare.py"]
     support = {"PYTHONPATH": "tests/support:tests/upgrade:tests/kubernetes"}
     return [
+        stage("build-plain", "the build of ./demo, with the test programs", [Job("build", [SETUP, "build", "build"])]),
         stage("build-gcc", "gcc with -Werror", build("build", "-Doptimization=2", "-Dwerror=true")),
         # Sanitizers make gcc report false warnings.
         stage("build-asan", "gcc with ASan and UBSan",
@@ -243,12 +242,14 @@ def program_stages():
         Stage("lint-quick", "lint without its slow tests", compute, QUICK_ONLY, meson("build", "lint", "slow"),
               lint_needs),
         Stage("workflow", "actionlint on the GitHub workflows", compute, CI, [Job("lint", [SETUP, "actionlint"])], ()),
+        Stage("sources", "the download of the bundled libraries' source", compute, CI,
+              python("packages", ["test_sources"]), ()),
         Stage("clang-tidy", "static analysis of the C files", compute, CI, [tidy]),
         Stage("model", "the Spin models", compute, CI, model_jobs(), ()),
         Stage("sim", "the seeded simulator", compute, CI, meson("build", "sim")),
         Stage("sim-asan", "the simulator under ASan", compute, CI, meson("build-asan", "sim"), asan),
         Stage("sim-tsan", "the simulator under TSan", compute, ALL_ONLY, meson("build-tsan", "sim"), tsan),
-        Stage("unit", "unit tests and fuzz corpora", unit, DEFAULT, meson("build", "unit")),
+        Stage("unit", "unit tests and fuzz corpora", unit, DEFAULT, meson("build", "unit"), ("build-plain",)),
         Stage("unit-quick", "unit tests except the slow ones", unit, QUICK_ONLY, meson("build", "unit", "slow")),
         Stage("unit-asan", "unit tests and fuzz corpora under ASan", unit, CI, meson("build-asan", "unit"), asan),
         Stage("unit-tsan", "unit tests under TSan", Phase.ALONE, ALL_ONLY, meson("build-tsan", "unit"), tsan),
@@ -288,9 +289,19 @@ def end_to_end_stages(seed):
               one_job_per_class(*python("kafka", ["test_comparison"]), ["StandIn"]), "fetch-kafka-4"),
         stage("clients-debian", "consumer groups with Debian's clients",
               python("clients", ["test_debian", "test_published"])),
-        stage("docs", "the links and commands in the docs", python("docs"), modes=DEFAULT),
-        stage("demos", "the variants of ./demo", python("demo"), "fetch-kafka-4", modes=DEFAULT),
+        stage("docs", "the links and commands in the docs", python("docs")),
+        stage("demos", "the variants of ./demo", python("demo"), "fetch-kafka-4"),
     ]
+
+
+def first_drains():
+    """The end-to-end tests of the default mode. They mostly wait, so they run beside the unit tests."""
+    [plain], [systemd] = python("cluster", ["test_drain"]), python("systemd", ["test_stop"])
+    systemd = replace(systemd, command=["tests/support/as_root", *systemd.command])
+    return Stage("drains", "one drain in plain processes, and one under systemd", Phase.UNIT, DEFAULT, [
+        with_arguments(plain, ["Drain.test_the_client_drains_through_the_sidecar_and_without_it"], name="plain"),
+        with_arguments(systemd, ["Stops.test_a_stop_drains_first_and_succeeds"], name="systemd"),
+    ], ("build-plain",))
 
 
 def defer(stages):
@@ -310,7 +321,7 @@ def defer(stages):
 
 
 def kubernetes_stages():
-    """Without the programs, the stages of the default mode skip their tests."""
+    """Without the programs, the stages of CI skip their tests."""
     programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
     env = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
     # One test of the manifests needs kubectl.
@@ -322,9 +333,9 @@ def kubernetes_stages():
     sample, *tables = one_job_per_class(real.pop("test_real_comparison"), [
         "Sample", "RealKafka", "Table.test_drain", "Table.test_rolling_update", "Table.test_taint"])
     return [
-        Stage("kubernetes-chart", "the Helm charts' output", Phase.COMPUTE, DEFAULT,
+        Stage("kubernetes-chart", "the Helm charts' output", Phase.COMPUTE, CI,
               python("kubernetes", CHARTS, env=env), ("build-gcc", "fetch-kubernetes", "fetch-schemas")),
-        Stage("kubernetes-drain", "drains with real Kubernetes", Phase.ALONE, DEFAULT, [one_drain],
+        Stage("kubernetes-drain", "drains with real Kubernetes", Phase.ALONE, CI, [one_drain],
               ("build-gcc", "fetch-kubernetes", "fetch-kafka-4")),
         Stage("kubernetes-compare", "drains with and without the gate", Phase.ALONE, CI, [sample],
               ("build-gcc", "fetch-kubernetes")),
@@ -373,6 +384,9 @@ def long_stages():
         stage("packages-13", "a build of the Debian packages on Debian 13",
               python("packages", ["test_debian_13"], in_memory=False), "fetch-debian", may_skip=False,
               phase=Phase.ALONE),
+        Stage("newcomer", "./demo and ./check as a user with sudo on bare Debian 12 and 13", Phase.ALONE, ALL_ONLY,
+              slow(one_job_per_class(*python("packages", ["test_newcomer"], in_memory=False), ["Debian13"])), (),
+              may_skip=False),
         stage("packages-arm64", "a cross build for arm64, with its unit tests and a drain under emulation",
               slow(python("packages", ["test_arm64"], in_memory=False)), "fetch-debian", "fetch-kafka-4",
               may_skip=False, phase=Phase.ALONE),
@@ -401,7 +415,7 @@ def long_stages():
 def table(random_seeds=False):
     fixed = {"STEPDOWN_SEED": os.environ.get("STEPDOWN_SEED", "1"), "STEPDOWN_FIXED_RANDOM": "1"}
     stages = [*build_stages(), *program_stages(), *defer(end_to_end_stages({} if random_seeds else fixed)),
-              *kubernetes_stages(), *long_stages()]
+              first_drains(), *kubernetes_stages(), *long_stages()]
     recorded = durations.load()
     for stage in stages:
         for job in stage.jobs:
@@ -411,6 +425,9 @@ def table(random_seeds=False):
 
 def with_builds(stages, chosen):
     """@chosen and the builds that they need, in the order of @stages."""
+    if any("build-gcc" in (stage.name, *stage.needs) for stage in chosen):  # it has the same directory
+        chosen = [replace(stage, needs=("build-gcc",)) if stage.needs == ("build-plain",) else stage
+                  for stage in chosen if stage.name != "build-plain"]
     needed = {name for stage in chosen for name in stage.needs}
     wanted = {stage.name: stage for stage in [*chosen, *(stage for stage in stages if stage.name in needed)]}
     return [wanted[stage.name] for stage in stages if stage.name in wanted]
@@ -422,7 +439,6 @@ def select(stages, names):
     A name is a mode, STAGE, STAGE/JOB or STAGE/JOB:PART. JOB may be a pattern. A part is a class of a Python file, or
     a pattern for the names of meson tests.
     """
-    names = [*names, *DEFAULT_JOBS] if "default" in names else names
     chosen, unknown = [], set(names) - {*MODES, *(stage.name for stage in stages)}
     for stage in stages:
         jobs = []

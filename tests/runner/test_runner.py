@@ -55,9 +55,12 @@ class Selection(unittest.TestCase):
             self.assertTrue({f"--suite={suite.partition(':')[2]}" for suite in test["suite"]} & words, test["name"])
 
     def test_the_default_needs_one_build_and_no_git_history(self):
-        self.assertEqual([name for name in selected("default") if name.startswith("build")], ["build-gcc"])
-        self.assertLessEqual({"--suite=unit", "tests/cluster/test_readme.py"}, arguments("default"))
+        self.assertEqual(selected("default"), ["build-plain", "unit", "drains"])
         self.assertLess(arguments("default"), arguments("ci"))
+
+    def test_two_builds_never_share_a_directory(self):
+        for names in (["ci"], ["unit", "build-gcc"], ["build-plain", "docs"]):
+            self.assertEqual({"build-plain", "build-gcc"} & set(selected(*names)), {"build-gcc"})
 
     def test_a_stage_brings_only_the_builds_it_needs(self):
         self.assertEqual(selected("unit-asan"), ["build-asan", "unit-asan"])

@@ -40,7 +40,7 @@ def send(number):
     for pid in descendants():
         try:
             os.kill(pid, number)
-        except ProcessLookupError:
+        except (ProcessLookupError, PermissionError):  # below sudo, which passes signals on
             pass
 
 

@@ -1,0 +1,35 @@
+"""tests/support/setup on a machine without apt."""
+
+import os
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from jobs import ROOT
+
+
+class WithoutApt(unittest.TestCase):
+    def set_up_without(self, *hidden):
+        programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        found = {path.name: path for folder in reversed(os.get_exec_path()) for path in Path(folder).glob("*")}
+        for name in found.keys() - {"apt-get", "dpkg-query", *hidden}:
+            (programs / name).symlink_to(found[name])
+        return subprocess.run([ROOT / "tests/support/setup", "packages", "readme"], capture_output=True, text=True,
+                              env=os.environ | {"PATH": str(programs)}, check=False)
+
+    def test_it_continues_if_everything_is_present(self):
+        r = self.set_up_without()
+        self.assertEqual((r.returncode, r.stderr), (0, ""))
+
+    def test_it_lists_everything_that_is_missing(self):
+        r = self.set_up_without("ninja", "kcat")
+        self.assertEqual((r.returncode, r.stderr.splitlines()[1:]), (
+            1, ["  the program ninja (in Debian: ninja-build)", "  the program kcat (in Debian: kcat)"]))
+
+    def test_no_package_is_named_after_a_version_of_llvm(self):
+        self.assertNotRegex((ROOT / "tests/support/setup").read_text(), r"clang[a-z-]*-\d")
+
+
+if __name__ == "__main__":
+    unittest.main()
