@@ -76,7 +76,9 @@ def from_meson_test(test):
     if test["result"] in ("OK", "EXPECTEDFAIL"):
         # meson sees only the exit status of a Python test, which is 0 after skips.
         unittest_skips = [f"{program} ({count})" for count in re.findall(r"^OK \(.*(skipped=\d+)", output, re.M)]
-        return Result(max(passed, 1), cases("FAILED"), skipped + unittest_skips)
+        named = [f"{program}: {name} ({why})" for name, why in
+                 re.findall(r"^(\w+) \(.*\) \.\.\. skipped .(.*).$", output, re.M)]
+        return Result(max(passed, 1), cases("FAILED"), skipped + (named or unittest_skips))
     return Result(passed, cases("FAILED") or [f"{program}: {test['result']}"], skipped)
 
 

@@ -29,6 +29,14 @@ def arguments(mode):
     return {word for stage in stages.select(stages.table(), [mode]) for job in stage.jobs for word in job.command}
 
 
+class Skips(unittest.TestCase):
+    def test_a_skipped_unit_test_has_its_reason(self):
+        for output in ("[ RUN      ] a\n[       OK ] a\n[ RUN      ] b\nskipped because no IPv6\n[  SKIPPED ] b\n",
+                       "b (__main__.T.b) ... skipped 'no IPv6'\nOK (skipped=1)\n"):
+            result = results.from_meson_test({"name": "net", "result": "OK", "stdout": output})
+            self.assertEqual(result.skipped, ["net: b (no IPv6)"])
+
+
 class Selection(unittest.TestCase):
     def setUp(self):
         build = Path(os.environ.get("STEPDOWN_BUILD", ROOT / "build"))

@@ -5,6 +5,7 @@ Usage: test_target_cli.py STEPDOWN SIDECAR FAKE_CONTROLLER
 """
 
 import json
+import os
 import socketserver
 import subprocess
 import sys
@@ -15,9 +16,14 @@ from pathlib import Path
 from sidecar_case import SidecarCase
 
 CLOSED = "127.0.0.1:1"
-WITH_HOST_FILE = 'mount --bind "$0" /etc && exec "$@"'
+# The command gets the caller's ID back. As a mapped root it would distrust /, whose real owner has no ID there.
+WITH_HOST_FILE = f'mount --bind "$0" /etc && exec unshare --map-user={os.geteuid()} --map-group={os.getegid()} "$@"'
+UNSHARE = ("unshare", "--mount", "--map-root-user")
+PROBE = subprocess.run([*UNSHARE, "sh", "-c", WITH_HOST_FILE, "/etc", "true"], capture_output=True, text=True,
+                       check=False)
 
 
+@unittest.skipIf(PROBE.returncode, f"mount namespaces are not permitted: {PROBE.stderr.strip()}")
 class TargetTest(SidecarCase):
     programs = tuple(sys.argv[1:4])
 
@@ -45,7 +51,7 @@ class TargetTest(SidecarCase):
 
     def tool(self, *args, **env):
         """Runs in a mount namespace, in which the default configuration file is the test's."""
-        command = ("unshare", "-rm", "sh", "-c", WITH_HOST_FILE, self.etc, self.programs[0], *args)
+        command = (*UNSHARE, "sh", "-c", WITH_HOST_FILE, self.etc, self.programs[0], *args)
         return self.finish(self.spawn(*command, env=env, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
 
     def succeed(self, *args, **env):

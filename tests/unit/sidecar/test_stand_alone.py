@@ -38,6 +38,8 @@ class FakeApi(BaseHTTPRequestHandler):
 
     def respond(self, status, body):
         self.send_response(status)
+        # Without a length, the libcurl of Debian 13 takes a close without close_notify for a truncation.
+        self.send_header("Content-Length", str(len(json.dumps(body))))
         self.end_headers()
         self.wfile.write(json.dumps(body).encode())
 
