@@ -98,7 +98,7 @@ COVERAGE = {
     "tests/kafka/comparison/*": ["comparison"],
     "sidecar/cli/dev/*": cluster("dev"),
     "sidecar/cli/recover/* broker/backup/*":
-        unit("cli/recover_core cli/source_core fuzz/backup") + cluster("recover_metadata"),
+        unit("cli/recover_core cli/source_core fuzz/backup") + cluster("recover_metadata reused_disk"),
     "sidecar/cli/records/*": unit("fuzz/cli_records") + cluster("on_call") + jobs("kafka-all", "on_call"),
     "sidecar/cli/topics/* sidecar/cli/*/log_dirs* sidecar/cli/*/reassign_list* sidecar/cli/*/cmd_cluster.c":
         cluster("on_call"),
