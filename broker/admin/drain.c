@@ -123,6 +123,8 @@ static json_t *status_json(const struct drain_status *s)
         (void)json_object_set_new(o, "records_at_risk",
                                   s->forced.records_at_risk < 0 ? json_null()
                                                                 : json_integer(s->forced.records_at_risk));
+        if (s->state == DRAIN_CLUSTER_STOP)
+                (void)json_object_set_new(o, "records_copied", json_boolean(s->forced.records_at_risk == 0));
         (void)json_object_set_new(o, "reason", json_string(s->reason));
         (void)json_object_set_new(o, "requested_by", json_string(s->requested_by));
         (void)json_object_set_new(o, "controller", json_integer(s->controller_id));

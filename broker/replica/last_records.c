@@ -21,10 +21,16 @@ int last_records_update(struct replica_manager *m, bool cluster_stops, int64_t *
                 struct partition *p = s.items[i];
 
                 pthread_mutex_lock(&p->lock);
+                /* Any replica that has the committed records may start first and lead. */
                 if (p->role == REPLICA_LEADER)
-                        *ret_uncopied += transfer_uncopied(&p->transfer, &p->leader);
+                        *ret_uncopied += MAX(p->transfer.unprotected_end - p->hw, INT64_C(0));
                 pthread_mutex_unlock(&p->lock);
         }
         replica_snapshot_free(&s);
         return 0;
+}
+
+bool last_records_are_counted(struct replica_manager *m)
+{
+        return atomic_load(&m->env.cluster_stops);
 }

@@ -13,7 +13,7 @@ static int64_t successor_end(const struct transfer *t, const struct leader *l)
 
 void transfer_begin_term(struct transfer *t, int64_t leo)
 {
-        *t = (struct transfer){.unprotected_end = leo, .inherited_end = leo};
+        *t = (struct transfer){.unprotected_end = leo};
 }
 
 void transfer_on_unprotected_append(struct transfer *t, int64_t end_offset)
@@ -23,7 +23,7 @@ void transfer_on_unprotected_append(struct transfer *t, int64_t end_offset)
 
 void transfer_cancel(struct transfer *t)
 {
-        *t = (struct transfer){.unprotected_end = t->unprotected_end, .inherited_end = t->inherited_end};
+        *t = (struct transfer){.unprotected_end = t->unprotected_end};
 }
 
 enum transfer_state transfer_state(const struct transfer *t, int64_t now_ms)
@@ -63,19 +63,4 @@ bool transfer_may_ack(const struct transfer *t, const struct leader *l, int64_t 
 {
         /* Also after the seal has expired: the controller's write may still be in flight. */
         return !t->active || successor_end(t, l) >= end_offset;
-}
-
-int64_t transfer_uncopied(const struct transfer *t, const struct leader *l)
-{
-        int64_t copied = t->unprotected_end;
-
-        /* Any replica that has the committed records may start first and lead. */
-        if (t->unprotected_end > t->inherited_end)
-                return MAX(t->unprotected_end - l->hw, INT64_C(0));
-        /* An inherited tail may never have been acknowledged, and below min.insync.replicas it never commits.
-         */
-        for (const struct leader_replica *r = l->replicas; r < l->replicas + l->n_replicas; r++)
-                if (r->in_isr && r->id != l->self)
-                        copied = MIN(copied, MAX(r->leo, l->hw));
-        return t->unprotected_end - copied;
 }

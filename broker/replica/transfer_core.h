@@ -29,7 +29,6 @@ struct transfer {
         int64_t unprotected_end; /* the offset behind the last unprotected record */
         int64_t mark;            /* what the successor must reach; at most unprotected_end */
         int64_t sealed_until_ms;
-        int64_t inherited_end; /* the log end offset when leadership began */
 };
 
 struct transfer_progress {
@@ -47,5 +46,3 @@ void transfer_cancel(struct transfer *t);
 enum transfer_state transfer_state(const struct transfer *t, int64_t now_ms);
 /* Whether an unprotected write that ends at @end_offset may be acknowledged. */
 bool transfer_may_ack(const struct transfer *t, const struct leader *l, int64_t end_offset);
-/* For a cluster shutdown: an upper bound of the unprotected records that the next leader could lack. */
-int64_t transfer_uncopied(const struct transfer *t, const struct leader *l);

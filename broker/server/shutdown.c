@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/slog.h"
 #include "base/systemd_jobs.h"
+#include "replica/last_records.h"
 #include "wire/controlled_shutdown.h"
 #include "wire/error.h"
 
@@ -201,12 +202,14 @@ static void note_records_at_risk(struct server *s, const struct controlled_shutd
 {
         /* Apache Kafka's controller moves leaders without a transfer, and its response has no count. */
         bool skipped = s->led_at_stop > 0 && !replica_manager_controller_transfers(s->replicas);
+        bool uncounted = res->remaining_partitions.n > 0 ||
+                         (leaders_left(s) > 0 && !last_records_are_counted(s->replicas));
 
         /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
         if (res->forced_moves < s->handover.forced_moves)
                 return;
         s->handover.forced_moves = res->forced_moves;
-        s->handover.records_at_risk = skipped || res->remaining_partitions.n > 0 ? -1 : res->records_at_risk;
+        s->handover.records_at_risk = skipped || uncounted ? -1 : res->records_at_risk;
 }
 
 static void on_answer(int r, const void *response, struct arena *arena, void *userdata)

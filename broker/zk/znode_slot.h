@@ -93,7 +93,8 @@ void slot_holder_text(const struct slot_holder *h, char out[SLOT_HOLDER_TEXT_SIZ
 
 /* About 400 KB: for the heap. */
 struct znode_slot {
-        bool cluster_stop; /* D8: all of the cluster is being stopped; nobody waits */
+        bool cluster_stop;   /* D8: all of the cluster is being stopped; nobody waits */
+        bool records_copied; /* in this shutdown, no leader has a record at risk; omitted if false */
         size_t n_holders, n_waiting, n_ended;
         struct slot_holder holders[ZNODE_SLOT_MAX_HOLDERS];
         struct slot_waiter waiting[ZNODE_SLOT_MAX_WAITING];

@@ -441,6 +441,10 @@ static void read_drain_answer(struct reader *r, const json_t *o, struct drain_an
         a->generation = number(r, o, "controller_epoch", INT64_MAX);
         text_copy(a->drain_id, sizeof(a->drain_id), text(r, o, "drain_id"));
         r->bad |= forced_moves_from_json(o, &a->forced) < 0;
+        /* A controller of 0.4 reports zero for a shutdown without having counted. */
+        if (a->state == CONTROLLER_CLUSTER_STOP && a->forced.reported && a->remaining > 0 &&
+            !json_object_get(o, "records_copied"))
+                a->forced.records_at_risk = DOC_UNKNOWN;
         read_led(r, member(r, o, "blocked", JSON_ARRAY), a);
         if (a->n_blocked == 0)
                 read_led(r, member(r, o, "rf1", JSON_ARRAY), a);

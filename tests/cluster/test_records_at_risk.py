@@ -69,6 +69,19 @@ class StopRecords(SuccessorCase):
             self.undo(LEADER)
             c.wait_for("acks=1 works again", lambda: link.produce(self.topic, k.batch(), acks=1)["error"] == 0)
 
+    def test_a_shutdown_counts_the_uncommitted_records_of_an_earlier_leader(self):
+        self.place(self.topic, [[SUCCESSOR, LEADER, BYSTANDER]], min_isr=3)
+        self.addCleanup(self.start_stopped)
+        self.cluster[BYSTANDER].kill(missed=True)
+        c.wait_for("it has left the ISR", lambda: (p := self.cluster.partitions(self.topic)) and len(p[0]["isr"]) == 2)
+        with Link(self.cluster[SUCCESSOR], 60) as link:
+            c.wait_for("a write succeeds", lambda: link.produce(self.topic, k.batch(), acks=1)["error"] == 0)
+        self.addCleanup(self.undo, SUCCESSOR)
+        self.drain(SUCCESSOR, force=True)
+        c.wait_for("leadership has moved", lambda: self.leader() == LEADER)
+        self.addCleanup(self.undo, LEADER)
+        self.assertEqual(self.record_of(self.hook("--cluster-shutdown"))["records_at_risk"], 1)
+
     def test_a_forced_move_ends_a_roll(self):
         self.create()
         self.write_ahead_of_successor()

@@ -3,6 +3,9 @@
 #include "controller/drain/drain_call.h"
 #include "wire/error.h"
 
+/* Shorter than the sidecar's request timeout. */
+#define HOLD_MS 4000
+
 static bool is_unproven(const struct controller *c)
 {
         return c->cluster_stops && copy_tally_at_risk(&c->drains->copy.tally) != 0;
@@ -50,12 +53,15 @@ void shutdown_copy_update(struct controller *c)
         if (c->cluster_stops != c->drains->slot.cur->cluster_stop) {
                 c->cluster_stops = c->drains->slot.cur->cluster_stop;
                 copy->since_ms = loop_now_ms(c->loop);
-                copy->tally = (struct copy_tally){.awaits_report = true};
+                copy->tally = (struct copy_tally){.awaits_report = !c->drains->slot.cur->records_copied};
                 sender_announce_brokers(c);
                 sender_kick_all(c);
         }
-        if (is_unproven(c) && ctl_is_active(c))
+        if (is_unproven(c) && ctl_is_active(c)) {
                 copy->tally = count(c);
+                if (!is_unproven(c))
+                        slot_on_records_copied(c);
+        }
         while (!shutdown_copy_holds_stops(c) && (q = take_held(c))) {
                 /* The shutdown was called off, so this broker has to transfer its leaders after all. */
                 if (!c->cluster_stops && q->ask == ASK_SHUTDOWN)
@@ -71,10 +77,19 @@ void shutdown_copy_tick(struct controller *c)
                 return;
         sender_announce_brokers(c); /* the responses carry new counts */
         sender_kick_all(c);
+        list_for_each_safe (it, tmp, &c->drains->copy.held) {
+                struct drain_call *q = list_entry(it, struct drain_call, node);
+
+                if (q->ask == ASK_SHUTDOWN || loop_now_ms(c->loop) < q->until_ms)
+                        continue;
+                list_remove(&q->node);
+                drain_answer_held(c, q);
+        }
 }
 
 void shutdown_copy_hold(struct controller *c, struct drain_call *q)
 {
+        q->until_ms = loop_now_ms(c->loop) + HOLD_MS;
         list_push_back(&c->drains->copy.held, &q->node);
         shutdown_copy_update(c);
 }

@@ -4,7 +4,8 @@
  * therefore announces the shutdown to all brokers (replica/last_records.h), and grants no stop until every
  * record written with acks=0 or acks=1 is committed, or SHUTDOWN_COPY_MS have passed.
  *
- * Nothing is stored: a new controller repeats the announcement, and the brokers count again. */
+ * The slot stores that proof. A later count could not tell acknowledged records from the tail that a new
+ * leader inherits. */
 #pragma once
 
 #include "controller/engine/controller_internal.h"

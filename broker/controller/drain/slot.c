@@ -391,6 +391,15 @@ void slot_on_forced(struct controller *c, int32_t old_leader, int64_t missing)
         slot_settle_soon(c);
 }
 
+void slot_on_records_copied(struct controller *c)
+{
+        struct slot *s = &c->drains->slot;
+
+        s->cur->records_copied = s->next->records_copied = true;
+        s->unwritten = true;
+        slot_settle_soon(c);
+}
+
 struct forced_moves slot_forced_moves(const struct controller *c, int32_t broker)
 {
         const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, broker);

@@ -414,6 +414,7 @@ enum slot_verdict slot_take(struct znode_slot *s, const struct slot_ask *a, cons
         *ret_holder = NULL;
         if (slot_id_is_over(s, a->broker, a->named_epoch, a->drain_id))
                 return SLOT_OVER;
+        s->records_copied &= s->cluster_stop; /* each shutdown needs its own proof */
         s->cluster_stop = s->cluster_stop || a->cluster_stop;
         if (own)
                 return take_again(s, own, a, now, ret_holder);
