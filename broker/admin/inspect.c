@@ -62,6 +62,17 @@ static json_t *unhealthy_json(const struct broker_check *c)
         return list;
 }
 
+static json_t *unknown_settings_json(const struct broker_check *c)
+{
+        const char *cause = stop_cause_name(CAUSE_SETTINGS_UNKNOWN);
+
+        return json_pack("[{s:s, s:s, s:s, s:o}]", "name", cause, "cause", cause, "goes_away",
+                         stop_wait_name(c->facts.cure[CAUSE_SETTINGS_UNKNOWN]), "message",
+                         json_sprintf("min.insync.replicas is unknown for %d partitions: the log of broker "
+                                      "%d names the settings to repair in ZooKeeper",
+                                      (int)c->sum.settings_unknown, (int)c->controller_id));
+}
+
 static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
 {
         json_t *o = json_pack("{s:i, s:I, s:i, s:i, s:s}", "broker", (int)c->broker_id, "epoch",
@@ -84,6 +95,8 @@ static json_t *check_json(const struct broker_check *c, int64_t budget_ms)
                                                           json_of_ids(c->group, c->n_group)));
         if (budget_ms > 0)
                 (void)json_object_set_new(o, "budget", budget_json(c, budget_ms));
+        if (c->sum.settings_unknown > 0)
+                (void)json_object_set_new(o, "conditions", unknown_settings_json(c));
         (void)json_object_set_new(o, "forced", json_boolean(c->forced));
         (void)json_object_set_new(o, "controller", json_integer(c->controller_id));
         (void)json_object_set_new(o, "controller_epoch", json_integer(c->controller_epoch));

@@ -34,10 +34,12 @@ static void decode(const struct topic_configs *t, const char *topic, const struc
         for (size_t i = 0; i < z->n; i++) {
                 if (topic_config_set(ret, z->entries[i].key, z->entries[i].value, error) == 0)
                         continue;
+                if (strcmp(z->entries[i].key, "min.insync.replicas") == 0)
+                        ret->min_insync_replicas = INT32_MAX; /* all replicas satisfy whatever was meant */
                 keep |= settings_decides_retention(settings_find(SETTINGS_TOPIC, z->entries[i].key));
                 slog_warning("topic-config-ignored",
-                             "invalid topic setting in ZooKeeper; using the default, or deleting no records "
-                             "if it is a retention or cleanup setting",
+                             "invalid topic setting in ZooKeeper; using the default, or the safest value "
+                             "for retention, cleanup and min.insync.replicas",
                              SL_STR("topic", topic), SL_STR("why", error));
         }
         if (keep)

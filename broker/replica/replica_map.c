@@ -241,7 +241,7 @@ static int put_topic_config(struct replica_manager *m, const char *topic,
         return r;
 }
 
-/* Settings that remove no record keep their last value, such as min.insync.replicas. */
+/* Settings that can cost no record keep their last value, such as max.message.bytes. */
 static int put_unknown_config(struct replica_manager *m, const char *topic)
 {
         struct log_config log = m->options.log_defaults;
@@ -252,10 +252,13 @@ static int put_unknown_config(struct replica_manager *m, const char *topic)
         if (last) {
                 log_config_keep_everything(&last->log);
                 last->unclean_leader_election = false;
+                last->min_isr = INT32_MAX;
         }
         pthread_rwlock_unlock(&m->map_lock);
         log_config_keep_everything(&log);
-        return last ? 0 : put_topic_config(m, topic, &(struct replica_topic_config){.log = &log});
+        return last ? 0
+                    : put_topic_config(m, topic,
+                                       &(struct replica_topic_config){.min_isr = INT32_MAX, .log = &log});
 }
 
 int replica_manager_set_topic_config(struct replica_manager *m, const char *topic,

@@ -113,13 +113,16 @@ static void on_broker_config(int r, const struct broker_dynamic *c, void *userda
 {
         struct server *s = userdata;
         struct broker_dynamic previous = s->dynamic;
+        struct topic_config defaults;
         bool session_ended = r == -EOWNERDEAD || r == -ECANCELED;
         bool changed;
 
         previous.retention_unknown = previous.unread = true;
         changed = !session_ended && s->state < SERVER_STOPPING && adopt(s, c ? c : &previous);
-        topic_configs_resume(s->topic_configs, changed ? &s->topic_defaults : NULL,
-                             s->dynamic.retention_unknown);
+        defaults = s->topic_defaults;
+        if (s->dynamic.unread)
+                defaults.min_insync_replicas = INT32_MAX; /* all replicas satisfy any value */
+        topic_configs_resume(s->topic_configs, changed ? &defaults : NULL, s->dynamic.retention_unknown);
         server_on_settings_read(s, session_ended);
 }
 

@@ -10,6 +10,7 @@ from kafka_link import Link
 from zk_client import OPEN, ZooKeeperClient
 
 ADMIN_ONLY = [(16, "world", "anyone")]
+NOT_ENOUGH_REPLICAS = 19
 NO_SETTINGS = b'{"version":1,"config":{}}'
 
 
@@ -37,6 +38,9 @@ class UnknownSettings(ClusterCase):
         self.notify(f"topics/{self.topic}")
         self.wait_for_cause("unknown")
         self.assertEqual(self.drain(1)[0], 429)
+        check = self.cluster.client("check", 1, "--endpoints", self.cluster.endpoints())
+        self.assertEqual(check.returncode, 80)
+        self.assertIn("settings_unknown", check.stdout)
         for broker in self.cluster.brokers:
             c.wait_for("it has noticed", lambda broker=broker: any(
                 "topic-config-unread" in line and self.topic in line for line in broker.log.splitlines()))
@@ -57,6 +61,16 @@ class UnknownSettings(ClusterCase):
 
     def test_a_forbidden_znode(self):
         self.check_topic(lambda path: self.zk.set_acl(path, ADMIN_ONLY), lambda path: self.zk.set_acl(path, OPEN))
+
+    def test_a_leader_does_not_commit_alone_on_the_default(self):
+        self.zk.set(path := f"/config/topics/{self.topic}", b"{")
+        self.addCleanup(self.start_stopped)
+        self.addCleanup(self.notify, f"topics/{self.topic}")
+        self.addCleanup(self.zk.set, path, NO_SETTINGS)
+        self.notify(f"topics/{self.topic}")
+        self.cluster[2].kill(missed=True)
+        with Link(self.cluster[1], 60) as link:
+            c.wait_for("it rejects acks=all", lambda: link.produce(self.topic, k.batch())["error"] == NOT_ENOUGH_REPLICAS)
 
     def test_malformed_defaults(self):
         self.cluster.create_topic("plain", 1, 2)
