@@ -63,6 +63,12 @@ class PlacementCase(ClusterCase):
 
 
 class ThreeBrokers(PlacementCase):
+    def test_a_deletion_does_not_wait_for_a_replica_that_was_never_created(self):
+        self.stop(next(b for b in self.cluster.brokers if b is not self.cluster.controller()))
+        self.assertEqual(self.create("scratch", 3), 0)
+        self.cli("topics", "delete", "scratch")
+        self.assertEqual(self.create("scratch", 3), 0)
+
     def test_every_path_counts_a_restarting_controller(self):
         away = self.cluster.controller()
         self.stop(away)

@@ -125,6 +125,14 @@ void deletion_on_stopped(struct controller *c, struct ctx_partition *p, struct c
                                   : REPLICA_DELETION_INELIGIBLE);
 }
 
+static bool may_have_data(const struct ctx_slot *s)
+{
+        /* The replica was placed on an offline broker, which has not been back to create it. */
+        bool never_created = s->is_new && !s->broker->alive && s->in_sync_epoch <= 0 && !s->adding;
+
+        return s->state != REPLICA_DELETION_SUCCESSFUL && !never_created;
+}
+
 static bool all_deleted(const struct controller *c, const struct ctx_topic *t)
 {
         if (!sender_marks_passed(c, t->told, t->n_told) && loop_now_ms(c->loop) < t->patient_until_ms)
@@ -135,7 +143,7 @@ static bool all_deleted(const struct controller *c, const struct ctx_topic *t)
                 if (p && (p->in_flight || t->rewriting))
                         return false; /* a write of its znodes would be overtaken */
                 for (uint16_t k = 0; p && k < p->n_slots; k++)
-                        if (p->slots[k].state != REPLICA_DELETION_SUCCESSFUL)
+                        if (may_have_data(&p->slots[k]))
                                 return false;
         }
         return true;
