@@ -836,8 +836,10 @@ const struct drain_status *drain_run_status(struct drain_run *run)
         if (d->params.terms.declines && drain_phase_is_ended(d->state) &&
             drain_phase_exit_status(d->state) != 0)
                 s->before_stop = false;
-        if (s->forced.reported && s->before_stop && drain_left_leaders(d))
+        if (s->forced.reported && s->before_stop && drain_left_leaders(d)) {
                 s->forced.records_at_risk = DRAIN_UNKNOWN;
+                s->forced.reported = s->forced.count > 0; /* a zero predates their replacement */
+        }
         s->config_path = run->config->path;
         s->forecast = drain_phase_is_waiting(d->state) && !d->far_back
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)
