@@ -77,7 +77,7 @@ class StopRecords(SuccessorCase):
         with Link(self.cluster[SUCCESSOR], 60) as link:
             c.wait_for("a write succeeds", lambda: link.produce(self.topic, k.batch(), acks=1)["error"] == 0)
         self.addCleanup(self.undo, SUCCESSOR)
-        self.drain(SUCCESSOR, force=True)
+        self.assertLess(self.drain(SUCCESSOR, force=True, reason="test")[0], 300)
         c.wait_for("leadership has moved", lambda: self.leader() == LEADER)
         self.addCleanup(self.undo, LEADER)
         self.assertEqual(self.record_of(self.hook("--cluster-shutdown"))["records_at_risk"], 1)
