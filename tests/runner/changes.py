@@ -54,7 +54,7 @@ COVERAGE = {
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),
     "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
     "broker/*transfer_core* broker/*/move* broker/replica/partition_ack.c": cluster("transfer paused_zookeeper"),
-    "broker/*roster* broker/*placement*": cluster("placement"),
+    "broker/*roster*": cluster("placement"),
     "broker/*shutdown_copy* broker/replica/last_records*": cluster("records_at_risk"),
     "broker/zk/zk_barrier.c broker/zk/zk_proven.c broker/*topic_configs* broker/*topic_settings.c":
         cluster("paused_zookeeper unknown_settings"),
