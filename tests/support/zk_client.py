@@ -1,5 +1,6 @@
 """A small ZooKeeper client for tests: what a test sets up and looks at, without a library."""
 
+import select
 import socket
 import struct
 import time
@@ -26,6 +27,7 @@ def _acl(acl):
         struct.pack(">i", perms) + _buffer(scheme.encode()) + _buffer(who.encode()) for perms, scheme, who in acl)
 
 
+PING = struct.pack(">ii", -2, 11)
 SESSION_MS = 60000  # the longest that tests/support/zookeeper grants: nobody pings between two calls
 
 
@@ -54,10 +56,24 @@ class ZooKeeperClient:
     def _receive(self):
         return self._exactly(struct.unpack(">i", self._exactly(4))[0])
 
+    def _response(self):
+        """A server of an ensemble can hold a committed write until another request arrives (ZOOKEEPER-4537)."""
+        waiting = select.poll()
+        waiting.register(self.socket, select.POLLIN)
+        deadline = time.monotonic() + self.socket.gettimeout()
+        while True:
+            if waiting.poll(1000):
+                if (reply := self._receive())[:4] != PING[:4]:
+                    return reply
+            elif time.monotonic() > deadline:
+                raise TimeoutError("ZooKeeper did not respond")
+            else:
+                self._send(PING)
+
     def _call(self, op, path, payload=b""):
         self.xid += 1
         self._send(struct.pack(">ii", self.xid, op) + _buffer(path.encode()) + payload)
-        reply = self._receive()
+        reply = self._response()
         _, _, error = struct.unpack_from(">iqi", reply)
         if error:
             raise ZooKeeperError(error, path)
