@@ -82,6 +82,19 @@ class StopRecords(SuccessorCase):
         self.addCleanup(self.undo, LEADER)
         self.assertEqual(self.record_of(self.hook("--cluster-shutdown"))["records_at_risk"], 1)
 
+    def test_a_leader_that_fails_during_a_shutdown_leaves_the_risk_unknown(self):
+        self.create()
+        self.write_ahead_of_successor()
+        self.addCleanup(self.start_stopped)
+        self.addCleanup(self.undo, BYSTANDER)
+        self.drain(BYSTANDER, cluster_shutdown=True)
+        self.cluster[LEADER].kill(missed=True)
+        self.fault.unlink()
+        c.wait_for("it is replaced", lambda: self.leader() == SUCCESSOR)
+        status = c.wait_for("stops are granted", lambda: (s := self.drain_status(BYSTANDER))
+                            and s["state"] == "cluster_stop" and s)
+        self.assertIsNone(status["records_at_risk"])
+
     def test_a_forced_move_ends_a_roll(self):
         self.create()
         self.write_ahead_of_successor()

@@ -101,7 +101,6 @@ void slot_settle_soon(struct controller *c);
 /* The holder counts the forced moves of its drain, so that the next controller knows them too. */
 void slot_on_forced(struct controller *c, int32_t old_leader, int64_t missing);
 struct forced_moves slot_forced_moves(const struct controller *c, int32_t broker);
-void slot_on_records_copied(struct controller *c);
 void slot_forget(struct controller *c);
 void slot_free(struct controller *c);
 struct slot_now slot_clock(const struct controller *c); /* slot_clock.c */

@@ -13,13 +13,14 @@ static bool is_unproven(const struct controller *c)
 
 static struct copy_tally count(const struct controller *c)
 {
-        struct copy_tally tally = {0};
+        /* Its successor knows nothing of the records that only the failed leader had. */
+        struct copy_tally tally = {.uncounted = c->leader_failed};
 
         map_for_each (struct ctx_broker, b, c->ctx.brokers) {
                 int64_t uncopied = 0;
                 bool reported = b->sender && sender_uncopied_records(b->sender, &uncopied);
 
-                if (b->alive && b->leaders_multi > 0)
+                if (b->leaders_multi > 0)
                         copy_tally_add(&tally, reported, uncopied);
         }
         return tally;
@@ -37,12 +38,20 @@ static struct drain_call *take_held(struct controller *c)
         return q;
 }
 
+bool shutdown_copy_store(const struct controller *c, struct znode_slot *next)
+{
+        if (!c->cluster_stops || is_unproven(c) || next->records_copied)
+                return false;
+        next->records_copied = true;
+        return true;
+}
+
 bool shutdown_copy_holds_stops(const struct controller *c)
 {
         const struct shutdown_copy *copy = &c->drains->copy;
 
-        return c->cluster_stops &&
-               copy_tally_holds_stops(&copy->tally, loop_now_ms(c->loop) - copy->since_ms);
+        return c->cluster_stops && copy_tally_holds_stops(&copy->tally, c->drains->slot.cur->records_copied,
+                                                          loop_now_ms(c->loop) - copy->since_ms);
 }
 
 void shutdown_copy_update(struct controller *c)
@@ -52,6 +61,7 @@ void shutdown_copy_update(struct controller *c)
 
         if (c->cluster_stops != c->drains->slot.cur->cluster_stop) {
                 c->cluster_stops = c->drains->slot.cur->cluster_stop;
+                c->leader_failed = false;
                 copy->since_ms = loop_now_ms(c->loop);
                 copy->tally = (struct copy_tally){.awaits_report = !c->drains->slot.cur->records_copied};
                 sender_announce_brokers(c);
@@ -60,7 +70,7 @@ void shutdown_copy_update(struct controller *c)
         if (is_unproven(c) && ctl_is_active(c)) {
                 copy->tally = count(c);
                 if (!is_unproven(c))
-                        slot_on_records_copied(c);
+                        slot_settle_soon(c);
         }
         while (!shutdown_copy_holds_stops(c) && (q = take_held(c))) {
                 /* The shutdown was called off, so this broker has to transfer its leaders after all. */

@@ -23,6 +23,8 @@ struct drain_call;
 void shutdown_copy_update(struct controller *c);
 void shutdown_copy_tick(struct controller *c);
 bool shutdown_copy_holds_stops(const struct controller *c);
+/* Adds a new proof to @next. True: it must be written. */
+bool shutdown_copy_store(const struct controller *c, struct znode_slot *next);
 /* Takes over @q, whose broker stops with the cluster. */
 void shutdown_copy_hold(struct controller *c, struct drain_call *q);
 /* The forced moves of @broker's earlier drain, with the records that the shutdown puts at risk. */

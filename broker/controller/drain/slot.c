@@ -358,6 +358,7 @@ static bool settle_apply(struct controller *c, struct slot_op *op, struct znode_
         peers = slot_peers(c, slot_needs_missing(next), &n);
         changed = peers && slot_follow_brokers(c, next, peers, n, &now);
         free(peers);
+        changed |= shutdown_copy_store(c, next);
         return changed || c->drains->slot.unwritten;
 }
 
@@ -387,15 +388,6 @@ void slot_on_forced(struct controller *c, int32_t old_leader, int64_t missing)
         slot_count_forced(s->cur, old_leader, missing);
         if (s->writing)
                 slot_count_forced(s->next, old_leader, missing);
-        s->unwritten = true;
-        slot_settle_soon(c);
-}
-
-void slot_on_records_copied(struct controller *c)
-{
-        struct slot *s = &c->drains->slot;
-
-        s->cur->records_copied = s->next->records_copied = true;
         s->unwritten = true;
         slot_settle_soon(c);
 }

@@ -147,6 +147,7 @@ struct controller {
         struct topic_settings settings;
         bool defaults_unknown;     /* this broker cannot read its dynamic settings */
         bool cluster_stops;        /* announced in every UpdateMetadata */
+        bool leader_failed;        /* since that last changed, a leader was replaced without a transfer */
         struct map *topic_watches; /* topic name -> watched; of any term */
         size_t topic_watch_bytes;
         size_t topic_poll; /* the partition index at which the search for unwatched topics goes on */

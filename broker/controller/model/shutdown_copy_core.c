@@ -10,11 +10,14 @@ void copy_tally_add(struct copy_tally *t, bool reported, int64_t uncopied)
                 t->uncopied += uncopied;
 }
 
-bool copy_tally_holds_stops(const struct copy_tally *t, int64_t waited_ms)
+bool copy_tally_holds_stops(const struct copy_tally *t, bool is_stored, int64_t waited_ms)
 {
         /* A shutdown is also the way out of an outage, so it must not depend on a sick broker. */
         if (waited_ms >= SHUTDOWN_COPY_MS)
                 return false;
+        /* The controller may stop first, and the next one could not repeat the proof. */
+        if (copy_tally_at_risk(t) == 0)
+                return !is_stored;
         return t->awaits_report || t->uncopied > 0;
 }
 
