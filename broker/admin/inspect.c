@@ -69,7 +69,8 @@ static json_t *unknown_settings_json(const struct broker_check *c)
         return json_pack("[{s:s, s:s, s:s, s:o}]", "name", cause, "cause", cause, "goes_away",
                          stop_wait_name(c->facts.cure[CAUSE_SETTINGS_UNKNOWN]), "message",
                          json_sprintf("min.insync.replicas is unknown for %d partitions: the log of broker "
-                                      "%d names the settings to repair in ZooKeeper",
+                                      "%d names the settings to repair in ZooKeeper, before stepdown configs "
+                                      "alter reloads them",
                                       (int)c->sum.settings_unknown, (int)c->controller_id));
 }
 

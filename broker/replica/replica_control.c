@@ -542,6 +542,7 @@ int replica_manager_update_metadata(struct replica_manager *m, const struct upda
         if (m->ops.metadata_changed)
                 m->ops.metadata_changed(m->ops.userdata);
         ret->coordinators_loading = atomic_load(&m->n_loading) > 0;
+        ret->settings_unknown = replica_has_unknown_settings(m);
         for (int32_t i = 0; i < req->ungrouped_partition_states.n; i++)
                 say_metadata(m, req, req->ungrouped_partition_states.items[i].topic_name,
                              &req->ungrouped_partition_states.items[i]);

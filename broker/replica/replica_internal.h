@@ -70,6 +70,7 @@ struct replica_manager {
         _Atomic int32_t n_loading;
         _Atomic int64_t transfer_ms;
         _Atomic uint64_t redirected[4096]; /* hashes of recent redirects, see take_redirect() */
+        atomic_bool settings_unknown;      /* false spares replica_has_unknown_settings() its search */
         atomic_bool controller_transfers;  /* according to its latest LeaderAndIsr */
         int32_t controller_epoch;          /* control thread: the highest seen */
         struct buf said; /* control thread: lines of the state-change log, not yet handed over */
@@ -135,6 +136,7 @@ void replica_set_topic_id(struct replica_manager *m, struct partition *p, const 
 void replica_set_aside_foreign(struct replica_manager *m, struct partition *p,
                                const struct partition_assignment *a);
 /* Out of the maps; the log is still there. Control thread. */
+bool replica_has_unknown_settings(struct replica_manager *m); /* control thread */
 void replica_remove(struct replica_manager *m, struct partition *p);
 void replica_set_endpoint(struct replica_manager *m, int32_t id, struct wire_str host, int32_t port);
 bool replica_endpoint_of(struct replica_manager *m, int32_t id, struct replica_endpoint *ret);

@@ -119,6 +119,8 @@ static void configure(struct replica_manager *m, struct partition *p)
         partition_set_unclean_enabled(p, unclean);
         if (atomic_load_explicit(&p->flushes, memory_order_relaxed))
                 replica_flush_expect(m);
+        if (min_isr == INT32_MAX)
+                atomic_store(&m->settings_unknown, true);
         partition_set_min_isr(p, min_isr, clock_mono_ms(), &e);
         replica_perform(m, p, &e);
 }
@@ -278,6 +280,23 @@ int replica_manager_set_topic_config(struct replica_manager *m, const char *topi
         }
         replica_snapshot_free(&s);
         return 0;
+}
+
+bool replica_has_unknown_settings(struct replica_manager *m)
+{
+        struct replica_snapshot s;
+        bool unknown = false;
+
+        if (!atomic_load(&m->settings_unknown) || replica_snapshot(m, &s) < 0)
+                return atomic_load(&m->settings_unknown);
+        for (size_t i = 0; i < s.n && !unknown; i++) {
+                pthread_mutex_lock(&s.items[i]->lock);
+                unknown = s.items[i]->min_isr == INT32_MAX;
+                pthread_mutex_unlock(&s.items[i]->lock);
+        }
+        replica_snapshot_free(&s);
+        atomic_store(&m->settings_unknown, unknown);
+        return unknown;
 }
 
 /* --- endpoints --- */

@@ -52,8 +52,8 @@ class UnknownSettings(ClusterCase):
                 c.wait_for("retention has run", lambda end=end: link.offset(witness, -2)[2] == end)
             self.assertEqual(link.offset(self.topic, -2)[2], 0)
             repair(path)
-            self.wait_for_cause("gone")
             self.notify(f"topics/{self.topic}")
+            self.wait_for_cause("gone")
             c.wait_for("retention applies again", lambda: link.offset(self.topic, -2)[2] == 1)
 
     def test_a_malformed_znode(self):
@@ -71,6 +71,16 @@ class UnknownSettings(ClusterCase):
         self.cluster[2].kill(missed=True)
         with Link(self.cluster[1], 60) as link:
             c.wait_for("it rejects acks=all", lambda: link.produce(self.topic, k.batch())["error"] == NOT_ENOUGH_REPLICAS)
+
+    def test_settings_that_only_a_restarted_broker_lacks(self):
+        restarted = next(b for b in self.cluster.brokers if b is not self.cluster.controller())
+        restarted.kill(missed=True)
+        self.zk.set(path := f"/config/topics/{self.topic}", b"{")
+        self.start_stopped()
+        self.wait_for_cause("unknown")
+        self.zk.set(path, NO_SETTINGS)
+        self.notify(f"topics/{self.topic}")
+        self.wait_for_cause("gone")
 
     def test_malformed_defaults(self):
         self.cluster.create_topic("plain", 1, 2)

@@ -5,6 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* A leader that lacks the settings needs all replicas, whatever the controller has read earlier. */
+static bool has_unknown_settings(const struct ctx_partition *p)
+{
+        for (uint16_t i = 0; i < p->n_slots; i++)
+                if (sender_settings_unknown(p->slots[i].broker->sender))
+                        return true;
+        return p->topic->settings_unknown;
+}
+
 static void add(const struct controller *c, const int32_t *group, int32_t n_group,
                 const struct ctx_partition *p, struct stop_check *sum)
 {
@@ -27,7 +36,7 @@ static void add(const struct controller *c, const int32_t *group, int32_t n_grou
         ctx_election_input(&c->ctx, p, p->topic->unclean, replicas, &view.state);
         stop_check_judge(&view, &item.verdict);
         stop_check_add(sum, &item);
-        sum->settings_unknown += p->topic->settings_unknown && p->n_slots > 1;
+        sum->settings_unknown += p->n_slots > 1 && has_unknown_settings(p);
 }
 
 static bool is_on_any(const struct ctx_partition *p, const int32_t *ids, int32_t n)

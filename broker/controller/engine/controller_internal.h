@@ -81,8 +81,7 @@ struct brokers {
 
 struct topic_settings {
         size_t reading;
-        size_t left;       /* partitions below this index: their topics are still to be read */
-        int64_t reread_ms; /* when to retry the unreadable ones; 0: there are none */
+        size_t left; /* partitions below this index: their topics are still to be read */
 };
 
 struct reported {
@@ -350,7 +349,8 @@ void sender_kick(struct sender *s);         /* send if something waits and nothi
 void sender_kick_all(struct controller *c); /* new leaders' brokers first, draining ones last (D6) */
 /* Whether the broker has responded to c->cluster_stops, and has taken no role since. *ret: its count. */
 bool sender_uncopied_records(const struct sender *s, int64_t *ret);
-bool sender_may_transfer(const struct sender *s); /* false: the broker is known to ignore announcements */
+bool sender_settings_unknown(const struct sender *s); /* on its broker; accepts NULL */
+bool sender_may_transfer(const struct sender *s);     /* false: the broker is known to ignore announcements */
 bool sender_coordinators_loading(const struct sender *s);
 bool sender_told(const struct sender *s); /* no LeaderAndIsr waits or is under way */
 bool sender_idle(const struct sender *s);
@@ -411,7 +411,7 @@ void topic_poll(struct controller *c);                       /* look at some tha
 /* --- topic_settings.c --- */
 void topic_settings_take(const struct controller *c, struct ctx_topic *t, const struct znode_config *config);
 void topic_settings_tick(struct controller *c);
-void topic_settings_on_read(struct controller *c, struct ctx_topic *t, const struct zk_result *res);
+void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, const struct zk_result *res);
 void topic_settings_forget(struct controller *c);
 
 /* --- znode_tree.c --- */

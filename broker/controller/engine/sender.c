@@ -65,6 +65,7 @@ struct sender {
         bool sent_cluster_stops,
                 counted; /* the request in flight, and the last one, asked for the next count */
         int64_t uncopied_records;
+        bool settings_unknown;                     /* according to its last response to UpdateMetadata */
         int64_t refusal_pause_ms, refusal_over_ms; /* loop clock: then it is told again */
         int64_t since_ms; /* loop clock: the request that is not answered yet was first sent; 0: none */
         unsigned attempts, streak;
@@ -212,6 +213,11 @@ bool sender_uncopied_records(const struct sender *s, int64_t *ret)
                 return false;
         *ret = s->uncopied_records;
         return true;
+}
+
+bool sender_settings_unknown(const struct sender *s)
+{
+        return s && s->settings_unknown;
 }
 
 bool sender_coordinators_loading(const struct sender *s)
@@ -439,6 +445,11 @@ static void settle_um(struct sender *s, const struct update_metadata_response *r
 {
         s->coordinators_loading = res->coordinators_loading;
         s->uncopied_records = res->uncopied_records;
+        if (res->settings_unknown && !s->settings_unknown)
+                slog_warning("topic-config-malformed",
+                             "a broker cannot read some settings, so stops wait; its log names them",
+                             SL_INT("broker", s->broker->id));
+        s->settings_unknown = res->settings_unknown;
         s->counted = s->sent_cluster_stops;
 }
 

@@ -12,7 +12,6 @@
 #include "controller/engine/controller_internal.h"
 
 #define MAX_READS 100
-#define REREAD_MS 5000
 
 static void say_ignored(const struct ctx_topic *t, const struct znode_config_entry *e)
 {
@@ -51,7 +50,7 @@ void topic_settings_take(const struct controller *c, struct ctx_topic *t, const 
                 take_one(t, &config->entries[i]);
 }
 
-void topic_settings_on_read(struct controller *c, struct ctx_topic *t, const struct zk_result *res)
+void topic_settings_on_read(const struct controller *c, struct ctx_topic *t, const struct zk_result *res)
 {
         cleanup_with(znode_config_done) struct znode_config config = {0};
         int r = res->r == -ENOENT ? 0 : res->r;
@@ -70,7 +69,6 @@ void topic_settings_on_read(struct controller *c, struct ctx_topic *t, const str
         /* The defaults could call a stop safe, or allow an election that loses records. */
         t->settings_unknown = true;
         t->unclean = false;
-        c->settings.reread_ms = loop_now_ms(c->loop) + REREAD_MS;
 }
 
 /* --- changes --- */
@@ -129,15 +127,13 @@ static void pump(struct controller *c)
         }
 }
 
-/* A znode that is repaired by hand comes with no notification. */
 void topic_settings_tick(struct controller *c)
 {
-        if (c->settings.reread_ms == 0 || loop_now_ms(c->loop) < c->settings.reread_ms)
-                return;
-        c->settings.reread_ms = 0;
-        map_for_each (struct ctx_topic, t, c->ctx.topics)
-                if (t->settings_unknown && read_settings(c, t->name) < 0)
-                        return;
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                if (sender_settings_unknown(b->sender)) {
+                        sender_brokers_changed(b->sender); /* a small request, whose response has the news */
+                        sender_kick(b->sender);
+                }
 }
 
 void topic_settings_forget(struct controller *c)
