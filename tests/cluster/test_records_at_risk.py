@@ -6,6 +6,7 @@ import unittest
 
 import cluster as c
 import kafka_wire as k
+from ensemble import paused
 from kafka_link import Link
 from test_transfer import BYSTANDER, LEADER, RECORDS, SUCCESSOR, SuccessorCase
 
@@ -94,6 +95,22 @@ class StopRecords(SuccessorCase):
         status = c.wait_for("stops are granted", lambda: (s := self.drain_status(BYSTANDER))
                             and s["state"] == "cluster_stop" and s)
         self.assertIsNone(status["records_at_risk"])
+
+    def test_a_shutdown_prefers_a_responsive_follower_to_a_paused_one(self):
+        if self.cluster.controller().id == SUCCESSOR:
+            self.cluster[SUCCESSOR].kill(missed=True)
+            self.start_stopped()
+        healthy = self.cluster.controller().id
+        leader = LEADER if healthy == BYSTANDER else BYSTANDER
+        self.create((leader, SUCCESSOR, healthy))
+        self.addCleanup(self.start_stopped)
+        with paused(self.cluster[SUCCESSOR].pid()), Link(self.cluster[leader], 60) as link:
+            for _ in range(RECORDS):
+                self.assertEqual(link.produce(self.topic, k.batch(), acks=1)["error"], 0)
+            self.record_of(self.start_client(leader, "--cluster-shutdown"))
+            self.cluster[leader].stop()
+            c.wait_for("it is replaced", lambda: self.leader() != leader)
+        self.assert_handed_over(to=healthy)
 
     def test_a_forced_move_ends_a_roll(self):
         self.create()

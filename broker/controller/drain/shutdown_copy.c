@@ -85,6 +85,7 @@ void shutdown_copy_tick(struct controller *c)
 {
         if (!is_unproven(c))
                 return;
+        voice_check(c);
         sender_announce_brokers(c); /* the responses carry new counts */
         sender_kick_all(c);
         list_for_each_safe (it, tmp, &c->drains->copy.held) {

@@ -139,6 +139,14 @@ static void decide_new(const struct election_input *in, struct election_result *
         ret->leader_epoch = 0;
 }
 
+static bool is_better_replacement(const struct election_replica *a, const struct election_replica *b)
+{
+        if (a->rank != b->rank)
+                return a->rank < b->rank;
+        /* A paused follower is still in the ISR, but lacks the latest records written with acks=1. */
+        return b->voice == VOICE_SILENT && a->voice != VOICE_SILENT;
+}
+
 /* Assignment order, so that leaders return where they were placed (KAFKA-3670). A bounced replica may have
  * lost its tail, and is left to recovery. */
 static const struct election_replica *offline_candidate(const struct election_input *in, bool sick)
@@ -151,7 +159,7 @@ static const struct election_replica *offline_candidate(const struct election_in
 
                         if (r->assigned && serves(r) && !r->draining && in_isr(in, r->id) &&
                             r->sick == sick && (with_leaving || !r->leaving) &&
-                            (!best || r->rank < best->rank))
+                            (!best || is_better_replacement(r, best)))
                                 best = r;
                 }
         return best;
