@@ -211,6 +211,7 @@ static const struct controller_events events = {
         .broker_down = on_broker_down,
         .drain_limits = drain_fill_limits,
         .move_forced = slot_on_forced,
+        .forced_moves_stored = slot_is_stored,
         .leader_drained = drain_on_moved,
         .partition_written = drain_on_written,
         .replica_stopped = on_replica_stopped,

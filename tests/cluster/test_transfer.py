@@ -194,8 +194,11 @@ class LaggingSuccessor(SuccessorCase):
         self.create()
         self.write_ahead_of_successor()
         self.start_drain(deadline_ms=1000)
-        status = c.wait_for("the move is forced", lambda: (s := self.drain_status(LEADER)) and s["forced_moves"] and s)
-        self.assertEqual((status["forced_moves"], self.leader()), (1, SUCCESSOR))
+        c.wait_for("the move is forced", lambda: self.leader() == SUCCESSOR)
+        with ZooKeeperClient(self.cluster.zookeeper) as zk:
+            self.assertTrue(self.slot_with_forced_move(zk))
+        status = self.drain_status(LEADER)
+        self.assertEqual(status["forced_moves"], 1)
         self.assertEqual(status["records_at_risk"], RECORDS)
         self.assertIn("leader-transfer-forced", self.cluster.controller().log)
 
@@ -211,7 +214,7 @@ class LaggingSuccessor(SuccessorCase):
         self.wait_until_move_waits()
         self.start_drain(deadline_ms=1000)
         with ZooKeeperClient(self.cluster.zookeeper) as zk:
-            c.wait_for("the slot has the move", lambda: self.slot_with_forced_move(zk))
+            c.wait_for("the move is forced", lambda: self.leader() == SUCCESSOR)
             epoch = zk.get("/controller_epoch")
             zk.delete("/controller")
             c.wait_for("there is a new controller", lambda: zk.get("/controller_epoch") != epoch)

@@ -100,6 +100,7 @@ bool slot_is_not_needed(const struct controller *c, const struct ctx_broker *b);
 void slot_settle_soon(struct controller *c);
 /* The holder counts the forced moves of its drain, so that the next controller knows them too. */
 void slot_on_forced(struct controller *c, int32_t old_leader, int64_t missing);
+bool slot_is_stored(const struct controller *c);
 struct forced_moves slot_forced_moves(const struct controller *c, int32_t broker);
 void slot_forget(struct controller *c);
 void slot_free(struct controller *c);

@@ -392,6 +392,11 @@ void slot_on_forced(struct controller *c, int32_t old_leader, int64_t missing)
         slot_settle_soon(c);
 }
 
+bool slot_is_stored(const struct controller *c)
+{
+        return !c->drains->slot.unwritten && !c->drains->slot.writing;
+}
+
 struct forced_moves slot_forced_moves(const struct controller *c, int32_t broker)
 {
         const struct slot_holder *h = slot_holder_of(c->drains->slot.cur, broker);

@@ -39,6 +39,7 @@ struct controller_events {
         /* Fills in how long the drain of @b can wait for a successor. */
         void (*drain_limits)(struct controller *c, const struct ctx_broker *b, struct move_facts *f);
         void (*move_forced)(struct controller *c, int32_t old_leader, int64_t missing); /* or MOVE_UNKNOWN */
+        bool (*forced_moves_stored)(const struct controller *c);
         void (*leader_drained)(struct controller *c, int32_t old_leader); /* precedes partition_written */
         void (*partition_written)(struct controller *c, struct ctx_partition *p);
         /* A broker has responded to StopReplica. */

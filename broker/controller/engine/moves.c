@@ -83,6 +83,15 @@ static void report_unverified(struct controller *c, const struct ctx_partition *
                             SL_INT("to", p->move.successor), SL_INT("suppressed", suppressed));
 }
 
+/* The next controller would find the move without its count, and report a clean drain. */
+static enum move_action force_once_counted(struct controller *c, struct ctx_partition *p)
+{
+        if (!p->move.counted)
+                c->events->move_forced(c, p->leader, p->move.missing);
+        p->move.counted = true;
+        return c->events->forced_moves_stored(c) ? MOVE_FORCE : MOVE_POLL;
+}
+
 enum move_action moves_admit(struct controller *c, struct ctx_partition *p, const struct election_result *to)
 {
         struct ctx_broker *leader = ctx_broker(&c->ctx, p->leader);
@@ -108,6 +117,8 @@ enum move_action moves_admit(struct controller *c, struct ctx_partition *p, cons
         count(c, &p->move, -1);
         action = move_decide(&p->move, &f);
         count(c, &p->move, +1);
+        if (action == MOVE_FORCE && leader->drain && f.supported)
+                action = force_once_counted(c, p);
         if (p->move.state == MOVE_VERIFYING && !was_verifying)
                 report_unverified(c, p);
         if (action == MOVE_POLL)
@@ -171,7 +182,8 @@ static void report_forced(struct controller *c, const struct ctx_partition *p, i
                              SL_STR("topic", p->topic->name), SL_INT("partition", p->number),
                              SL_INT("from", old_leader), SL_INT("to", p->leader),
                              SL_STR("records_at_risk", records), SL_INT("suppressed", suppressed));
-        c->events->move_forced(c, old_leader, p->move.missing);
+        if (!p->move.counted)
+                c->events->move_forced(c, old_leader, p->move.missing);
 }
 
 void moves_on_written(struct controller *c, struct ctx_partition *p, const struct writer_plan *pl)

@@ -29,6 +29,7 @@ struct move {
                            */
         int64_t due_ms;   /* when to call move_decide() again */
         int64_t missing;  /* records that the successor lacked at the last report, or MOVE_UNKNOWN */
+        bool counted;     /* its drain reports it as forced already */
 };
 
 struct move_facts {
