@@ -28,8 +28,9 @@ static const struct {
                 {"last_replica", GAP_UNSAFE, SAFETY,
                  "only this broker is known to have all committed records of some partitions, so it may only "
                  "be restarted on the same disk, with unclean leader election disabled"},
-        [CAUSE_SHUTDOWN_SPREADS] = {"shutdown_spreads", GAP_NONE, SLOT,
-                                    "the other nodes are learning of the cluster shutdown"},
+        [CAUSE_SHUTDOWN_SPREADS] =
+                {"shutdown_spreads", GAP_NONE, SLOT,
+                 "the other nodes are learning of the cluster shutdown, or copying the last records"},
         [CAUSE_VOTER_BEHIND] = {"voter_behind", GAP_UNCHECKED, SAFETY,
                                 "the node is behind the active controller, but may still be running"},
         [CAUSE_UNLISTED] = {"unlisted", GAP_UNCHECKED, SAFETY,

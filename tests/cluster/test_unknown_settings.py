@@ -26,7 +26,8 @@ class UnknownSettings(ClusterCase):
 
     def notify(self, entity):
         number = len(self.zk.children("/config/changes"))
-        self.zk.create(f"/config/changes/config_change_{number:010}", b'{"version":2,"entity_path":"%s"}' % entity.encode())
+        self.zk.create(f"/config/changes/config_change_{number:010}",
+                       b'{"version":2,"entity_path":"%s"}' % entity.encode())
 
     def wait_for_cause(self, cause):
         c.wait_for(f"the cause is {cause}", lambda: (check := self.cluster.get("/v1/brokers/1/check"))
@@ -70,7 +71,8 @@ class UnknownSettings(ClusterCase):
         self.notify(f"topics/{self.topic}")
         self.cluster[2].kill(missed=True)
         with Link(self.cluster[1], 60) as link:
-            c.wait_for("it rejects acks=all", lambda: link.produce(self.topic, k.batch())["error"] == NOT_ENOUGH_REPLICAS)
+            c.wait_for("it rejects acks=all",
+                       lambda: link.produce(self.topic, k.batch())["error"] == NOT_ENOUGH_REPLICAS)
 
     def test_settings_that_only_a_restarted_broker_lacks(self):
         restarted = next(b for b in self.cluster.brokers if b is not self.cluster.controller())
