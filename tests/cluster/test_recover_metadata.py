@@ -358,6 +358,7 @@ class SplitDisks(MissingDiskCase):
         self.run_until_the_serial_has_caught_up(3, self.data(3), other)
         self.start(3)
         self.wait_state(leader=3)
+        self.undo(3)  # the restored shutdown would reject acks=1 below min.insync.replicas
         self.kcat("-P", "-X", "acks=1", text="uncommitted\n" * 200)
         self.cluster[3].stop()
         shutil.rmtree(other / f"{self.topic}-0")
