@@ -136,8 +136,8 @@ void replica_set_topic_id(struct replica_manager *m, struct partition *p, const 
 void replica_set_aside_foreign(struct replica_manager *m, struct partition *p,
                                const struct partition_assignment *a);
 /* Out of the maps; the log is still there. Control thread. */
-bool replica_has_unknown_settings(struct replica_manager *m); /* control thread */
 void replica_remove(struct replica_manager *m, struct partition *p);
+bool replica_has_unknown_settings(struct replica_manager *m); /* control thread */
 void replica_set_endpoint(struct replica_manager *m, int32_t id, struct wire_str host, int32_t port);
 bool replica_endpoint_of(struct replica_manager *m, int32_t id, struct replica_endpoint *ret);
 
