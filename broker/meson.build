@@ -38,10 +38,10 @@ broker_lib = static_library('broker', files(
     ),
     include_directories: inc,
     dependencies: [base_dep, wire_dep, net_dep, client_dep, zk_dep, log_dep, replica_dep, controller_dep, api_dep, admin_dep,
-        backup_dep, health_dep, systemd_dep, threads_dep])
+        backup_dep, crash_dep, health_dep, systemd_dep, threads_dep])
 broker_dep = declare_dependency(link_with: broker_lib, include_directories: inc,
     dependencies: [base_dep, wire_dep, net_dep, client_dep, zk_dep, log_dep, replica_dep, controller_dep, api_dep, admin_dep,
-        backup_dep, health_dep, systemd_dep, threads_dep])
+        backup_dep, crash_dep, health_dep, systemd_dep, threads_dep])
 
 broker_exe = executable('stepdown-broker', 'main.c', dependencies: [broker_dep], install: true,
     install_dir: get_option('sbindir'))

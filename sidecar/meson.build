@@ -8,6 +8,7 @@ sidecar_lib = static_library('sidecar', files(
         'core/drain_names.c',
         'core/request_core.c',
         'core/wait_core.c',
+        'crash_watch.c',
         'doctor/doctor.c',
         'doctor/doctor_core.c',
         'doctor/findings.c',
@@ -118,9 +119,9 @@ sidecar_lib = static_library('sidecar', files(
         'shutdown_lock.c',
         'sidecar.c',
     ), include_directories: inc, c_args: install_paths,
-    dependencies: [base_dep, client_dep, stop_check_dep, http_dep, json_dep, curl_dep, systemd_dep])
+    dependencies: [base_dep, client_dep, crash_dep, stop_check_dep, http_dep, json_dep, curl_dep, systemd_dep])
 sidecar_dep = declare_dependency(link_with: sidecar_lib, include_directories: inc,
-    dependencies: [base_dep, client_dep, stop_check_dep, http_dep, json_dep, curl_dep, systemd_dep])
+    dependencies: [base_dep, client_dep, crash_dep, stop_check_dep, http_dep, json_dep, curl_dep, systemd_dep])
 
 sidecar_exe = executable('stepdown-sidecar', 'main.c', dependencies: [sidecar_dep], install: true,
     install_dir: get_option('prefix') / get_option('sbindir'))

@@ -14,6 +14,7 @@
 #include "base/signals.h"
 #include "base/slog.h"
 #include "control_server.h"
+#include "crash_watch.h"
 #include "drain/drain_hold.h"
 #include "drain_metrics.h"
 #include "drain/drain_record.h"
@@ -48,6 +49,7 @@ struct sidecar {
         struct k8s_events *events;           /* NULL: no kubernetes.pod */
         struct probes *probes;               /* NULL: no http.listener */
         struct shutdown_lock *shutdown_lock; /* NULL: not configured */
+        struct crash_watch *crash_watch;     /* NULL: the broker is not Stepdown's */
         struct drain_record record;
         struct drain_hold hold;
         json_t *cluster; /* the addresses that `run` uses, which a reload does not change */
@@ -602,6 +604,8 @@ static int open_optional_parts(struct sidecar *s)
                         slog_error("events-failed", error,
                                    SL_STR("kubernetes_pod", s->config->kubernetes_pod));
         }
+        if (r == 0 && s->config->broker_kind == BROKER_STEPDOWN)
+                r = crash_watch_new(s->loop, s->config->admin_endpoints, s->run, s->events, &s->crash_watch);
         return r;
 }
 
@@ -659,6 +663,7 @@ struct sidecar *sidecar_free(struct sidecar *s)
 {
         if (!s)
                 return NULL;
+        (void)crash_watch_free(s->crash_watch);
         (void)gate_free(s->gate);
         (void)k8s_events_free(s->events);
         (void)probes_free(s->probes);

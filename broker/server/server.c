@@ -547,6 +547,8 @@ int server_new(struct loop *control_loop, const struct broker_config *c, struct 
         if (r == 0)
                 r = server_init_session(s);
         if (r == 0)
+                r = witness_new(c->log_dirs, &s->witness);
+        if (r == 0)
                 r = server_start_loading(s);
         if (r < 0)
                 return r;

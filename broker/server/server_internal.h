@@ -7,6 +7,7 @@
 #include "api/api.h"
 #include "backup/keeper.h"
 #include "base/slog.h"
+#include "crash/witness.h"
 #include "group/coordinator.h"
 #include "health/monitor.h"
 #include "security/store.h"
@@ -89,6 +90,7 @@ struct server {
         struct internal_hosts *coordinators[N_INTERNAL_TOPICS];
         struct coordinator_topic *coordinator_topics[N_INTERNAL_TOPICS];
         struct zk *zk;
+        struct witness *witness;
         struct restore_probe *restore_probe;
         struct backup loaded_backup, loaded_rival; /* until the keeper takes them */
         struct keeper *keeper;

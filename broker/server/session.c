@@ -477,6 +477,15 @@ static void on_session_lost(struct server *s, const char *why)
                 next_attempt(s, why);
 }
 
+/* At every connection, because the server may be another one. A lost connection brings another event. */
+static void publish_ticket(struct server *s)
+{
+        struct ticket ticket;
+
+        if (zk_ticket(s->zk, &ticket) == 0)
+                witness_publish(s->witness, &ticket);
+}
+
 void server_on_zk_event(enum zk_event e, void *userdata)
 {
         struct server *s = userdata;
@@ -487,6 +496,7 @@ void server_on_zk_event(enum zk_event e, void *userdata)
                                        e == ZK_DISCONNECTED && atomic_load(&s->broker_epoch) >= 0);
         switch (e) {
         case ZK_CONNECTED:
+                publish_ticket(s);
                 if (s->security)
                         security_store_on_connected(s->security);
                 controller_on_session(s->controller, e);

@@ -481,6 +481,8 @@ static int start_modules(struct server *s, char **ret_error)
                 r = start_helpers(s);
         if (r == 0)
                 r = open_listeners(s, ret_error);
+        if (r == 0)
+                witness_open(s->witness, sound_dir(s), s->config->broker_id, admin_port(s->admin));
         return r < 0 ? say(ret_error, r, "cannot start", "the broker's modules") : 0;
 }
 

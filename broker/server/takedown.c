@@ -128,6 +128,7 @@ static void close_session(struct server *s)
 {
         s->restore_probe = restore_probe_free(s->restore_probe);
         s->zk = zk_free(s->zk);
+        s->witness = witness_free(s->witness);
         next_step(s);
 }
 

@@ -63,28 +63,33 @@ static void on_reply(const struct api_reply *r, void *userdata)
                 e->failed = false;
 }
 
-static void tell(struct k8s_events *e, const struct kind *k, const struct drain_status *s)
+void k8s_events_post(struct k8s_events *e, const char *reason, const char *type, const char *message)
 {
-        const char *unprotected = drain_status_unprotected(s);
-        char line[512], text[1024], message[sizeof(text)];
         const struct pod_event event = {.component = "stepdown-sidecar",
                                         .namespace = e->namespace,
                                         .pod = e->pod,
                                         .uid = e->uid,
-                                        .reason = k->reason,
-                                        .type = unprotected ? "Warning" : k->type,
+                                        .reason = reason,
+                                        .type = type,
                                         .message = message};
-        int r;
+        int r = api_server_post_event(e->api, &event, on_reply, e, NULL);
+
+        if (r == 0)
+                e->pending++;
+        else
+                note_failure(e, strerrordesc_np(-r), 0);
+}
+
+static void tell(struct k8s_events *e, const struct kind *k, const struct drain_status *s)
+{
+        const char *unprotected = drain_status_unprotected(s);
+        char line[512], text[1024], message[sizeof(text)];
 
         drain_status_line(s, line, sizeof(line));
         (void)snprintf(text, sizeof(text), "%s%s%s", line, unprotected ? "; unprotected: " : "",
                        unprotected ?: "");
         text_copy(message, sizeof(message), text);
-        r = api_server_post_event(e->api, &event, on_reply, e, NULL);
-        if (r == 0)
-                e->pending++;
-        else
-                note_failure(e, strerrordesc_np(-r), 0);
+        k8s_events_post(e, k->reason, unprotected ? "Warning" : k->type, message);
 }
 
 /* --- what is told --- */

@@ -141,7 +141,7 @@ class KilledPeer(Base):
         self.cluster.wait_in_sync()
         stopping, peer = (b for b in self.cluster.brokers if b is not self.cluster.controller())
         c.wait_for("the stop is safe", lambda: self.check(stopping.id)[0] == SAFE)
-        peer.kill()
+        peer.vanish()
         self.assertEqual(self.check(stopping.id)[0], WAIT)
 
 

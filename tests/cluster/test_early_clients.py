@@ -21,7 +21,7 @@ class EarlyClients(ClusterCase):
 
     def crash_and_restart(self):
         """The old ZooKeeper session keeps the broker unregistered until the test ends that session."""
-        self.cluster[1].kill()
+        self.cluster[1].vanish()
         self.restarted_at = len(self.cluster[1].log)
         self.cluster[1].start(wait=False)
         self.wait_for_event("broker-id-taken")

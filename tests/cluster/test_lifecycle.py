@@ -328,7 +328,7 @@ class Stopping(ClusterCase):
         b = next(x for x in self.cluster.brokers if x is not controller)
         with Load(self.cluster, "orphan", 12, rate=500) as load:
             mark = len(b.log)
-            controller.kill()
+            controller.vanish()
             b.signal(signal.SIGTERM)
             c.wait_for("it asks the dead one", lambda: "server-stop" in b.log[mark:])
             controller.end_session()

@@ -312,7 +312,7 @@ class OneAttempt(DrainCase):
         controller = self.cluster.controller()
         stopped = next(b for b in self.cluster.brokers if b is not controller)
         mark = len(stopped.log)
-        controller.kill()
+        controller.vanish()
         stopped.signal(signal.SIGTERM)
         c.wait_for("it asks the dead one", lambda: "server-stop" in stopped.log[mark:])
         controller.end_session()

@@ -16,7 +16,7 @@ class Unregistered(ClusterCase):
         broker = self.cluster[1]
         with Link(broker) as link:
             cluster_id = link.metadata([])["cluster"]
-        broker.kill()
+        broker.vanish()
         broker.start(wait=False)
         c.wait_for("the broker waits for its ID", lambda: "broker-id-taken" in broker.log)
         with Link(broker) as link:

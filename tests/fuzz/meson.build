@@ -30,6 +30,7 @@ fuzz_targets = {
     'settings': broker_dep,
     'shared_host': sidecar_dep,
     'stores': transport_dep,
+    'ticket': zk_dep,
     'token': principal_dep,
     'transactions': txn_dep,
     'wire_request': wire_dep,

@@ -233,11 +233,22 @@ class Broker:
         freeze(self.pid())
 
     def kill(self, missed=False):
-        """SIGKILL, and wait until the process is gone. @missed: its ZooKeeper session ends with it, however long it may last."""
+        """SIGKILL, and wait until the process is gone. @missed: its ZooKeeper session has ended, even without a sidecar."""
         self.signal(signal.SIGKILL)
         wait_for(f"broker {self.id} is gone", lambda: not self.running(), 60)
         if missed:
             self.end_session()
+
+    def vanish(self):
+        """Die as a lost host does, which leaves no proof: the ZooKeeper session lasts until it is ended or expires."""
+        if sidecar := self.pid("sidecar"):
+            os.kill(sidecar, signal.SIGKILL)
+            wait_for(f"sidecar {self.id} is gone", lambda: not self.pid("sidecar"))
+        self.kill()
+        for file in self.dir.glob("*/.session"):
+            file.unlink()
+        if sidecar:
+            self.start_sidecar()
 
     def end_session(self):
         """End the ZooKeeper session of a broker that is dead or stands still, as its time-out would."""

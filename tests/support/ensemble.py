@@ -133,3 +133,10 @@ class EnsembleCluster(c.Cluster):
         """A broker whose server can pause without stalling the ensemble or the controller."""
         needed = (self.zookeeper_leader(), self.server_of(self.controller()))
         return next(b for b in self.brokers if self.server_of(b) not in needed)
+
+
+class UnpinnedCluster(EnsembleCluster):
+    """Every broker knows all servers, as in production."""
+
+    def zookeeper_for(self, _broker: c.Broker) -> str:
+        return ",".join(server.address for server in self.servers)

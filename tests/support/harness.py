@@ -16,8 +16,8 @@ from pathlib import Path
 import cluster as c
 from zk_client import ZooKeeperClient
 
-# Nobody is to be missed who only gets no processor for a while: its session lasts, and it stays in the ISR. Who is killed is not
-# missed either, but for kill(missed=True).
+# Nobody is to be missed who only gets no processor for a while: its session lasts, and it stays in the ISR. A killed broker
+# stays registered unless its sidecar, its next start or kill(missed=True) ends the session.
 PATIENT = {"zookeeper.session.timeout.ms": 60000, "replica.lag.time.max.ms": 60000}
 
 

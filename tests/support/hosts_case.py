@@ -84,7 +84,7 @@ class HostsCase(unittest.TestCase):
         c.wait_for("all is in sync", settled, interval=0.1)
 
     def spread(self):
-        """A broker that leads nothing has nothing to hand over: what drains took goes back by itself, kills take for good."""
+        """A broker that leads nothing has nothing to hand over: what drains took goes back by itself, but only slowly after a kill."""
         if all(self.leaders(i) for i in self.cluster.ids):
             return
         self.stepdown("preferred-election", "--zookeeper", self.cluster.zookeeper)

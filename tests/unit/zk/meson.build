@@ -12,3 +12,5 @@ test('zk/znode', executable('test_znode', 'test_znode.c', dependencies: zk_test_
 test('zk/znode-drains', executable('test_znode_drains', 'test_znode_drains.c', dependencies: zk_test_deps),
     suite: 'unit', protocol: 'exitcode')
 test('zk/hosts', executable('test_hosts', 'test_hosts.c', dependencies: zk_test_deps), suite: 'unit', protocol: 'exitcode')
+test('zk/session-file', executable('test_session_file', 'test_session_file.c', dependencies: [crash_dep, cmocka_dep]),
+    suite: 'unit', protocol: 'exitcode')
