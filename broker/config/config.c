@@ -199,7 +199,7 @@ static const struct config_row rows[] = {
         {"auto.leader.rebalance.enable", CONFIG_BOOL, AT(auto_leader_rebalance), "false",
          .help = "Automatically return leadership to preferred replicas, in batches, never during a drain."},
         {"leadership.return.enable", CONFIG_BOOL, AT(leadership_return), "true",
-         .help = "Return leadership to a drained broker, in batches, once it is back in sync."},
+         .help = "Return leadership to a drained or crashed broker, in batches, once it is back in sync."},
         {"leader.imbalance.check.interval.seconds", CONFIG_INT64, AT(leader_imbalance_check_s), "300", 1,
          86400, .help = "Check interval for auto.leader.rebalance.enable."},
         {"leader.imbalance.per.broker.percentage", CONFIG_INT32, AT(leader_imbalance_percentage), "10", 0,

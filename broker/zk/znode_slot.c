@@ -131,6 +131,13 @@ static int put_ended(const struct slot_ended *e, struct buf *out)
         return r < 0 ? r : buf_append_str(out, "}");
 }
 
+static int put_failure(const struct slot_failure *f, struct buf *out)
+{
+        return buf_printf(out, "{\"broker\":%d,\"count\":%lld,\"at_ms\":%lld,\"delays_return\":%s}",
+                          (int)f->broker, (long long)f->count, (long long)f->at_ms,
+                          f->delays_return ? "true" : "false");
+}
+
 int znode_slot_encode(const struct znode_slot *s, struct buf *out)
 {
         int r = buf_printf(out, "{\"version\":1,\"cluster_stop\":%s,%s\"holders\":[",
@@ -154,6 +161,10 @@ int znode_slot_encode(const struct znode_slot *s, struct buf *out)
         r = r < 0 ? r : buf_append_str(out, "],\"leadership_due\":[");
         for (size_t i = 0; r >= 0 && i < s->n_due; i++)
                 r = buf_printf(out, "%s%d", i ? "," : "", (int)s->due[i]);
+        for (size_t i = 0; r >= 0 && i < s->n_failures; i++) {
+                r = buf_append_str(out, i ? "," : "],\"failures\":[");
+                r = r < 0 ? r : put_failure(&s->failures[i], out);
+        }
         r = r < 0 ? r : buf_append_str(out, "]}");
         return r < 0 ? r : 0;
 }
@@ -279,6 +290,22 @@ static int take_due(const json_t *list, struct znode_slot *s)
         return json_is_array(list) ? 0 : -EBADMSG;
 }
 
+static int take_failures(const json_t *list, struct znode_slot *s)
+{
+        int r = 0;
+
+        for (size_t i = 0; r >= 0 && i < json_array_size(list) && i < ZNODE_SLOT_MAX_FAILURES; i++) {
+                const json_t *o = json_array_get(list, i);
+                struct slot_failure *f = &s->failures[s->n_failures++];
+
+                f->delays_return = json_is_true(json_object_get(o, "delays_return"));
+                r = znode_int32(json_object_get(o, "broker"), 0, INT32_MAX, &f->broker);
+                r = r < 0 ? r : znode_int64(json_object_get(o, "count"), 1, INT32_MAX, &f->count);
+                r = r < 0 ? r : take_number(o, "at_ms", 0, MAX_MS, &f->at_ms);
+        }
+        return r;
+}
+
 static int take_all(const json_t *o, struct znode_slot *s)
 {
         const json_t *holders = json_object_get(o, "holders"), *waiting = json_object_get(o, "waiting"),
@@ -301,6 +328,7 @@ static int take_all(const json_t *o, struct znode_slot *s)
                 r = take_waiter(item, &s->waiting[s->n_waiting++]);
         for (i = 0; r >= 0 && s->n_ended < ARRAY_SIZE(s->ended) && (item = json_array_get(ended, i)); i++)
                 r = take_ended(item, &s->ended[s->n_ended++]);
+        r = r < 0 ? r : take_failures(json_object_get(o, "failures"), s);
         return r < 0 ? r : take_due(json_object_get(o, "leadership_due"), s);
 }
 

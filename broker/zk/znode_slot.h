@@ -14,6 +14,9 @@
  * It also drops "host", the advertised address by which the other brokers of a host recognize a holder that
  * is down, and "forced_moves" and "records_at_risk", which a holder has once a move was forced.
  *
+ * "failures" is omitted if empty: [{"broker":2,"count":1,"at_ms":…,"delays_return":true}]. An older
+ * controller drops it, and returns leadership as after a drain.
+ *
  * Valid is an object of version 1 whose texts fit; what is missing is empty. The znode is persistent and
  * written whole, in a multi with the check of /controller_epoch and its own version. Times are wall clock,
  * for people. Nobody counts with them: `asked_ago_ms` is an age at the time of the write, which together with
@@ -25,14 +28,15 @@
 #include "base/stop_intent.h"
 #include "base/util.h"
 
-#define ZNODE_STEPDOWN         "/stepdown"
-#define ZNODE_SLOT             "/stepdown/drain_slot"
-#define ZNODE_DEMOTIONS        "/stepdown/demotions"
-#define ZNODE_SLOT_TEXT_SIZE   256 /* drain id, reason, requested_by, note: with the NUL */
-#define ZNODE_SLOT_MAX_HOLDERS 256
-#define ZNODE_SLOT_MAX_WAITING 256
-#define ZNODE_SLOT_MAX_ENDED   64
-#define ZNODE_SLOT_MAX_DUE     1024
+#define ZNODE_STEPDOWN          "/stepdown"
+#define ZNODE_SLOT              "/stepdown/drain_slot"
+#define ZNODE_DEMOTIONS         "/stepdown/demotions"
+#define ZNODE_SLOT_TEXT_SIZE    256 /* drain id, reason, requested_by, note: with the NUL */
+#define ZNODE_SLOT_MAX_HOLDERS  256
+#define ZNODE_SLOT_MAX_WAITING  256
+#define ZNODE_SLOT_MAX_ENDED    64
+#define ZNODE_SLOT_MAX_DUE      1024
+#define ZNODE_SLOT_MAX_FAILURES 256
 
 enum slot_state {
         SLOT_DRAINING,  /* its broker is up, in the life that asked, and masked */
@@ -87,6 +91,12 @@ struct slot_ended { /* a drain that is over: a late request with its id is stale
         enum slot_end how;
 };
 
+struct slot_failure { /* controller/model/relapse_core.h */
+        int32_t broker;
+        int64_t count, at_ms;
+        bool delays_return;
+};
+
 /* "broker 1 (epoch 42, draining since 2026-01-31T10:00:00Z, at most until …, drain id …)" */
 #define SLOT_HOLDER_TEXT_SIZE 512
 void slot_holder_text(const struct slot_holder *h, char out[SLOT_HOLDER_TEXT_SIZE]);
@@ -100,8 +110,10 @@ struct znode_slot {
         struct slot_waiter waiting[ZNODE_SLOT_MAX_WAITING];
         struct slot_ended ended[ZNODE_SLOT_MAX_ENDED]; /* oldest first */
         size_t n_due;
-        int32_t due[ZNODE_SLOT_MAX_DUE]; /* brokers that were granted the slot and await their leadership */
-        int64_t last_held_ms;            /* not in the znode; the controller's own clock */
+        int32_t due[ZNODE_SLOT_MAX_DUE]; /* brokers that await their leadership */
+        size_t n_failures;
+        struct slot_failure failures[ZNODE_SLOT_MAX_FAILURES]; /* oldest first */
+        int64_t last_held_ms; /* not in the znode; the controller's own clock */
 };
 
 /* Adds @broker to `due` unless it is there. A full list drops its oldest entry. */

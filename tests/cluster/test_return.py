@@ -131,29 +131,6 @@ class Return(ClusterCase):
                     for op in txn.ops if op.path.endswith("/state") and op.data and json.loads(op.data)["leader"] == b.id}
         self.assertEqual([key for key, _ in itertools.groupby(returned.values())], [False, True])
 
-    def test_what_a_crash_moved_stays_where_it_is(self):
-        b = next(x for x in self.cluster.brokers if x is not self.cluster.controller())
-        self.crash_for_good(b)
-
-    def test_what_was_given_back_a_moment_before_the_crash_stays_where_that_moved_it(self):
-        b = next(x for x in self.cluster.brokers if x is not self.cluster.controller())
-        self.drain(b.id)
-        self.wait_drained(b.id)
-        self.restart(b)
-        self.wait_home()
-        self.crash_for_good(b)
-
-    def crash_for_good(self, b):
-        b.kill(missed=True)
-        c.wait_for("others lead", lambda: (p := self.cluster.partitions(TOPIC)) and not any(x["leader"] == b.id for x in p))
-        b.start()
-        self.cluster.wait_in_sync()
-        until = time.monotonic() + 4
-        while time.monotonic() < until:
-            self.assertEqual(self.leaders(b.id, TOPIC), [])
-            time.sleep(0.2)
-        self.cluster.client("preferred-election", "--bootstrap", self.cluster.bootstrap)
-
 
 if __name__ == "__main__":
     unittest.main()

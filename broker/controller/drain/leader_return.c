@@ -2,9 +2,11 @@
  * failovers and cluster shutdowns. A broker leaves the list once it leads all its preferred partitions. */
 #include "controller/drain/leader_return.h"
 
+#include "base/clock.h"
 #include "base/slog.h"
 #include "controller/drain/drain_history.h"
 #include "controller/drain/drain_internal.h"
+#include "controller/model/relapse_core.h"
 #include "wire/internal_topics.h"
 
 #define BATCH     100
@@ -13,16 +15,20 @@
 #define SETTLE_MS 3000 /* in sync for so long: a rolling upgrade goes on with the next broker first */
 
 METRIC_COUNTER(returned, "stepdown_controller_leaders_returned_total",
-               "Partition leaderships returned to drained brokers");
+               "Partition leaderships returned to brokers after a drain or a failure");
+METRIC_COUNTER(failures, "stepdown_controller_broker_failures_total",
+               "Brokers that left the cluster without a drain");
 
 void leader_return_metrics_register(void)
 {
         metrics_register(&returned);
+        metrics_register(&failures);
 }
 
 void leader_return_metrics_unregister(void)
 {
         metrics_unregister(&returned);
+        metrics_unregister(&failures);
 }
 
 static void look_in(struct controller *c, int64_t ms)
@@ -142,7 +148,10 @@ static bool clear_due_apply(struct controller *c, struct slot_op *op, struct zno
 
         (void)c;
         /* A new drain may have been granted while this operation was queued. */
-        return !is_stopping(next, broker) && znode_slot_remove_due(next, broker);
+        if (is_stopping(next, broker))
+                return false;
+        relapse_end_wait(next, broker);
+        return znode_slot_remove_due(next, broker);
 }
 
 static void due_change_done(struct controller *c, struct slot_op *op, int r)
@@ -168,6 +177,13 @@ static bool add_due_apply(struct controller *c, struct slot_op *op, struct znode
         return true;
 }
 
+static bool failure_apply(struct controller *c, struct slot_op *op, struct znode_slot *next)
+{
+        (void)c;
+        relapse_note_failure(next, container_of(op, struct due_change, op)->broker, clock_real_ms());
+        return true;
+}
+
 static bool change_due(struct controller *c, const struct ctx_broker *b,
                        bool (*apply)(struct controller *c, struct slot_op *op, struct znode_slot *next))
 {
@@ -186,10 +202,9 @@ static void done(struct controller *c, struct ctx_broker *b)
                 return;
         b->in_sync_since_ms = 0;
         if (b->returned > 0) {
-                slog_notice("leaders-returned",
-                            "returned leadership to a broker that was drained or unhealthy",
+                slog_notice("leaders-returned", "returned leadership to a broker after a drain or a failure",
                             SL_INT("broker", b->id), SL_INT("partitions", b->returned));
-                ctl_log_change(c, "Broker %d leads again the %d partitions that its drain took", (int)b->id,
+                ctl_log_change(c, "Broker %d leads %d of its preferred partitions again", (int)b->id,
                                (int)b->returned);
                 metric_add(&returned, b->returned);
         }
@@ -219,6 +234,10 @@ static int64_t step(struct controller *c)
                         continue;
                 }
                 left = count_owed(c, b);
+                /* A broker that fails whenever it leads must not keep disturbing its clients. */
+                if (left > 0 &&
+                    loop_now_ms(c->loop) - b->in_sync_since_ms < relapse_wait_ms(c->drains->slot.cur, b->id))
+                        continue;
                 n = hand_back(c, b, room, false);
                 /* Coordinators return last. A kafkajs consumer that follows its coordinator to a broker that
                  * leads none of its partitions yet does not fetch from that broker for five seconds. */
@@ -260,13 +279,31 @@ void leader_return_tick(struct controller *c)
         }
 }
 
+static void note_departure(struct controller *c, const struct ctx_broker *b)
+{
+        bool is_planned =
+                b->drain || c->drains->slot.cur->cluster_stop || is_stopping(c->drains->slot.cur, b->id);
+
+        if (is_planned || b->n_hosted == 0)
+                return;
+        metric_add(&failures, 1);
+        slog_warning("broker-failed",
+                     "a broker has left without a drain: it crashed or lost its ZooKeeper session",
+                     SL_INT("broker", b->id));
+        if (!c->o.no_leadership_return)
+                (void)change_due(c, b,
+                                 failure_apply); /* without memory, its leadership stays where it moves */
+}
+
 void leader_return_on_dead(struct controller *c, struct ctx_broker *b)
 {
-        if (b->in_sync_since_ms == 0 || is_stopping(c->drains->slot.cur, b->id))
-                return;
-        b->in_sync_since_ms = 0;
-        if (count_owed(c, b) == 0)
+        bool was_returning = b->in_sync_since_ms > 0 && !is_stopping(c->drains->slot.cur, b->id);
+
+        if (was_returning && count_owed(c, b) == 0)
                 done(c, b);
+        b->in_sync_since_ms = 0;
+        if (ctl_is_active(c))
+                note_departure(c, b);
 }
 
 void leader_return_on_back(struct controller *c, struct ctx_broker *b)
@@ -275,7 +312,23 @@ void leader_return_on_back(struct controller *c, struct ctx_broker *b)
         look_in(c, STEP_MS);
 }
 
+/* No controller has seen it leave if it is still in the ISR of a partition that has a leader. */
+static bool has_left_unseen(const struct controller *c, const struct ctx_broker *b)
+{
+        for (size_t i = 0; i < b->n_hosted; i++) {
+                const struct ctx_partition *p = ctx_partition(&c->ctx, b->hosted[i].partition);
+
+                if (p->slots[b->hosted[i].slot].bounced && !p->topic->deleting && p->leader >= 0 &&
+                    ctx_in_isr(p, b->id))
+                        return true;
+        }
+        return false;
+}
+
 void leader_return_active(struct controller *c)
 {
+        map_for_each (struct ctx_broker, b, c->ctx.brokers)
+                if (has_left_unseen(c, b))
+                        note_departure(c, b);
         look_in(c, STEP_MS);
 }

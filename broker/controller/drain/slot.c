@@ -505,7 +505,7 @@ void slot_forget(struct controller *c)
         drain_refuse_parked(c);
         client_listener_forget(c);
         if (s->cur)
-                s->cur->n_holders = s->cur->n_waiting = s->cur->n_ended = s->cur->n_due =
+                s->cur->n_holders = s->cur->n_waiting = s->cur->n_ended = s->cur->n_due = s->cur->n_failures =
                         s->cur->cluster_stop = 0;
         s->exists = false;
         s->demotions.n = 0;

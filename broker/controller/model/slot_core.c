@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "controller/model/relapse_core.h"
 struct slot_holder *slot_holder_of(struct znode_slot *s, int32_t broker)
 {
         for (size_t i = 0; i < s->n_holders; i++)
@@ -339,6 +340,7 @@ static enum slot_verdict grant(struct znode_slot *s, const struct slot_ask *a, c
         copy_text(h->requested_by, a->requested_by);
         lease_anew(h, now);
         znode_slot_add_due(s, a->broker);
+        relapse_end_wait(s, a->broker); /* a roll must not wait for a crash that it may be curing */
         remove_waiter(s, a->broker);
         return SLOT_GRANTED;
 }
