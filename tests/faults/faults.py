@@ -170,13 +170,14 @@ class Faults:
     def kill(self, count, pace, disk):
         brokers = self.choose(count)
         with self.outage(brokers, disk):
+            leaves_proof = self.rng.random() < 0.7  # otherwise they return while their old sessions last
             for broker in brokers:
-                broker.kill(missed=pace == "in-turn")
+                if leaves_proof or pace == "in-turn":
+                    broker.kill()
+                else:
+                    broker.vanish()
                 if pace == "in-turn":
                     time.sleep(self.rng.uniform(0.1, 0.8))
-            if self.rng.random() < 0.7:  # otherwise they return while their old sessions are still registered
-                for broker in brokers:
-                    broker.end_session()
 
     def io_errors(self, scope):
         topic = self.loaded.workloads[0].topic

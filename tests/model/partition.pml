@@ -20,6 +20,7 @@
  *   NO_EPOCH_CUT     a follower cuts its log at its high watermark, not where its leader's epochs say
  *   NO_ISR_ELECTION  a drain hands over to a live replica outside the ISR when there is none inside
  *   NO_LEASE         a broker serves as if its session could not have ended
+ *   NO_PROOF         a sidecar closes the session of a broker that has been silent for a while, and may only be paused
  *   KILL             not a guard: somebody may close a session that its broker is sure of
  */
 #ifndef RECORDS
@@ -199,7 +200,14 @@ inline register(b)
 /* The log survives; the checkpoint of the high watermark is taken for lost. */
 #define CRASHES(b)      d_step { up[b] && !draining[b] && faults < FAULTS -> faults++; \
         up[b] = 0; lead_nothing(b); lease[b] = 1; epoch[b] = 0; hw[b] = 0; printf("B%d crashes\n", b) }
-#define DIES(b)         d_step { !up[b] && session[b] -> session[b] = 0 }
+/* The sidecar or the next start closes the session, without waiting for the lease; or else it expires. An attempt that
+ * comes after the next registration names the old session, so it is no step. A timeout can pass at any moment. */
+#ifdef NO_PROOF
+#define PROVEN_DEAD(b)  true
+#else
+#define PROVEN_DEAD(b)  (!up[b])
+#endif
+#define DIES(b)         d_step { PROVEN_DEAD(b) && session[b] -> session[b] = 0; printf("session of B%d is closed\n", b) }
 #define STARTS(b)       d_step { !up[b] && !session[b] -> up[b] = 1; draining[b] = 0; register(b) }
 #define IS_DRAINED(b)   d_step { up[b] && !draining[b] && session[b] && faults < FAULTS -> faults++; draining[b] = 1; printf("B%d is to drain\n", b) }
 #define LEAVES(b)       d_step { up[b] && draining[b] && z_leader != b && !IN(z_isr, b) -> \

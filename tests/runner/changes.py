@@ -54,6 +54,8 @@ COVERAGE = {
     "broker/server/descriptors* broker/server/turn_away*": cluster("resource_limits"),
     "broker/replica/*": ["sim", *unit("replica/* api/*"), *cluster("basics recovery redirect replication waiting")],
     "broker/*transfer_core* broker/*/move* broker/replica/partition_ack.c": cluster("transfer paused_zookeeper"),
+    "broker/crash/* broker/zk/*ticket* sidecar/crash_watch* broker/*/relapse_core* broker/*/leader_return*":
+        unit("zk/session-file fuzz/ticket") + cluster("crash") + jobs("systemd", "crash"),
     "broker/*roster*": cluster("placement"),
     "broker/*shutdown_copy* broker/replica/last_records*": cluster("records_at_risk"),
     "broker/zk/zk_barrier.c broker/zk/zk_proven.c broker/*topic_configs* broker/*topic_settings.c":

@@ -98,6 +98,7 @@ DEFERRED = {
         "UnderStepdown.test_z_apache_kafka_becomes_controller_when_ours_ends_and_hands_back",
     ],
     "soak/test_soak": [],
+    "systemd/test_crash": ["OutOfMemory"],
     "systemd/test_demo": [],
     "systemd/test_faults": ["Client", "Broker.test_a_broker_that_hangs_is_restarted_by_its_watchdog"],
     "systemd/test_installed": ["ShellUnit"],

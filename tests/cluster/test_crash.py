@@ -1,0 +1,189 @@
+"""A dead broker's ZooKeeper session ends on proof of its death, and a live broker's never does.
+
+Sessions last 60 s and the tests wait 30 s for their end, so an expiry cannot make them pass.
+"""
+
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import time
+import unittest
+import urllib.request
+
+import cluster as c
+from ensemble import UnpinnedCluster, paused
+from harness import PATIENT, ClusterCase, Load
+from zk_client import ZooKeeperClient
+
+
+def count(broker, name, event):
+    return (broker.dir / f"{name}.log").read_text().count(f'"event":"{event}"')
+
+
+class CrashCase(ClusterCase):
+    sidecars = False
+
+    def setUp(self):
+        self.start_stopped()
+
+    def start_sidecar(self, broker):
+        """Returns once it has the broker's ticket."""
+        self.port = c.free_port()
+        broker.configure_sidecar({"http.listener": f"127.0.0.1:{self.port}"})
+        (broker.dir / "sidecar.log").unlink(missing_ok=True)
+        sidecar = broker.start_sidecar()
+        self.addCleanup(sidecar.wait)
+        self.addCleanup(sidecar.kill)
+        c.wait_for("the sidecar is ready", lambda: count(broker, "sidecar", "sidecar-ready"))
+        self.wait_metric("stepdown_broker_watched 1")
+        return sidecar
+
+    def wait_metric(self, line):
+        def shown():
+            with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/metrics", timeout=60) as response:
+                return line in response.read().decode().splitlines()
+
+        c.wait_for(f"the sidecar shows {line}", shown)
+
+    def wait_session_ended(self, broker):
+        """A slow server makes the sidecar repeat its request, and it then finds the session gone."""
+        c.wait_for("the sidecar has ended the session", lambda: count(broker, "sidecar", "dead-session-ended")
+                   + count(broker, "sidecar", "dead-session-gone"), 30)
+
+    def session(self, broker):
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            return zk.session_of(f"/brokers/ids/{broker.id}")
+
+    def follower(self):
+        return next(b for b in self.cluster.brokers if b is not self.cluster.controller())
+
+
+class Proof(CrashCase):
+    def test_the_sidecar_ends_the_session_and_no_record_is_lost(self):
+        self.cluster.create_topic("orders", 6, 3, min_insync_replicas=2)
+        with Load(self.cluster, "orders", 6, rate=500) as load:
+            for victim in self.follower(), self.cluster.controller():
+                self.start_sidecar(victim)
+                victim.kill()
+                self.wait_session_ended(victim)
+                self.assertEqual(self.session(victim), 0)
+                self.wait_metric("stepdown_broker_crashes_total 1")
+                load.wait_acked(200)
+                self.start_stopped()
+                self.wait_metric("stepdown_broker_watched 1")
+            totals = load.finish()
+        self.assertEqual((totals["lost"], totals["out_of_order"], totals["failed"]), (0, 0, 0))
+
+    def test_the_sidecar_follows_the_broker_into_a_new_session(self):
+        broker = self.follower()
+        self.start_sidecar(broker)
+        first = self.session(broker)
+        broker.end_session()
+        second = c.wait_for("it registers again", lambda: (s := self.session(broker)) != first and s)
+        c.wait_for("it has published the ticket", lambda: str(second) in (broker.dir / "data/.session").read_text())
+        broker.kill()
+        self.wait_session_ended(broker)
+        self.assertEqual(self.session(broker), 0)
+
+    def test_the_next_start_ends_the_session_and_a_late_sidecar_harms_nothing(self):
+        broker = self.follower()
+        with paused(self.start_sidecar(broker).pid):
+            broker.kill()
+            broker.start(wait=False)
+            broker.wait_running(30)
+            successor = self.session(broker)
+        c.wait_for("the sidecar has tried", lambda: count(broker, "sidecar", "dead-session-gone"))
+        self.assertEqual(self.session(broker), successor)
+
+    def test_a_pause_and_an_orderly_exit_are_no_crash(self):
+        broker = self.follower()
+        self.start_sidecar(broker)
+        session = self.session(broker)
+        with paused(broker.pid()):
+            self.wait_metric("stepdown_broker_watched 1")
+            self.assertEqual(self.session(broker), session)
+        self.assertEqual(broker.stop(), 0)
+        self.assertFalse((broker.dir / "data/.session").exists())
+        self.wait_metric("stepdown_broker_watched 0")
+        broker.start()
+        self.wait_metric("stepdown_broker_watched 1")
+        self.assertEqual(count(broker, "sidecar", "broker-crashed"), 0)
+
+    def test_a_second_broker_on_the_same_or_a_copied_disk_leaves_the_session_alone(self):
+        broker = self.follower()
+        session = self.session(broker)
+        twin = c.Broker(self.cluster, broker.id)
+        twin.dir = self.dir / "twin"
+        with paused(broker.pid()):
+            twin.configure({**PATIENT, "log.dirs": str(broker.dir / "data")})
+            twin.start(wait=False)
+            self.assertEqual(twin.process.wait(60), 1)
+            shutil.copytree(broker.dir / "data", twin.dir / "data")
+            twin.configure(PATIENT)
+            twin.start(wait=False)
+            self.addCleanup(twin.process.kill)
+            c.wait_for("the copy waits for the ID", lambda: count(twin, "broker", "broker-id-taken"))
+            twin.stop()
+        self.assertEqual(count(twin, "broker", "previous-process-crashed"), 0)
+        self.assertEqual(self.session(broker), session)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs root to change the user")
+    def test_another_user_gets_no_ticket(self):
+        broker = self.follower()
+        name = f"\0stepdown-broker/{broker.id}/{broker.admin_port}"
+        script = (f"import socket; s = socket.socket(socket.AF_UNIX, {socket.SOCK_SEQPACKET:d}); s.connect({name!r}); "
+                  "print(s.recv(4096).decode(), end='')")
+        own, other = (subprocess.check_output([sys.executable, "-c", script], user=user, cwd="/", text=True, timeout=60)
+                      for user in (0, 65534))
+        self.assertIn(str(self.session(broker)), own)
+        self.assertEqual(other, "")
+
+
+class Ensemble(CrashCase):
+    brokers, cluster_class = 1, UnpinnedCluster
+
+    def test_the_session_ends_although_its_server_hangs(self):
+        broker = self.cluster[1]
+        self.start_sidecar(broker)
+        ticket = c.wait_for("it has published the ticket", (broker.dir / "data/.session").read_text)
+        [used] = (s for s in self.cluster.servers if f'"servers":"{s.address},' in ticket)
+        used.process.send_signal(signal.SIGSTOP)
+        broker.kill()
+        self.wait_session_ended(broker)
+        self.cluster.zookeeper = next(s.address for s in self.cluster.servers if s is not used)
+        self.assertEqual(self.session(broker), 0)
+
+
+class Healing(CrashCase):
+    def seconds_until_it_leads_again(self, broker):
+        broker.kill(missed=True)
+        c.wait_for("others lead", lambda: not self.leaders(broker.id))
+        began = time.monotonic()
+        broker.start()
+        c.wait_for("its leadership is back", lambda: len(self.leaders(broker.id)) == 2, interval=0.5)
+        return time.monotonic() - began
+
+    def test_leadership_returns_to_a_crashed_controller_and_later_after_a_relapse(self):
+        self.cluster.create_topic("orders", 6, 3)
+        self.cluster.wait_in_sync()
+        broker = self.cluster.controller()
+        self.assertGreater(self.seconds_until_it_leads_again(broker), 15)
+        self.assertGreater(self.seconds_until_it_leads_again(broker), 30)
+        broker.stop()
+        self.start_stopped()
+        self.assertEqual(self.cluster.controller().metric("stepdown_controller_broker_failures_total"), 2)
+
+
+class HealingDisabled(CrashCase):
+    config = {**PATIENT, "leadership.return.enable": "false"}
+
+    def test_no_leadership_is_due_after_a_crash(self):
+        self.cluster.create_topic("orders", 3, 3)
+        self.follower().kill(missed=True)
+        self.start_stopped()
+        self.assertEqual(count(self.cluster.controller(), "broker", "broker-failed"), 1)
+        with ZooKeeperClient(self.cluster.zookeeper, 60) as zk:
+            self.assertIsNone(zk.get("/stepdown/drain_slot"))
