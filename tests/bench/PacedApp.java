@@ -8,11 +8,11 @@ import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** The Java application of the restart benchmark; see paced_apps.py. */
+/** The Java application of the restart and crash benchmarks; see paced_apps.py. */
 public class PacedApp {
-    static void consume(String bootstrap, String topic) {
-        Map<String, Object> settings =
-                Map.of("bootstrap.servers", bootstrap, "group.id", topic, "auto.offset.reset", "earliest");
+    static void consume(String bootstrap, String topic, String isolation) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "group.id", topic,
+                "auto.offset.reset", "earliest", "isolation.level", isolation);
         try (var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(topic));
             for (;;) {
@@ -29,10 +29,34 @@ public class PacedApp {
         System.out.println(event + " " + System.currentTimeMillis() + " " + text);
     }
 
+    /** One record per transaction, which counts as acknowledged at the commit. Any error ends the process. */
+    static void transact(String bootstrap, String topic) throws InterruptedException {
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "transactional.id", topic);
+        try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+            producer.initTransactions();
+            for (int number = 0; ; number++) {
+                String value = number + ":" + System.currentTimeMillis();
+                producer.beginTransaction();
+                producer.send(new ProducerRecord<>(topic, value, value));
+                producer.commitTransaction();
+                report("acked", value);
+                Thread.sleep(10);
+            }
+        } catch (KafkaException e) {
+            e.printStackTrace();
+            System.exit(1);
+        }
+    }
+
     public static void main(String[] args) throws InterruptedException {
         String bootstrap = args[1];
         String topic = args[2];
-        new Thread(() -> consume(bootstrap, topic)).start();
+        boolean transactional = args[0].equals("java-transactional");
+        new Thread(() -> consume(bootstrap, topic, transactional ? "read_committed" : "read_uncommitted")).start();
+        if (transactional) {
+            transact(bootstrap, topic);
+            return;
+        }
         Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap);
         try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
             for (int number = 0; ; number++) {

@@ -35,7 +35,8 @@ def launchers():
     python = (["/usr/bin/python3", "-B", HERE / "paced_app.py"],
               {"PYTHONPATH": f"{installed}/python:{downloads.confluent_kafka()}"})
     return {
-        "java": (["java", "-XX:TieredStopAtLevel=1", "-cp", f"{installed}/java:{jars}", "PacedApp"], {}),
+        **dict.fromkeys(("java", "java-transactional"),
+                        (["java", "-XX:TieredStopAtLevel=1", "-cp", f"{installed}/java:{jars}", "PacedApp"], {})),
         "kafkajs": (["node", HERE / "paced_app.js"], path | {"NODE_PATH": f"{installed}/kafkajs/node_modules"}),
         **dict.fromkeys(("confluent-kafka", "aiokafka", "kafka-python"), python),
         **dict.fromkeys(("franz-go", "sarama", "kafka-go"), ([installed / "go-paced"], {})),
@@ -65,6 +66,9 @@ class App:
         """Until it has consumed a record that was sent after this call."""
         since_ms = now_ms()
         c.wait_for(f"{self.client} consumes", lambda: delays(self.events(), "consumed", since_ms, now_ms()), 120, 0.5)
+
+    def longest_ms(self, kind, from_ms, until_ms):
+        return max(delays(self.events(), kind, from_ms, until_ms))
 
     def figures(self, quiet_ms, begin_ms, end_ms):
         """Of the records sent in the quiet period before @begin_ms, and of those sent from then until @end_ms."""

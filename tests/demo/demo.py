@@ -340,7 +340,7 @@ class Demo:
         )
 
     def wait_gone_and_back(self, i):
-        """After a SIGKILL: the old registration stands until its session expires, so look for a newer one."""
+        """After a SIGKILL: the old registration stands until its session has ended, so look for a newer one."""
         old = self.epochs.get(i)
 
         def back():
@@ -451,7 +451,7 @@ def main():
     how = p.add_mutually_exclusive_group()
     how.add_argument("--all-at-once", action="store_true", help="issue all three restarts concurrently")
     how.add_argument("--bad-config", action="store_true", help="restart all brokers with a broken configuration, then repair it")
-    how.add_argument("--unclean", action="store_true", help="kill each broker with SIGKILL instead of shutting it down gracefully")
+    how.add_argument("--crash", "--unclean", dest="unclean", action="store_true", help="kill each broker with SIGKILL instead of shutting it down gracefully")
     p.add_argument("--keep", action="store_true", help="leave the cluster running and print the commands to use and stop it")
     p.add_argument("--down", metavar="DIR", help="stop a cluster that was started with --keep")
     p.add_argument("--plain", action="store_true", help="run the brokers as plain processes, without systemd")

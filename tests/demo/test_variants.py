@@ -25,3 +25,8 @@ class Variants(unittest.TestCase):
 
     def test_a_secure_cluster_loses_nothing(self) -> None:
         self.assertRegex(demo("demo.py", "--secure", "--rate=300"), "lost=0 .* drains=3")
+
+    def test_crashes_lose_nothing(self) -> None:
+        output = demo("demo.py", "--crash", "--plain", "--rate=300")
+        self.assertEqual(output.count("sending SIGKILL"), 3)
+        self.assertIn("lost=0 ", output)
