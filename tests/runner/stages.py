@@ -166,10 +166,15 @@ def one_job_per_class(job, classes):
     return [*(with_arguments(job, [name], name=f"{job.name}-{name}") for name in classes), without_tests(job, classes)]
 
 
+def in_background(job):
+    """It uses only the CPU time that the tests of its phase leave while they wait."""
+    return replace(job, command=["nice", "-n", "19", *job.command], slots=0, timeout_s=3600)
+
+
 def model_jobs():
     """The other tests of test_model.py read the whole tree, so their result is never reused."""
     models, others = one_job_per_class(*python("model", ["test_model"], in_memory=False), ["Model"])
-    return [replace(models, inputs=partial(inputs.models, ROOT)), others,
+    return [in_background(replace(models, inputs=partial(inputs.models, ROOT))), others,
             *python("model", without=["test_model"], in_memory=False)]
 
 
@@ -245,8 +250,8 @@ def program_stages():
         Stage("workflow", "actionlint on the GitHub workflows", compute, CI, [Job("lint", [SETUP, "actionlint"])], ()),
         Stage("sources", "the download of the bundled libraries' source", compute, CI,
               python("packages", ["test_sources"]), ()),
-        Stage("clang-tidy", "static analysis of the C files", compute, CI, [tidy]),
-        Stage("model", "the Spin models", compute, CI, model_jobs(), ()),
+        Stage("clang-tidy", "static analysis of the C files", Phase.END_TO_END, CI, [in_background(tidy)]),
+        Stage("model", "the Spin models", Phase.END_TO_END, CI, model_jobs(), ()),
         Stage("sim", "the seeded simulator", compute, CI, meson("build", "sim")),
         Stage("sim-asan", "the simulator under ASan", compute, CI, meson("build-asan", "sim"), asan),
         Stage("sim-tsan", "the simulator under TSan", compute, ALL_ONLY, meson("build-tsan", "sim"), tsan),
