@@ -1,4 +1,4 @@
-"""tests/support/setup on a machine without apt."""
+"""tests/support/setup on a machine without apt, or with an unusual state of it."""
 
 import os
 import subprocess
@@ -29,6 +29,18 @@ class WithoutApt(unittest.TestCase):
 
     def test_no_package_is_named_after_a_version_of_llvm(self):
         self.assertNotRegex((ROOT / "tests/support/setup").read_text(), r"clang[a-z-]*-\d")
+
+
+class FakeApt(unittest.TestCase):
+    def test_a_broken_repository_and_held_packages_are_no_obstacle(self):
+        programs = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        for name, script in (("apt-get", '[ "$1" != update ] || exit 100; echo "$@" >&2'), ("sudo", '"$@"'),
+                             ("dpkg-query", '[ "$3" != gcc ] && echo "hi "')):
+            (programs / name).write_text(f"#!/bin/sh\n{script}\n")
+            (programs / name).chmod(0o755)
+        r = subprocess.run([ROOT / "tests/support/setup", "packages", "demo"], capture_output=True, text=True,
+                           env={"PATH": f"{programs}:/usr/bin"}, check=True)
+        self.assertRegex(r.stderr, r"install .*--no-install-recommends gcc\n")
 
 
 if __name__ == "__main__":
