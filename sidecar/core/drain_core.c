@@ -477,9 +477,11 @@ static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now
 {
         /* A paused process may have resumed and registered since it was last queried. */
         bool may_have_resumed = verdict == DRAIN_STALE && d->broker_asked && d->disowned_ms == DRAIN_NEVER;
+        /* That is no success: its successor may already serve, and the caller would go on to stop it. */
+        bool has_died = d->process_ms != 0 && d->failure != BROKER_TIMES_OUT;
 
         if (d->process_ms == 0 || (d->broker_silent && !may_have_resumed)) {
-                end(d, verdict, DRAIN_WHY_NONE, now_ms, fx);
+                end(d, has_died ? DRAIN_BROKER_GONE : verdict, DRAIN_WHY_NONE, now_ms, fx);
                 return;
         }
         d->failures++;
@@ -667,7 +669,8 @@ static void on_broker_epoch(struct drain *d, const struct drain_event *ev, int64
         if (ev->broker.epoch <= d->epoch || d->state == DRAIN_UNDOING)
                 return;
         if (d->process_ms == 0 || ev->broker.process_ms != d->process_ms) {
-                end(d, DRAIN_STALE, DRAIN_WHY_NONE, now_ms, fx); /* D2: the drain was its predecessor's */
+                /* D2: the drain was its predecessor's, which has died during it if the drain has seen it. */
+                end(d, d->process_ms == 0 ? DRAIN_STALE : DRAIN_BROKER_GONE, DRAIN_WHY_NONE, now_ms, fx);
                 return;
         }
         d->epoch = ev->broker.epoch;

@@ -3,6 +3,7 @@
 Sessions last 60 s and the tests wait 30 s for their end, so an expiry cannot make them pass.
 """
 
+import json
 import os
 import shutil
 import signal
@@ -12,6 +13,7 @@ import sys
 import time
 import unittest
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import cluster as c
 from ensemble import UnpinnedCluster, paused
@@ -97,6 +99,18 @@ class Proof(CrashCase):
             successor = self.session(broker)
         c.wait_for("the sidecar has tried", lambda: count(broker, "sidecar", "dead-session-gone"))
         self.assertEqual(self.session(broker), successor)
+
+    def test_a_drain_fails_if_its_broker_crashes_during_the_wait(self):
+        self.cluster.create_topic("needed", 3, 3, min_insync_replicas=2)
+        broker, absent = (b for b in self.cluster.brokers if b is not self.cluster.controller())
+        absent.kill(missed=True)
+        self.start_sidecar(broker)
+        command = ("drain", "--wait", "--json", "--config", broker.dir / "sidecar.yaml")
+        with ThreadPoolExecutor() as pool:
+            drain = pool.submit(self.cluster.client, *command)
+            self.wait_metric('stepdown_drain_state{state="waiting_for_in_sync"} 1')
+            broker.kill()
+        self.assertEqual((drain.result().returncode, json.loads(drain.result().stdout)["verdict"]), (76, "broker-gone"))
 
     def test_a_pause_and_an_orderly_exit_are_no_crash(self):
         broker = self.follower()

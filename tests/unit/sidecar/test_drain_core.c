@@ -812,7 +812,7 @@ static void a_new_epoch_ends_the_drain_only_if_the_process_has_changed(void **st
                 ev.broker.epoch++;
                 ev.broker.process_ms = process_ms;
                 feed(&f, ev);
-                assert_int_equal(f.d.state, process_ms == 7 ? DRAIN_REQUESTING : DRAIN_STALE);
+                assert_int_equal(f.d.state, process_ms == 7 ? DRAIN_REQUESTING : DRAIN_BROKER_GONE);
                 assert_int_equal(f.d.epoch, EPOCH + (process_ms == 7));
         }
 }
