@@ -43,5 +43,14 @@ class FakeApt(unittest.TestCase):
         self.assertRegex(r.stderr, r"install .*--no-install-recommends gcc\n")
 
 
+class CallersShell(unittest.TestCase):
+    def test_only_the_settings_of_the_tests_reach_them(self):
+        names = ("STEPDOWN_ENDPOINTS", "STEPDOWN_ZOOKEEPER_CONNECT", "STEPDOWN_SIDECAR_STATE_DIR", "KUBECONFIG",
+                 "STEPDOWN_SEED")
+        output = subprocess.check_output(["bash", "-euc", ". tests/support/own_environment.sh; env"], cwd=ROOT,
+                                         env=dict.fromkeys(names, "1") | {"PATH": os.defpath}, text=True)
+        self.assertEqual([name for name in names if f"{name}=" in output], ["STEPDOWN_SEED"])
+
+
 if __name__ == "__main__":
     unittest.main()

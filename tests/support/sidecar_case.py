@@ -66,7 +66,8 @@ class SidecarCase(unittest.TestCase):
         self.dir = self.directory.name
         self.processes = []
         self.env = {k: v for k, v in os.environ.items()
-                    if k not in ("NOTIFY_SOCKET", "MAINPID", "SERVICE_RESULT", "INVOCATION_ID", "JOURNAL_STREAM")}
+                    if k not in ("NOTIFY_SOCKET", "MAINPID", "SERVICE_RESULT", "INVOCATION_ID", "JOURNAL_STREAM")
+                    and not k.startswith("STEPDOWN_")}
         for key, value in SETTINGS.items():
             self.env["STEPDOWN_SIDECAR_" + key] = value
         self.env["STEPDOWN_LOG_LEVEL"] = "info"  # of the client, too, who did the work
