@@ -87,7 +87,8 @@ class Run:
         where = f" (log: {os.path.relpath(log)})" if log else ""
         self.failures += [f"failed: {stage.name}: {name}{where}" for name in result.failed]
         if result.failed and log:
-            tail = log.read_text(errors="replace").splitlines()[-60:]
+            lines = log.read_text(errors="replace").splitlines()
+            tail = [line for line in lines if not re.match(r" *\d+/\d+ .* OK +[\d.]+s", line)][-60:]
             self.say("\n    ".join([f"{stage.name} failed{where}:", *tail]))
 
     def repeat_later(self, stage, job, parts=()):
