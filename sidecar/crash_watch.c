@@ -22,6 +22,8 @@ struct crash_watch {
         struct loop_timer *timer;
         struct loop_fd *source;
         int fd;
+        int32_t broker; /* -1: not known yet */
+        struct query *id_query;
         struct ticket ticket;
         struct session_end *end;
         bool has_warned;
@@ -46,7 +48,7 @@ static void on_crash(struct crash_watch *w)
 
         session_end_start(w->end, &w->ticket);
         metric_add(&crashes, 1);
-        slog_warning("broker-crashed", message, SL_INT("broker", drain_run_status(w->run)->broker),
+        slog_warning("broker-crashed", message, SL_INT("broker", w->broker),
                      SL_INT("session", w->ticket.session));
         if (w->events)
                 k8s_events_post(w->events, "BrokerCrashed", "Warning", message);
@@ -72,23 +74,37 @@ static int on_news(struct loop *l, int fd, uint32_t events, void *userdata)
 /* Tries the port of every endpoint, because a list that was copied to all hosts has another broker first. */
 static int connect_to_broker(const struct crash_watch *w)
 {
-        int32_t broker = drain_run_status(w->run)->broker;
         int fd = -ECONNREFUSED;
 
-        for (int i = 0; broker >= 0 && fd == -ECONNREFUSED && i < w->endpoints.n; i++) {
+        for (int i = 0; fd == -ECONNREFUSED && i < w->endpoints.n; i++) {
                 char host[256];
                 uint16_t port;
 
                 if (parse_host_port(strstr(endpoints_get(&w->endpoints, i), "://") + 3, host, &port) == 0)
-                        fd = lifeline_connect(broker, port);
+                        fd = lifeline_connect(w->broker, port);
         }
         return fd;
+}
+
+static void on_identified(const struct controller_result *r, void *userdata)
+{
+        struct crash_watch *w = userdata;
+
+        if (r->broker)
+                w->broker = r->broker->broker;
 }
 
 static int on_timer(struct loop *l, void *userdata)
 {
         struct crash_watch *w = userdata;
 
+        /* Without broker.id, the broker is the one at the first endpoint. The next tick repeats a failed
+         * query. */
+        if (w->broker < 0) {
+                if (!w->id_query)
+                        (void)!drain_run_send(w->run, DRIVER_OWN_STATUS, on_identified, w, &w->id_query);
+                return 0;
+        }
         w->fd = connect_to_broker(w);
         if (w->fd == -EPERM && !w->has_warned) {
                 slog_warning("broker-not-watched", "the broker runs as another user, so the sidecar cannot "
@@ -113,6 +129,7 @@ int crash_watch_new(struct loop *loop, const char *admin_endpoints, struct drain
                 return -ENOMEM;
         w->fd = -1;
         w->run = run;
+        w->broker = drain_run_status(run)->broker;
         w->events = events;
         r = endpoints_parse(&w->endpoints, admin_endpoints);
         if (r == 0)
@@ -133,6 +150,7 @@ struct crash_watch *crash_watch_free(struct crash_watch *w)
         if (!w)
                 return NULL;
         disconnect(w);
+        (void)query_cancel(w->id_query);
         (void)session_end_free(w->end);
         (void)loop_timer_remove(w->timer);
         free(w);

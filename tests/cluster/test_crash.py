@@ -31,10 +31,10 @@ class CrashCase(ClusterCase):
     def setUp(self):
         self.start_stopped()
 
-    def start_sidecar(self, broker):
+    def start_sidecar(self, broker, settings=None):
         """Returns once it has the broker's ticket."""
         self.port = c.free_port()
-        broker.configure_sidecar({"http.listener": f"127.0.0.1:{self.port}"})
+        broker.configure_sidecar({"http.listener": f"127.0.0.1:{self.port}"} | (settings or {}))
         (broker.dir / "sidecar.log").unlink(missing_ok=True)
         sidecar = broker.start_sidecar()
         self.addCleanup(sidecar.wait)
@@ -99,6 +99,12 @@ class Proof(CrashCase):
             successor = self.session(broker)
         c.wait_for("the sidecar has tried", lambda: count(broker, "sidecar", "dead-session-gone"))
         self.assertEqual(self.session(broker), successor)
+
+    def test_a_sidecar_without_a_broker_id_watches_too(self):
+        broker = self.follower()
+        self.start_sidecar(broker, {"broker.id": -1})
+        broker.kill()
+        self.wait_session_ended(broker)
 
     def test_a_drain_fails_if_its_broker_crashes_during_the_wait(self):
         self.cluster.create_topic("needed", 3, 3, min_insync_replicas=2)
