@@ -1,4 +1,4 @@
-/* The two requests are written by hand. The client library would choose a server at random, wait two thirds
+/* The requests are written by hand. The client library would choose a server at random, wait two thirds
  * of a session timeout for one that is down, and not report whether the session was closed. */
 #include "crash/session_end.h"
 
@@ -13,10 +13,11 @@
 #define FIRST_PATIENCE_MS 250 /* for each step; doubled whenever a server exceeds it */
 #define MAX_PATIENCE_MS   4000
 #define ROUND_PAUSE_MS    100
-#define HEADER_BYTES      20 /* of either response, with its length: all that is read */
+#define HEADER_BYTES      20 /* of each response, with its length: all that is read */
 
-/* IDLE -> CONNECTING -> RESUMING -> CLOSING -> IDLE. Any failure leads through IDLE to the next server. */
-enum step { STEP_IDLE, STEP_CONNECTING, STEP_RESUMING, STEP_CLOSING };
+/* IDLE -> CONNECTING -> RESUMING [-> AUTHENTICATING] -> CLOSING -> IDLE. Any failure leads through IDLE to
+ * the next server. */
+enum step { STEP_IDLE, STEP_CONNECTING, STEP_RESUMING, STEP_AUTHENTICATING, STEP_CLOSING };
 
 struct session_end {
         struct loop *loop;
@@ -33,7 +34,7 @@ struct session_end {
 
 static void set_step(struct session_end *e, enum step step)
 {
-        assert(step == STEP_IDLE || (step == e->step + 1 && e->fd >= 0));
+        assert(step == STEP_IDLE || (step > e->step && e->fd >= 0));
         e->step = step;
         e->received = 0;
         if (step != STEP_IDLE) {
@@ -84,13 +85,35 @@ static int send_resume(struct session_end *e)
         return send_request(e, request, sizeof(request), STEP_RESUMING);
 }
 
+static int send_close(struct session_end *e)
+{
+        static const uint8_t request[] = {0, 0, 0, 8, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xf5};
+
+        return send_request(e, request, sizeof(request), STEP_CLOSING);
+}
+
+/* With enforce.auth.enabled, a server accepts no request from a client without an identity. Closing a session
+ * needs no rights, so this names a user that has none, and the broker's password stays with the broker. */
+static int send_identity(struct session_end *e)
+{
+        static const uint8_t request[] = "\0\0\0\x29"
+                                         "\xff\xff\xff\xfc" /* xid */
+                                         "\0\0\0\x64"       /* operation */
+                                         "\0\0\0\0"         /* type */
+                                         "\0\0\0\x06"
+                                         "digest"
+                                         "\0\0\0\x0f"
+                                         "stepdown-crash:";
+
+        static_assert(sizeof(request) - 1 == 4 + 0x29, "the length precedes the request");
+        return send_request(e, request, sizeof(request) - 1, STEP_AUTHENTICATING);
+}
+
 /* Length, protocol version, timeout, session. */
 static int on_resumed(struct session_end *e)
 {
-        static const uint8_t close_session[] = {0, 0, 0, 8, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xf5};
-
         if ((int64_t)load_be64(e->response + 12) == e->ticket.session)
-                return send_request(e, close_session, sizeof(close_session), STEP_CLOSING);
+                return e->ticket.uses_digest ? send_identity(e) : send_close(e);
         set_step(e, STEP_IDLE);
         slog_info("dead-session-gone", "the crashed broker's ZooKeeper session has already ended",
                   SL_INT("session", e->ticket.session));
@@ -121,6 +144,8 @@ static int receive(struct session_end *e)
         e->received += (size_t)n;
         if (e->received < HEADER_BYTES || e->received - 4 < load_be32(e->response))
                 return 0;
+        if (e->step == STEP_AUTHENTICATING)
+                return send_close(e);
         return e->step == STEP_RESUMING ? on_resumed(e) : on_closed(e);
 }
 

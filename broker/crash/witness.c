@@ -53,6 +53,8 @@ static void search(void *userdata)
                 slog_warning("previous-process-crashed",
                              "the broker's previous process crashed or was killed",
                              SL_INT("session", t.session));
+                /* An attempt renews the session first, so starts that keep failing could keep it alive. */
+                session_file_remove(dir);
                 session_end_start(w->predecessor, &t);
                 return;
         }

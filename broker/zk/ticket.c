@@ -12,8 +12,9 @@ json_t *ticket_to_json(const struct ticket *t)
         for (size_t i = 0; i < sizeof(t->password); i++)
                 if (json_array_append_new(password, json_integer(t->password[i])) < 0)
                         return NULL;
-        return json_pack("{s:I, s:O, s:i, s:s}", "session", (json_int_t)t->session, "password", password,
-                         "timeout_ms", t->timeout_ms, "servers", t->servers);
+        return json_pack("{s:I, s:O, s:i, s:s, s:b}", "session", (json_int_t)t->session, "password", password,
+                         "timeout_ms", t->timeout_ms, "servers", t->servers, "uses_digest",
+                         (int)t->uses_digest);
 }
 
 int ticket_from_json(const json_t *o, struct ticket *ret)
@@ -21,7 +22,9 @@ int ticket_from_json(const json_t *o, struct ticket *ret)
         const json_t *password = json_object_get(o, "password");
         const char *servers = json_get_text(o, "servers");
         int64_t timeout_ms = json_get_int(o, "timeout_ms", 0);
-        struct ticket t = {.session = json_get_int(o, "session", 0), .timeout_ms = (int32_t)timeout_ms};
+        struct ticket t = {.session = json_get_int(o, "session", 0),
+                           .timeout_ms = (int32_t)timeout_ms,
+                           .uses_digest = json_get_flag(o, "uses_digest")};
 
         if (t.session == 0 || timeout_ms <= 0 || timeout_ms > INT32_MAX ||
             strlen(servers) >= sizeof(t.servers))

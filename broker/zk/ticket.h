@@ -18,6 +18,7 @@ struct ticket {
         int64_t session; /* 0: there is none */
         uint8_t password[16];
         int32_t timeout_ms;
+        bool uses_digest;   /* the servers may require that scheme */
         char servers[1024]; /* numeric addresses, first the one that the session last used */
 };
 

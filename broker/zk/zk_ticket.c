@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "zk/ticket.h"
+#include "zk/zk_auth.h"
 #include "zk/zk_internal.h"
 
 static int take_ticket(const struct zk *z, struct ticket *ret)
@@ -19,7 +20,9 @@ static int take_ticket(const struct zk *z, struct ticket *ret)
                         NI_NUMERICHOST | NI_NUMERICSERV) != 0)
                 return -ENOTCONN;
         id = zoo_client_id(z->h->zh);
-        *ret = (struct ticket){.session = id->client_id, .timeout_ms = (int32_t)zk_negotiated_timeout_ms(z)};
+        *ret = (struct ticket){.session = id->client_id,
+                               .timeout_ms = (int32_t)zk_negotiated_timeout_ms(z),
+                               .uses_digest = zk_auth_digest()[0] != '\0'};
         memcpy(ret->password, id->passwd, sizeof(ret->password));
         /* z->addresses changes only while there is no connection. A truncated entry could name another port.
          */

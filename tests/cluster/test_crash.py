@@ -10,10 +10,13 @@ import signal
 import socket
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from unittest import mock
 
 import cluster as c
 from ensemble import UnpinnedCluster, paused
@@ -100,6 +103,17 @@ class Proof(CrashCase):
         c.wait_for("the sidecar has tried", lambda: count(broker, "sidecar", "dead-session-gone"))
         self.assertEqual(self.session(broker), successor)
 
+    def test_starts_that_fail_use_the_ticket_only_once(self):
+        broker = self.follower()
+        before = count(broker, "broker", "previous-process-crashed")
+        broker.kill()
+        with socket.create_server(("127.0.0.1", broker.settings["kafka"])):
+            for _ in range(2):
+                broker.start(wait=False)
+                self.assertNotEqual(broker.process.wait(60), 0)
+        self.assertEqual(count(broker, "broker", "previous-process-crashed"), before + 1)
+        broker.end_session()
+
     def test_a_sidecar_without_a_broker_id_watches_too(self):
         broker = self.follower()
         self.start_sidecar(broker, {"broker.id": -1})
@@ -175,6 +189,25 @@ class Ensemble(CrashCase):
         self.wait_session_ended(broker)
         self.cluster.zookeeper = next(s.address for s in self.cluster.servers if s is not used)
         self.assertEqual(self.session(broker), 0)
+
+
+class RequiredAuthentication(CrashCase):
+    brokers, cluster_class = 1, UnpinnedCluster
+
+    @classmethod
+    def setUpClass(cls):
+        digest = Path(cls.enterClassContext(tempfile.TemporaryDirectory())) / "digest"
+        digest.write_text("stepdown:secret\n")
+        cls.config = {**PATIENT, "zookeeper.digest.file": str(digest)}
+        options = "-Dzookeeper.enforce.auth.enabled=true -Dzookeeper.enforce.auth.schemes=digest"
+        cls.enterClassContext(mock.patch.dict(os.environ, JAVA_TOOL_OPTIONS=options))
+        super().setUpClass()
+
+    def test_the_session_ends_although_zookeeper_requires_a_digest(self):
+        broker = self.cluster[1]
+        self.start_sidecar(broker)
+        broker.kill()
+        self.wait_session_ended(broker)
 
 
 class Healing(CrashCase):
