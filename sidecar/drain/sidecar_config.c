@@ -139,13 +139,14 @@ const struct config_row sidecar_config_rows[] = {
                  "demoted as leaving. Needs gate.selector or kubernetes.pod, and the right to get pods and "
                  "nodes."},
         {"kubernetes.pod", CONFIG_STRING, AT(kubernetes_pod), "",
-         .help = "namespace/name/uid of the sidecar's pod, for reporting drains as Kubernetes events; empty: "
-                 "disabled."},
+         .help = "namespace/name/uid of the pod; empty: disabled. The sidecar reports drains as its events. "
+                 "The preStop hook "
+                 "reads from Kubernetes whether the pod will be replaced."},
         {"kubernetes.api", CONFIG_STRING, AT(kubernetes_api), "",
          .help = "https://host:port of the API server; empty: the in-cluster address."},
         {"kubernetes.credentials", CONFIG_STRING, AT(kubernetes_credentials),
          "/var/run/secrets/kubernetes.io/serviceaccount",
-         .help = "Directory with token and ca.crt; the token must allow creating events."},
+         .help = "Directory with the service account's token and ca.crt."},
         {"drain.deadline", CONFIG_DURATION_MS, AT(limits.deadline_ms), "25min", .max = DAY_MS,
          .reloadable = true,
          .help = "Drain timeout; at most stop.timeout minus drain.reserve. 0: that maximum. Unless it is "

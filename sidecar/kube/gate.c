@@ -10,10 +10,11 @@
 #include "kube/pod_core.h"
 #include "http/http_server.h"
 #include "kube/renewal.h"
+#include "kube/scale_gate.h"
 #include "kube/taint_watch.h"
 
 #define ADMISSIONS_PATH "/v1/admissions"
-#define REVIEW_BYTES    (256 * 1024) /* the review of a deletion contains the whole pod */
+#define REVIEW_BYTES    (256 * 1024) /* a review contains a whole pod, or a StatefulSet twice */
 
 struct gate {
         const struct sidecar_config *config;
@@ -21,17 +22,19 @@ struct gate {
         struct renewal renewal;
         struct taint_watch *taints;
         struct admissions *admissions;
+        struct scale_gate *scaling; /* NULL in the stand-alone gate */
 };
 
 static void post_review(struct http_request *r)
 {
+        struct gate *g = r->owner;
         struct gate_review review;
         char error[128];
 
-        if (gate_review_parse(r->body.data, r->body.len, &review, error) == 0)
-                admissions_serve(((struct gate *)r->owner)->admissions, r, &review);
-        else
+        if (gate_review_parse(r->body.data, r->body.len, &review, error) < 0)
                 http_reply_error(r, MHD_HTTP_BAD_REQUEST, "bad_review", error);
+        else if (!g->scaling || !scale_gate_serve(g->scaling, r, &review))
+                admissions_serve(g->admissions, r, &review);
 }
 
 static const struct http_route evictions_route = {"POST", "/v1/evictions", true, post_review};
@@ -113,6 +116,7 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
                 .routes = &evictions_route,
                 .n_routes = 1,
                 .files = files_of(config),
+                .authorized_body_bytes = REVIEW_BYTES,
                 /* The API server reuses a connection even after its pod has left the Service, and does not
                  * repeat a call that the pod's exit or the idle timeout interrupts. */
                 .no_keep_alive = true,
@@ -133,9 +137,10 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
         if (sidecar_is_gate(config)) {
                 o.routes = &admissions_route;
                 o.token_path = ADMISSIONS_PATH;
-                o.authorized_body_bytes = REVIEW_BYTES;
         }
         r = admissions_new(loop, config, &g->admissions, ret_error);
+        if (r == 0 && !sidecar_is_gate(config))
+                r = scale_gate_new(loop, config, &g->scaling);
         if (r == 0 && config->gate_leaving_taints[0])
                 r = taint_watch_new(loop, config, &g->taints, ret_error);
         renewal_begin(&g->renewal, &o.files);
@@ -153,6 +158,7 @@ struct gate *gate_free(struct gate *g)
                 return NULL;
         (void)taint_watch_free(g->taints);
         (void)admissions_free(g->admissions);
+        (void)scale_gate_free(g->scaling);
         (void)http_server_free(g->server);
         free(g);
         return NULL;
@@ -162,6 +168,8 @@ int gate_identify(struct gate *g, const struct http_identity *who)
 {
         int r = g->taints ? taint_watch_identify(g->taints, who) : 0;
 
+        if (r == 0 && g->scaling)
+                r = scale_gate_identify(g->scaling, who);
         return r ?: admissions_identify(g->admissions, who);
 }
 

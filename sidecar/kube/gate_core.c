@@ -84,6 +84,10 @@ static int take_request(const json_t *o, struct gate_review *ret, char error[128
         ret->eviction = json_has_text(o, "operation", "CREATE") &&
                         json_has_text(o, "subResource", "eviction") &&
                         json_has_text(resource, "resource", "pods");
+        if (json_has_text(o, "operation", "UPDATE") && json_has_text(resource, "resource", "statefulsets")) {
+                ret->ordinals_before = statefulset_ordinals(json_object_get(o, "oldObject"));
+                ret->ordinals_after = statefulset_ordinals(json_object_get(o, "object"));
+        }
         return 0;
 }
 

@@ -10,6 +10,7 @@
 
 #include "driver/query.h"
 #include "driver/forecast_core.h"
+#include "kube/pod_core.h"
 
 #define GATE_NAME_MAX 254 /* a pod's name, with the NUL */
 
@@ -22,6 +23,7 @@ struct gate_review {
         bool has_grace;
         bool eviction, deletion; /* of a pod; the gate ignores anything else */
         bool dry_run;
+        struct ordinals ordinals_before, ordinals_after; /* of an update of the StatefulSet named `pod` */
 };
 
 /* -EBADMSG and a sentence in @error: it is no AdmissionReview that can be answered. */

@@ -7,6 +7,7 @@
 #include "base/timestamp.h"
 #include "base/json_get.h"
 #include "base/parse.h"
+#include "base/text.h"
 
 #define GRACE_MAX_S 86400
 
@@ -99,11 +100,51 @@ static void note_stuck(const json_t *state, struct pod *p)
                                        json_get_text(state, "message"));
 }
 
+/* The last line of @log that reports an error, or else its last line. */
+static void find_error(const char *log, char *out, size_t size)
+{
+        bool has_error = false;
+
+        out[0] = '\0';
+        while (*(log += strspn(log, "\r\n"))) {
+                size_t len = strcspn(log, "\r\n");
+                char line[1000];
+
+                (void)snprintf(line, sizeof(line), "%.*s", (int)MIN(len, sizeof(line)), log);
+                if (strstr(line, "error") || !has_error)
+                        text_copy(out, size, line);
+                has_error |= strstr(line, "error") != NULL;
+                log += len;
+        }
+}
+
+/* During its back-off, a container is reported either as waiting or as terminated. With
+ * terminationMessagePolicy: FallbackToLogsOnError, the message is the end of its log. */
+static void note_crash(const json_t *container, struct pod *p)
+{
+        const json_t *state = json_object_get(container, "state");
+        bool backs_off = json_has_text(json_object_get(state, "waiting"), "reason", "CrashLoopBackOff");
+        const json_t *end =
+                json_object_get(backs_off ? json_object_get(container, "lastState") : state, "terminated");
+        char error[240];
+
+        if (json_get_int(end, "exitCode", 0) == 0)
+                return;
+        find_error(json_get_text(end, "message"), error, sizeof(error));
+        (void)snprintf(p->stuck, sizeof(p->stuck), "container %.30s exited with status %d (%.20s): %s",
+                       json_get_text(container, "name"), (int)json_get_int(end, "exitCode", 0),
+                       json_get_text(end, "reason"), error[0] ? error : "see kubectl logs --previous");
+        p->crashed = true;
+}
+
 static void note_stuck_containers(const json_t *statuses, struct pod *p)
 {
-        for (size_t i = 0; i < json_array_size(statuses); i++)
-                note_stuck(json_object_get(json_object_get(json_array_get(statuses, i), "state"), "waiting"),
-                           p);
+        for (size_t i = 0; i < json_array_size(statuses) && !p->crashed; i++) {
+                const json_t *container = json_array_get(statuses, i);
+
+                note_stuck(json_object_get(json_object_get(container, "state"), "waiting"), p);
+                note_crash(container, p);
+        }
 }
 
 int pod_parse(const json_t *o, struct pod *ret)
@@ -160,6 +201,18 @@ bool statefulset_is_removed(const json_t *o)
 
         return json_get_text(json_object_get(o, "metadata"), "deletionTimestamp")[0] ||
                (json_is_integer(replicas) && json_integer_value(replicas) == 0);
+}
+
+struct ordinals statefulset_ordinals(const json_t *o)
+{
+        const json_t *spec = json_object_get(o, "spec");
+        const int64_t limit = INT32_MAX / 2;
+        int64_t first = json_get_int(json_object_get(spec, "ordinals"), "start", 0);
+        int64_t replicas = json_get_int(spec, "replicas", 0); /* a Scale omits 0 */
+
+        first = MIN(MAX(first, INT64_C(0)), limit);
+        replicas = MIN(MAX(replicas, INT64_C(0)), limit);
+        return (struct ordinals){(int32_t)first, (int32_t)(first + replicas)};
 }
 
 static bool meets(const json_t *labels, const json_t *requirement)

@@ -24,7 +24,8 @@ struct pod {
         bool finished;  /* it will never run again */
         bool unschedulable;
         bool tainted;    /* the taint manager is deleting it */
-        char stuck[200]; /* why it will not start without help, or empty */
+        bool crashed;    /* `stuck` is a container's own failure */
+        char stuck[340]; /* why it will not start without help, or empty */
 };
 
 /* -EBADMSG if it has no valid name or UID. */
@@ -40,6 +41,18 @@ bool pod_is_at(const struct pod *p, const char *host);
 bool pod_is_foreign_host(const struct pod *p, const char *host);
 /* Whether a StatefulSet is being deleted or has been scaled to zero. */
 bool statefulset_is_removed(const json_t *o);
+
+struct ordinals {
+        int32_t first, end; /* `end` is excluded */
+};
+
+/* The pods that a StatefulSet, or its Scale, wants. */
+struct ordinals statefulset_ordinals(const json_t *o);
+static inline bool ordinals_contain(struct ordinals o, int32_t ordinal)
+{
+        return ordinal >= o.first && ordinal < o.end;
+}
+
 /* Whether the API server would reject the pod's eviction now, for the disruption budgets in @list. */
 bool pod_budgets_forbid(const struct pod *p, const json_t *list, struct reason *why);
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "kube/admission_core.h"
+#include "kube/fate_core.h"
 #include "kube/gate_doctor_core.h"
 #include "kube/taint_core.h"
 
@@ -52,6 +53,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                 &rules, &cluster, &m);
         FUZZ_CHECK(m.node == 0 || m.result == MAPPING_CONFLICT);
         admit(o, &rules);
+        (void)fate_judge(&(struct fate_facts){.set = {200, o}, .pod = {200, o}, .cluster = &cluster});
         FUZZ_CHECK(!taint_find(o, ", "));
         (void)taint_find(o, taint_keys_are_valid(text) ? text : "a,b");
         findings.n = 0;

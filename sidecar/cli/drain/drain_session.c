@@ -15,6 +15,7 @@
 #include "base/signals.h"
 #include "base/slog.h"
 #include "cli/common/terminal.h"
+#include "cli/drain/pod_fate.h"
 #include "cli/drain/stop_terms.h"
 #include "drain/drain_record.h"
 #include "drain/drain_run.h"
@@ -36,6 +37,7 @@ struct session {
         struct sidecar_config *reloaded; /* `config` if the file has changed during the wait; or NULL */
         struct stat config_file;
         struct systemd_jobs jobs;
+        enum pod_fate fate;
         struct stop_request request;
         struct drain_params params;
         struct loop *loop;
@@ -357,7 +359,7 @@ static void arm_watchdog(struct session *s)
 
 static void set_terms(struct session *s)
 {
-        s->request = stop_terms_apply(s->o, s->config, s->jobs);
+        s->request = stop_terms_apply(s->o, s->config, s->jobs, s->fate);
         sidecar_config_params(s->config, s->request.deadline_ms, &s->params);
         s->params.terms = s->request.terms;
 }
@@ -385,6 +387,25 @@ static bool jobs_have_changed(struct session *s)
         if (!now.known || (now.restarts == s->jobs.restarts && now.host_goes_down == s->jobs.host_goes_down))
                 return false;
         s->jobs = now;
+        return true;
+}
+
+/* Only a pod's own preStop hook asks, unless its options already state the intent. */
+static enum pod_fate read_fate(const struct drain_session_options *o, const struct sidecar_config *config)
+{
+        bool is_hook = o->wait && !o->undo && o->request.before_stop && o->broker < 0 && !o->named;
+
+        return is_hook && !o->restart && !o->request.cluster_stop ? pod_fate_read(config) : FATE_UNASKED;
+}
+
+/* A pod that waits for its turn may lose its StatefulSet meanwhile. A failed read takes nothing back. */
+static bool fate_has_changed(struct session *s)
+{
+        const enum pod_fate now = s->fate == FATE_CLUSTER_ENDS ? s->fate : read_fate(s->o, s->config);
+
+        if (now <= s->fate)
+                return false;
+        s->fate = now;
         return true;
 }
 
@@ -433,7 +454,7 @@ static int on_review(struct loop *l, void *userdata)
 {
         int64_t began_ms = clock_mono_ms();
         struct session *s = userdata;
-        bool has_new_job = s->request.local_stop && jobs_have_changed(s);
+        bool has_new_job = s->request.local_stop ? jobs_have_changed(s) : fate_has_changed(s);
         bool needs_sidecar = s->last.terms.blocks || s->reloaded;
 
         (void)l;
@@ -547,12 +568,13 @@ static void clear_status(struct drain_status *st, int32_t broker)
 }
 
 static void session_init(struct session *s, const struct drain_session_options *o,
-                         const struct sidecar_config *config, struct systemd_jobs jobs)
+                         const struct sidecar_config *config, struct systemd_jobs jobs, enum pod_fate fate)
 {
         *s = (struct session){
                 .o = o,
                 .config = config,
                 .jobs = jobs,
+                .fate = fate,
                 .pid_fd = -1,
                 .started_ms = clock_mono_ms(),
         };
@@ -567,7 +589,7 @@ static int wait_for_verdict(struct session *s)
         int r;
 
         loop_timer_arm(s->tick, 0, NOTIFY_PERIOD_MS);
-        if (drain_terms_are_open(s->params.terms) || may_change)
+        if (drain_terms_are_open(s->params.terms) || may_change || s->fate != FATE_UNASKED)
                 loop_timer_arm(s->review, REVIEW_MS, 0);
         arm_watchdog(s);
         r = ask_sidecar(s, s->o->undo ? "undo" : drain_op(s));
@@ -591,7 +613,8 @@ int drain_session_run(const struct drain_session_options *o, const struct sideca
                 return -ENOMEM;
         if (o->request.local_stop)
                 notify_extend(); /* first: TimeoutStopSec= may be as short as connecting takes */
-        session_init(s, o, config, o->request.local_stop ? systemd_pending_jobs() : (struct systemd_jobs){0});
+        session_init(s, o, config, o->request.local_stop ? systemd_pending_jobs() : (struct systemd_jobs){0},
+                     read_fate(o, config));
         if (o->config_path)
                 (void)stat(o->config_path, &s->config_file); /* otherwise the first review reads it */
         r = set_up(s);
@@ -714,7 +737,7 @@ int drain_session_status(const struct drain_session_options *o, const struct sid
 
         if (!s)
                 return -ENOMEM;
-        session_init(s, o, config, (struct systemd_jobs){0});
+        session_init(s, o, config, (struct systemd_jobs){0}, FATE_UNASKED);
         r = status_by_sidecar(s);
         known = r == 0;
         *ret = s->last;

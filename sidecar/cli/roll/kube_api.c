@@ -110,6 +110,7 @@ int kube_parse_set(const json_t *o, struct kube_set *ret)
 
         text_copy(s.uid, sizeof(s.uid), text_at(o, "metadata", "uid"));
         text_copy(s.revision, sizeof(s.revision), text_at(o, "status", "updateRevision"));
+        s.ordinals = statefulset_ordinals(o);
         s.on_delete = strcmp(text_at(json_object_get(o, "spec"), "updateStrategy", "type"), "OnDelete") == 0;
         s.stale = json_integer_value(json_object_get(json_object_get(o, "status"), "observedGeneration")) <
                   json_integer_value(json_object_get(json_object_get(o, "metadata"), "generation"));
@@ -169,13 +170,14 @@ static void on_waited(const struct api_reply *r, void *userdata)
 }
 
 /* The body of a 200, or NULL and why not. */
-static json_t *get(const struct kube_target *t, const char *path, char error[400])
+static json_t *call(const struct kube_target *t, const char *method, const char *path, const json_t *body,
+                    char error[400])
 {
         struct waiting w = {.why = {"out of memory"}};
         struct api_server *api = NULL;
 
         if (loop_new("kube", &w.loop) == 0 && kube_target_open(t, w.loop, &api) == 0) {
-                if (api_server_call(api, "GET", path, NULL, on_waited, &w, NULL) == 0)
+                if (api_server_call(api, method, path, body, on_waited, &w, NULL) == 0)
                         (void)!loop_run(w.loop); /* a failure leaves no object */
                 else
                         reason_format(&w.why, "%s", api_server_error(api));
@@ -209,7 +211,7 @@ static int get_current_set(const struct kube_target *t, struct kube_set *ret, ch
         (void)snprintf(path, sizeof(path), "/apis/apps/v1/namespaces/%s/statefulsets/%s", t->namespace,
                        t->set);
         for (int i = 0; i < STALE_POLLS; i++) {
-                cleanup_with(json_decrefp) json_t *body = get(t, path, error);
+                cleanup_with(json_decrefp) json_t *body = call(t, "GET", path, NULL, error);
                 int r = body ? kube_parse_set(body, ret) : -EIO;
 
                 if (r < 0 || !ret->stale)
@@ -235,7 +237,7 @@ int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct
         if (r == 0) {
                 (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods?labelSelector=%s",
                                t->namespace, ret_set->selector);
-                ret_pods->json = get(t, path, error);
+                ret_pods->json = call(t, "GET", path, NULL, error);
                 if (!ret_pods->json)
                         return -EIO;
                 r = take_pods(ret_set, ret_pods);
@@ -244,4 +246,15 @@ int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct
                 (void)snprintf(error, 400, "%.100s: the response is not a valid StatefulSet or pod list",
                                t->server);
         return r;
+}
+
+int kube_delete_pod(const struct kube_target *t, const struct pod *pod, char error[400])
+{
+        json_auto_t *options = json_pack("{s:{s:s}}", "preconditions", "uid", pod->uid), *response = NULL;
+        char path[400];
+
+        (void)snprintf(error, 400, "out of memory");
+        (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s", t->namespace, pod->name);
+        response = options ? call(t, "DELETE", path, options, error) : NULL;
+        return response ? 0 : -EIO;
 }

@@ -24,6 +24,7 @@ struct kube_target {
 struct kube_set {                    /* a StatefulSet */
         char uid[64], revision[254]; /* revision: that new pods get */
         char selector[1000];         /* as a labelSelector of a query */
+        struct ordinals ordinals;
         bool on_delete;
         bool stale; /* its controller has not seen the latest spec, so the revision may be an old one */
 };
@@ -55,3 +56,5 @@ int kube_target_open(const struct kube_target *t, struct loop *loop, struct api_
  * sentence in @error. */
 int kube_find_pods(const struct kube_target *t, struct kube_set *ret_set, struct kube_pods *ret_pods,
                    char error[400]) must_check;
+/* Blocks: deletes that very pod, and no successor. -EIO and a sentence in @error. */
+int kube_delete_pod(const struct kube_target *t, const struct pod *pod, char error[400]) must_check;

@@ -16,6 +16,7 @@ foreach name, deps : {
     'drain_status': [],
     'host': [],
     'kafka_view': [],
+    'pod_rules': [],
     'shared_host': [],
     'slot_record': [],
     'shutdown_lock': [],
