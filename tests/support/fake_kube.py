@@ -88,7 +88,8 @@ class FakeKube(http.server.ThreadingHTTPServer):
         return {
             "kind": "StatefulSet",
             "metadata": {"name": "broker", "uid": "set-1", "generation": 2},
-            "spec": {"updateStrategy": {"type": self.strategy}, "selector": {"matchLabels": {"app": "broker"}}},
+            "spec": {"updateStrategy": {"type": self.strategy}, "selector": {"matchLabels": {"app": "broker"}},
+                     "replicas": len(self.cluster.brokers), "ordinals": {"start": self.cluster.brokers[0].id}},
             "status": {"updateRevision": revision, "observedGeneration": generation},
         }
 

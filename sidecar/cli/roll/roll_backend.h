@@ -17,6 +17,8 @@ struct roll_backend_events {
         void (*verdict)(int32_t id, const char *verdict, bool clean, void *userdata);
         /* @p is about to run, or has ended (pid 0): write it down. -errno: it must not run. */
         int (*running)(int32_t id, const struct command_process *p, void *userdata);
+        /* After done(): the broker that the job has started keeps failing. */
+        void (*lost)(int32_t id, const char *text, void *userdata);
         void *userdata;
 };
 

@@ -320,6 +320,11 @@ static void give_up(struct roll *r, struct roll_broker *b, enum roll_trouble why
         roll_end(r, why, b->id, now_ms);
 }
 
+void roll_on_lost(struct roll *r, int32_t id, int64_t now_ms)
+{
+        give_up(r, roll_find(r, id), ROLL_NOT_BACK, now_ms);
+}
+
 void roll_on_slot_taken(struct roll *r, int32_t id)
 {
         for (struct roll_broker *b = r->brokers; b < r->brokers + r->n; b++)
@@ -637,6 +642,16 @@ int roll_begin(struct roll *r, const struct roll_params *params, const int32_t *
         r->baseline = params->degraded ? look->under_replicated : 0;
         roll_check(r);
         return 0;
+}
+
+void roll_await(struct roll *r, int32_t id, int64_t now_ms)
+{
+        struct roll_broker *b = roll_find(r, id);
+
+        assert(b && b->ours && b->phase == ROLL_WAITING);
+        enter(b, ROLL_STARTING, now_ms);
+        r->inherited++;
+        roll_check(r);
 }
 
 /* Who did not come back is started: that does no harm to who runs. Who was not restarted has it all before

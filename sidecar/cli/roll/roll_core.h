@@ -173,6 +173,10 @@ struct roll_order {
 /* A roll of @ids; all others in @look are watched. -EINVAL: an id twice, -E2BIG. */
 int roll_begin(struct roll *r, const struct roll_params *params, const int32_t *ids, int32_t n,
                const struct roll_look *look, int64_t now_ms) must_check;
+/* After roll_begin(): something else is restarting broker @id, so the roll only waits for its return. */
+void roll_await(struct roll *r, int32_t id, int64_t now_ms);
+/* Broker @id has been started but keeps failing, so the roll ends without waiting for it. */
+void roll_on_lost(struct roll *r, int32_t id, int64_t now_ms);
 /* Take up a roll whose params and brokers were read from a file. */
 void roll_resume(struct roll *r, int64_t now_ms);
 /* What is to be done now; false: nothing, until the next look. Call again until it says so. @look must have

@@ -2,7 +2,8 @@
  * current revision in its place. The pod is evicted, so that its disruption budget and every admission hook
  * are asked; 429 means to ask again (lifecycle of an eviction: Kubernetes' own kubectl drain does the same).
  *
- * A job is a circle of requests, one at a time, each begun by its timer. */
+ * A job is a circle of requests, one at a time, each begun by its timer. A pod is Running before its
+ * broker can fail, so a job that has succeeded stays to watch that pod. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -12,13 +13,13 @@
 #include "base/list.h"
 #include "base/text.h"
 #include "cli/roll/kube_api.h"
+#include "cli/roll/pod_plan_core.h"
 #include "cli/roll/roll_backend.h"
 
 #define POLL_MS  1000
-#define AGAIN_MS 5000  /* after a 429 that does not say when */
-#define STUCK_MS 60000 /* what may be a slow registry becomes a sign of harm */
+#define AGAIN_MS 5000 /* after a 429 that does not say when */
 
-enum step { ASK_SET, ASK_POD, EVICT };
+enum step { ASK_SET, ASK_POD, EVICT, WATCH };
 
 struct pods {
         struct roll_backend base;
@@ -109,17 +110,35 @@ static void on_set(struct pod_job *j, const struct api_reply *r)
         again(j, ASK_POD, 0);
 }
 
+/* Ends the job if the pod has failed. */
+static void judge_stuck(struct pod_job *j, const struct pod *pod, enum step next)
+{
+        if (pod->stuck[0]) {
+                j->stuck_ms = j->stuck_ms > 0 ? j->stuck_ms : clock_mono_ms();
+                say(j, pod->stuck);
+        }
+        if (pod_plan_has_failed(pod, clock_mono_ms() - j->stuck_ms, j->pods->options->return_ms))
+                end(j, ROLL_HARM, "the new pod fails to start: %s", pod->stuck);
+        else
+                again(j, next, POLL_MS);
+}
+
+static void on_watched(struct pod_job *j, const struct api_reply *r)
+{
+        struct pod pod;
+
+        if (r->object && pod_parse(r->object, &pod) == 0)
+                judge_stuck(j, &pod, WATCH);
+        else
+                again(j, WATCH, POLL_MS);
+}
+
 static void judge_new(struct pod_job *j, const struct pod *pod)
 {
         if (strcmp(pod->revision, j->revision) != 0) {
                 end(j, ROLL_HARM, "the new pod has revision %.60s, not %.60s", pod->revision, j->revision);
         } else if (pod->stuck[0]) {
-                j->stuck_ms = j->stuck_ms > 0 ? j->stuck_ms : clock_mono_ms();
-                say(j, pod->stuck);
-                if (clock_mono_ms() - j->stuck_ms >= STUCK_MS)
-                        end(j, ROLL_HARM, "the new pod fails to start: %s", pod->stuck);
-                else
-                        again(j, ASK_POD, POLL_MS);
+                judge_stuck(j, pod, ASK_POD);
         } else if (pod->started) {
                 end(j, ROLL_OK, "%s", "");
         } else {
@@ -177,7 +196,7 @@ static void on_evicted(struct pod_job *j, const struct api_reply *r)
 static void on_reply(const struct api_reply *r, void *userdata)
 {
         static void (*const by_step[])(struct pod_job *, const struct api_reply *) = {
-                [ASK_SET] = on_set, [ASK_POD] = on_pod, [EVICT] = on_evicted};
+                [ASK_SET] = on_set, [ASK_POD] = on_pod, [EVICT] = on_evicted, [WATCH] = on_watched};
         struct pod_job *j = userdata;
 
         if (j->pods->target.login && kube_login_on_status(j->pods->target.login, r->status))
@@ -223,23 +242,36 @@ static int request(struct pod_job *j, struct reason *why)
         return 0;
 }
 
+static bool is_back(const struct pod_job *j)
+{
+        const struct roll_broker *b = roll_find(&j->pods->record->roll, j->id);
+
+        return b->phase == ROLL_DONE && b->now.registered;
+}
+
 static int on_timer(struct loop *l, void *userdata)
 {
         cleanup_with(job_freep) struct pod_job *j = userdata;
         const struct roll_backend_events *ev = j->pods->base.events;
         struct reason why;
-        int r;
 
         (void)l;
-        if (!j->over && clock_mono_ms() >= j->deadline_ms)
+        if (!j->over && j->step != WATCH && clock_mono_ms() >= j->deadline_ms)
                 end(j, ROLL_FAILED, "%s", "timed out");
-        if (j->over) {
-                list_remove(&j->node); /* done() may begin another one */
-                ev->done(j->id, j->job, j->result, j->text, ev->userdata);
+        if (j->over && j->step == WATCH) {
+                ev->lost(j->id, j->text, ev->userdata);
                 return 0;
         }
-        r = request(j, &why);
-        if (r < 0) { /* e.g. the token cannot be read */
+        if (j->over) {
+                ev->done(j->id, j->job, j->result, j->text, ev->userdata);
+                if (j->result != ROLL_OK)
+                        return 0;
+                j->over = false;
+                j->step = WATCH;
+        }
+        if (j->step == WATCH && is_back(j)) {
+                again(j, WATCH, POLL_MS);
+        } else if (request(j, &why) < 0) { /* e.g. the token cannot be read */
                 say(j, why.text);
                 again(j, j->step, POLL_MS);
         }

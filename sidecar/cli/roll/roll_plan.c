@@ -12,6 +12,7 @@
 #include "cli/common/admin_ask.h"
 #include "cli/common/json_out.h"
 #include "cli/roll/kube_api.h"
+#include "cli/roll/pod_plan_core.h"
 #include "cli/roll/roll_check.h"
 #include "cli/roll/roll_run.h"
 #include "cli/roll/roll_watch.h"
@@ -30,6 +31,9 @@ struct planning {
         int32_t ids[ROLL_BROKERS_MAX], n;
         char hosts[ROLL_BROKERS_MAX][256]; /* "": as the cluster says */
         char pods[ROLL_BROKERS_MAX][64];   /* their uids */
+        bool awaited[ROLL_BROKERS_MAX];    /* POD_AWAIT */
+        int64_t id_offset;                 /* broker ID minus ordinal, if `has_id_offset` */
+        bool has_id_offset;
 };
 
 #define refuse(status, ...) cli_fail(status, "roll", __VA_ARGS__)
@@ -196,8 +200,8 @@ static int check_coverage(const struct planning *p, const struct kube_set *set, 
 
         if (skipped && !p->o->brokers && !p->o->hosts)
                 return refuse(CLI_FAILED,
-                              "pod %s/%s needs a restart, but no registered broker matches it. If its broker "
-                              "is down, repair or delete the pod. Otherwise check --endpoints and "
+                              "pod %s/%s needs a restart, but no registered broker matches it: "
+                              "check --endpoints and "
                               "--namespace, or list \"ID POD\" lines in a --hosts file",
                               skipped->namespace, skipped->name);
         if (skipped)
@@ -211,13 +215,56 @@ static int check_coverage(const struct planning *p, const struct kube_set *set, 
                       set->revision);
 }
 
+static void choose_pod(struct planning *p, int32_t id, const char *name, const struct pod *pod,
+                       enum pod_step step)
+{
+        if (step == POD_KEEP || step == POD_UNMATCHED || p->n == ROLL_BROKERS_MAX)
+                return;
+        p->ids[p->n] = id;
+        p->awaited[p->n] = step == POD_AWAIT;
+        text_copy(p->pods[p->n], sizeof(p->pods[0]), pod ? pod->uid : "");
+        text_copy(p->hosts[p->n++], sizeof(p->hosts[0]), name);
+}
+
+static bool is_registered(const struct planning *p, int64_t id)
+{
+        for (int32_t i = 0; i < p->look.n; i++)
+                if (p->look.brokers[i].id == id)
+                        return true;
+        return false;
+}
+
+/* A broker that is down has no address, so its ID follows from those of the other pods. */
+static void add_down_brokers(struct planning *p, const struct kube_set *set, const struct pod *pods,
+                             int32_t n_pods)
+{
+        const int32_t end = MIN(set->ordinals.end, set->ordinals.first + KUBE_PODS_MAX);
+
+        for (int32_t ordinal = set->ordinals.first; ordinal < end; ordinal++) {
+                const int64_t id = ordinal + p->id_offset;
+                const struct pod *pod = NULL;
+                char name[sizeof(p->hosts[0])];
+
+                if (id < 0 || id > INT32_MAX || is_registered(p, id))
+                        continue;
+                for (int32_t k = 0; k < n_pods; k++)
+                        if (pod_plan_ordinal(&pods[k]) == ordinal)
+                                pod = &pods[k];
+                (void)snprintf(name, sizeof(name), "%.240s-%" PRId32, p->o->statefulset, ordinal);
+                choose_pod(p, (int32_t)id, name, pod, pod_plan_step(set, pod, false, p->o->all_pods));
+        }
+}
+
 /* Keep of those chosen the ones whose pod is to be replaced, and name it. */
 static int match_pods(struct planning *p, const struct kube_set *set, const struct pod *pods, int32_t n_pods)
 {
-        int32_t n = 0;
+        const int32_t n_named = p->n;
+        bool ids_follow_ordinals = !p->o->brokers && !p->o->hosts;
 
-        for (int32_t i = 0; i < p->n; i++) {
+        p->n = 0;
+        for (int32_t i = 0; i < n_named; i++) {
                 const char *host = p->hosts[i][0] ? p->hosts[i] : roll_watch_host(p->watch, p->ids[i]);
+                int64_t id_offset;
                 int32_t k = 0;
 
                 while (k < n_pods && !pod_is_at(&pods[k], host))
@@ -235,13 +282,15 @@ static int match_pods(struct planning *p, const struct kube_set *set, const stru
                                       "broker %" PRId32
                                       " is at '%s', outside namespace %s: check --endpoints and --namespace",
                                       p->ids[i], host, pods[k].namespace);
-                if (!p->o->all_pods && strcmp(pods[k].revision, set->revision) == 0)
-                        continue;
-                p->ids[n] = p->ids[i];
-                text_copy(p->pods[n], sizeof(p->pods[0]), pods[k].uid);
-                text_copy(p->hosts[n++], sizeof(p->hosts[0]), pods[k].name);
+                id_offset = (int64_t)p->ids[i] - pod_plan_ordinal(&pods[k]);
+                ids_follow_ordinals &= !p->has_id_offset || id_offset == p->id_offset;
+                p->id_offset = id_offset;
+                p->has_id_offset = true;
+                choose_pod(p, p->ids[i], pods[k].name, &pods[k],
+                           pod_plan_step(set, &pods[k], true, p->o->all_pods));
         }
-        p->n = n;
+        if (ids_follow_ordinals && p->has_id_offset)
+                add_down_brokers(p, set, pods, n_pods);
         return check_coverage(p, set, pods, n_pods);
 }
 
@@ -269,7 +318,32 @@ static int choose_pods(struct planning *p)
                               "the update strategy of %s is not OnDelete: Kubernetes replaces its pods "
                               "automatically. Change spec.updateStrategy.type first, then the template",
                               p->o->statefulset);
+        /* The roll would wait for the return of a broker that is leaving for good. */
+        for (int32_t k = 0; k < pods.n; k++)
+                if (!ordinals_contain(set.ordinals, pod_plan_ordinal(&pods.items[k])))
+                        return refuse(CLI_INCOMPLETE,
+                                      "a scale-down is removing pod %s: retry when it is gone",
+                                      pods.items[k].name);
         return match_pods(p, &set, pods.items, pods.n);
+}
+
+/* There may be no controller, or no leader to copy from, until all such pods have been replaced. */
+static int delete_broken_pods(const struct roll_options *o)
+{
+        cleanup_with(kube_target_done) struct kube_target target = {0};
+        cleanup_with(kube_pods_done) struct kube_pods pods = {0};
+        struct kube_set set;
+        char error[400];
+        int r = kube_target_init(&target, o, error) ?: kube_find_pods(&target, &set, &pods, error);
+
+        for (int32_t k = 0; r == 0 && set.on_delete && k < pods.n; k++) {
+                if (!pod_plan_is_beyond_repair(&set, &pods.items[k]))
+                        continue;
+                (void)refuse(CLI_OK, "deleting the outdated pod %s, which runs no broker: %s",
+                             pods.items[k].name, pods.items[k].stuck);
+                r = kube_delete_pod(&target, &pods.items[k], error);
+        }
+        return r < 0 ? refuse(r == -EINVAL ? CLI_USAGE : CLI_UNAVAILABLE, "%s", error) : CLI_OK;
 }
 
 /* That a host could not be reached may be why the roll ended, and the file may say another one now. */
@@ -462,6 +536,9 @@ static int begin(struct planning *p, struct roll_record *record)
                 r = roll_begin(&record->roll, &params, ids, p->n, &p->look, clock_mono_ms());
         if (r < 0)
                 return refuse(CLI_FAILED, "%s", strerrordesc_np(-r));
+        for (int32_t i = 0; i < p->n; i++)
+                if (p->awaited[i])
+                        roll_await(&record->roll, p->ids[i], clock_mono_ms());
         uuid_format(&id, record->id);
         record->started_real_ms = clock_real_ms();
         r = place(p, record);
@@ -476,7 +553,9 @@ int roll_plan(const struct roll_options *o, const struct sidecar_config *config,
         if (!p)
                 return refuse(CLI_FAILED, "out of memory");
         p->o = o;
-        r = look(p, config);
+        r = o->statefulset && o->delete &&!o->dry_run && !o->brokers ? delete_broken_pods(o) : CLI_OK;
+        if (r == CLI_OK)
+                r = look(p, config);
         if (r == CLI_OK)
                 r = choose(p);
         if (r == CLI_OK && p->n > 0)

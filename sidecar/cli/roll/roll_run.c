@@ -226,6 +226,15 @@ static void on_done(int32_t id, enum roll_job job, enum roll_result result, cons
         look_anew(run);
 }
 
+static void on_lost(int32_t id, const char *text, void *userdata)
+{
+        struct run *run = userdata;
+
+        tell(run, id, text);
+        roll_on_lost(&run->record->roll, id, clock_mono_ms());
+        look_anew(run);
+}
+
 /* On a terminal it stands in the table. False: it does already. */
 static bool put_detail(struct run *run, int32_t id, const char *text)
 {
@@ -521,7 +530,7 @@ int roll_run(const struct roll_setup *s)
                 return CLI_FAILED;
         *run = (struct run){.setup = s,
                             .record = s->record,
-                            .events = {on_done, on_say, on_verdict, on_running, run},
+                            .events = {on_done, on_say, on_verdict, on_running, on_lost, run},
                             .told_trouble = s->record->roll.trouble};
         for (int32_t i = 0; i < s->record->roll.n; i++)
                 run->told[i] = s->record->roll.brokers[i].phase;
