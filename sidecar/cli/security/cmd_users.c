@@ -16,6 +16,12 @@
 struct options {
         struct cluster_options where;
         const char *user, *mechanism, *password_file;
+        int32_t iterations;
+};
+
+struct password {
+        const char *text;
+        int32_t iterations;
 };
 
 static const struct cli_option options[] = {
@@ -25,6 +31,8 @@ static const struct cli_option options[] = {
          "SCRAM-SHA-256 or SCRAM-SHA-512 (default: both)", 0, 0},
         {"password-file", CLI_STRING, offsetof(struct options, password_file), "FILE",
          "file whose first line is the password (default: standard input)", 0, 0},
+        {"iterations", CLI_INT32, offsetof(struct options, iterations), "N",
+         "SCRAM iterations for set (default 8192)", SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX},
         CLUSTER_OPTIONS(struct options, where),
 };
 
@@ -106,17 +114,17 @@ static const char *read_password(const char *path, struct buf *content)
 }
 
 /* One request per mechanism: Kafka accepts only one change per user. */
-static int set(struct cluster *c, const char *user, enum sasl_mechanism m, const char *password)
+static int set(struct cluster *c, const char *user, enum sasl_mechanism m, struct password password)
 {
         uint8_t salt[32], salted[SCRAM_KEY_MAX_BYTES];
         struct alter_user_scram_credentials_request_upsertion u = {wire_str(user),
                                                                    (int8_t)m,
-                                                                   ITERATIONS,
+                                                                   password.iterations,
                                                                    {salt, sizeof(salt)},
                                                                    {salted, (int32_t)scram_key_bytes(m)}};
 
         if (getrandom(salt, sizeof(salt), 0) != sizeof(salt) ||
-            scram_salt_password(m, password, u.salt, ITERATIONS, salted) < 0)
+            scram_salt_password(m, password.text, u.salt, password.iterations, salted) < 0)
                 return -EIO;
         return alter(c, &(struct alter_user_scram_credentials_request){.upsertions = {&u, 1}});
 }
@@ -134,7 +142,7 @@ static int create_chroot(struct cluster *c)
 }
 
 /* @only: a mechanism, or -1 for all. */
-static int set_user(struct cluster *c, const char *user, int only, const char *password)
+static int set_user(struct cluster *c, const char *user, int only, struct password password)
 {
         int r = create_chroot(c);
 
@@ -161,7 +169,7 @@ static int delete_user(struct cluster *c, const char *user, int only)
         return r;
 }
 
-static int change(struct cluster *c, const char *user, bool deletes, int only, const char *password)
+static int change(struct cluster *c, const char *user, bool deletes, int only, struct password password)
 {
         int r = deletes ? delete_user(c, user, only) : set_user(c, user, only, password);
 
@@ -176,7 +184,7 @@ static int change(struct cluster *c, const char *user, bool deletes, int only, c
 static int run(const struct cli_verb *verb, int argc, char **argv)
 {
         cleanup_with(cluster_closep) struct cluster c = {0};
-        struct options o = {.where = CLUSTER_DEFAULTS};
+        struct options o = {.where = CLUSTER_DEFAULTS, .iterations = ITERATIONS};
         cleanup_with(buf_donep) struct buf content = {0};
         const char *password = NULL;
         int n_args, mechanism, r;
@@ -197,7 +205,8 @@ static int run(const struct cli_verb *verb, int argc, char **argv)
         if (strcmp(argv[1], "list") == 0)
                 r = list(&c, o.user);
         else
-                r = change(&c, o.user, strcmp(argv[1], "delete") == 0, mechanism, password);
+                r = change(&c, o.user, strcmp(argv[1], "delete") == 0, mechanism,
+                           (struct password){password, o.iterations});
         return r < 0 ? cluster_fail(&c, r) : CLI_OK;
 }
 
