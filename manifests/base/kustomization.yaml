@@ -9,3 +9,8 @@ resources:
 configMapGenerator:  # its name has a hash of the content: a changed setting makes a new revision for `stepdown roll`
   - name: stepdown
     files: [broker.yaml, sidecar.yaml]
+    options:
+      annotations:  # pods that have not been rolled still need the previous one
+        argocd.argoproj.io/compare-options: IgnoreExtraneous
+        argocd.argoproj.io/sync-options: Prune=false
+        kustomize.toolkit.fluxcd.io/prune: disabled

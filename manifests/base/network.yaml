@@ -35,3 +35,5 @@ spec:
         - port: 2181
         - port: 9092
         - port: 9644
+    # A policy sees the API server's own port, not the Service's. minikube uses 8443, and MicroK8s 16443.
+    - ports: [{port: 443}, {port: 6443}, {port: 8443}, {port: 16443}]

@@ -27,7 +27,7 @@ spec:
     spec:
       terminationGracePeriodSeconds: 840
       serviceAccountName: stepdown
-      automountServiceAccountToken: false  # nothing here talks to the API server
+      automountServiceAccountToken: false  # only the containers that need a token mount api-token
       enableServiceLinks: false  # a Service's variables would pass for settings: STEPDOWN_...
       securityContext:
         runAsNonRoot: true
@@ -68,6 +68,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.annotations['stepdown/stop-timeout']
+          terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - name: status
               containerPort: 9645
@@ -113,6 +114,19 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.annotations['stepdown/stop-timeout']
+            - name: POD_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.podIP
+            - name: STEPDOWN_ADMIN_ADVERTISED  # an uninstallation deletes the pods' names while their hooks need the controller
+              value: "[$(POD_IP)]:9644"
+            - name: POD_UID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
+            - name: STEPDOWN_SIDECAR_KUBERNETES_POD
+              value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)
+          terminationMessagePolicy: FallbackToLogsOnError  # a roll that fails shows the broker's own error
           ports:
             - name: kafka
               containerPort: 9092
@@ -161,6 +175,9 @@ spec:
               mountPath: /run/stepdown-sidecar
             - name: data
               mountPath: /var/lib/stepdown-broker
+            - name: api-token
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
       volumes:
         - name: config
           configMap:
@@ -172,6 +189,17 @@ spec:
         - name: sidecar-state
           emptyDir:
             sizeLimit: 16Mi
+        - name: api-token
+          projected:
+            sources:
+              - serviceAccountToken:
+                  path: token
+                  expirationSeconds: 3600
+              - configMap:
+                  name: kube-root-ca.crt
+                  items:
+                    - key: ca.crt
+                      path: ca.crt
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/eviction-gate: change it there.
-# sources: 0cb32f127722ec72
+# sources: 037879846020890d
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -12,6 +12,19 @@ kind: Role
 metadata:
   name: stepdown
 rules:
+- apiGroups:
+  - apps
+  resources:
+  - statefulsets
+  verbs:
+  - get
+- apiGroups:
+  - ""
+  resources:
+  - namespaces
+  - pods
+  verbs:
+  - get
 - apiGroups:
   - ""
   resources:
@@ -51,6 +64,10 @@ data:
     drain.reserve: 60s  # for the broker's own exit
 kind: ConfigMap
 metadata:
+  annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: stepdown-gdtdd757ff
 ---
 apiVersion: v1
@@ -146,6 +163,18 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.annotations['stepdown/stop-timeout']
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        - name: STEPDOWN_ADMIN_ADVERTISED
+          value: '[$(POD_IP)]:9644'
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.uid
+        - name: STEPDOWN_SIDECAR_KUBERNETES_POD
+          value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)
         image: stepdown
         lifecycle:
           preStop:
@@ -191,6 +220,7 @@ spec:
             path: /livez
             port: admin
           periodSeconds: 2
+        terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/stepdown
           name: config
@@ -199,6 +229,9 @@ spec:
           name: control
         - mountPath: /var/lib/stepdown-broker
           name: data
+        - mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+          name: api-token
+          readOnly: true
       enableServiceLinks: false
       initContainers:
       - command:
@@ -254,6 +287,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/stepdown-gate
           name: gate-certificate
@@ -297,6 +331,16 @@ spec:
       - name: gate-certificate
         secret:
           secretName: stepdown-gate
+      - configMap:
+          name: stepdown-gdtdd757ff
+        name: config
+      - emptyDir:
+          medium: Memory
+          sizeLimit: 1Mi
+        name: control
+      - emptyDir:
+          sizeLimit: 16Mi
+        name: sidecar-state
       - name: api-token
         projected:
           sources:
@@ -308,16 +352,6 @@ spec:
               - key: ca.crt
                 path: ca.crt
               name: kube-root-ca.crt
-      - configMap:
-          name: stepdown-gdtdd757ff
-        name: config
-      - emptyDir:
-          medium: Memory
-          sizeLimit: 1Mi
-        name: control
-      - emptyDir:
-          sizeLimit: 16Mi
-        name: sidecar-state
   updateStrategy:
     type: OnDelete
   volumeClaimTemplates:
@@ -417,4 +451,36 @@ webhooks:
     - pods/eviction
     scope: Namespaced
   sideEffects: NoneOnDryRun
+  timeoutSeconds: 10
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: stepdown-gate
+      namespace: default
+      path: /v1/evictions
+      port: 443
+  failurePolicy: Fail
+  matchConditions:
+  - expression: request.name == 'stepdown' && has(object.spec.replicas) && has(oldObject.spec.replicas)
+      && object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
+    name: removes-some-brokers
+  matchPolicy: Equivalent
+  name: scale-down.stepdown.internal
+  namespaceSelector:
+    matchLabels:
+      kubernetes.io/metadata.name: default
+      stepdown/eviction-gate: enabled
+  rules:
+  - apiGroups:
+    - apps
+    apiVersions:
+    - v1
+    operations:
+    - UPDATE
+    resources:
+    - statefulsets
+    - statefulsets/scale
+    scope: Namespaced
+  sideEffects: None
   timeoutSeconds: 10

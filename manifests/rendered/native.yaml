@@ -1,10 +1,41 @@
 # manifests/render made this of overlays/native: change it there.
-# sources: 0cb32f127722ec72
+# sources: 037879846020890d
 ---
 apiVersion: v1
 automountServiceAccountToken: false
 kind: ServiceAccount
 metadata:
+  name: stepdown
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: stepdown
+rules:
+- apiGroups:
+  - apps
+  resources:
+  - statefulsets
+  verbs:
+  - get
+- apiGroups:
+  - ""
+  resources:
+  - namespaces
+  - pods
+  verbs:
+  - get
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: stepdown
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: stepdown
+subjects:
+- kind: ServiceAccount
   name: stepdown
 ---
 apiVersion: v1
@@ -27,6 +58,10 @@ data:
     drain.reserve: 60s  # for the broker's own exit
 kind: ConfigMap
 metadata:
+  annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: stepdown-gdtdd757ff
 ---
 apiVersion: v1
@@ -108,6 +143,18 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.annotations['stepdown/stop-timeout']
+        - name: POD_IP
+          valueFrom:
+            fieldRef:
+              fieldPath: status.podIP
+        - name: STEPDOWN_ADMIN_ADVERTISED
+          value: '[$(POD_IP)]:9644'
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.uid
+        - name: STEPDOWN_SIDECAR_KUBERNETES_POD
+          value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)
         image: stepdown
         lifecycle:
           preStop:
@@ -153,6 +200,7 @@ spec:
             path: /livez
             port: admin
           periodSeconds: 2
+        terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/stepdown
           name: config
@@ -161,6 +209,9 @@ spec:
           name: control
         - mountPath: /var/lib/stepdown-broker
           name: data
+        - mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+          name: api-token
+          readOnly: true
       enableServiceLinks: false
       initContainers:
       - command:
@@ -192,6 +243,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
         volumeMounts:
         - mountPath: /etc/stepdown
           name: config
@@ -236,6 +288,17 @@ spec:
       - emptyDir:
           sizeLimit: 16Mi
         name: sidecar-state
+      - name: api-token
+        projected:
+          sources:
+          - serviceAccountToken:
+              expirationSeconds: 3600
+              path: token
+          - configMap:
+              items:
+              - key: ca.crt
+                path: ca.crt
+              name: kube-root-ca.crt
   updateStrategy:
     type: OnDelete
   volumeClaimTemplates:
@@ -276,6 +339,11 @@ spec:
     - port: 2181
     - port: 9092
     - port: 9644
+  - ports:
+    - port: 443
+    - port: 6443
+    - port: 8443
+    - port: 16443
   ingress:
   - ports:
     - port: 9092

@@ -34,20 +34,25 @@ def comparable(documents):
     objects = {}
     for d in documents:
         kind, metadata = d["kind"], d["metadata"]
+        if kind == "Job" or metadata["name"] == "stepdown-upgrade":  # the overlays have manifests/roll
+            continue
         metadata.pop("namespace", None)
         if kind == "ConfigMap":
-            metadata["name"] = "stepdown"  # kustomize appends a hash, where the chart has an annotation
+            metadata["name"] = "stepdown"  # kustomize appends a hash, and protects it from pruning
+            metadata.pop("annotations", None)
             d["data"] = {name: yaml.safe_load(text) for name, text in d["data"].items()}
         elif kind == "StatefulSet":
             metadata.pop("annotations", None)
             pod = d["spec"]["template"]
-            pod["metadata"]["annotations"].pop("stepdown/config-checksum", None)
-            next(v for v in pod["spec"]["volumes"] if v["name"] == "config")["configMap"]["name"] = "stepdown"
+            for name in ("broker.yaml", "sidecar.yaml"):
+                pod["metadata"]["annotations"].pop(f"stepdown/{name}", None)
+            pod["spec"]["volumes"] = [v for v in pod["spec"]["volumes"] if v["name"] != "config"]
         elif kind == "RoleBinding":
             d["subjects"][0].pop("namespace", None)
         elif kind == "ValidatingWebhookConfiguration":
-            d["webhooks"][0]["clientConfig"].pop("caBundle", None)
-            d["webhooks"][0]["namespaceSelector"]["matchLabels"].pop("stepdown/eviction-gate", None)
+            for hook in d["webhooks"]:
+                hook["clientConfig"].pop("caBundle", None)
+                hook["namespaceSelector"]["matchLabels"].pop("stepdown/eviction-gate", None)
         if kind != "Secret":  # manifests/gate-certificate creates it for the overlay
             objects[kind, metadata["name"]] = by_name(d)
     return objects
@@ -85,8 +90,9 @@ class Chart(unittest.TestCase):
 
     def test_leaving_taints_give_the_right_to_read_pods_and_nodes(self):
         documents = self.render(LIKE_OVERLAYS | {"evictionGate": {"leavingTaints": ["a", "b"]}})
-        self.assertCountEqual([rule["resources"][0] for d in documents for rule in d.get("rules", ())],
-                              ["events", "pods", "nodes"])
+        rules = [rule for d in documents if d["metadata"]["name"] != "stepdown-upgrade" for rule in d.get("rules", ())]
+        self.assertCountEqual([resource for rule in rules for resource in rule["resources"]],
+                              ["statefulsets", "namespaces", "events", "pods", "nodes"])
         self.assertIn('"STEPDOWN_SIDECAR_GATE_LEAVING_TAINTS", "value": "a,b"', json.dumps(documents))
 
     def test_it_matches_the_overlays(self):
@@ -133,6 +139,46 @@ class Chart(unittest.TestCase):
         documents = self.render({**LIKE_OVERLAYS, "networkPolicy": {"extraEgress": [rule]}})
         self.assertEqual(find(documents, "NetworkPolicy", "stepdown")["spec"]["egress"][-1], rule)
 
+    def pod(self, values, name="stepdown"):
+        return find(self.render(EVERYTHING | values), "StatefulSet", name)["spec"]["template"]
+
+    def test_a_pod_carries_its_own_settings(self):
+        pod = self.pod({"config": {"num.partitions": 2}})
+        self.assertIn("num.partitions: 2\n", pod["metadata"]["annotations"]["stepdown/broker.yaml"])
+        self.assertEqual([v["name"] for v in pod["spec"]["volumes"] if "configMap" in v], [])
+
+    def test_values_that_concern_no_pod_leave_its_template_alone(self):
+        self.assertEqual(self.pod({"replicas": 5, "roll": {"automatic": False}, "storage": {"size": "1Ti"}}), self.pod({}))
+
+    def test_a_stopped_cluster_has_no_jobs_and_a_manual_one_only_the_check(self):
+        for values, jobs in (({}, ["check", "roll"]), ({"roll": {"automatic": False}}, ["check"]), ({"replicas": 0}, [])):
+            self.assertEqual([d["metadata"]["name"].split("-")[1] for d in self.render(EVERYTHING | values)
+                              if d["kind"] == "Job"], jobs)
+
+    def test_placement_values_reach_the_brokers_and_zookeeper(self):
+        spread = {"maxSkew": 2, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}
+        placement = {"priorityClassName": "high", "affinity": {"podAntiAffinity": {}}}
+        values = placement | {"topologySpreadConstraints": [spread], "podLabels": {"a": "b", "app.kubernetes.io/name": "x"}}
+        for name in ("stepdown", "stepdown-zookeeper"):
+            pod = self.pod(values | {"zookeeper": values | {"image": "z"}}, name)
+            (constraint,) = pod["spec"]["topologySpreadConstraints"]
+            selector = constraint.pop("labelSelector")["matchLabels"]
+            self.assertEqual(({key: pod["spec"][key] for key in placement}, constraint), (placement, spread))
+            self.assertEqual((selector["app.kubernetes.io/name"], pod["metadata"]["labels"]), (name, selector | {"a": "b"}))
+        self.assertEqual(self.pod({"topologySpreadConstraints": []})["spec"]["topologySpreadConstraints"], [])
+
+    def test_extra_volumes_and_variables_reach_every_reader_of_the_settings(self):
+        extra = {"extraEnv": [{"name": "A", "value": "b"}], "extraVolumes": [{"name": "x", "emptyDir": {}}],
+                 "extraVolumeMounts": [{"name": "x", "mountPath": "/x"}]}
+        readers = []
+        for d in self.render(LIKE_OVERLAYS | extra):
+            if d["kind"] in ("StatefulSet", "Job"):
+                pod = d["spec"]["template"]["spec"]
+                self.assertIn(extra["extraVolumes"][0], pod["volumes"])
+                readers += [x["name"] for x in pod["containers"] + pod.get("initContainers", [])
+                            if extra["extraEnv"][0] in x["env"] and extra["extraVolumeMounts"][0] in x["volumeMounts"]]
+        self.assertCountEqual(readers, ["broker", "sidecar", "check", "roll"])
+
     def test_bad_values_are_explained(self):
         for values, message in (
             ({"image": ""}, "--set image="),
@@ -141,7 +187,10 @@ class Chart(unittest.TestCase):
             ({"replicas": "three"}, "replicas"),
             ({"replicas": 2}, "default.replication.factor in config exceeds replicas (2)"),
             ({"config": {"listeners": "SSL://:1"}}, "use tls, sasl and external"),
-            ({"external": {"serviceType": "NodePort"}}, "LoadBalancer"),
+            ({"external": {"serviceType": "Nodeport"}}, "LoadBalancer"),
+            ({"roll": {"automatik": True}}, "automatik"),
+            ({"affinity": {"nodeAfinity": {}}}, "nodeAfinity"),
+            ({"zookeeper": {"connect": "a", "priorityClass": "x"}}, "priorityClass"),
             ({"evictionGate": {"secretName": "mine"}}, "set evictionGate.caBundle"),
             ({"monitoring": {"rules": "alerts.yaml"}}, "--set-file"),
         ):

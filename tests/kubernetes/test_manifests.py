@@ -139,14 +139,14 @@ class Contents(unittest.TestCase):
             with self.subTest(overlay=name):
                 self.assertEqual(pod["metadata"]["annotations"]["stepdown/stop-timeout"], f"{pod['spec']['terminationGracePeriodSeconds']}s")
 
-    def test_only_the_sidecar_gets_a_token_and_only_where_a_feature_needs_it(self):
+    def test_the_hook_gets_a_token_and_the_sidecar_only_where_a_feature_needs_it(self):
         for name, documents in self.overlays.items():
             with self.subTest(overlay=name):
                 spec = self.pod(documents)["spec"]
                 self.assertFalse(spec["automountServiceAccountToken"])
                 tokens = {v["name"] for v in spec["volumes"] if any("serviceAccountToken" in s for s in v.get("projected", {}).get("sources", []))}
                 users = {x for x, y in self.containers(documents).items() if tokens & {m["name"] for m in y["volumeMounts"]}}
-                self.assertEqual(users, {"sidecar"} if name == "eviction-gate" else set())
+                self.assertEqual(users, {"broker", "sidecar"} if name == "eviction-gate" else {"broker"})
                 for x in self.containers(documents).values():
                     context = x["securityContext"]
                     self.assertEqual(
@@ -190,9 +190,9 @@ class Contents(unittest.TestCase):
                 overlay = os.path.relpath(c.ROOT / "manifests/overlays/eviction-gate", directory)
                 (Path(directory) / "kustomization.yaml").write_text(f"namespace: {namespace}\nresources: [{overlay}]\n")
                 text = subprocess.run(["kubectl", "kustomize", directory], capture_output=True, text=True, check=True).stdout
-            (hook,) = find(list(yaml.safe_load_all(text)), "ValidatingWebhookConfiguration", f"stepdown-eviction-gate-{namespace}")["webhooks"]
-            self.assertEqual(hook["namespaceSelector"]["matchLabels"]["kubernetes.io/metadata.name"], namespace)
-            self.assertEqual(hook["clientConfig"]["service"]["namespace"], namespace)
+            hooks = find(list(yaml.safe_load_all(text)), "ValidatingWebhookConfiguration", f"stepdown-eviction-gate-{namespace}")["webhooks"]
+            self.assertEqual([hook["namespaceSelector"]["matchLabels"]["kubernetes.io/metadata.name"] for hook in hooks], [namespace] * 2)
+            self.assertEqual([hook["clientConfig"]["service"]["namespace"] for hook in hooks], [namespace] * 2)
 
     def test_a_renewed_certificate_of_the_gate_is_believed_beside_the_one_before(self):
         """For the sidecars go on showing that one for a while."""

@@ -43,7 +43,7 @@ class Releases(HelmCase):
             return uids, self.plane.get("secret", "stepdown-gate", "-n", namespace)["data"]
 
         uids, certificate = state()
-        self.helm("upgrade", namespace, {**values, "config": {"num.partitions": 2}})
+        self.helm("upgrade", namespace, {**values, "config": {"num.partitions": 2}, "roll": {"automatic": False}})
         self.assertEqual(state(), (uids, certificate))
         self.roll(namespace)
         self.assertFalse(uids & state()[0])
@@ -150,7 +150,6 @@ class Releases(HelmCase):
         self.assertIn("running brokers use SASL_SSL", r.stderr)
         # A roll completes only if the restarted brokers replicate.
         self.helm("upgrade", "secure", {**values, "config": {"num.partitions": 2}})
-        self.roll("secure")
         self.helm("upgrade", "secure", {**values, "replicas": 0})
 
 

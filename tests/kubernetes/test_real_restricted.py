@@ -33,7 +33,7 @@ def pods_in(text):
     """The pod of each workload, as its controller would create it."""
     pods = []
     for d in yaml.safe_load_all(text):
-        if d and d["kind"] in ("StatefulSet", "Deployment"):
+        if d and d["kind"] in ("StatefulSet", "Deployment", "Job"):
             spec = d["spec"]["template"]["spec"]
             spec.setdefault("volumes", []).extend(
                 {"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": "any"}}

@@ -40,3 +40,30 @@ webhooks:
         namespace: default
         path: /v1/evictions
         port: 443
+  - name: scale-down.stepdown.internal
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    failurePolicy: Fail  # nothing else guards a scale-down; any other update and a scale to 0 do not call this
+    timeoutSeconds: 10
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: $(STEPDOWN_GATE_NAMESPACE)
+        stepdown/eviction-gate: enabled
+    rules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [statefulsets, statefulsets/scale]
+        scope: Namespaced
+    matchConditions:
+      - name: removes-some-brokers
+        expression: >-
+          request.name == 'stepdown' && has(object.spec.replicas) && has(oldObject.spec.replicas) &&
+          object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
+    clientConfig:
+      service:
+        name: stepdown-gate
+        namespace: default
+        path: /v1/evictions
+        port: 443

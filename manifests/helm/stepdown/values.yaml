@@ -6,6 +6,11 @@ imagePullSecrets: []  # [{name: registry}]
 
 replicas: 3
 
+roll:
+  # Replace the outdated pods after each upgrade and rollback. Unset: true, except in a release from chart 0.4 or earlier.
+  automatic: null
+  args: []  # further options of `stepdown roll`, such as [--pause, 1min]
+
 # Limits a pod's drain and exit together. Keep it within your platform's time limits.
 terminationGracePeriodSeconds: 840
 
@@ -15,14 +20,24 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}
 
-# Kubernetes rejects changes to these after installation.
+# For larger volumes after the installation, see docs/operating/kubernetes-upgrades.md.
 storage:
   size: 100Gi
   className: ""  # empty: the cluster's default
 
 nodeSelector: {}
 tolerations: []
+affinity: {}
+# Unset: an even spread over nodes, and if possible over zones. A constraint without labelSelector selects the brokers.
+topologySpreadConstraints: null
+priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
+
+# For the broker, its sidecar and the upgrade Jobs, as in a pod's spec.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # Of the brokers and ZooKeeper, which run under any user ID. On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
@@ -33,7 +48,8 @@ podSecurityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 
-# Keys of stepdown-broker.yaml(5). They are stored in a ConfigMap, so do not put passwords here.
+# Keys of stepdown-broker.yaml(5). They are visible in the pods' annotations, so do not put passwords here.
+# `helm install` also sets zookeeper.session.timeout.ms to 6000; with `helm template`, add that yourself.
 config:
   default.replication.factor: 3
   min.insync.replicas: 2
@@ -48,6 +64,8 @@ sidecarConfig:
 zookeeper:
   # An existing ensemble, such as zk1:2181,zk2:2181/kafka. If empty, the chart runs three servers with the values below.
   connect: ""
+  # A Secret whose key `digest` holds USER:PASSWORD. To restrict the znodes to that user, set zookeeper.set.acl in config.
+  secretName: ""
   # Required without `connect`: the image built with `--target zookeeper`.
   image: ""
   resources:  # half of the memory limit is heap
@@ -58,6 +76,15 @@ zookeeper:
     className: ""
   nodeSelector: {}
   tolerations: []
+  affinity: {}
+  topologySpreadConstraints: null
+  priorityClassName: ""
+  podLabels: {}
+  podAnnotations: {}
+
+admin:
+  # A Secret whose key `token` holds the bearer token that drains and other changes through the admin API then need.
+  secretName: ""
 
 tls:
   # A Secret with tls.crt, tls.key and ca.crt; enables TLS on the Kafka listeners. The certificate must cover
@@ -72,7 +99,12 @@ sasl:
 external:
   # Enables a listener on port 9094 with one Service per broker. Broker N advertises stepdown-N.DOMAIN:9094.
   domain: ""
+  # LoadBalancer, ClusterIP or NodePort. NodePort enables the listener even without a domain: broker N then advertises
+  # its node's IPv4 address. Its port is firstNodePort + N.
   serviceType: LoadBalancer
+  firstNodePort: 30094
+  # Add the Service stepdown-bootstrap-external for all brokers. Its node port is firstNodePort - 1.
+  bootstrap: false
   annotations: {}
   loadBalancerSourceRanges: []
 
@@ -91,7 +123,7 @@ evictionGate:
   caBundle: ""  # the PEM CA certificate for that Secret
   annotations: {}  # of the webhook configuration, such as cert-manager.io/inject-ca-from in place of caBundle
   # Keys of node taints that announce the loss of a node, such as aws-node-termination-handler/spot-itn. A broker on
-  # such a node is demoted as leaving. The pods get permission to read pods and nodes.
+  # such a node is demoted as leaving. The pods get permission to read nodes.
   leavingTaints: []
 
 networkPolicy:

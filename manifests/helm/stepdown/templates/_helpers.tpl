@@ -7,6 +7,21 @@ app.kubernetes.io/component: broker
 {{ if .Values.sasl.secretName }}SASL_{{ end }}{{ if .Values.tls.secretName }}SSL{{ else }}PLAINTEXT{{ end }}
 {{- end }}
 
+{{/* What a broker advertises to external clients; empty without that listener. With node ports, it is broker 0's port. */}}
+{{- define "stepdown.externalAddress" -}}
+{{- with .Values.external }}
+{{- if eq .serviceType "NodePort" }}
+{{- ternary "$(HOST_IP)" (print "$(POD_NAME)." .domain) (empty .domain) }}:{{ include "stepdown.firstNodePort" $ }}
+{{- else if .domain }}$(POD_NAME).{{ .domain }}:9094
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* `helm upgrade --reuse-values` from chart 0.4 leaves newer values unset. */}}
+{{- define "stepdown.firstNodePort" -}}
+{{ .Values.external.firstNodePort | default 30094 | int }}
+{{- end }}
+
 {{- define "stepdown.zookeeperConnect" -}}
 {{- $servers := list }}
 {{- range until 3 }}
@@ -37,16 +52,23 @@ app.kubernetes.io/component: broker
 {requests: {cpu: 10m, memory: 16Mi}, limits: {memory: 64Mi}}
 {{- end }}
 
-{{/* Takes the pods' labels as YAML. */}}
-{{- define "stepdown.spread" -}}
-- maxSkew: 1
-  topologyKey: kubernetes.io/hostname
-  whenUnsatisfiable: DoNotSchedule
-  labelSelector: {matchLabels: {{ fromYaml . | toJson }}}
-- maxSkew: 1
-  topologyKey: topology.kubernetes.io/zone
-  whenUnsatisfiable: ScheduleAnyway
-  labelSelector: {matchLabels: {{ fromYaml . | toJson }}}
+{{/* Takes the `values` of the brokers or of ZooKeeper, their `labels` as YAML, and the `root`. */}}
+{{- define "stepdown.placement" -}}
+{{- $spread := list
+  (dict "maxSkew" 1 "topologyKey" "kubernetes.io/hostname" "whenUnsatisfiable" "DoNotSchedule")
+  (dict "maxSkew" 1 "topologyKey" "topology.kubernetes.io/zone" "whenUnsatisfiable" "ScheduleAnyway") }}
+{{- if kindIs "slice" .values.topologySpreadConstraints }}
+{{- $spread = deepCopy .values.topologySpreadConstraints }}
+{{- end }}
+{{- range $spread }}
+{{- $_ := set . "labelSelector" (.labelSelector | default (dict "matchLabels" (fromYaml $.labels))) }}
+{{- end -}}
+topologySpreadConstraints: {{ toJson $spread }}
+{{- range $key, $value := merge (pick .values "nodeSelector" "tolerations" "affinity" "priorityClassName") (pick .root.Values "imagePullSecrets") }}
+{{- if $value }}
+{{ $key }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* Takes a `storage` value. */}}

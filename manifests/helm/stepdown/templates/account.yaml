@@ -4,7 +4,6 @@ metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
 automountServiceAccountToken: false
-{{- if .Values.events }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -12,9 +11,10 @@ metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
 rules:
+  - {apiGroups: [apps], resources: [statefulsets], verbs: [get]}
+  - {apiGroups: [""], resources: [namespaces, pods], verbs: [get]}
+  {{- if .Values.events }}
   - {apiGroups: [""], resources: [events], verbs: [create]}
-  {{- if .Values.evictionGate.leavingTaints }}
-  - {apiGroups: [""], resources: [pods], verbs: [get]}
   {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -25,7 +25,6 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: stepdown}
 subjects:
   - {kind: ServiceAccount, name: stepdown, namespace: {{ quote .Release.Namespace }}}
-{{- end }}
 {{- if or .Values.racks.nodeLabel .Values.evictionGate.leavingTaints }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -42,3 +42,12 @@
 {{- fail (printf "running brokers use %s and could not replicate with brokers that use %s: upgrade with replicas=0 first" $before $protocol) }}
 {{- end }}
 {{- end }}
+
+{{- range dig "spec" "volumeClaimTemplates" list $live }}
+{{- $size := toString .spec.resources.requests.storage }}
+{{- /* The API server stores 1024Gi as 1Ti, so only sizes in the same unit are compared. */}}
+{{- $sameUnit := eq (regexFind "[A-Za-z]+" $size) (regexFind "[A-Za-z]+" $.Values.storage.size) }}
+{{- if and $sameUnit (ne (float64 (regexFind "[0-9.]+" $size)) (float64 (regexFind "[0-9.]+" $.Values.storage.size))) }}
+{{- fail (printf "Kubernetes cannot change storage.size from %s: resize the claims, run `kubectl -n %s delete statefulset stepdown --cascade=orphan`, and upgrade again; see \"Larger volumes\" in docs/operating/kubernetes-upgrades.md" $size $.Release.Namespace) }}
+{{- end }}
+{{- end }}

@@ -1,13 +1,17 @@
-{{- $broker := dict "listeners" "PLAINTEXT://:9092" "admin.listener" ":9644" "log.dirs" "/var/lib/stepdown-broker/data"
-  "zookeeper.connect" (include "stepdown.zookeeperConnect" .) }}
-{{- $sidecar := dict "admin.endpoints" "http://127.0.0.1:9644,http://stepdown-brokers:9644" "http.listener" ":9645" }}
+{{- /* Only pods of chart 0.4 and earlier read this ConfigMap. While one exists, it keeps their settings. */}}
+{{- $data := include "stepdown.files" . | fromYaml }}
+{{- $installed := lookup "v1" "ConfigMap" .Release.Namespace "stepdown" }}
+{{- range (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- if and $installed (hasKey (.metadata.annotations | default dict) "stepdown/config-checksum") }}
+{{- $data = $installed.data }}
+{{- end }}
+{{- end }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: stepdown
   namespace: {{ quote $.Release.Namespace }}
-data:
-  broker.yaml: |
-    {{- mergeOverwrite $broker .Values.config | toYaml | nindent 4 }}
-  sidecar.yaml: |
-    {{- mergeOverwrite $sidecar .Values.sidecarConfig | toYaml | nindent 4 }}
+  {{- with include "stepdown.sessionTimeout" . }}
+  annotations: {stepdown/session-timeout-ms: {{ quote . }}}
+  {{- end }}
+data: {{- toYaml $data | nindent 2 }}

@@ -44,14 +44,29 @@ webhooks:
     failurePolicy: Ignore
     timeoutSeconds: 10
     matchPolicy: Equivalent
-    namespaceSelector:
+    namespaceSelector: &namespace
       matchLabels:
         kubernetes.io/metadata.name: {{ quote .Release.Namespace }}
     rules:
       - {apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods/eviction], scope: Namespaced}
-    clientConfig:
+    clientConfig: &client
       service: {name: stepdown-gate, namespace: {{ quote .Release.Namespace }}, path: /v1/evictions, port: 443}
       {{- with $ca }}
       caBundle: {{ . }}
       {{- end }}
+  - name: scale-down.stepdown.internal
+    admissionReviewVersions: [v1]
+    sideEffects: None
+    failurePolicy: Fail
+    timeoutSeconds: 10
+    matchPolicy: Equivalent
+    namespaceSelector: *namespace
+    rules:
+      - {apiGroups: [apps], apiVersions: [v1], operations: [UPDATE], resources: [statefulsets, statefulsets/scale], scope: Namespaced}
+    matchConditions:
+      - name: removes-some-brokers
+        expression: >-
+          request.name == 'stepdown' && has(object.spec.replicas) && has(oldObject.spec.replicas) &&
+          object.spec.replicas > 0 && object.spec.replicas < oldObject.spec.replicas
+    clientConfig: *client
 {{- end }}

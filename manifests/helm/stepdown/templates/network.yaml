@@ -21,7 +21,7 @@ spec:
     {{- if .Values.evictionGate.enabled }}
     - ports: [{port: 9443}]
     {{- end }}
-    {{- if .Values.external.domain }}
+    {{- if include "stepdown.externalAddress" . }}
     - ports: [{port: 9094}]
     {{- end }}
   egress:
@@ -35,9 +35,7 @@ spec:
         {{- end }}
         - port: 9092
         - port: 9644
-    {{- if or .Values.events .Values.racks.nodeLabel }}
     - ports: [{port: 443}, {port: 6443}, {port: 8443}, {port: 16443}]
-    {{- end }}
     {{- range .Values.networkPolicy.extraEgress }}
     - {{ toJson . }}
     {{- end }}

@@ -22,17 +22,28 @@ spec:
   selector: {{- $labels | nindent 4 }}
   ports:
     - {name: kafka, port: 9092, targetPort: kafka}
-{{- if .Values.external.domain }}
+{{- if include "stepdown.externalAddress" . }}
 {{- $external := .Values.external }}
+{{- $firstPort := include "stepdown.firstNodePort" . | int }}
+{{- $services := list }}
 {{- range until (int .Values.replicas) }}
-{{- $name := dict "external-dns.alpha.kubernetes.io/hostname" (printf "stepdown-%d.%s" . $external.domain) }}
+{{- $services = append $services (dict "name" (print "stepdown-" .) "isPod" true "nodePort" (add $firstPort .)) }}
+{{- end }}
+{{- if $external.bootstrap }}
+{{- $services = append $services (dict "name" "stepdown-bootstrap" "nodePort" (sub $firstPort 1)) }}
+{{- end }}
+{{- range $services }}
+{{- $annotations := dict }}
+{{- if $external.domain }}
+{{- $_ := set $annotations "external-dns.alpha.kubernetes.io/hostname" (printf "%s.%s" .name $external.domain) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
-  name: stepdown-{{ . }}-external
+  name: {{ .name }}-external
   namespace: {{ quote $.Release.Namespace }}
-  annotations: {{ merge $name $external.annotations | toJson }}
+  annotations: {{ merge $annotations $external.annotations | toJson }}
 spec:
   type: {{ $external.serviceType }}
   {{- with $external.loadBalancerSourceRanges }}
@@ -40,8 +51,10 @@ spec:
   {{- end }}
   publishNotReadyAddresses: true  # a draining broker still leads partitions
   selector: {{- $labels | nindent 4 }}
-    statefulset.kubernetes.io/pod-name: stepdown-{{ . }}
+    {{- if .isPod }}
+    statefulset.kubernetes.io/pod-name: {{ .name }}
+    {{- end }}
   ports:
-    - {name: external, port: 9094, targetPort: external}
+    - {name: external, port: 9094, targetPort: external{{ if eq $external.serviceType "NodePort" }}, nodePort: {{ .nodePort }}{{ end }}}
 {{- end }}
 {{- end }}

@@ -1,11 +1,17 @@
 {{- /* manifests/base and manifests/components explain the fields that they share with this file. */}}
 {{- $labels := include "stepdown.brokerLabels" . }}
 {{- $protocol := include "stepdown.protocol" . }}
-{{- $domain := .Values.external.domain }}
-{{- $annotations := dict
-  "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "control,sidecar-state"
-  "stepdown/stop-timeout" (printf "%ds" (int .Values.terminationGracePeriodSeconds))
-  "stepdown/config-checksum" (include (print .Template.BasePath "/config.yaml") . | sha256sum) }}
+{{- $external := include "stepdown.externalAddress" . }}
+{{- $annotations := include "stepdown.configAnnotations" . | fromYaml }}
+{{- $_ := set $annotations "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" "control,sidecar-state" }}
+{{- /* Settings that no variable can express. */}}
+{{- $prologue := list }}
+{{- if .Values.racks.nodeLabel }}
+{{- $prologue = append $prologue "read -r STEPDOWN_BROKER_RACK </run/stepdown-sidecar/rack; export STEPDOWN_BROKER_RACK" }}
+{{- end }}
+{{- if eq .Values.external.serviceType "NodePort" }}
+{{- $prologue = append $prologue "a=$STEPDOWN_ADVERTISED_LISTENERS; STEPDOWN_ADVERTISED_LISTENERS=${a%:*}:$((${a##*:} + ${POD_NAME##*-}))" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -23,7 +29,7 @@ spec:
     matchLabels: {{- $labels | nindent 6 }}
   template:
     metadata:
-      labels: {{- $labels | nindent 8 }}
+      labels: {{ merge (fromYaml $labels) (.Values.podLabels | default dict) | toJson }}
       annotations: {{- merge $annotations .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
@@ -31,12 +37,7 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
-      topologySpreadConstraints: {{- include "stepdown.spread" $labels | nindent 8 }}
-      {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
-      {{- if $value }}
-      {{ $key }}: {{ toJson $value }}
-      {{- end }}
-      {{- end }}
+      {{- include "stepdown.placement" (dict "values" .Values "labels" $labels "root" .) | nindent 6 }}
       initContainers:
         {{- if .Values.racks.nodeLabel }}
         {{- /* The downward API does not expose a node's labels. */}}
@@ -46,6 +47,7 @@ spec:
           env:
             - {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: LABEL, value: {{ quote .Values.racks.nodeLabel }}}
+          terminationMessagePolicy: FallbackToLogsOnError
           securityContext: {{ include "stepdown.containerSecurity" . }}
           resources: {{ include "stepdown.smallResources" . }}
           volumeMounts:
@@ -54,15 +56,28 @@ spec:
         {{- end }}
         {{- if .Values.sasl.secretName }}
         {{- /* Brokers cannot authenticate to each other until their user is in ZooKeeper. */}}
-        - name: users
-          image: {{ quote .Values.image }}
-          command: [/bin/bash, -euc, {{ .Files.Get "scripts/set-users" | quote }}]
+        {{- range $name := list "users" "users-watch" }}
+        - name: {{ $name }}
+          image: {{ quote $.Values.image }}
+          command: [/bin/bash, -euc, {{ $.Files.Get "scripts/set-users" | quote }}]
+          {{- if eq $name "users-watch" }}
+          args: [set-users, watch]
+          restartPolicy: Always
+          {{- end }}
           env:
-            - {name: ZOOKEEPER, value: {{ include "stepdown.zookeeperConnect" . | quote }}}
-          securityContext: {{ include "stepdown.containerSecurity" . }}
-          resources: {{ include "stepdown.smallResources" . }}
+            - {name: ZOOKEEPER, value: {{ include "stepdown.zookeeperConnect" $ | quote }}}
+            {{- if $.Values.zookeeper.secretName }}
+            - {name: STEPDOWN_ZOOKEEPER_DIGEST_FILE, value: /etc/stepdown-zookeeper/digest}
+            {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext: {{ include "stepdown.containerSecurity" $ }}
+          resources: {{ include "stepdown.smallResources" $ }}
           volumeMounts:
             - {name: users, mountPath: /etc/stepdown-users, readOnly: true}
+            {{- if $.Values.zookeeper.secretName }}
+            - {name: zookeeper-digest, mountPath: /etc/stepdown-zookeeper, readOnly: true}
+            {{- end }}
+        {{- end }}
         {{- end }}
         - name: sidecar
           image: {{ quote .Values.image }}
@@ -89,6 +104,10 @@ spec:
             - {name: STEPDOWN_SIDECAR_GATE_LEAVING_TAINTS, value: {{ join "," . | quote }}}
             {{- end }}
             {{- end }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - {name: status, containerPort: 9645}
             {{- if .Values.evictionGate.enabled }}
@@ -97,7 +116,7 @@ spec:
           securityContext: {{ include "stepdown.containerSecurity" . }}
           resources: {{ include "stepdown.smallResources" . }}
           volumeMounts:
-            - {name: config, mountPath: /etc/stepdown, readOnly: true}
+            {{- include "stepdown.sidecarMounts" . | nindent 12 }}
             - {name: control, mountPath: /run/stepdown-sidecar}
             - {name: sidecar-state, mountPath: /var/lib/stepdown-sidecar}
             {{- if .Values.events }}
@@ -110,52 +129,32 @@ spec:
         - name: broker
           image: {{ quote .Values.image }}
           command:
-            {{- if .Values.racks.nodeLabel }}
+            {{- if $prologue }}
             - /bin/sh
             - -ec
-            - read -r STEPDOWN_BROKER_RACK </run/stepdown-sidecar/rack; export STEPDOWN_BROKER_RACK; exec "$0" "$@"
+            - {{ append $prologue `exec "$0" "$@"` | join "; " | quote }}
             {{- end }}
             - /usr/sbin/stepdown-broker
             - --config
             - /etc/stepdown/broker.yaml
-          {{- /* Settings that depend on the pod's ports and volumes are variables: an outdated pod also sees the new ConfigMap. */}}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
-            - {name: STEPDOWN_BROKER_NAME, value: $(POD_NAME)}
-            - name: STEPDOWN_ADVERTISED_LISTENERS
-              value: {{ $protocol }}://$(POD_NAME).stepdown-brokers.$(POD_NAMESPACE).svc:9092
-                {{- with $domain }},EXTERNAL://$(POD_NAME).{{ . }}:9094{{ end }}
-            {{- if or $domain (ne $protocol "PLAINTEXT") }}
-            - {name: STEPDOWN_LISTENERS, value: "{{ $protocol }}://:9092{{ if $domain }},EXTERNAL://:9094{{ end }}"}
-            - {name: STEPDOWN_INTER_BROKER_LISTENER_NAME, value: {{ $protocol }}}
+            {{- if not (hasKey .Values.config "admin.advertised") }}
+            - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: STEPDOWN_ADMIN_ADVERTISED, value: "[$(POD_IP)]:9644"}
             {{- end }}
-            {{- if $domain }}
-            - {name: STEPDOWN_LISTENER_SECURITY_PROTOCOL_MAP, value: "{{ $protocol }}:{{ $protocol }},EXTERNAL:{{ $protocol }}"}
-            {{- end }}
-            {{- if .Values.tls.secretName }}
-            - {name: STEPDOWN_SSL_CERTIFICATE_LOCATION, value: /etc/stepdown-tls/tls.crt}
-            - {name: STEPDOWN_SSL_KEY_LOCATION, value: /etc/stepdown-tls/tls.key}
-            - {name: STEPDOWN_SSL_TRUSTSTORE_LOCATION, value: /etc/stepdown-tls/ca.crt}
-            {{- end }}
-            {{- with .Values.sasl.secretName }}
-            - {name: BROKER_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: broker}}}
-            - {name: STEPDOWN_SASL_ENABLED_MECHANISMS, value: "SCRAM-SHA-256,SCRAM-SHA-512"}
-            - {name: STEPDOWN_SASL_MECHANISM_INTER_BROKER_PROTOCOL, value: SCRAM-SHA-512}
-            - name: STEPDOWN_SASL_JAAS_CONFIG
-              value: ScramLoginModule required username="broker" password="$(BROKER_PASSWORD)";
-            {{- end }}
+            {{- include "stepdown.brokerEnv" . | nindent 12 }}
+            - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
+            - {name: STEPDOWN_SIDECAR_KUBERNETES_POD, value: $(POD_NAMESPACE)/$(POD_NAME)/$(POD_UID)}
             {{- /* Without a limit, the downward API would report the node's memory. */}}
             {{- if dig "limits" "memory" "" .Values.resources }}
             - {name: STEPDOWN_MEMORY_LIMIT_BYTES, valueFrom: {resourceFieldRef: {resource: limits.memory}}}
             {{- end }}
-            - {name: STEPDOWN_SIDECAR_BROKER_NAME, value: $(POD_NAME)}
-            - name: STEPDOWN_SIDECAR_STOP_TIMEOUT
-              valueFrom: {fieldRef: {fieldPath: "metadata.annotations['stepdown/stop-timeout']"}}
+          terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - {name: kafka, containerPort: 9092}
             - {name: admin, containerPort: 9644}
-            {{- if $domain }}
+            {{- if $external }}
             - {name: external, containerPort: 9094}
             {{- end }}
           lifecycle:
@@ -180,32 +179,21 @@ spec:
           securityContext: {{ include "stepdown.containerSecurity" . }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
-            - {name: config, mountPath: /etc/stepdown, readOnly: true}
+            {{- include "stepdown.brokerMounts" . | nindent 12 }}
             - {name: control, mountPath: /run/stepdown-sidecar}
             - {name: data, mountPath: /var/lib/stepdown-broker}
-            {{- if .Values.tls.secretName }}
-            - {name: tls, mountPath: /etc/stepdown-tls, readOnly: true}
-            {{- end }}
+            - {name: api-token, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       volumes:
-        - {name: config, configMap: {name: stepdown}}
+        {{- include "stepdown.configVolumes" . | nindent 8 }}
         - {name: control, emptyDir: {medium: Memory, sizeLimit: 1Mi}}
         - {name: sidecar-state, emptyDir: {sizeLimit: 16Mi}}
-        {{- if or .Values.events .Values.racks.nodeLabel }}
         - name: api-token
           projected:
             sources:
               - serviceAccountToken: {path: token, expirationSeconds: 3600}
               - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
-        {{- end }}
         {{- if .Values.evictionGate.enabled }}
         - {name: gate-certificate, secret: {secretName: {{ .Values.evictionGate.secretName | default "stepdown-gate" | quote }}}}
-        {{- end }}
-        {{- with .Values.tls.secretName }}
-        {{- /* With the keys listed, the pod's events name a missing one. */}}
-        - name: tls
-          secret:
-            secretName: {{ quote . }}
-            items: [{key: tls.crt, path: tls.crt}, {key: tls.key, path: tls.key}, {key: ca.crt, path: ca.crt}]
         {{- end }}
         {{- with .Values.sasl.secretName }}
         - {name: users, secret: {secretName: {{ quote . }}}}

@@ -48,17 +48,15 @@ spec:
     matchLabels: {{- $labels | nindent 6 }}
   template:
     metadata:
-      labels: {{- $labels | nindent 8 }}
+      labels: {{ merge (fromYaml $labels) ($zookeeper.podLabels | default dict) | toJson }}
+      {{- with $zookeeper.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "stepdown.podSecurity" . | nindent 8 }}
-      topologySpreadConstraints: {{- include "stepdown.spread" $labels | nindent 8 }}
-      {{- range $key, $value := merge (pick $zookeeper "nodeSelector" "tolerations") (pick .Values "imagePullSecrets") }}
-      {{- if $value }}
-      {{ $key }}: {{ toJson $value }}
-      {{- end }}
-      {{- end }}
+      {{- include "stepdown.placement" (dict "values" $zookeeper "labels" $labels "root" .) | nindent 6 }}
       containers:
         - name: zookeeper
           image: {{ quote $zookeeper.image }}
