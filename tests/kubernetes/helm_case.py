@@ -24,6 +24,8 @@ def host(namespace, broker):
 
 @unittest.skipUnless(shutil.which("helm"), "helm is not on PATH: run tests/support/setup kubernetes")
 class HelmCase(unittest.TestCase):
+    storage_class = ""
+
     @classmethod
     def setUpClass(cls):
         cls.dir = Path(tempfile.mkdtemp(prefix="stepdown-test-"))
@@ -61,11 +63,12 @@ class HelmCase(unittest.TestCase):
             "--no-sync",
         )
 
-    def create_namespace(self, namespace):
+    def create_namespace(self, namespace, brokers=3):
         """With volumes, because this cluster has no provisioner."""
         self.plane.kubectl("create", "namespace", namespace)
         volumes = []
-        for pod in (f"{name}-{i}" for name in ("stepdown", "stepdown-zookeeper") for i in range(3)):
+        counts = {"stepdown": brokers, "stepdown-zookeeper": 3}
+        for pod in (f"{name}-{i}" for name, count in counts.items() for i in range(count)):
             path = self.dir / "volumes" / namespace / pod
             path.mkdir(parents=True)
             os.chown(path, 10001, 10001)
@@ -77,6 +80,7 @@ class HelmCase(unittest.TestCase):
                     "spec": {
                         "capacity": {"storage": "100Gi"},
                         "accessModes": ["ReadWriteOnce"],
+                        "storageClassName": self.storage_class,
                         "hostPath": {"path": str(path)},
                         "claimRef": {"namespace": namespace, "name": f"data-{pod}"},
                     },

@@ -19,9 +19,9 @@ import urllib.request
 
 
 @functools.lru_cache(maxsize=8)
-def pods(api, token, context, namespace, _second):
+def objects(api, token, context, path, _second):
     """Once per second: with a request for every query, the retries of starting brokers build an endless backlog."""
-    request = urllib.request.Request(f"{api}/api/v1/namespaces/{namespace}/pods", headers={"Authorization": f"Bearer {token}"})
+    request = urllib.request.Request(f"{api}/api/v1/namespaces/{path}", headers={"Authorization": f"Bearer {token}"})
     with urllib.request.urlopen(request, timeout=3, context=context) as r:
         return json.load(r)["items"]
 
@@ -33,9 +33,11 @@ def addresses(name, own, items):
     if not match:
         return None
     pod, service, namespace = match.groups()
+    if not any(s["metadata"]["name"] == service for s in items(f"{namespace}/services")):
+        return None
     return [
         p["status"]["podIP"]
-        for p in items(namespace)
+        for p in items(f"{namespace}/pods")
         if p["status"].get("podIP") and p["spec"].get("subdomain") == service and pod in (None, p["metadata"]["name"])
     ] or None
 
@@ -61,7 +63,7 @@ def main():
     while True:
         query, peer = s.recvfrom(4096)
         try:
-            s.sendto(answer(query, own, lambda namespace: pods(api, token, context, namespace, int(time.monotonic()))), peer)
+            s.sendto(answer(query, own, lambda path: objects(api, token, context, path, int(time.monotonic()))), peer)
         except (OSError, IndexError, struct.error, ValueError) as e:
             print(f"name_server: {e}", flush=True)  # who asked asks again
 

@@ -120,6 +120,8 @@ COVERAGE = {
     ".github/*": ["workflow"],
     "manifests/*": ["kubernetes"],
     "manifests/helm/stepdown-gate/* sidecar/kube/*": ["kubernetes-drain", "kubernetes-compare"],
+    "manifests/helm/stepdown/* sidecar/kube/fate_* sidecar/cli/drain/pod_* sidecar/cli/roll/pod_*": [
+        "kubernetes-upgrade"],
     "manifests/helm/* docs/monitoring/*": ["kubernetes-chart"],
     "*.md docs/*": ["docs", "model/test_model"],
     "README.md docs/quickstart.md demo tests/demo/*": cluster("readme"),

@@ -65,6 +65,7 @@ CHARTS = ("test_chart", "test_gate_chart")
 REAL_KUBERNETES = (
     "test_real", "test_real_comparison", "test_real_drain", "test_real_gate", "test_real_gate_release",
     "test_real_helm", "test_real_kafka", "test_real_recovery", "test_real_restricted", "test_roll",
+    "test_real_operations", "test_real_upgrades",
 )
 
 # Tests that only --all runs, in the stage end-to-end-rest, because CI has no time for them. Each area keeps
@@ -335,6 +336,7 @@ def kubernetes_stages():
                                             in_memory=False)}
     one_drain, other_drains = one_job_per_class(real.pop("test_real_drain"), ["OneDrain"])
     gates = one_job_per_class(real.pop("test_real_gate"), ["BitnamiPods"])
+    upgrade, *releases = one_job_per_class(real.pop("test_real_upgrades"), ["UpgradeAndDeletion", "Life", "Rendered"])
     # The whole table would not fit in one shard.
     sample, *tables = one_job_per_class(real.pop("test_real_comparison"), [
         "Sample", "RealKafka", "Table.test_drain", "Table.test_rolling_update", "Table.test_taint"])
@@ -343,11 +345,14 @@ def kubernetes_stages():
               python("kubernetes", CHARTS, env=env), ("build-gcc", "fetch-kubernetes", "fetch-schemas")),
         Stage("kubernetes-drain", "drains with real Kubernetes", Phase.ALONE, CI, [one_drain],
               ("build-gcc", "fetch-kubernetes", "fetch-kafka-4")),
+        Stage("kubernetes-upgrade", "an upgrade of the broker's chart, and the deletion of all pods", Phase.END_TO_END,
+              CI, [replace(upgrade, slots=2)], ("build-gcc", "fetch-kubernetes")),
         Stage("kubernetes-compare", "drains with and without the gate", Phase.ALONE, CI, [sample],
               ("build-gcc", "fetch-kubernetes")),
         Stage("kubernetes-real", "every other test with real Kubernetes", Phase.ALONE, ALL_ONLY,
-              [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates, *tables)],
-              ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4"), may_skip=False),
+              [replace(job, timeout_s=3600) for job in (*real.values(), other_drains, *gates, *tables, *releases)],
+              ("build-gcc", "build-images", "build-kubernetes", "fetch-schemas", "fetch-kafka-4", "build-release"),
+              may_skip=False),
     ]
 
 

@@ -1,0 +1,248 @@
+"""Upgrades of the broker's chart that roll by themselves (release_case.py)."""
+
+import subprocess
+import unittest
+
+import cluster as c
+import release
+from helm_case import MANIFESTS
+from release_case import BROKERS, OWN_ZOOKEEPER, ROLL, ReleaseCase, is_ready
+
+TYPO = {"log.retention.hour": 72}
+# The configuration is valid, but the broker cannot create this directory.
+FAILS_AT_RUN_TIME = [{"name": "STEPDOWN_LOG_DIRS", "value": "/proc/data"}]
+
+
+class UpgradeCase(ReleaseCase):
+    def roll_by(self, **values):
+        before = self.uids()
+        self.upgrade(**values)
+        self.assertFalse(before & self.uids())
+        self.assert_drained()
+        self.note(f"rolled for {values}")
+
+    def reject_typo(self):
+        before = self.uids()
+        r = self.upgrade(check=False, config=TYPO)
+        self.assertNotEqual(r.returncode, 0)
+        self.assertIn("log.retention.hour", r.stdout + r.stderr)
+        self.assertEqual(self.uids(), before)
+        self.assert_up_to_date()
+        self.note("rejected a typo")
+
+    def delete_all_pods(self):
+        before = self.uids()
+        self.kubectl("delete", "pod", "-l", BROKERS, "--wait=false")
+        self.wait_brokers(3, replacing=before)
+        self.assert_drained()
+        self.note("deleted all pods")
+
+
+class UpgradeAndDeletion(UpgradeCase):
+    def test_an_upgrade_and_the_deletion_of_all_pods_take_turns(self):
+        self.install()
+        loads = self.start_loads()
+        self.roll_by(config={"num.partitions": 2})
+        self.delete_all_pods()
+        self.assert_no_loss(loads)
+
+
+class Life(UpgradeCase):
+    def test_a_release_loses_nothing_from_installation_to_reinstallation(self):
+        self.import_zookeeper()
+        self.install(**OWN_ZOOKEEPER)
+        self.assertIn("zookeeper.session.timeout.ms: 6000", self.configuration("stepdown-0"))
+        loads = self.start_loads()
+
+        self.roll_by(image="localhost/stepdown:next")
+        self.roll_by(config={"num.partitions": 2})
+        self.assertIn("zookeeper.session.timeout.ms: 6000", self.configuration("stepdown-0"))
+        self.reject_typo()
+        before = self.uids()
+        self.upgrade(networkPolicy={"extraEgress": [{"ports": [{"port": 7443}]}]})
+        self.assertEqual(self.uids(), before)
+        self.fail_at_run_time_and_roll_back()
+        self.upgrade_while_a_broker_is_down()
+        self.delete_all_pods()
+        self.grow_and_shrink()
+        self.assertEqual([load.stats()["failed"] for load in loads], [0, 0])
+
+        self.run_helm("uninstall", "stepdown")
+        self.note("uninstalling")
+        c.wait_for("the brokers are gone", lambda: not self.brokers(), 200, 1)
+        self.note([(stop["verdict"], stop["unprotected"]) for stop in self.stops()])
+        self.install()
+        self.assert_no_loss(loads, writes_may_fail=True)
+
+    def configuration(self, pod):
+        return self.kubectl("exec", pod, "-c", "broker", "--", "cat", "/etc/stepdown/broker.yaml").stdout
+
+    def fail_at_run_time_and_roll_back(self):
+        before = self.uids()
+        self.note("upgrading to a revision that fails at run time")
+        r = self.upgrade(check=False, extraEnv=FAILS_AT_RUN_TIME, config={"num.partitions": 7})
+        self.note("the upgrade has failed")
+        self.assertNotEqual(r.returncode, 0)
+        self.assertRegex(r.stdout + r.stderr, "the new pod fails to start: container broker exited .*/proc/data")
+        untouched = [name for name, pod in self.brokers().items() if pod["metadata"]["uid"] in before]
+        self.assertEqual(len(untouched), 2)
+        self.assertIn("num.partitions: 2", self.configuration(untouched[0]))
+
+        self.run_helm("rollback", "stepdown")
+        self.assert_up_to_date()
+        self.assertEqual(len(before & self.uids()), 2)
+        self.wait_brokers(3)
+        self.note("rolled back")
+
+    def upgrade_while_a_broker_is_down(self):
+        """No other broker stops until it has been repaired."""
+        data = self.dir / "volumes" / self.namespace / "stepdown-1/data"
+        data.chmod(0)
+        self.signal("stepdown-1", "SIGKILL")
+        c.wait_for("the pod is not ready", lambda: not is_ready(self.brokers()["stepdown-1"]), 60, 1)
+        before = self.uids()
+        self.assertIn("broker 1: the new pod fails", self.upgrade(check=False, config={"num.partitions": 3}).stderr)
+        self.assertEqual(len(before & self.uids()), 2)
+        data.chmod(0o755)
+        self.wait_brokers(3)
+        self.upgrade(config={"num.partitions": 3})
+        self.assertFalse(before & self.uids())
+        self.assert_up_to_date()
+        self.note("upgraded while a broker was down")
+
+    def grow_and_shrink(self):
+        before = self.uids()
+        self.upgrade(replicas=5)
+        self.wait_brokers(5)
+        self.stepdown("topics", "create", "wide", "--partitions", 5, "--replication-factor", 3)
+        for refused in (self.run_helm("rollback", "stepdown", check=False), self.upgrade(check=False, replicas=3),
+                        self.kubectl("scale", "statefulset/stepdown", "--replicas=3", check=False)):
+            self.assertIn("stepdown decommission 3,4", refused.stderr)
+        self.run_advice(refused)
+        self.upgrade(replicas=3)
+        self.wait_brokers(3)
+        self.assertEqual(self.uids(), before)
+        self.note("scaled to 5 and back")
+
+
+class Interruptions(UpgradeCase):
+    def start_slow_roll(self, partitions):
+        """Returns when Helm has timed out, and the roll has replaced a pod."""
+        before = self.uids()
+        self.values |= {"config": {"num.partitions": partitions}}
+        r = self.upgrade("--timeout=25s", check=False, roll={"args": ["--pause", "20s"]})
+        self.assertRegex(r.stderr, "post-upgrade")
+        c.wait_for("a pod has been replaced", lambda: self.uids() - before, 200, 1)
+
+    def test_a_roll_survives_a_timeout_and_its_own_eviction(self):
+        self.install()
+        loads, before = self.start_loads(), self.uids()
+        self.start_slow_roll(2)
+        self.kubectl("drain", "node-1", "--pod-selector", ROLL)
+        self.kubectl("uncordon", "node-1")
+        self.kubectl("wait", "job", "-l", ROLL, "--for=condition=complete", "--timeout=400s")
+        self.wait_brokers(3, replacing=before)
+        self.assert_drained()
+        self.assert_no_loss(loads)
+
+    def test_a_second_upgrade_and_a_rollback_converge(self):
+        self.install()
+        loads = self.start_loads()
+        self.start_slow_roll(2)
+        self.upgrade(config={"num.partitions": 3})
+        self.assert_up_to_date()
+        self.start_slow_roll(4)
+        self.run_helm("rollback", "stepdown", 1)
+        self.assert_up_to_date()
+        self.assertEqual(len(self.plane.get("jobs", "-n", self.namespace)["items"]), 1)
+        self.assert_drained()
+        self.assert_no_loss(loads)
+
+    def test_an_upgrade_repairs_a_release_that_never_started(self):
+        self.run_helm("install", "stepdown", self.chart, "-f",
+                      self.write("values.json", self.values | {"extraEnv": FAILS_AT_RUN_TIME}))
+        c.wait_for("the pods exist", lambda: len(self.brokers()) == 3, 60, 1)
+        self.upgrade()
+        self.assert_up_to_date()
+        self.wait_brokers(3)
+
+
+class Rendered(UpgradeCase):
+    """`helm template`, and releases of the previous chart."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        archive = subprocess.check_output(["git", "-C", c.ROOT, "archive", release.FIFTH, "manifests/helm/stepdown"])
+        subprocess.run(["tar", "-x", "-C", cls.dir], input=archive, check=True)
+        cls.previous = cls.dir / "manifests/helm/stepdown"
+        cls.import_programs(release.build(release.FIFTH), "localhost/stepdown:previous")
+
+    def apply(self, chart=None, **values):
+        """Returns the log of the roll, once it has ended."""
+        self.values |= values | {"evictionGate": {"enabled": False}}
+        rendered = self.run_helm("template", "stepdown", chart or self.chart, "-f",
+                                 self.write("values.json", self.values)).stdout
+        (self.dir / "rendered.yaml").write_text(rendered)
+        applied = self.kubectl("apply", "-f", self.dir / "rendered.yaml", "-o", "name").stdout.split()
+        for job in (name for name in applied if "stepdown-roll-" in name):
+            self.kubectl("wait", job, "--for=condition=complete", "--timeout=400s")
+            return self.kubectl("logs", job).stdout
+        return ""
+
+    def test_rendered_manifests_of_a_new_release_roll(self):
+        self.apply()
+        self.wait_brokers(3)
+        loads = self.start_loads()
+        for config in ({"num.partitions": 2}, {}):
+            before = self.uids()
+            self.apply(config=config)
+            self.assertFalse(before & self.uids())
+            self.assert_drained()
+        self.assert_no_loss(loads)
+
+    def test_an_earlier_rendered_release_rolls_only_on_request(self):
+        self.apply(self.previous, image="localhost/stepdown:previous")
+        self.wait_brokers(3)
+        loads, before = self.start_loads(), self.uids()
+        self.assertIn("set roll.automatic=true", self.apply(image="localhost/stepdown:next"))
+        self.assertEqual(self.uids(), before)
+        self.apply(roll={"automatic": True})
+        self.assertFalse(before & self.uids())
+        self.assertNotIn("session.timeout", self.in_broker(self.namespace, "cat", "/etc/stepdown/broker.yaml"))
+        self.assert_no_loss(loads)
+
+    def test_reused_values_keep_an_earlier_release_as_it_is(self):
+        self.install(self.previous, image="localhost/stepdown:previous")
+        loads, before = self.start_loads(), self.uids()
+        settings = self.plane.get("configmap", "stepdown", "-n", self.namespace)["data"]
+        reuse = ("upgrade", "stepdown", self.chart, "--reuse-values")
+        self.run_helm(*reuse, "--set", r"config.num\.partitions=2")
+        self.assertEqual(self.uids(), before)
+        self.assertEqual(self.plane.get("configmap", "stepdown", "-n", self.namespace)["data"], settings)
+
+        self.roll(self.namespace)
+        self.assert_up_to_date()
+        before = self.uids()
+        self.run_helm(*reuse, "--set", "image=localhost/stepdown:next,roll.automatic=true")
+        self.assertFalse(before & self.uids())
+        self.assertNotIn("session.timeout", self.in_broker(self.namespace, "cat", "/etc/stepdown/broker.yaml"))
+        self.assert_no_loss(loads)
+
+    def test_a_manual_roll_checks_the_configuration_first(self):
+        self.apply(roll={"automatic": False})
+        self.wait_brokers(3)
+        before = self.uids()
+        self.apply(config=TYPO)
+        r = self.plane.run(MANIFESTS / "roll", self.namespace, env=self.env, check=False)
+        self.assertEqual(r.returncode, 64, r.stdout + r.stderr)
+        self.assertIn("log.retention.hour", r.stdout + r.stderr)
+        self.assertEqual(self.uids(), before)
+
+        self.signal("stepdown-1", "SIGKILL")
+        c.wait_for("the container is back with its own settings", lambda: is_ready(pod := self.brokers()["stepdown-1"])
+                   and pod["status"]["containerStatuses"][0]["restartCount"] == 1, 120, 1)
+
+
+if __name__ == "__main__":
+    unittest.main()
