@@ -100,7 +100,7 @@ static void note_stuck(const json_t *state, struct pod *p)
                                        json_get_text(state, "message"));
 }
 
-/* The last line of @log that reports an error, or else its last line. */
+/* The last line of @log that reports an error, or else its last line. An event begins at its message. */
 static void find_error(const char *log, char *out, size_t size)
 {
         bool has_error = false;
@@ -112,7 +112,7 @@ static void find_error(const char *log, char *out, size_t size)
 
                 (void)snprintf(line, sizeof(line), "%.*s", (int)MIN(len, sizeof(line)), log);
                 if (strstr(line, "error") || !has_error)
-                        text_copy(out, size, line);
+                        text_copy(out, size, strstr(line, "\"message\":") ?: line);
                 has_error |= strstr(line, "error") != NULL;
                 log += len;
         }

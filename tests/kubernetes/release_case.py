@@ -50,7 +50,7 @@ class ReleaseCase(HelmCase):
         hook.parent.mkdir(parents=True)
         hook.write_text((c.ROOT / "hooks/prestop.in").read_text(encoding="utf-8").replace("@bindir@", "/usr/bin"))
         hook.chmod(0o755)
-        cls.plane.import_image(image, TOOLS, root=root)
+        cls.plane.import_image(image, [*TOOLS, *Path("/usr/lib").glob("*/sasl2/libscram.so")], root=root)
 
     @classmethod
     def import_zookeeper(cls):

@@ -163,6 +163,9 @@ class Secured(ReleaseCase):
                                         "http://127.0.0.1:9644/v1/brokers/0/drain"), "401")
 
         self.stepdown("topics", "create", "orders", "--partitions", 4, "--replication-factor", 3)
+        self.assertIn("3", self.stepdown("cluster"))
+        self.stepdown("check", 1)
+        self.stepdown("doctor")
         self.run_advice(self.kubectl("scale", "statefulset/stepdown", "--replicas=3", check=False))
         self.upgrade(replicas=3, config={"zookeeper.set.acl": True, "num.partitions": 2})
         self.assert_drained()

@@ -126,6 +126,8 @@ stepdown/{{ $name }}: {{ toJson $text }}
 - {name: STEPDOWN_SSL_TRUSTSTORE_LOCATION, value: /etc/stepdown-tls/ca.crt}
 {{- /* Commands then connect to the brokers' advertised names, which the certificate covers, instead of 127.0.0.1. */}}
 - {name: STEPDOWN_ENDPOINTS, value: "http://127.0.0.1:9644,http://stepdown-brokers:9644"}
+{{- /* Their queries then skip sidecar.yaml, and the default deadline would exceed the grace period. */}}
+- {name: STEPDOWN_SIDECAR_DRAIN_DEADLINE, value: {{ get .Values.sidecarConfig "drain.deadline" | default 0 | toJson | trimAll `"` | quote }}}
 {{- end }}
 {{- with .Values.sasl.secretName }}
 - {name: BROKER_PASSWORD, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: broker}}}
