@@ -1,4 +1,4 @@
-"""On a bare Debian, a user with sudo clones the current commit and runs the README's two commands."""
+"""On a bare Debian, root or a user with sudo clones the current commit and runs the README's two commands."""
 
 import re
 import shutil
@@ -51,14 +51,15 @@ def create_root(root: Path, release: int) -> None:
 
 class Debian12(unittest.TestCase):
     release, shell_settings = 12, "umask 077; export LC_ALL=C TERM=dumb"
+    user = "newcomer"
 
     def test_both_commands_pass(self) -> None:
         root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="stepdown-root-"))) / "root"
         create_root(root, self.release)
         subprocess.run(["git", "-C", c.ROOT, "bundle", "create", "--quiet", root / "srv/stepdown", "HEAD"], check=True)
-        run_in(root, "newcomer", f"{self.shell_settings}; git clone --quiet /srv/stepdown")
+        run_in(root, self.user, f"{self.shell_settings}; git clone --quiet /srv/stepdown")
 
-        demo, check = (run_in(root, "newcomer", f"{self.shell_settings}; cd stepdown; time {command}")
+        demo, check = (run_in(root, self.user, f"{self.shell_settings}; cd stepdown; time {command}")
                        for command in ("./demo", "./check"))
 
         self.assertRegex(demo, r"(?m)^demo: acked=[1-9]\d* lost=0 ")
@@ -70,3 +71,7 @@ class Debian12(unittest.TestCase):
 
 class Debian13(Debian12):
     release, shell_settings = 13, "umask 002; export LC_ALL=C.UTF-8 TERM=xterm-256color COLUMNS=40"
+
+
+class RootOnDebian13(Debian12):
+    release, shell_settings, user = 13, "umask 027; unset TERM", "root"

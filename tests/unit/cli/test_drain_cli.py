@@ -640,6 +640,7 @@ class DrainTest(SidecarCase):
 
     def test_the_live_line_keeps_to_the_terminals_width(self):
         del self.env["STEPDOWN_LOG_LEVEL"]
+        self.env["TERM"] = "xterm"
         self.fake(leaders=12, step=0)
         ours, theirs = os.openpty()
         self.addCleanup(os.close, ours)
