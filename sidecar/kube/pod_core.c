@@ -144,6 +144,7 @@ static void note_stuck_containers(const json_t *statuses, struct pod *p)
 
                 note_stuck(json_object_get(json_object_get(container, "state"), "waiting"), p);
                 note_crash(container, p);
+                p->restarted |= json_get_int(container, "restartCount", 0) > 0;
         }
 }
 

@@ -24,6 +24,7 @@ struct pod {
         bool finished;  /* it will never run again */
         bool unschedulable;
         bool tainted;    /* the taint manager is deleting it */
+        bool restarted;  /* one of its containers has */
         bool crashed;    /* `stuck` is a container's own failure */
         char stuck[340]; /* why it will not start without help, or empty */
 };

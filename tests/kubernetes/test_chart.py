@@ -34,7 +34,7 @@ def comparable(documents):
     objects = {}
     for d in documents:
         kind, metadata = d["kind"], d["metadata"]
-        if kind == "Job" or metadata["name"] == "stepdown-upgrade":  # the overlays have manifests/roll
+        if kind == "Job" or metadata["name"].startswith("stepdown-upgrade"):  # the overlays have manifests/roll
             continue
         metadata.pop("namespace", None)
         if kind == "ConfigMap":
@@ -150,8 +150,8 @@ class Chart(unittest.TestCase):
     def test_values_that_concern_no_pod_leave_its_template_alone(self):
         self.assertEqual(self.pod({"replicas": 5, "roll": {"automatic": False}, "storage": {"size": "1Ti"}}), self.pod({}))
 
-    def test_a_stopped_cluster_has_no_jobs_and_a_manual_one_only_the_check(self):
-        for values, jobs in (({}, ["check", "roll"]), ({"roll": {"automatic": False}}, ["check"]), ({"replicas": 0}, [])):
+    def test_a_stopped_cluster_and_a_manual_one_have_no_job(self):
+        for values, jobs in (({}, ["roll"]), ({"roll": {"automatic": False}}, []), ({"replicas": 0}, [])):
             self.assertEqual([d["metadata"]["name"].split("-")[1] for d in self.render(EVERYTHING | values)
                               if d["kind"] == "Job"], jobs)
 
@@ -177,7 +177,7 @@ class Chart(unittest.TestCase):
                 self.assertIn(extra["extraVolumes"][0], pod["volumes"])
                 readers += [x["name"] for x in pod["containers"] + pod.get("initContainers", [])
                             if extra["extraEnv"][0] in x["env"] and extra["extraVolumeMounts"][0] in x["volumeMounts"]]
-        self.assertCountEqual(readers, ["broker", "sidecar", "check", "roll"])
+        self.assertCountEqual(readers, ["broker", "sidecar", "roll"])
 
     def test_bad_values_are_explained(self):
         for values, message in (

@@ -170,6 +170,10 @@ class Secured(ReleaseCase):
         self.upgrade(replicas=3, config={"zookeeper.set.acl": True, "num.partitions": 2})
         self.assert_drained()
 
+        self.secret("other", "--from-literal=broker=other", "--from-literal=token=other")
+        for change in ({"sasl": {"secretName": "other"}}, {"admin": {"secretName": "other"}}, {"admin": {}}):
+            self.assertIn("upgrade with replicas=0 first", self.upgrade(check=False, **change).stderr)
+
         self.in_broker(self.namespace, "sh", "-c", "echo six | stepdown users set audit")
         self.assertTrue(self.can_log_in("billing", "three"))
         self.secret("users", "--from-literal=broker=one $(two) ${x}", "--from-literal=shipping=seven")

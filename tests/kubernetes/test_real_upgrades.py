@@ -158,6 +158,14 @@ class Interruptions(UpgradeCase):
         self.assert_drained()
         self.assert_no_loss(loads)
 
+    def test_the_jobs_run_despite_anti_affinity_and_a_volume_that_the_upgrade_creates(self):
+        apart = {"topologyKey": "kubernetes.io/hostname",
+                 "labelSelector": {"matchLabels": {"app.kubernetes.io/name": "stepdown"}}}
+        self.install(replicas=1, config={"default.replication.factor": 1, "min.insync.replicas": 1},
+                     affinity={"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [apart]}})
+        self.upgrade(podLabels={"team": "streams"})
+        self.upgrade(roll={"automatic": False}, extraVolumes=[{"name": "later", "configMap": {"name": "later"}}])
+
     def test_an_upgrade_repairs_a_release_that_never_started(self):
         self.run_helm("install", "stepdown", self.chart, "-f",
                       self.write("values.json", self.values | {"extraEnv": FAILS_AT_RUN_TIME}))
@@ -178,7 +186,7 @@ class Rendered(UpgradeCase):
         cls.previous = cls.dir / "manifests/helm/stepdown"
         cls.import_programs(release.build(release.FIFTH), "localhost/stepdown:previous")
 
-    def apply(self, chart=None, **values):
+    def apply(self, chart=None, outcome="complete", **values):
         """Returns the log of the roll, once it has ended."""
         self.values |= values | {"evictionGate": {"enabled": False}}
         rendered = self.run_helm("template", "stepdown", chart or self.chart, "-f",
@@ -186,7 +194,7 @@ class Rendered(UpgradeCase):
         (self.dir / "rendered.yaml").write_text(rendered)
         applied = self.kubectl("apply", "-f", self.dir / "rendered.yaml", "-o", "name").stdout.split()
         for job in (name for name in applied if "stepdown-roll-" in name):
-            self.kubectl("wait", job, "--for=condition=complete", "--timeout=400s")
+            self.kubectl("wait", job, f"--for=condition={outcome}", "--timeout=400s")
             return self.kubectl("logs", job).stdout
         return ""
 
@@ -200,6 +208,16 @@ class Rendered(UpgradeCase):
             self.assertFalse(before & self.uids())
             self.assert_drained()
         self.assert_no_loss(loads)
+
+    def test_reverting_a_typo_replaces_the_pod_that_it_broke(self):
+        self.apply(config={})
+        self.wait_brokers(3)
+        self.assertIn("log.retention.hour", self.apply(config=TYPO, outcome="failed"))
+        before = self.uids()
+        self.kubectl("delete", "pod", "stepdown-1")
+        self.apply(config={})
+        self.wait_brokers(3)
+        self.assertEqual(len(before & self.uids()), 2)
 
     def test_an_earlier_rendered_release_rolls_only_on_request(self):
         self.apply(self.previous, image="localhost/stepdown:previous")

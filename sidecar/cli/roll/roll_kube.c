@@ -113,10 +113,11 @@ static void on_set(struct pod_job *j, const struct api_reply *r)
 /* Ends the job if the pod has failed. */
 static void judge_stuck(struct pod_job *j, const struct pod *pod, enum step next)
 {
-        if (pod->stuck[0]) {
-                j->stuck_ms = j->stuck_ms > 0 ? j->stuck_ms : clock_mono_ms();
+        /* The first restart follows the crash immediately, so a poll may see only its count. */
+        if (j->stuck_ms == 0 && (pod->stuck[0] || pod->restarted))
+                j->stuck_ms = clock_mono_ms();
+        if (pod->stuck[0])
                 say(j, pod->stuck);
-        }
         if (pod_plan_has_failed(pod, clock_mono_ms() - j->stuck_ms, j->pods->options->return_ms))
                 end(j, ROLL_HARM, "the new pod fails to start: %s", pod->stuck);
         else
@@ -157,6 +158,8 @@ static void on_pod(struct pod_job *j, const struct api_reply *r)
                 again(j, ASK_POD, POLL_MS);
         } else if (pod.terminating) {
                 text_copy(j->victim, sizeof(j->victim), pod.uid); /* by us before, or by somebody else */
+                if (j->job == ROLL_JOB_START)
+                        say(j, "waiting for its previous pod to terminate");
                 again(j, ASK_POD, POLL_MS);
         } else if (strcmp(pod.uid, j->victim) == 0) {
                 again(j, EVICT, 0);
@@ -184,7 +187,7 @@ static void on_evicted(struct pod_job *j, const struct api_reply *r)
         } else if (r->status == 400 && !j->old_api && !j->pods->options->delete) {
                 j->old_api = true;
                 again(j, EVICT, 0);
-        } else if (r->status == 401 || r->status == 403 || r->status == 400) {
+        } else if (r->status == 403 || r->status == 400) {
                 end(j, ROLL_HARM, "the request was rejected: %s", r->why.text);
         } else {
                 say(j, r->why.text); /* 429: the disruption budget, or an eviction gate, says how long it
@@ -201,6 +204,8 @@ static void on_reply(const struct api_reply *r, void *userdata)
 
         if (j->pods->target.login && kube_login_on_status(j->pods->target.login, r->status))
                 again(j, j->step, 0);
+        else if (r->status == 401) /* as after an uninstallation, which deletes the account */
+                end(j, ROLL_HARM, "the request was rejected: %s", r->why.text);
         else
                 by_step[j->step](j, r);
 }

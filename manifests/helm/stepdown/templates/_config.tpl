@@ -79,6 +79,13 @@ stepdown/{{ $name }}: {{ toJson $text }}
 {{- end }}
 {{- end }}
 
+{{/* A digest of the values that can name another object which a Job's pod needs. */}}
+{{- define "stepdown.references" -}}
+{{- $values := .Values }}
+{{- list $values.tls.secretName $values.sasl.secretName ($values.admin).secretName $values.zookeeper.secretName $values.extraVolumes
+  $values.extraEnv $values.imagePullSecrets $values.priorityClassName | compact | toJson | sha256sum | trunc 16 }}
+{{- end }}
+
 {{- define "stepdown.sidecarMounts" -}}
 - {name: config, mountPath: /etc/stepdown, readOnly: true}
 {{- if (.Values.admin).secretName }}

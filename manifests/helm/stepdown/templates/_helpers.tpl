@@ -22,6 +22,17 @@ app.kubernetes.io/component: broker
 {{ .Values.external.firstNodePort | default 30094 | int }}
 {{- end }}
 
+{{/* Whether upgrades have a roll Job: "true" or empty. Without a cluster to look at, scripts/run-roll applies the same rule. */}}
+{{- define "stepdown.rolls" -}}
+{{- $automatic := (.Values.roll).automatic }}
+{{- if not (kindIs "bool" $automatic) }}
+{{- $service := lookup "v1" "Service" .Release.Namespace "stepdown-brokers" }}
+{{- $account := lookup "v1" "ServiceAccount" .Release.Namespace "stepdown-upgrade" }}
+{{- $automatic = or (not $service) (and $account (ge $service.metadata.creationTimestamp $account.metadata.creationTimestamp)) }}
+{{- end }}
+{{- if $automatic }}true{{ end }}
+{{- end }}
+
 {{- define "stepdown.zookeeperConnect" -}}
 {{- $servers := list }}
 {{- range until 3 }}

@@ -41,6 +41,21 @@
 {{- if ne $before $protocol }}
 {{- fail (printf "running brokers use %s and could not replicate with brokers that use %s: upgrade with replicas=0 first" $before $protocol) }}
 {{- end }}
+{{- /* The same goes for the secrets with which they log in to each other. Adding an admin token is safe. */}}
+{{- $shared := dict "users" (list "broker" .Values.sasl.secretName "the broker password")
+  "admin-token" (list "token" (.Values.admin).secretName "the admin token") }}
+{{- range $volume := $live.spec.template.spec.volumes }}
+{{- with get $shared $volume.name }}
+{{- $old := lookup "v1" "Secret" $.Release.Namespace (dig "secret" "secretName" "none" $volume) | dig "data" (first .) "" }}
+{{- $new := "removed" }}
+{{- if index . 1 }}
+{{- $new = lookup "v1" "Secret" $.Release.Namespace (index . 1) | dig "data" (first .) $old }}
+{{- end }}
+{{- if and $old (ne $old $new) }}
+{{- fail (printf "running brokers would not accept pods for which %s differs: upgrade with replicas=0 first" (last .)) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{- range dig "spec" "volumeClaimTemplates" list $live }}

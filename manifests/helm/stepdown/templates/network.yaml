@@ -1,8 +1,25 @@
-{{- if .Values.networkPolicy.enabled }}
+{{- define "stepdown.egress" -}}
 {{- $zookeeperPorts := list }}
 {{- range include "stepdown.zookeeperConnect" . | splitList "/" | first | splitList "," }}
 {{- $zookeeperPorts = append $zookeeperPorts (regexFind ":[0-9]+$" (trim .) | trimPrefix ":" | default "2181") }}
+{{- end -}}
+- ports:
+    - {port: 53, protocol: UDP}
+    - port: 53
+    - {port: 5353, protocol: UDP}
+    - port: 5353
+    {{- range uniq $zookeeperPorts }}
+    - port: {{ . }}
+    {{- end }}
+    - port: 9092
+    - port: 9644
+- ports: [{port: 443}, {port: 6443}, {port: 8443}, {port: 16443}]
+{{- range .Values.networkPolicy.extraEgress }}
+- {{ toJson . }}
 {{- end }}
+{{- end }}
+
+{{- if .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -24,19 +41,5 @@ spec:
     {{- if include "stepdown.externalAddress" . }}
     - ports: [{port: 9094}]
     {{- end }}
-  egress:
-    - ports:
-        - {port: 53, protocol: UDP}
-        - port: 53
-        - {port: 5353, protocol: UDP}
-        - port: 5353
-        {{- range uniq $zookeeperPorts }}
-        - port: {{ . }}
-        {{- end }}
-        - port: 9092
-        - port: 9644
-    - ports: [{port: 443}, {port: 6443}, {port: 8443}, {port: 16443}]
-    {{- range .Values.networkPolicy.extraEgress }}
-    - {{ toJson . }}
-    {{- end }}
+  egress: {{- include "stepdown.egress" . | nindent 4 }}
 {{- end }}

@@ -19,6 +19,7 @@ metadata:
   namespace: {{ quote $.Release.Namespace }}
   annotations:
     stepdown/protocol: {{ $protocol }}
+    stepdown/references: {{ include "stepdown.references" . | quote }}
 spec:
   serviceName: stepdown-brokers
   replicas: {{ .Values.replicas }}

@@ -1,4 +1,3 @@
-{{- $automatic := toString (.Values.roll).automatic }}
 {{- /* The account exists even without a roll, because its age tells whether the release began with it. */}}
 apiVersion: v1
 kind: ServiceAccount
@@ -6,8 +5,10 @@ metadata:
   name: stepdown-upgrade
   namespace: {{ quote $.Release.Namespace }}
 automountServiceAccountToken: false
-{{- $jobs := list "check" }}
-{{- if ne $automatic "false" }}
+{{- /* This check precedes the upgrade, so it could not mount a Secret or a ConfigMap that the same upgrade creates. */}}
+{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown" | dig "metadata" "annotations" "stepdown/references" "" }}
+{{- $jobs := ternary (list "check") list (eq $installed (include "stepdown.references" .)) }}
+{{- if include "stepdown.rolls" . }}
 {{- $jobs = append $jobs "roll" }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -29,6 +30,33 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: stepdown-upgrade}
 subjects:
   - {kind: ServiceAccount, name: stepdown-upgrade, namespace: {{ quote .Release.Namespace }}}
+{{- if .Values.networkPolicy.enabled }}
+---
+{{- /* For a namespace that denies all other traffic. */}}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: stepdown-upgrade
+  namespace: {{ quote $.Release.Namespace }}
+spec:
+  podSelector:
+    matchLabels: {app.kubernetes.io/name: stepdown-upgrade}
+  policyTypes: [Egress]
+  egress: {{- include "stepdown.egress" . | nindent 4 }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: stepdown-upgrade-admin
+  namespace: {{ quote $.Release.Namespace }}
+spec:
+  podSelector:
+    matchLabels: {{- include "stepdown.brokerLabels" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from: [{podSelector: {matchLabels: {app.kubernetes.io/name: stepdown-upgrade}}}]
+      ports: [{port: 9644}]
+{{- end }}
 {{- end }}
 
 {{- /* Stopping the cluster is the way out of several faults, so it must depend on no Job. */}}
@@ -44,18 +72,18 @@ metadata:
   name: {{ $name }}
   namespace: {{ quote $.Release.Namespace }}
   labels:
-    app.kubernetes.io/name: stepdown
+    app.kubernetes.io/name: stepdown-upgrade
     app.kubernetes.io/component: {{ $job }}
-    {{- if $rolls }}
-    stepdown/roll: {{ $name }}
-    {{- end }}
+    stepdown/job: {{ $name }}
   annotations:
     helm.sh/hook: {{ ternary "post-upgrade,post-rollback" "pre-upgrade" $rolls }}
     helm.sh/hook-delete-policy: before-hook-creation{{ if not $rolls }},hook-succeeded{{ end }}
     helm.sh/hook-output-log-policy: hook-failed
+    {{- if $rolls }}
     {{- /* PostSync would wait for healthy pods, and so never replace a broken one. */}}
-    argocd.argoproj.io/hook: {{ ternary "Sync" "PreSync" $rolls }}
+    argocd.argoproj.io/hook: Sync
     argocd.argoproj.io/hook-delete-policy: BeforeHookCreation
+    {{- end }}
 spec:
   {{- if $rolls }}
   backoffLimit: 4
@@ -66,20 +94,23 @@ spec:
       - {action: FailJob, onExitCodes: {operator: In, values: [64, 80]}}
   {{- else }}
   backoffLimit: 0
-  activeDeadlineSeconds: 240
   ttlSecondsAfterFinished: 3600
   {{- end }}
   template:
     metadata:
-      {{- /* The NetworkPolicy admits pods with this name to the admin port. */}}
-      labels: {{ merge (dict "app.kubernetes.io/name" "stepdown" "app.kubernetes.io/component" $job) ($.Values.podLabels | default dict) | toJson }}
-      annotations: {{ merge (include "stepdown.configAnnotations" $ | fromYaml) $.Values.podAnnotations | toJson }}
+      {{- /* Under the brokers' name, their anti-affinity would keep this pod off their nodes. */}}
+      {{- $labels := dict "app.kubernetes.io/name" "stepdown-upgrade" "app.kubernetes.io/component" $job }}
+      {{- $annotations := include "stepdown.configAnnotations" $ | fromYaml }}
+      {{- if not $rolls }}
+      {{- /* The check needs no network, and a mesh's proxy could keep its pod from ending. */}}
+      {{- $_ := set $labels "sidecar.istio.io/inject" "false" }}
+      {{- $_ := set $annotations "linkerd.io/inject" "disabled" }}
+      {{- end }}
+      labels: {{ merge $labels ($.Values.podLabels | default dict) | toJson }}
+      annotations: {{ merge $annotations $.Values.podAnnotations | toJson }}
     spec:
       restartPolicy: Never
-      {{- /* The check may precede every other object, so it runs under the namespace's default account. */}}
-      {{- if $rolls }}
       serviceAccountName: stepdown-upgrade
-      {{- end }}
       automountServiceAccountToken: {{ $rolls }}
       enableServiceLinks: false
       securityContext: {{ include "stepdown.podSecurity" $ }}
@@ -94,14 +125,13 @@ spec:
       containers:
         - name: {{ $job }}
           image: {{ quote $.Values.image }}
-          {{- /* The roll repeats the check, because `kubectl apply` starts both Jobs together. */}}
-          command: [/bin/bash, -euc, {{ print ($.Files.Get "scripts/check-config") (ternary ($.Files.Get "scripts/run-roll") "" $rolls) | quote }}, {{ $job }}]
+          command: [/bin/bash, -euc, {{ print ($.Files.Get "scripts/check-config") (ternary ($.Files.Get "scripts/run-roll") "check_config" $rolls) | quote }}, {{ $job }}]
           {{- if and $rolls ($.Values.roll).args }}
           args: {{ toJson $.Values.roll.args }}
           {{- end }}
           env:
             - {name: JOB, value: {{ $name }}}
-            - {name: AUTOMATIC, value: {{ eq $automatic "true" | quote }}}
+            - {name: AUTOMATIC, value: {{ ($.Values.roll).automatic | default false | quote }}}
             - {name: POD_NAME, value: stepdown-0}
             {{- include "stepdown.brokerEnv" $ | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
