@@ -162,7 +162,8 @@ class ControlPlane:
             Path(folder).mkdir(parents=True, exist_ok=True)
             self.run("mount", "-t", "tmpfs", "tmpfs", folder)
         # The bridge stands before the first pod: the node's and the API server's addresses are on it.
-        for command in (("link", "add", "pods0", "type", "bridge"), ("addr", "add", f"{NODE_ADDRESS}/24", "dev", "pods0"),
+        # Without a MAC address of its own it takes a pod's, and cuts the others off when that pod ends.
+        for command in (("link", "add", "pods0", "address", "02:00:0a:4f:00:01", "type", "bridge"), ("addr", "add", f"{NODE_ADDRESS}/24", "dev", "pods0"),
                         ("addr", "add", "10.96.0.1/32", "dev", "pods0"), ("link", "set", "pods0", "up")):
             self.run("ip", *command)
         self.start_api()

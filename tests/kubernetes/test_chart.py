@@ -148,7 +148,8 @@ class Chart(unittest.TestCase):
         self.assertEqual([v["name"] for v in pod["spec"]["volumes"] if "configMap" in v], [])
 
     def test_values_that_concern_no_pod_leave_its_template_alone(self):
-        self.assertEqual(self.pod({"replicas": 5, "roll": {"automatic": False}, "storage": {"size": "1Ti"}}), self.pod({}))
+        values = {"replicas": 5, "roll": {"automatic": False}, "storage": {"size": "1Ti"}}
+        self.assertEqual(self.pod(values), self.pod({}))
 
     def test_a_stopped_cluster_and_a_manual_one_have_no_job(self):
         for values, jobs in (({}, ["roll"]), ({"roll": {"automatic": False}}, []), ({"replicas": 0}, [])):
@@ -158,13 +159,15 @@ class Chart(unittest.TestCase):
     def test_placement_values_reach_the_brokers_and_zookeeper(self):
         spread = {"maxSkew": 2, "topologyKey": "rack", "whenUnsatisfiable": "DoNotSchedule"}
         placement = {"priorityClassName": "high", "affinity": {"podAntiAffinity": {}}}
-        values = placement | {"topologySpreadConstraints": [spread], "podLabels": {"a": "b", "app.kubernetes.io/name": "x"}}
+        values = placement | {"topologySpreadConstraints": [spread],
+                              "podLabels": {"a": "b", "app.kubernetes.io/name": "x"}}
         for name in ("stepdown", "stepdown-zookeeper"):
             pod = self.pod(values | {"zookeeper": values | {"image": "z"}}, name)
             (constraint,) = pod["spec"]["topologySpreadConstraints"]
             selector = constraint.pop("labelSelector")["matchLabels"]
             self.assertEqual(({key: pod["spec"][key] for key in placement}, constraint), (placement, spread))
-            self.assertEqual((selector["app.kubernetes.io/name"], pod["metadata"]["labels"]), (name, selector | {"a": "b"}))
+            self.assertEqual(selector["app.kubernetes.io/name"], name)
+            self.assertEqual(pod["metadata"]["labels"], selector | {"a": "b"})
         self.assertEqual(self.pod({"topologySpreadConstraints": []})["spec"]["topologySpreadConstraints"], [])
 
     def test_extra_volumes_and_variables_reach_every_reader_of_the_settings(self):

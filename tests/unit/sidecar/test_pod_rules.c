@@ -10,12 +10,11 @@
 #include "kube/fate_core.h"
 #include "kube/scale_core.h"
 
-#define OWNER "'ownerReferences':[{'apiVersion':'apps/v1','kind':'StatefulSet','name':'k'}]"
-#define POD(metadata)                                                                                        \
-        "{'spec':{'subdomain':'brokers'},'metadata':{'name':'k-1','namespace':'prod','uid':'u'" metadata "}" \
-                                                                                                         "}"
-#define DELETED "'deletionTimestamp':'2026-01-01T00:00:00Z'"
-#define SIBLING "k-12.brokers.prod.svc.cluster.local"
+#define OWNER     "'ownerReferences':[{'apiVersion':'apps/v1','kind':'StatefulSet','name':'k'}]"
+#define NAME      "'name':'k-1','namespace':'prod','uid':'u'"
+#define POD(more) "{'spec':{'subdomain':'brokers'},'metadata':{" NAME more "}}"
+#define DELETED   "'deletionTimestamp':'2026-01-01T00:00:00Z'"
+#define SIBLING   "k-12.brokers.prod.svc.cluster.local"
 
 /* Takes JSON with single quotes, or NULL. */
 static json_t *parse(const char *text)
@@ -126,10 +125,8 @@ static void a_scale_down_needs_proof_that_a_broker_has_no_replicas(void **state)
         assert_false(scale_broker_is_empty(&found));
 }
 
-#define CRASH "{'terminated':{'exitCode':1,'reason':'Error','message':'a\\nerror: no disk\\nstopped\\n'}}"
-#define WITH_BROKER(members)                                                                                 \
-        "{'metadata':{'name':'k-1','uid':'u'},'status':{'containerStatuses':[{'name':'broker'," members "}]" \
-                                                                                                        "}}"
+#define CRASH          "{'terminated':{'exitCode':1,'reason':'Error','message':'a\\nerror: no disk\\nstopped\\n'}}"
+#define WITH_BROKER(s) "{'metadata':{" NAME "},'status':{'containerStatuses':[{'name':'broker'," s "}]}}"
 
 static void a_crashing_container_reports_its_own_error(void **state)
 {
