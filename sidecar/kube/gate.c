@@ -15,6 +15,8 @@
 
 #define ADMISSIONS_PATH "/v1/admissions"
 #define REVIEW_BYTES    (256 * 1024) /* a review contains a whole pod, or a StatefulSet twice */
+/* Any pod may send a sidecar such a body, and all of them must fit in its 64 MiB. */
+#define SIDECAR_CONNECTIONS 64
 
 struct gate {
         const struct sidecar_config *config;
@@ -137,6 +139,8 @@ int gate_new(struct loop *loop, const struct sidecar_config *config, struct gate
         if (sidecar_is_gate(config)) {
                 o.routes = &admissions_route;
                 o.token_path = ADMISSIONS_PATH;
+        } else {
+                o.max_connections = SIDECAR_CONNECTIONS;
         }
         r = admissions_new(loop, config, &g->admissions, ret_error);
         if (r == 0 && !sidecar_is_gate(config))

@@ -141,9 +141,11 @@ class ReleaseCase(HelmCase):
     def assert_drained(self):
         self.assertEqual([(s["verdict"], s["unprotected"]) for s in self.stops()], [("drained", None)] * 3)
 
+    def container(self, name):
+        return self.brokers()[name]["status"]["containerStatuses"][0]["containerID"].split("//")[1]
+
     def signal(self, name, number):
-        container = self.brokers()[name]["status"]["containerStatuses"][0]["containerID"].split("//")[1]
-        self.plane.ctr("tasks", "kill", "--signal", number, container)
+        self.plane.ctr("tasks", "kill", "--signal", number, self.container(name))
 
     def start_loads(self, **options):
         """One producer with acks=all and one with acks=1. Both read their records back."""

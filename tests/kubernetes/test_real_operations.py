@@ -86,8 +86,12 @@ class Crashes(ReleaseCase):
 
     def test_an_oom_kill_ends_the_session(self):
         """`tail` fills the container's memory, and the kernel chooses the broker first."""
-        self.crash(lambda: self.kubectl("exec", "stepdown-1", "-c", "broker", "--", "sh", "-c",
-                                        "echo 1000 >/proc/1/oom_score_adj; tail /dev/zero", check=False), "OOMKilled")
+        def exhaust_memory():
+            pid = re.search(self.container("stepdown-1") + r"\s+(\d+)", self.plane.ctr("tasks", "list").stdout)[1]
+            self.plane.run("sh", "-c", f"echo 1000 >/proc/{pid}/oom_score_adj")
+            self.kubectl("exec", "stepdown-1", "-c", "broker", "--", "tail", "/dev/zero", check=False)
+
+        self.crash(exhaust_memory, "OOMKilled")
 
 
 class Platform(ReleaseCase):

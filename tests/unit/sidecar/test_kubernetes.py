@@ -159,7 +159,7 @@ class Gate(SidecarCase):
             status, answer = self.post(body)
             self.assertEqual((status, answer["error"]), (400, "bad_review"), body[:40])
         try:
-            self.assertEqual(self.post("x" * 70000)[0], 413)
+            self.assertEqual(self.post("x" * 270000)[0], 413)
         except OSError:  # it hangs up on who goes on sending
             pass
         self.assertEqual(self.post("", method="GET")[0], 405)
