@@ -195,6 +195,11 @@ static int on_timer(struct loop *l, void *userdata)
         return 0;
 }
 
+bool session_end_is_under_way(const struct session_end *e)
+{
+        return loop_timer_armed(e->timer);
+}
+
 void session_end_start(struct session_end *e, const struct ticket *t)
 {
         assert(t->session != 0); /* that would open a new session */

@@ -12,6 +12,7 @@ struct session_end;
 
 int session_end_new(struct loop *loop, struct session_end **ret) must_check;
 struct session_end *session_end_free(struct session_end *e);
+bool session_end_is_under_way(const struct session_end *e);
 /* Tries the servers in turn for one session timeout, after which ZooKeeper expires the session anyway.
  * Replaces an attempt that is still under way. */
 void session_end_start(struct session_end *e, const struct ticket *t);

@@ -10,6 +10,9 @@
 #include "crash/session_end.h"
 #include "crash/session_file.h"
 
+#define LINGER_MS      5000
+#define LINGER_POLL_MS 20
+
 struct witness {
         struct loop *loop;
         bool is_running;
@@ -20,6 +23,8 @@ struct witness {
         uint16_t admin_port;
 
         struct session_end *predecessor;
+        struct loop_timer *linger;
+        int64_t linger_until_ms;
         struct lifeline *lifeline;
         int file;
 };
@@ -97,6 +102,18 @@ static void publish(void *userdata)
                      r);
 }
 
+/* A start that fails has used up its predecessor's ticket, so it finishes that attempt before it exits. */
+static int on_linger(struct loop *loop, void *userdata)
+{
+        struct witness *w = userdata;
+
+        if (session_end_is_under_way(w->predecessor) && loop_now_ms(loop) < w->linger_until_ms)
+                loop_timer_arm(w->linger, LINGER_POLL_MS, 0);
+        else
+                loop_stop(loop);
+        return 0;
+}
+
 int witness_new(const char *log_dirs, struct witness **ret)
 {
         cleanup_with(witness_freep) struct witness *w = calloc(1, sizeof(*w));
@@ -109,6 +126,8 @@ int witness_new(const char *log_dirs, struct witness **ret)
         r = w->log_dirs ? loop_new("witness", &w->loop) : -ENOMEM;
         if (r == 0)
                 r = session_end_new(w->loop, &w->predecessor);
+        if (r == 0)
+                r = loop_add_timer(w->loop, on_linger, w, &w->linger);
         if (r == 0)
                 r = loop_thread_start(w->loop);
         if (r < 0)
@@ -143,7 +162,10 @@ void witness_publish(struct witness *w, const struct ticket *t)
 
 static void stop(void *userdata)
 {
-        loop_stop(userdata);
+        struct witness *w = userdata;
+
+        w->linger_until_ms = loop_now_ms(w->loop) + LINGER_MS;
+        loop_timer_arm(w->linger, 0, 0);
 }
 
 struct witness *witness_free(struct witness *w)
@@ -151,7 +173,7 @@ struct witness *witness_free(struct witness *w)
         if (!w)
                 return NULL;
         if (w->is_running) {
-                struct loop_task last = {.fn = stop, .userdata = w->loop};
+                struct loop_task last = {.fn = stop, .userdata = w};
 
                 loop_post_task(w->loop, &last); /* after every other task */
                 loop_thread_join(w->loop);
@@ -160,6 +182,7 @@ struct witness *witness_free(struct witness *w)
         if (w->file >= 0)
                 session_file_remove(w->dir);
         closep(&w->file);
+        (void)loop_timer_remove(w->linger);
         (void)session_end_free(w->predecessor);
         (void)loop_free(w->loop);
         free(w->log_dirs);

@@ -179,6 +179,15 @@ class Proof(CrashCase):
 class Ensemble(CrashCase):
     brokers, cluster_class = 1, UnpinnedCluster
 
+    def test_a_start_that_fails_immediately_still_ends_the_session(self):
+        broker = self.cluster[1]
+        c.wait_for("it has published the ticket", (broker.dir / "data/.session").read_text)
+        broker.kill()
+        with socket.create_server(("127.0.0.1", broker.settings["kafka"])):
+            broker.start(wait=False)
+            self.assertNotEqual(broker.process.wait(60), 0)
+        c.wait_for("the session has ended", lambda: self.session(broker) == 0, 30)
+
     def test_the_session_ends_although_its_server_hangs(self):
         broker = self.cluster[1]
         self.start_sidecar(broker)
