@@ -15,7 +15,7 @@ rules:
     verbs: [get]
   - apiGroups: [""]
     resources: [pods]
-    verbs: [get, list, delete]  # delete only for --delete
+    verbs: [get, list, delete]  # delete only for broken pods, and for --delete
   - apiGroups: [""]
     resources: [pods/eviction]
     verbs: [create]

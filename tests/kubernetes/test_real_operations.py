@@ -100,6 +100,11 @@ class Platform(ReleaseCase):
         self.install()
         loads, before = self.start_loads(), self.uids()
         self.assertIn("--cascade=orphan", self.upgrade(check=False, storage={"size": "200Gi"}).stderr)
+        self.kubectl("delete", "statefulset", "stepdown", "--cascade=orphan")
+        fewer = self.upgrade(check=False, replicas=2, config={"default.replication.factor": 2})
+        self.assertIn("would remove stepdown-2", fewer.stderr)
+        self.assertIn("running brokers use PLAINTEXT", self.upgrade(check=False, tls={"secretName": "tls"}).stderr)
+        self.upgrade()
         manual = (c.ROOT / "docs/operating/kubernetes-upgrades.md").read_text(encoding="utf-8")
         script = re.search(r"## Larger volumes.*?```sh\n(.*?)```", manual, re.S)[1]
         self.plane.run("sh", "-ec", script.replace("streams", self.namespace).replace(

@@ -247,6 +247,19 @@ class Rendered(UpgradeCase):
         self.assertNotIn("session.timeout", self.in_broker(self.namespace, "cat", "/etc/stepdown/broker.yaml"))
         self.assert_no_loss(loads)
 
+    def test_a_manual_roll_replaces_the_broken_pod_that_deleted_ones_wait_for(self):
+        self.apply(roll={"automatic": False})
+        self.wait_brokers(3)
+        loads, before = self.start_loads(), self.uids()
+        self.apply(config=TYPO)
+        self.kubectl("delete", "pod", "-l", BROKERS, "--wait=false")
+        c.wait_for("a new pod crashes", lambda: "log.retention.hour'" in str(self.brokers()), 200, 1)
+        self.apply(config={})
+        self.roll(self.namespace)
+        self.wait_brokers(3, replacing=before)
+        self.assertEqual([stop["verdict"] for stop in self.stops()], ["drained"] * 3)
+        self.assert_no_loss(loads)
+
     def test_a_manual_roll_checks_the_configuration_first(self):
         self.apply(roll={"automatic": False})
         self.wait_brokers(3)

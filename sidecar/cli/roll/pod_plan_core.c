@@ -22,12 +22,13 @@ enum pod_step pod_plan_step(const struct kube_set *set, const struct pod *pod, b
         /* Absence from the cluster does not prove that it is down: the roll may be looking at another one. */
         if (pod->ready)
                 return is_outdated(set, pod) || all_pods ? POD_UNMATCHED : POD_KEEP;
-        return is_outdated(set, pod) ? POD_REPLACE : POD_AWAIT;
+        /* All such pods together, because those that are leaving may be waiting for this one. */
+        return POD_AWAIT;
 }
 
-bool pod_plan_is_beyond_repair(const struct kube_set *set, const struct pod *pod)
+bool pod_plan_is_broken(const struct pod *pod)
 {
-        return is_outdated(set, pod) && pod->stuck[0] && !pod->running && !pod->terminating;
+        return pod->stuck[0] && !pod->running && !pod->terminating;
 }
 
 int32_t pod_plan_ordinal(const struct pod *pod)

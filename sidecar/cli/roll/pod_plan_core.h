@@ -5,10 +5,10 @@
 #include "cli/roll/kube_api.h"
 
 enum pod_step {
-        POD_KEEP,    /* it is up to date */
-        POD_RESTART, /* drain its broker, and replace it */
-        POD_REPLACE, /* its broker is down, so it goes first and needs no drain */
-        POD_AWAIT,   /* it is, or is about to be, up to date; its broker must return before any other stops */
+        POD_KEEP,      /* it is up to date */
+        POD_RESTART,   /* drain its broker, and replace it */
+        POD_AWAIT,     /* its broker is down or leaving: replace the pod if it is outdated, and stop no other
+                          meanwhile */
         POD_UNMATCHED, /* it needs a restart and may serve, but under an address that does not name it */
 };
 
@@ -16,9 +16,9 @@ enum pod_step {
 enum pod_step pod_plan_step(const struct kube_set *set, const struct pod *pod, bool registered,
                             bool all_pods);
 
-/* Whether the kubelet reports that an outdated pod runs no broker. It may then go even without a controller.
- */
-bool pod_plan_is_beyond_repair(const struct kube_set *set, const struct pod *pod);
+/* Whether the kubelet reports that a pod runs no broker. If it is outdated, it may then go even without a
+ * controller, and despite its disruption budget. */
+bool pod_plan_is_broken(const struct pod *pod);
 
 /* The number at the end of its name; -1 if there is none. */
 int32_t pod_plan_ordinal(const struct pod *pod);

@@ -173,7 +173,7 @@ struct roll_order {
 /* A roll of @ids; all others in @look are watched. -EINVAL: an id twice, -E2BIG. */
 int roll_begin(struct roll *r, const struct roll_params *params, const int32_t *ids, int32_t n,
                const struct roll_look *look, int64_t now_ms) must_check;
-/* After roll_begin(): something else is restarting broker @id, so the roll only waits for its return. */
+/* After roll_begin(): broker @id is down or leaving, so it needs only ROLL_JOB_START, and no turn. */
 void roll_await(struct roll *r, int32_t id, int64_t now_ms);
 /* Broker @id has been started but keeps failing, so the roll ends without waiting for it. */
 void roll_on_lost(struct roll *r, int32_t id, int64_t now_ms);

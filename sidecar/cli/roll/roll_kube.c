@@ -40,6 +40,7 @@ struct pod_job {
         enum roll_job job;
         enum step step;
         bool old_api; /* policy/v1beta1, before Kubernetes 1.22 */
+        bool deletes; /* instead of evicting */
         int64_t deadline_ms, stuck_ms;
         char victim[64];    /* uid of the pod that has to go; "": not known yet */
         char revision[254]; /* that the new one must have */
@@ -162,6 +163,8 @@ static void on_pod(struct pod_job *j, const struct api_reply *r)
                         say(j, "waiting for its previous pod to terminate");
                 again(j, ASK_POD, POLL_MS);
         } else if (strcmp(pod.uid, j->victim) == 0) {
+                /* The eviction was refused, but the budget protects nothing in a pod that runs no broker. */
+                j->deletes = j->pods->options->delete || pod_plan_is_broken(&pod);
                 again(j, EVICT, 0);
         } else if (!j->victim[0] && (j->job == ROLL_JOB_RESTART || strcmp(pod.revision, j->revision) != 0)) {
                 text_copy(j->victim, sizeof(j->victim), pod.uid);
@@ -184,7 +187,7 @@ static void on_evicted(struct pod_job *j, const struct api_reply *r)
         if (r->status == 200 || r->status == 201 || r->status == 202 || r->status == 404 ||
             r->status == 409) {
                 again(j, ASK_POD, POLL_MS / 4);
-        } else if (r->status == 400 && !j->old_api && !j->pods->options->delete) {
+        } else if (r->status == 400 && !j->old_api && !j->deletes) {
                 j->old_api = true;
                 again(j, EVICT, 0);
         } else if (r->status == 403 || r->status == 400) {
@@ -216,7 +219,7 @@ static json_t *eviction(const struct pod_job *j)
 {
         json_t *only_this = json_pack("{s:{s:s}}", "preconditions", "uid", j->victim);
 
-        if (j->pods->options->delete)
+        if (j->deletes)
                 return only_this;
         return json_pack("{s:s, s:s, s:{s:s, s:s}, s:o}", "apiVersion",
                          j->old_api ? "policy/v1beta1" : "policy/v1", "kind", "Eviction", "metadata", "name",
@@ -235,9 +238,9 @@ static int request(struct pod_job *j, struct reason *why)
                                t->namespace, t->set);
         else
                 (void)snprintf(path, sizeof(path), "/api/v1/namespaces/%s/pods/%s%s", t->namespace, pod_of(j),
-                               j->step == EVICT && !j->pods->options->delete ? "/eviction" : "");
+                               j->step == EVICT && !j->deletes ? "/eviction" : "");
         if (j->step == EVICT) {
-                method = j->pods->options->delete ? "DELETE" : "POST";
+                method = j->deletes ? "DELETE" : "POST";
                 body = eviction(j);
                 if (!body)
                         return reason_set(why, "out of memory");
@@ -292,8 +295,11 @@ static int begin(struct roll_backend *backend, int32_t id, enum roll_job job)
 
         if (!j)
                 return -ENOMEM;
-        *j = (struct pod_job){
-                .pods = p, .id = id, .job = job, .deadline_ms = clock_mono_ms() + p->options->command_ms};
+        *j = (struct pod_job){.pods = p,
+                              .id = id,
+                              .job = job,
+                              .deletes = p->options->delete,
+                              .deadline_ms = clock_mono_ms() + p->options->command_ms};
         list_push_back(&p->jobs, &j->node);
         r = loop_add_timer(p->loop, on_timer, j, &j->timer);
         if (r < 0)

@@ -337,7 +337,7 @@ static int delete_broken_pods(const struct roll_options *o)
         int r = kube_target_init(&target, o, error) ?: kube_find_pods(&target, &set, &pods, error);
 
         for (int32_t k = 0; r == 0 && set.on_delete && k < pods.n; k++) {
-                if (!pod_plan_is_beyond_repair(&set, &pods.items[k]))
+                if (!pod_plan_is_broken(&pods.items[k]) || strcmp(pods.items[k].revision, set.revision) == 0)
                         continue;
                 (void)refuse(CLI_OK, "deleting the outdated pod %s, which runs no broker: %s",
                              pods.items[k].name, pods.items[k].stuck);

@@ -11,13 +11,13 @@
 
 static const struct kube_set set = {.revision = "new"};
 
-static void a_broker_that_is_down_is_replaced_only_if_its_pod_is_outdated(void **state)
+static void only_a_registered_broker_is_drained(void **state)
 {
         const struct pod old = {.revision = "old"}, current = {.revision = "new"};
 
         (void)state;
         assert_int_equal(pod_plan_step(&set, &old, true, false), POD_RESTART);
-        assert_int_equal(pod_plan_step(&set, &old, false, false), POD_REPLACE);
+        assert_int_equal(pod_plan_step(&set, &old, false, false), POD_AWAIT);
         assert_int_equal(pod_plan_step(&set, &current, true, false), POD_KEEP);
         assert_int_equal(pod_plan_step(&set, &current, true, true), POD_RESTART);
         assert_int_equal(pod_plan_step(&set, &current, false, false), POD_AWAIT);
@@ -39,11 +39,11 @@ static void a_pod_that_may_serve_never_goes_without_a_drain(void **state)
         (void)state;
         assert_int_equal(pod_plan_step(&set, &pod, false, false), POD_UNMATCHED);
         pod = (struct pod){.revision = "old", .stuck = "its sidecar crashes", .running = true};
-        assert_false(pod_plan_is_beyond_repair(&set, &pod));
+        assert_false(pod_plan_is_broken(&pod));
         pod.running = false;
-        assert_true(pod_plan_is_beyond_repair(&set, &pod));
-        pod.revision = "new";
-        assert_false(pod_plan_is_beyond_repair(&set, &pod));
+        assert_true(pod_plan_is_broken(&pod));
+        pod.stuck[0] = '\0';
+        assert_false(pod_plan_is_broken(&pod));
 }
 
 static void each_cause_of_a_stuck_pod_has_its_own_patience(void **state)
@@ -64,7 +64,7 @@ static void each_cause_of_a_stuck_pod_has_its_own_patience(void **state)
 int main(void)
 {
         const struct CMUnitTest tests[] = {
-                cmocka_unit_test(a_broker_that_is_down_is_replaced_only_if_its_pod_is_outdated),
+                cmocka_unit_test(only_a_registered_broker_is_drained),
                 cmocka_unit_test(a_pod_that_is_being_replaced_is_awaited),
                 cmocka_unit_test(a_pod_that_may_serve_never_goes_without_a_drain),
                 cmocka_unit_test(each_cause_of_a_stuck_pod_has_its_own_patience),

@@ -33,26 +33,40 @@
 {{- end }}
 {{- end }}
 
-{{- /* During a roll, old and new brokers must share a protocol. */}}
+{{- /* The pods are asked, because they outlast their StatefulSet when its volumes are enlarged. */}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace "stepdown" }}
-{{- if dig "status" "replicas" 0 $live }}
 {{- $protocol := include "stepdown.protocol" . }}
-{{- $before := dig "metadata" "annotations" "stepdown/protocol" $protocol $live }}
-{{- if ne $before $protocol }}
-{{- fail (printf "running brokers use %s and could not replicate with brokers that use %s: upgrade with replicas=0 first" $before $protocol) }}
-{{- end }}
-{{- /* The same goes for the secrets with which they log in to each other. Adding an admin token is safe. */}}
 {{- $shared := dict "users" (list "broker" .Values.sasl.secretName "the broker password")
   "admin-token" (list "token" (.Values.admin).secretName "the admin token") }}
-{{- range $volume := $live.spec.template.spec.volumes }}
+{{- range $pod := (lookup "v1" "Pod" .Release.Namespace "").items }}
+{{- if regexMatch "^stepdown-[0-9]+$" $pod.metadata.name }}
+{{- $isOrphan := not (or $live $pod.metadata.deletionTimestamp) }}
+{{- if and $isOrphan $replicas (ge (trimPrefix "stepdown-" $pod.metadata.name | atoi) $replicas) }}
+{{- fail (printf "a new StatefulSet with %d replicas would remove %s unchecked: keep the number of replicas, and scale down afterwards" $replicas $pod.metadata.name) }}
+{{- end }}
+
+{{- /* During a roll, old and new brokers must share a protocol. */}}
+{{- range (first $pod.spec.containers).env }}
+{{- $before := regexFind "^[A-Z_]+" (.value | default "") }}
+{{- if and (eq .name "STEPDOWN_ADVERTISED_LISTENERS") (has $before (list "PLAINTEXT" "SSL" "SASL_PLAINTEXT" "SASL_SSL")) (ne $before $protocol) }}
+{{- fail (printf "running brokers use %s and could not replicate with brokers that use %s: upgrade with replicas=0 first" $before $protocol) }}
+{{- end }}
+{{- end }}
+
+{{- /* The same goes for the secrets with which they log in to each other. Adding an admin token is safe. */}}
+{{- range $volume := $pod.spec.volumes }}
+{{- $oldName := dig "secret" "secretName" "" $volume }}
 {{- with get $shared $volume.name }}
-{{- $old := lookup "v1" "Secret" $.Release.Namespace (dig "secret" "secretName" "none" $volume) | dig "data" (first .) "" }}
+{{- if and $oldName (ne $oldName (index . 1 | default "")) }}
+{{- $old := lookup "v1" "Secret" $.Release.Namespace $oldName | dig "data" (first .) "" }}
 {{- $new := "removed" }}
 {{- if index . 1 }}
 {{- $new = lookup "v1" "Secret" $.Release.Namespace (index . 1) | dig "data" (first .) $old }}
 {{- end }}
 {{- if and $old (ne $old $new) }}
 {{- fail (printf "running brokers would not accept pods for which %s differs: upgrade with replicas=0 first" (last .)) }}
+{{- end }}
+{{- end }}
 {{- end }}
 {{- end }}
 {{- end }}
