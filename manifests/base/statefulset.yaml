@@ -114,12 +114,6 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.annotations['stepdown/stop-timeout']
-            - name: POD_IP
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
-            - name: STEPDOWN_ADMIN_ADVERTISED  # an uninstallation deletes the pods' names while their hooks need the controller
-              value: "[$(POD_IP)]:9644"
             - name: POD_UID
               valueFrom:
                 fieldRef:

@@ -1,5 +1,5 @@
 # manifests/render made this of overlays/plain: change it there.
-# sources: 037879846020890d
+# sources: 5fa721e25ef46239
 ---
 apiVersion: v1
 automountServiceAccountToken: false
@@ -143,12 +143,6 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.annotations['stepdown/stop-timeout']
-        - name: POD_IP
-          valueFrom:
-            fieldRef:
-              fieldPath: status.podIP
-        - name: STEPDOWN_ADMIN_ADVERTISED
-          value: '[$(POD_IP)]:9644'
         - name: POD_UID
           valueFrom:
             fieldRef:

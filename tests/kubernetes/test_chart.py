@@ -46,6 +46,9 @@ def comparable(documents):
             pod = d["spec"]["template"]
             for name in ("broker.yaml", "sidecar.yaml"):
                 pod["metadata"]["annotations"].pop(f"stepdown/{name}", None)
+            # An overlay may have put a certificate for the pod's name on the admin listener.
+            broker = pod["spec"]["containers"][0]
+            broker["env"] = [e for e in broker["env"] if e["name"] not in ("POD_IP", "STEPDOWN_ADMIN_ADVERTISED")]
             pod["spec"]["volumes"] = [v for v in pod["spec"]["volumes"] if v["name"] != "config"]
         elif kind == "RoleBinding":
             d["subjects"][0].pop("namespace", None)

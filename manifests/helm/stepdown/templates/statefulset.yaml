@@ -140,7 +140,8 @@ spec:
             - /etc/stepdown/broker.yaml
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            {{- if not (hasKey .Values.config "admin.advertised") }}
+            {{- /* An uninstallation deletes the pods' names while their hooks still need the controller. */}}
+            {{- if not (pick .Values.config "admin.advertised" "admin.tls.cert.file") }}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: STEPDOWN_ADMIN_ADVERTISED, value: "[$(POD_IP)]:9644"}
             {{- end }}
