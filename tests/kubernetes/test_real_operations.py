@@ -88,8 +88,10 @@ class Crashes(ReleaseCase):
         """`tail` fills the container's memory, and the kernel chooses the broker first."""
         def exhaust_memory():
             pid = re.search(self.container("stepdown-1") + r"\s+(\d+)", self.plane.ctr("tasks", "list").stdout)[1]
-            self.plane.run("sh", "-c", f"echo 1000 >/proc/{pid}/oom_score_adj")
-            self.kubectl("exec", "stepdown-1", "-c", "broker", "--", "tail", "/dev/zero", check=False)
+            groups = dict(line.split(":")[1:] for line in self.plane.run("cat", f"/proc/{pid}/cgroup").stdout.split())
+            group = f"memory{groups['memory']}" if "memory" in groups else groups[""]
+            self.plane.run("sh", "-ec", f"echo 1000 >/proc/{pid}/oom_score_adj; "
+                           f"echo $$ >/sys/fs/cgroup/{group}/cgroup.procs; exec tail /dev/zero", check=False)
 
         self.crash(exhaust_memory, "OOMKilled")
 
