@@ -209,7 +209,7 @@ class Pod:
             if volume and "configMap" in volume:
                 for key, text in find(self.node.manifests, "ConfigMap", volume["configMap"]["name"])["data"].items():
                     (path / key).write_text(self.node.adapt(key, text))
-            elif volume and "emptyDir" not in volume:
+            elif volume and "emptyDir" not in volume and name != "api-token":  # there is no API server, so it stays empty
                 raise c.ClusterError(f"the runner does not know the volume {volume}")
             os.chown(path, 0, self.spec["securityContext"]["fsGroup"])
             path.chmod(0o2775)

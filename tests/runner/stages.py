@@ -330,7 +330,8 @@ def defer(stages):
 def kubernetes_stages():
     """Without the programs, the stages of CI skip their tests."""
     programs = Path(os.environ.get("KUBE_BIN_DIR") or ROOT / "build/kubernetes").absolute()
-    env = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}"}
+    env = {"KUBE_BIN_DIR": str(programs), "PATH": f"{os.environ['PATH']}:{programs}",
+           "PYTHONPATH": f"{ROOT}/tests/support:{ROOT}/tests/upgrade"}
     # One test of the manifests needs kubectl.
     real = {job.name: job for job in python("kubernetes", [*REAL_KUBERNETES, "test_manifests"], env=env,
                                             in_memory=False)}
