@@ -60,27 +60,40 @@ static void read_files(const char *path, bool as_java, struct reading *r)
         r->ambiguous = file.ambiguous;
 }
 
+/* The identity takes over the strings of @r. */
+static int make_identity(struct reading *r, struct identity **ret)
+{
+        cleanup_with(identity_unrefp) struct identity *id = NULL;
+        const struct client_settings *s = &r->settings;
+
+        if (identity_new(&s->security, &id, &r->why) < 0 ||
+            (PROTOCOL_HAS_SASL(id->protocol) && make_sasl(s, &id->sasl, &r->why) < 0))
+                return -EINVAL;
+        id->strings = r->strings;
+        r->strings = (struct arena){0};
+        *ret = TAKE_PTR(id);
+        return 0;
+}
+
 static int add_identity(struct reading *r, const char *path, const struct identity *previous,
                         struct identities *list)
 {
         cleanup_with(identity_unrefp) struct identity *id = NULL;
         const struct client_settings *s = &r->settings;
 
-        if (!r->valid || identity_new(&s->security, &id, &r->why) < 0)
+        if (!r->valid)
                 return -EINVAL;
-        /* A file that is being rewritten is empty for a moment, and must not switch TLS or SASL off. */
-        if (previous && id->protocol != previous->protocol)
-                return reason_set(&r->why, "security.protocol in %s changed, which needs a restart", path);
         /* The Kerberos library takes another configuration file only from the environment. */
         if (!previous && list->n == 0 && is_set(s->krb5_conf)) {
                 if (setenv("KRB5_CONFIG", s->krb5_conf, 1) < 0)
                         return reason_set(&r->why, "out of memory");
         }
-        if (PROTOCOL_HAS_SASL(id->protocol) && make_sasl(s, &id->sasl, &r->why) < 0)
+        if (make_identity(r, &id) < 0)
                 return -EINVAL;
+        /* A file that is being rewritten is empty for a moment, and must not switch TLS or SASL off. */
+        if (previous && id->protocol != previous->protocol)
+                return reason_set(&r->why, "security.protocol in %s changed, which needs a restart", path);
         id->refresh = refresh;
-        id->strings = r->strings;
-        r->strings = (struct arena){0};
         list->items[list->n++] = TAKE_PTR(id);
         return 0;
 }
@@ -148,4 +161,15 @@ int command_config_load(const char *path, struct reason *why)
         }
         pthread_mutex_unlock(&lock);
         return MIN(r, 0);
+}
+
+int command_config_read(const char *path, struct identity **ret, struct reason *why)
+{
+        cleanup_with(reading_done) struct reading r = {.why = {"out of memory"}};
+
+        read_files(path, true, &r);
+        if (r.valid && make_identity(&r, ret) == 0)
+                return 0;
+        *why = r.why;
+        return -EINVAL;
 }

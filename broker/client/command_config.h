@@ -10,3 +10,9 @@
  * $STEPDOWN_COMMAND_CONFIG, else plaintext. Call it on the main thread, before any connection exists: it may
  * set $KRB5_CONFIG. */
 int command_config_load(const char *path, struct reason *why) must_check;
+
+struct identity;
+
+/* The identity in @path, decoded as Java would, for single connections. It is neither installed nor read
+ * again. Any thread. -EINVAL. */
+int command_config_read(const char *path, struct identity **ret, struct reason *why) must_check;

@@ -45,7 +45,7 @@ struct identity *identity_unref(struct identity *id)
         return NULL;
 }
 
-static struct identity *identity_ref(struct identity *id)
+struct identity *identity_ref(struct identity *id)
 {
         id->refs++;
         return id;

@@ -38,6 +38,7 @@ void identities_done(struct identities *list);
 
 /* Sets up everything but `sasl`. The strings of @s must stay valid while `tls` is reloaded. -EINVAL. */
 int identity_new(const struct security_settings *s, struct identity **ret, struct reason *why) must_check;
+struct identity *identity_ref(struct identity *id);
 struct identity *identity_unref(struct identity *id);
 DEFINE_FREEP(struct identity, identity_unref)
 

@@ -10,10 +10,12 @@
 #include "base/loop.h"
 #include "wire/codec.h"
 
+struct identity;
 struct kclient;
 
 struct kclient_options {
         const char *client_id;
+        struct identity *identity;    /* it must outlive the client; default: the process's, see identity.h */
         int64_t connect_timeout_ms;   /* default 2000 */
         int64_t reconnect_backoff_ms; /* default 100, doubled up to reconnect_backoff_max_ms (1000) */
         int64_t reconnect_backoff_max_ms;

@@ -113,7 +113,7 @@ static int kclient_start_login(struct kclient *c)
 
         c->source = loop_fd_remove(c->source);
         c->connect_due_ms = clock_mono_ms() + LOGIN_TIMEOUT_MS;
-        r = login_start(c->fd, c->host, c->client_id, &c->login, &done_fd);
+        r = login_start(c->fd, c->host, c->client_id, c->options.identity, &c->login, &done_fd);
         return r < 0 ? r : loop_add_fd(c->loop, done_fd, EPOLLIN, kclient_on_ready, c, &c->source);
 }
 
@@ -152,7 +152,7 @@ static int kclient_finish_connect(struct kclient *c)
         if (error != 0)
                 return -error;
         c->accepted = true;
-        if (!has_logged_in && login_is_needed())
+        if (!has_logged_in && login_is_needed(c->options.identity))
                 return kclient_start_login(c);
         kclient_set_state(c, KC_CONNECTED);
         kclient_forget_addrs(c);

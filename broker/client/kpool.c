@@ -26,6 +26,7 @@ struct kpool {
         struct loop *loop;
         struct loop_timer *timer;
         const char *client_id;
+        struct identity *identity;
         const atomic_bool *cancelled;
         struct list connections;
         struct arena *arena;
@@ -64,7 +65,7 @@ static struct connection *connection_find(struct kpool *p, const char *host, uin
 static struct connection *connection_get(struct kpool *p, const char *host, uint16_t port)
 {
         const struct kclient_options options = {
-                .client_id = p->client_id, .fail_fast = true, .mostly_idle = true};
+                .client_id = p->client_id, .identity = p->identity, .fail_fast = true, .mostly_idle = true};
         struct connection *c = connection_find(p, host, port, NULL);
 
         if (c)
@@ -105,6 +106,19 @@ static void drop_all(struct kpool *p)
                 connection_free(list_entry(it, struct connection, node));
 }
 
+void kpool_set_identity(struct kpool *p, struct identity *id)
+{
+        drop_all(p);
+        p->identity = id;
+}
+
+bool kpool_peer_validity(struct kpool *p, const struct kpool_call *call, struct validity *ret)
+{
+        const struct connection *c = connection_find(p, call->host, call->port, NULL);
+
+        return c && tls_stream_peer_validity(c->client->tls, ret);
+}
+
 static bool is_local(int fd)
 {
         union {
@@ -122,11 +136,37 @@ static bool is_local(int fd)
                ntohl(peer.v4.sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
 }
 
+static enum contact contact_of(const struct connection *c, int result)
+{
+        switch (result) {
+        case 0:
+        case -EPROTONOSUPPORT:
+                return CONTACT_RESPONDS;
+        case -EKEYREJECTED:
+                if (kclient_peer_has_expired())
+                        return CONTACT_EXPIRED;
+                return c->client->denied ? CONTACT_REJECTS_LOGIN : CONTACT_RESET;
+        case -ECONNRESET:
+        case -EBADMSG:
+        case -EMSGSIZE:
+        case -EPROTO:
+                return CONTACT_RESET;
+        case -ECONNREFUSED:
+                return CONTACT_REFUSED;
+        case -ETIMEDOUT:
+                return c->client->accepted ? CONTACT_HANGS : CONTACT_NO_ROUTE;
+        case -EHOSTUNREACH:
+        case -ENETUNREACH:
+                return CONTACT_NO_ROUTE;
+        default:
+                return CONTACT_UNKNOWN;
+        }
+}
+
 static void finish(struct exchange *x, int result)
 {
         x->call->result = result;
-        x->call->hangs = result == -ETIMEDOUT && x->connection->client->accepted;
-        x->call->denied = result == -EKEYREJECTED && x->connection->client->denied;
+        x->call->contact = x->connection ? contact_of(x->connection, result) : CONTACT_UNKNOWN;
         if (--x->pool->pending == 0)
                 loop_stop(x->pool->loop);
 }

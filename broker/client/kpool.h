@@ -5,7 +5,9 @@
 
 #include <stdatomic.h>
 
+#include "base/contact.h"
 #include "client/kclient.h"
+#include "transport/stream.h"
 
 struct kpool;
 
@@ -21,13 +23,15 @@ struct kpool_call {
         bool local;             /* the broker runs on this host */
         int result;             /* 0, an error of kclient_fn, or -EPROTONOSUPPORT if no version is common */
         int16_t version;        /* that was sent */
-        bool hangs;  /* it has timed out although the connection was accepted, which rules out a firewall */
-        bool denied; /* the broker has responded, but rejects this client's credentials */
+        enum contact contact;   /* what the result says about the broker */
 };
 
 /* Another thread interrupts a call by setting *@cancelled and then stopping the loop. NULL: out of memory. */
 struct kpool *kpool_new(struct loop *loop, const char *client_id, const atomic_bool *cancelled);
 struct kpool *kpool_free(struct kpool *p);
+/* Closes all connections, and makes later ones log in as @id, which must outlive them. NULL: as the process.
+ */
+void kpool_set_identity(struct kpool *p, struct identity *id);
 
 /* Sends the requests concurrently and returns when each has a result. Responses live in @arena. */
 void kpool_run(struct kpool *p, struct kpool_call *calls, size_t n, int64_t timeout_ms, struct arena *arena);
@@ -40,6 +44,8 @@ void kpool_run_and_watch(struct kpool *p, struct kpool_call *call, int64_t timeo
 int kpool_collect(struct kpool *p, const struct kpool_call *call) must_check;
 /* Closes the connections that kpool_collect() does not need. */
 void kpool_close_idle(struct kpool *p);
+/* The validity of the certificate on the open connection of @call. False if there is none. */
+bool kpool_peer_validity(struct kpool *p, const struct kpool_call *call, struct validity *ret);
 /* The size of all responses so far. */
 int64_t kpool_received_bytes(const struct kpool *p);
 /* Returns 0, or -ECANCELED if interrupted. */

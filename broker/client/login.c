@@ -27,6 +27,7 @@ struct login {
         atomic_bool ended;
         int fd, done_fd;
         const char *client_id, *mechanism;
+        struct identity *as; /* a reference; NULL: the process's */
         struct sasl_channel channel;
         struct arena arena;
         struct login_result result;
@@ -66,9 +67,9 @@ struct tls_context *login_tls_context(void)
         return broker_tls;
 }
 
-bool login_is_needed(void)
+bool login_is_needed(struct identity *as)
 {
-        cleanup_with(identity_unrefp) struct identity *id = identity_get();
+        cleanup_with(identity_unrefp) struct identity *id = as ? identity_ref(as) : identity_get();
 
         return id && id->protocol != PROTOCOL_PLAINTEXT;
 }
@@ -78,6 +79,7 @@ static struct login *login_unref(struct login *l)
         if (!l || atomic_fetch_sub(&l->refs, 1) > 1)
                 return NULL;
         tls_stream_free(l->result.tls);
+        identity_unref(l->as);
         if (l->channel.cancelled)
                 closep(&l->fd);
         closep(&l->done_fd);
@@ -240,11 +242,20 @@ static int log_in(struct login *l)
         return -EINVAL;
 }
 
+static int log_in_as_given(struct login *l)
+{
+        int r = log_in_as(l, l->as);
+
+        if (r < 0)
+                l->result.why = l->channel.why;
+        return r;
+}
+
 static void *run(void *userdata)
 {
         struct login *l = userdata;
 
-        l->result.error = log_in(l) < 0 ? -EKEYREJECTED : 0;
+        l->result.error = (l->as ? log_in_as_given(l) : log_in(l)) < 0 ? -EKEYREJECTED : 0;
         l->ended = true;
         (void)eventfd_write(l->done_fd, 1);
         login_unref(l);
@@ -260,7 +271,8 @@ static void await_threads(void)
                 (void)poll(NULL, 0, 1);
 }
 
-int login_start(int fd, const char *host, const char *client_id, struct login **ret, int *ret_done_fd)
+int login_start(int fd, const char *host, const char *client_id, struct identity *as, struct login **ret,
+                int *ret_done_fd)
 {
         static atomic_flag registered = ATOMIC_FLAG_INIT;
         cleanup_with(login_unrefp) struct login *l = malloc(sizeof(*l));
@@ -272,6 +284,7 @@ int login_start(int fd, const char *host, const char *client_id, struct login **
                 .refs = 1, .fd = fd, .done_fd = eventfd(0, EFD_CLOEXEC), .channel.exchange = exchange};
         if (l->done_fd < 0)
                 return -errno;
+        l->as = as ? identity_ref(as) : NULL;
         l->channel.host = arena_strndup(&l->arena, host, strlen(host));
         l->client_id = client_id ? arena_strndup(&l->arena, client_id, strlen(client_id)) : NULL;
         if (!l->channel.host || (client_id && !l->client_id))

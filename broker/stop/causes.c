@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-enum subject { SAFETY, SLOT, EXIT };
+enum subject { SAFETY, SLOT };
 
 static const struct {
         const char *name;
@@ -14,15 +14,15 @@ static const struct {
                                     "the whole cluster is shutting down"},
         [CAUSE_OFFLINE] = {"offline", GAP_NONE, SAFETY, "the node is offline already"},
         [CAUSE_ISOLATED] =
-                {"isolated", GAP_UNCHECKED, EXIT,
+                {"isolated", GAP_UNCHECKED, SAFETY,
                  "the broker reaches neither a controller nor another broker, so waiting protects no client"},
-        [CAUSE_NOT_SERVING] = {"not_serving", GAP_UNSAFE, EXIT,
+        [CAUSE_NOT_SERVING] = {"not_serving", GAP_UNSAFE, SAFETY,
                                "the broker no longer replicates the partitions that it leads, so they reject "
                                "writes until it stops"},
         [CAUSE_CYCLE] =
-                {"cycle", GAP_UNSAFE, EXIT,
+                {"cycle", GAP_UNSAFE, SAFETY,
                  "the brokers that this stop waits for need a restart too, and would wait for this broker"},
-        [CAUSE_SLOTLESS_TURN] = {"slotless_turn", GAP_NO_SLOT, EXIT,
+        [CAUSE_SLOTLESS_TURN] = {"slotless_turn", GAP_NO_SLOT, SAFETY,
                                  "the stop lacks only the drain slot, so it takes its turn by the clock"},
         [CAUSE_LAST_REPLICA] =
                 {"last_replica", GAP_UNSAFE, SAFETY,
@@ -136,11 +136,6 @@ enum stop_gap stop_transfer_gap(int64_t forced_moves, int64_t records_at_risk)
 bool stop_cause_is_slot(enum stop_cause cause)
 {
         return causes[cause].subject == SLOT;
-}
-
-bool stop_cause_is_exit(enum stop_cause cause)
-{
-        return causes[cause].subject == EXIT;
 }
 
 const char *stop_gap_name(enum stop_gap gap)

@@ -12,12 +12,12 @@ enum stop_cause {
         CAUSE_NONE,
         CAUSE_CLUSTER_SHUTDOWN,
         CAUSE_OFFLINE,
-        /* The exits: waiting cannot end the other causes, so the stop goes ahead and reports its gap. */
+        /* An exit of exits_core.h is open, so the stop goes ahead and reports its gap. */
         CAUSE_ISOLATED,
         CAUSE_NOT_SERVING,
         CAUSE_CYCLE,
         CAUSE_SLOTLESS_TURN,
-        CAUSE_LAST_REPLICA,     /* it closes every exit */
+        CAUSE_LAST_REPLICA,     /* it has closed an exit */
         CAUSE_SHUTDOWN_SPREADS, /* the other sidecars have yet to read of a cluster shutdown */
         CAUSE_VOTER_BEHIND,     /* the node looks offline, but may be a running controller */
         CAUSE_UNLISTED,         /* Metadata omits the broker, but it is in sync */
@@ -91,8 +91,6 @@ enum stop_gap stop_cause_gap(enum stop_cause cause);
 enum stop_gap stop_transfer_gap(int64_t forced_moves, int64_t records_at_risk);
 /* Whether a stop that waits for @cause waits for the drain slot. Otherwise it waits until it is safe. */
 bool stop_cause_is_slot(enum stop_cause cause);
-/* Whether @cause lets a stop go ahead because waiting cannot help. */
-bool stop_cause_is_exit(enum stop_cause cause);
 /* Whether a stop with this gap may cause harm that a later stop would avoid. */
 bool stop_gap_may_be_unsafe(enum stop_gap gap);
 /* Whether the gap reaches beyond the broker's own leaders and single replicas. */

@@ -22,6 +22,9 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         /* Without a controller the facts may be outdated, and a rejection would end a roll for nothing. */
         enum effect rejects_if_current = holds(f, CAUSE_NO_CONTROLLER) ? REJECTS_LAST : REJECTS;
 
+        /* exit_judge() has found that waiting cannot help. */
+        if (stop_cause_is_exit(cause))
+                return EXCUSES;
         switch (cause) {
         /* Two stops that are each safe need not be safe together. */
         case CAUSE_SLOT_HELD:
@@ -72,12 +75,6 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
         /* This is a reason to go. */
         case CAUSE_OFFLINE:
                 return IGNORED;
-        /* So are these, unless committed records depend on the broker. */
-        case CAUSE_ISOLATED:
-        case CAUSE_NOT_SERVING:
-        case CAUSE_CYCLE:
-        case CAUSE_SLOTLESS_TURN:
-                return holds(f, CAUSE_LAST_REPLICA) ? IGNORED : EXCUSES;
         /* The stop is unsafe or cannot be judged, and that can change. */
         default:
                 return DELAYS;
@@ -87,17 +84,9 @@ static enum effect plain_effect(enum stop_cause cause, const struct stop_facts *
 /* Whether an exit shows that waiting cannot end @cause. */
 static bool is_excused(enum stop_cause cause, const struct stop_facts *f)
 {
-        /* An outage ends, but a lost record stays lost. */
-        if (holds(f, CAUSE_LAST_REPLICA))
-                return false;
-        /* Everything that such a broker reports is outdated, and nothing that it waits for can reach it. */
-        if (holds(f, CAUSE_ISOLATED))
-                return true;
-        /* The slot and the quorum still apply, so one broker stops, and the others are judged again. */
-        if (cause == CAUSE_REPLICAS)
-                return holds(f, CAUSE_NOT_SERVING) || holds(f, CAUSE_CYCLE);
-        if (cause == CAUSE_SLOT_UNAVAILABLE || cause == CAUSE_SLOT_UNUSABLE)
-                return holds(f, CAUSE_SLOTLESS_TURN);
+        for (enum wait_exit exit = EXIT_NONE + 1; exit < N_EXITS; exit++)
+                if (holds(f, exit_cause(exit)) && exit_excuses(exit, cause))
+                        return true;
         return false;
 }
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "base/util.h"
-#include "stop/causes.h"
+#include "stop/exits_core.h"
 
 struct stop_facts {
         enum stop_wait cure[N_STOP_CAUSES]; /* what ends each cause; STOP_WAIT_NOTHING: it does not hold */

@@ -72,6 +72,25 @@ bool tls_stream_peer_has_expired(const struct tls_stream *t)
         return t && peer_problem_is_expiry(tls_session_problem(t->session));
 }
 
+bool tls_stream_peer_validity(const struct tls_stream *t, struct validity *ret)
+{
+        unsigned n = 0;
+        const gnutls_datum_t *chain = t ? gnutls_certificate_get_peers(t->session, &n) : NULL;
+        gnutls_x509_crt_t c;
+        bool found = false;
+
+        for (unsigned i = 0; chain && i < n && gnutls_x509_crt_init(&c) == 0; i++) {
+                if (gnutls_x509_crt_import(c, &chain[i], GNUTLS_X509_FMT_DER) == 0 &&
+                    (!found || gnutls_x509_crt_get_expiration_time(c) < ret->until_s)) {
+                        *ret = (struct validity){gnutls_x509_crt_get_activation_time(c),
+                                                 gnutls_x509_crt_get_expiration_time(c)};
+                        found = true;
+                }
+                gnutls_x509_crt_deinit(c);
+        }
+        return found;
+}
+
 bool tls_stream_was_rejected(const struct tls_stream *t)
 {
         return t && t->error == GNUTLS_E_FATAL_ALERT_RECEIVED;

@@ -6,6 +6,10 @@
 
 #include "transport/tls.h"
 
+struct validity {
+        int64_t from_s, until_s; /* since 1970 */
+};
+
 struct tls_subject;
 struct tls_stream; /* NULL stands for plaintext */
 
@@ -21,6 +25,8 @@ const struct tls_subject *tls_stream_subject(const struct tls_stream *t);
 void tls_stream_explain(const struct tls_stream *t, struct reason *why);
 /* Whether the handshake has failed for a certificate that every client rejects as expired. @t may be NULL. */
 bool tls_stream_peer_has_expired(const struct tls_stream *t);
+/* Of the peer's certificates, the one that expires first. False without one. @t may be NULL. */
+bool tls_stream_peer_validity(const struct tls_stream *t, struct validity *ret);
 /* Whether the peer has ended the connection with an alert, as for a client certificate. @t may be NULL. */
 bool tls_stream_was_rejected(const struct tls_stream *t);
 

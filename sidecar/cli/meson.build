@@ -49,7 +49,6 @@ cli_lib = static_library('cli', files(
         'kafka/placement.c',
         'kafka/setting_list.c',
         'kafka/zk_cluster.c',
-        'protect/client_core.c',
         'protect/cmd_doctor.c',
         'protect/cmd_protect.c',
         'protect/config_block_core.c',

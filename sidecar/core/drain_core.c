@@ -476,9 +476,9 @@ static bool was_cancelled(const struct drain *d, enum drain_call call, const str
 static void on_epoch_over(struct drain *d, enum drain_phase verdict, int64_t now_ms, struct drain_effects *fx)
 {
         /* A paused process may have resumed and registered since it was last queried. */
-        bool may_have_resumed = verdict == DRAIN_STALE && d->broker_asked && d->disowned_ms == DRAIN_NEVER;
+        bool may_have_resumed = verdict == DRAIN_STALE && d->broker_asked && !d->is_disowned;
         /* That is no success: its successor may already serve, and the caller would go on to stop it. */
-        bool has_died = d->process_ms != 0 && d->failure != BROKER_TIMES_OUT;
+        bool has_died = d->process_ms != 0 && d->probe.contact != CONTACT_HANGS;
 
         if (d->process_ms == 0 || (d->broker_silent && !may_have_resumed)) {
                 end(d, has_died ? DRAIN_BROKER_GONE : verdict, DRAIN_WHY_NONE, now_ms, fx);
@@ -679,11 +679,29 @@ static void on_broker_epoch(struct drain *d, const struct drain_event *ev, int64
         request_again(d, DRAIN_CALL_NONE, ev->random, fx);
 }
 
+/* A node that serves no client protects nothing by waiting, and its restart may be what the cluster needs. */
+static void consider_exit(struct drain *d, int64_t now_ms, struct drain_effects *fx)
+{
+        bool lacks_controller =
+                (d->why == DRAIN_WHY_NO_CONTROLLER && d->failures > 0) || d->why == DRAIN_WHY_ZOOKEEPER;
+
+        if (!drain_phase_is_active(d->state) || !wait_takes_exit(d, now_ms))
+                return;
+        d->exit = d->watch.last.exit;
+        if (!d->broker_silent || (lacks_controller && d->exit != EXIT_EXPIRED)) {
+                give_up_without_controller(d, now_ms, fx);
+                return;
+        }
+        if (d->ruling.decision == RULING_NONE)
+                d->ruling.gap = GAP_UNCHECKED;
+        end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
+}
+
 static void on_broker_answer(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                              struct drain_effects *fx)
 {
         d->broker_asked = d->broker_silent = false;
-        d->silent_ms = d->unresponsive_ms = DRAIN_NEVER;
+        d->silent_ms = DRAIN_NEVER;
         if (d->state == DRAIN_CONFIRMING && ev->broker.leaders != 0)
                 set_state(d, DRAIN_DRAINING);
         d->leaders = d->round_leaders = ev->broker.leaders;
@@ -694,24 +712,16 @@ static void on_broker_answer(struct drain *d, const struct drain_event *ev, int6
         on_broker_epoch(d, ev, now_ms, fx);
         if (d->state == DRAIN_REQUESTING && wait_own_ruling(d).decision == RULING_REJECT)
                 end(d, DRAIN_INCOMPLETE, wait_why(wait_own_ruling(d).cause), now_ms, fx);
+        consider_exit(d, now_ms, fx);
 }
 
-/* A hung or dead broker protects nothing by waiting, and its restart may be what the cluster needs. */
 static void on_broker_failure(struct drain *d, const struct drain_event *ev, int64_t now_ms,
                               struct drain_effects *fx)
 {
-        bool lacks_controller;
-
         d->broker_asked = false;
         d->broker_silent = true;
-        if (!wait_note_broker(d, ev->failure, now_ms))
-                return;
-        lacks_controller =
-                (d->why == DRAIN_WHY_NO_CONTROLLER && d->failures > 0) || d->why == DRAIN_WHY_ZOOKEEPER;
-        if (lacks_controller && ev->failure != BROKER_HAS_EXPIRED)
-                give_up_without_controller(d, now_ms, fx);
-        else
-                end(d, DRAIN_INCOMPLETE, DRAIN_WHY_BROKER_SILENT, now_ms, fx);
+        d->probe = ev->probe;
+        consider_exit(d, now_ms, fx);
 }
 
 static void note_ruling(struct drain *d, const struct drain_event *ev, int64_t now_ms)
@@ -823,8 +833,6 @@ void drain_init(struct drain *d, const struct drain_params *params, int n_endpoi
                 .params = *params,
                 .state = DRAIN_IDLE,
                 .silent_ms = DRAIN_NEVER,
-                .unresponsive_ms = DRAIN_NEVER,
-                .disowned_ms = DRAIN_NEVER,
                 .next_ms = DRAIN_NEVER,
                 .n_endpoints = n_endpoints,
                 .epoch = DRAIN_UNKNOWN,

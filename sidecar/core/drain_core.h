@@ -34,6 +34,7 @@
 
 #include <stdint.h>
 
+#include "base/contact.h"
 #include "base/util.h"
 #include "stop/queue_core.h"
 #include "stop/ruling_core.h"
@@ -124,14 +125,21 @@ struct progress {
         int64_t left[N_PROGRESS_MEASURES];
 };
 
-/* What a request to the broker itself says about it. */
-enum broker_failure {
-        BROKER_MAY_SERVE, /* it has responded, or the failure is the client's */
-        BROKER_TIMES_OUT,
-        BROKER_PORT_CLOSED,
-        BROKER_NOT_LISTED,  /* Kafka's brokers know it neither as a broker nor as a working voter */
-        BROKER_CUT_OFF,     /* no route leads to any broker */
-        BROKER_HAS_EXPIRED, /* its certificate, so it accepts no new connection */
+/* What the node's own host says after a request to the node has failed. */
+enum host_finding {
+        HOST_FINDS_NOTHING,
+        HOST_FINDS_NO_LISTENER, /* the node does not listen at another address either */
+        HOST_FINDS_FROZEN,      /* its process has read nothing since the previous request */
+};
+
+/* How a request to the node itself has failed. Zeroed, it proves nothing. */
+struct node_probe {
+        enum contact contact; /* CONTACT_EXPIRED only on the inter-broker listener */
+        enum host_finding host;
+        /* Kafka reports that the node is neither a registered broker nor a voter of a quorum that a broker
+         * uses. */
+        bool is_outside;
+        bool is_renewed; /* with CONTACT_EXPIRED: its key store has a valid certificate */
 };
 
 struct drain_params {             /* durations in milliseconds */
@@ -154,7 +162,8 @@ struct drain_params {             /* durations in milliseconds */
         bool watched;      /* the exit of its process will be noticed */
         bool overruled;    /* an operator has forced the stop, or declared a cluster shutdown */
         bool stops_anyway; /* no caller can refrain from the stop: it waits, or it goes ahead */
-        bool keeps_disk;
+        bool restarts, keeps_disk;
+        bool only_dead;   /* see struct exit_terms */
         bool in_shutdown; /* this sidecar has declared one, which holds until the cluster says otherwise */
 };
 
@@ -188,8 +197,8 @@ struct drain_event {
         struct ruling ruling;
         struct queue_report queue;
         struct progress ahead;
-        enum broker_failure failure; /* with DRAIN_EV_BROKER_FAILED */
-        struct {                     /* the controller's view */
+        struct node_probe probe; /* with DRAIN_EV_BROKER_FAILED */
+        struct {                 /* the controller's view */
                 enum controller_drain_state state;
                 int64_t generation; /* the controller's epoch, DRAIN_UNKNOWN if absent */
                 bool ours; /* the answer bears the drain id we use (the shell adopts the id of a joined drain)
@@ -251,10 +260,11 @@ struct drain {
 
         struct ruling ruling; /* of the last response; zeroed after a failure */
         struct progress ahead;
-        int64_t hard_ms; /* the platform's limit, absolute */
-        /* Since when the broker has not responded, and has been unknown to the controller; or DRAIN_NEVER. */
-        int64_t unresponsive_ms, disowned_ms;
-        enum broker_failure failure; /* the last one */
+        int64_t hard_ms;         /* the platform's limit, absolute */
+        struct node_probe probe; /* of the last request that failed */
+        struct exit_watch watch;
+        enum wait_exit exit;       /* its own, by which it has ended */
+        bool is_disowned;          /* the controller does not know the broker, although that responds */
         enum drain_phase declined; /* the verdict that follows the undo; DRAIN_IDLE: it is an ordinary undo */
         bool far_back;             /* in a long queue */
         bool all_stopping;         /* as last reported: no broker means to keep running */
@@ -284,6 +294,8 @@ const char *drain_why_name(enum drain_why w); /* "" for none */
 const char *drain_why_text(enum drain_why w); /* for people */
 /* The protection that a stop lacks if it follows a drain in @state. @ruled: the gap of the last ruling. */
 enum stop_gap drain_gap(enum drain_phase state, enum drain_why why, enum stop_gap ruled);
+/* The exit by which the drain has ended: its own, or that of its ruling. */
+enum wait_exit drain_exit(const struct drain *d);
 /* Whether the drain has ended without proof that all leaders were transferred. Nothing counts their records.
  */
 bool drain_left_leaders(const struct drain *d);

@@ -22,6 +22,13 @@ int64_t drain_rate_milli(const struct drain *d, int64_t now_ms)
         return (int64_t)(d->initial - d->remaining) * 1000 * 1000 / (end_ms - d->started_ms);
 }
 
+enum wait_exit drain_exit(const struct drain *d)
+{
+        bool has_verdict = d->state == DRAIN_CLEARED || d->state == DRAIN_DRAINED;
+
+        return has_verdict ? exit_of_cause(d->ruling.cause) : d->exit;
+}
+
 bool drain_left_leaders(const struct drain *d)
 {
         /* In a cluster shutdown the leaders stay, and the controller counts what their followers lack. */

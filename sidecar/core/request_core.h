@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "base/stop_intent.h"
+#include "stop/exits_core.h"
 #include "stop/host_stop_core.h"
 
 #define DRAIN_TEXT_MAX     256  /* bytes of a drain ID, reason or requester, with the NUL */
@@ -22,9 +23,6 @@ struct drain_terms {
         bool blocks;   /* DRAIN_BLOCK applies, which requires `unlimited`; otherwise it means DRAIN_PROCEED */
         bool declines; /* the caller stops the broker only after a success, so the deadline forces nothing */
 };
-
-/* Why the client of a stop that cannot be called off doubts that waiting helps. */
-enum stop_stall { STALL_NONE, STALL_NO_PROGRESS, STALL_CERTIFICATE /* the broker's own has expired */ };
 
 /* Whether the wait can outlast any deadline. */
 static inline bool drain_terms_are_open(struct drain_terms t)
@@ -55,11 +53,13 @@ struct stop_request {
         char invocation_id[INVOCATION_ID_SIZE]; /* of its unit; may be empty */
 
         /* The client sets these for each call to a driver. They are neither sent nor saved. */
-        bool hurried;          /* only the approaching deadline set `force` */
-        bool strict;           /* also reject a stop that is unsafe for good */
-        bool queues;           /* the client is waiting, and polls steadily enough to keep a place */
-        bool renew_only;       /* a poll after the verdict, which must not start a drain */
-        enum stop_stall stall; /* only a stall opens the exits of causes.h */
+        bool hurried;               /* only the approaching deadline set `force` */
+        bool strict;                /* also reject a stop that is unsafe for good */
+        bool queues;                /* the client is waiting, and polls steadily enough to keep a place */
+        bool renew_only;            /* a poll after the verdict, which must not start a drain */
+        bool is_stalled, only_dead; /* see struct exit_terms */
+        bool awaits_records_check;  /* the client has evidence for an exit that committed records would close
+                                     */
 };
 
 /* A request that only names a drain. */

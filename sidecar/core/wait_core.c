@@ -2,8 +2,8 @@
 
 #include <assert.h>
 
-#define DEAD_MS     5000  /* outlasts the reconfiguration of a listener */
-#define EXPIRED_MS  10000 /* lets the driver find out whether committed records depend on the broker */
+#include "core/own_exit_core.h"
+
 #define POWEROFF_MS 45000 /* leaves Kafka time to exit within the 90 s that some hypervisors allow */
 #define UNDO_MS     10000
 #define FORCE_MS    15000 /* at most this long before the deadline, what can move is moved, safe or not */
@@ -73,6 +73,7 @@ void wait_set_times(const struct wait_limits *l, int64_t requested_ms, struct dr
         p->hard_limit_ms = platform_ms(l);
         p->no_controller_ms = l->budgets.no_controller_ms;
         p->broker_silent_ms = l->budgets.silent_ms;
+        p->only_dead = l->exits == WAIT_EXITS_DEAD;
         p->undo_ms = UNDO_MS;
         p->force_ms = MIN(p->deadline_ms / 3, (int64_t)FORCE_MS);
         if (wait_is_short(l, p->deadline_ms)) {
@@ -87,6 +88,7 @@ void wait_apply_request(const struct stop_request *r, int64_t used_ms, struct dr
         p->local = r->local_stop;
         p->watched = r->main_pid > 0;
         p->overruled = r->force || r->cluster_stop;
+        p->restarts = r->intent == STOP_INTENT_RESTART;
         p->keeps_disk = r->keeps_disk;
         p->stops_anyway = r->before_stop && (r->local_stop || r->terms.blocks);
         if (r->force)
@@ -288,75 +290,36 @@ void wait_update(struct drain *d, int64_t now_ms)
                 d->hurried = false;
         else if (d->params.unsafe == DRAIN_UNSAFE_WAIT && !d->params.overruled && drain_must_force(d, now_ms))
                 d->hurried = true;
-        if (d->why == DRAIN_WHY_DISAGREE && d->failures > 0)
-                d->disowned_ms = MIN(d->disowned_ms, now_ms);
-        else if (d->failures == 0)
-                d->disowned_ms = DRAIN_NEVER;
+        d->is_disowned = d->failures > 0 && (d->is_disowned || d->why == DRAIN_WHY_DISAGREE);
 }
 
 int64_t wait_contact_limit_ms(const struct drain *d)
 {
-        if (!drain_blocks(d))
-                return d->contact_ms + d->params.no_controller_ms;
-        /* A broker that cannot register with a working controller serves no partition, and needs its restart.
-         * The time counts from that finding, because after an outage every broker is unknown for a moment. */
-        if (d->why == DRAIN_WHY_DISAGREE && d->disowned_ms != DRAIN_NEVER)
-                return d->disowned_ms + d->params.no_controller_ms;
-        return DRAIN_NEVER;
+        return drain_blocks(d) ? DRAIN_NEVER : d->contact_ms + d->params.no_controller_ms;
 }
 
-/* How long @failure must last to show that the broker does not serve. DRAIN_NEVER: it shows nothing. */
-static int64_t proof_ms(const struct drain *d, enum broker_failure failure)
+bool wait_takes_exit(struct drain *d, int64_t now_ms)
 {
-        bool has_controller = d->failures == 0 && d->ruling.cause != CAUSE_NO_CONTROLLER;
+        const struct exit_observation seen = own_exit_observe(d);
 
-        if (failure == BROKER_TIMES_OUT)
-                return d->params.broker_silent_ms;
-        if (failure == BROKER_HAS_EXPIRED) {
-                bool is_judged = d->ruling.decision != RULING_NONE;
-
-                /* Only the broker's return on the same disk is safe for records that nobody can count. */
-                if (is_judged ? d->ruling.cause == CAUSE_LAST_REPLICA : !d->params.keeps_disk)
-                        return DRAIN_NEVER;
-                return EXPIRED_MS;
-        }
-        /* A controller would know if the broker were offline, so the address or the login must be wrong. */
-        if (failure == BROKER_MAY_SERVE || has_controller)
-                return DRAIN_NEVER;
-        /* The exit of a process that is watched ends the drain anyway. */
-        if (failure == BROKER_PORT_CLOSED && !d->params.watched)
-                return DEAD_MS;
-        return d->params.no_controller_ms;
-}
-
-bool wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_ms)
-{
-        int64_t needed_ms = proof_ms(d, failure);
-
-        /* Each kind of failure has its own time to last. */
-        if ((failure == BROKER_HAS_EXPIRED) != (d->failure == BROKER_HAS_EXPIRED))
-                d->unresponsive_ms = DRAIN_NEVER;
-        d->failure = failure;
-        /* From another host, a firewall looks the same as a hung broker. */
-        if (needed_ms == DRAIN_NEVER || !d->params.local) {
-                d->unresponsive_ms = DRAIN_NEVER;
-                return false;
-        }
-        d->unresponsive_ms = MIN(d->unresponsive_ms, now_ms);
+        exit_note(&d->watch, &seen, now_ms);
         /* The driver limits these waits itself, and the stop may then still be protected. */
         if (d->ruling.cause == CAUSE_BROKER_SILENT || d->ruling.cause == CAUSE_VOTER_BEHIND)
                 return false;
-        return d->state != DRAIN_UNDOING && is_delayed(d) && now_ms - d->unresponsive_ms >= needed_ms;
+        return d->state != DRAIN_UNDOING && is_delayed(d) && own_exit_judge(d, now_ms) == FINDING_OPEN;
 }
 
-enum stop_stall wait_stall(const struct drain *d, int64_t now_ms)
+static bool awaits_records_check(const struct drain *d)
+{
+        return exit_heeds_records(d->watch.last.exit) && d->watch.last.is_renewed;
+}
+
+void wait_describe_exits(const struct drain *d, int64_t now_ms, struct stop_request *ask)
 {
         /* A roll or a script with a deadline reports the obstacle to somebody who can decide. */
-        if (!d->params.stops_anyway)
-                return STALL_NONE;
-        if (d->broker_silent && d->failure == BROKER_HAS_EXPIRED)
-                return STALL_CERTIFICATE;
-        return now_ms - d->progress_ms >= d->params.broker_silent_ms ? STALL_NO_PROGRESS : STALL_NONE;
+        ask->is_stalled = d->params.stops_anyway && now_ms - d->progress_ms >= d->params.broker_silent_ms;
+        ask->only_dead = d->params.only_dead;
+        ask->awaits_records_check = awaits_records_check(d);
 }
 
 /* --- single replicas --- */
@@ -385,7 +348,7 @@ bool wait_looks_first(const struct drain *d)
         bool is_unreported = d->broker_silent && d->failures == 0;
 
         /* Its partitions are unavailable already, and only a request for the slot has the stop judged. */
-        if (d->broker_silent && d->failure == BROKER_HAS_EXPIRED)
+        if (awaits_records_check(d))
                 return false;
         /* Near the deadline, the other leaders had better move. */
         if (d->params.single == SINGLE_IGNORE || d->hurried)
@@ -484,7 +447,9 @@ void wait_join(struct drain *d, const struct drain_params *p, bool is_service, i
         d->params.watched = p->watched;
         d->params.overruled = p->overruled;
         d->params.single = p->single;
+        d->params.restarts = p->restarts;
         d->params.keeps_disk = p->keeps_disk;
+        d->params.only_dead = p->only_dead;
         d->params.stops_anyway = p->stops_anyway;
         /* The request that ends a block needs time to reach a controller, but the operator must not wait for
          * the whole budget of one that is known to be missing. */

@@ -8,16 +8,14 @@
 
 #include "core/drain_core.h"
 
-/* How long a missing response is awaited. The Kafka driver and the gates apply them too. */
-struct wait_budgets {
-        int64_t no_controller_ms, silent_ms;
-};
+enum wait_exits { WAIT_EXITS_ALL, WAIT_EXITS_DEAD };
 
 /* As configured. */
 struct wait_limits {
         int64_t deadline_ms, reserve_ms, stop_timeout_ms, short_deadline_ms;
         bool deadline_is_set, stop_timeout_is_set; /* by the user, whatever the value */
         struct wait_budgets budgets;
+        int exits; /* enum wait_exits */
 };
 
 /* --- before a drain --- */
@@ -55,7 +53,7 @@ int64_t wait_queue_limit_ms(const struct wait_limits *l, enum drain_policy polic
 int64_t wait_eviction_ms(const struct wait_limits *l, bool has_hook);
 /* How long a gate awaits a cluster that does not respond. */
 int64_t wait_no_controller_ms(const struct wait_limits *l);
-/* Whether evidence, or a lack of progress, that began at @since_ms is old enough to open an exit. */
+/* Whether a wait or a lack of progress that began at @since_ms has lasted for broker.silent.budget. */
 bool wait_has_lasted(const struct wait_limits *l, int64_t since_ms, int64_t now_ms);
 
 /* --- an operator's decision that precedes the stop --- */
@@ -99,12 +97,10 @@ void wait_update(struct drain *d, int64_t now_ms);
 bool progress_note(struct progress *best, const struct progress *seen);
 /* The drain, or something ahead of it, has made progress. */
 void wait_note_progress(struct drain *d, int64_t now_ms);
-/* Notes how a request to the broker itself has ended. Returns whether the broker is now known to serve no
- * client while its stop waits. */
-bool wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_ms);
-
-/* Whether the drain's next request opens the exits for stops that waiting cannot help. */
-enum stop_stall wait_stall(const struct drain *d, int64_t now_ms);
+/* Call it after each request to the broker itself. Returns whether the drain takes an exit of its own. */
+bool wait_takes_exit(struct drain *d, int64_t now_ms);
+/* Sets the members of the drain's next request that concern the exits. */
+void wait_describe_exits(const struct drain *d, int64_t now_ms, struct stop_request *ask);
 
 /* The ruling on what only the client's policy makes a cause: partitions with a single replica. */
 struct ruling wait_own_ruling(const struct drain *d);

@@ -14,7 +14,7 @@
 #include "drain/forecaster.h"
 #include "drain/host_survey.h"
 #include "drain/main_process.h"
-#include "host/listener.h"
+#include "stop/exit_log.h"
 
 #define ANY_ENDPOINT (-1)
 #define REFRESH_MS   1000 /* at least, between two looks for the broker's own listener */
@@ -43,6 +43,7 @@ struct drain_run {
         struct wait_override override;
         struct drain_status status;
         char broker_message[256]; /* why the broker itself does not answer */
+        struct activity activity; /* of the main process */
 
         struct host_survey *survey;
         struct host_report host;
@@ -118,7 +119,7 @@ static struct stop_request next_ask(const struct drain_run *run)
         ask.replace &= d->state == DRAIN_WAITING;
         ask.strict = d->params.unsafe == DRAIN_UNSAFE_REFUSE;
         ask.queues = drain_phase_is_waiting(d->state);
-        ask.stall = wait_stall(d, clock_mono_ms());
+        wait_describe_exits(d, clock_mono_ms(), &ask);
         ask.terms.declines = d->declined != DRAIN_IDLE; /* this undo concerns only the drain itself */
         if (ask.force || !drain_must_force(d, clock_mono_ms()))
                 return ask;
@@ -204,6 +205,7 @@ static void note_end(struct drain_run *run, enum drain_phase from)
 static void feed(struct drain_run *run, const struct drain_event *event)
 {
         struct drain_event ev = *event;
+        const struct evidence before = run->core.watch.evidence;
         enum drain_phase from = run->core.state;
         struct drain_effects fx;
         bool again;
@@ -214,6 +216,8 @@ static void feed(struct drain_run *run, const struct drain_event *event)
                 note_end(run, fx.from);
                 again = perform(run, &fx, &ev);
         } while (again);
+        if (event->type != DRAIN_EV_START)
+                exit_log_change(run->broker, &before, &run->core.watch.evidence);
         if (run->on_change)
                 run->on_change(run, from, run->userdata);
 }
@@ -267,6 +271,7 @@ static void note_drain_answer(struct drain_run *run, const struct drain_answer *
                 text_copy(run->request.drain_id, sizeof(run->request.drain_id), a->drain_id);
         run->status.controller = a->controller;
         run->status.slot = a->slot;
+        run->status.unreplicated = a->unreplicated;
         /* A new controller of 0.3 counts from zero, which must not erase what its predecessor forced. */
         if (a->forced.reported && a->forced.count >= run->status.forced.count)
                 run->status.forced = a->forced;
@@ -426,29 +431,16 @@ static void identify(struct drain_run *run, const struct broker_answer *local)
         drain_run_set_broker(run, local->broker);
 }
 
-static enum broker_failure classify_failure(const struct drain_run *run, int error)
+static struct node_probe probe_of(struct drain_run *run, const struct controller_result *res)
 {
         /* The endpoint is then another broker's. */
         if (run->broker_mute)
-                return BROKER_MAY_SERVE;
-        switch (error) {
-        case -ETIMEDOUT:
-                return BROKER_TIMES_OUT;
-        /* The same wrong port may be configured on every host. The Kafka driver tests that itself, because a
-         * JVM listens for other purposes too. */
-        case -ECONNREFUSED:
-                if (run->config->broker_kind == BROKER_STEPDOWN && listener_is_open(run->request.main_pid))
-                        return BROKER_MAY_SERVE;
-                return BROKER_PORT_CLOSED;
-        case -EHOSTDOWN:
-                return BROKER_NOT_LISTED;
-        case DRIVER_CUT_OFF:
-                return BROKER_CUT_OFF;
-        case DRIVER_EXPIRED:
-                return BROKER_HAS_EXPIRED;
-        default:
-                return BROKER_MAY_SERVE;
-        }
+                return (struct node_probe){0};
+        /* The main process of a Kafka unit may be a script, so that driver finds the node's process itself.
+         */
+        if (run->config->broker_kind == BROKER_KAFKA)
+                return res->raw->probe ? *res->raw->probe : (struct node_probe){0};
+        return main_process_probe(run->request.main_pid, res->contact, &run->activity);
 }
 
 static void on_broker(const struct controller_result *res, void *userdata)
@@ -478,7 +470,7 @@ static void on_broker(const struct controller_result *res, void *userdata)
         } else if (a) {
                 note_wrong_broker(run, a);
         } else {
-                ev.failure = classify_failure(run, res->error);
+                ev.probe = probe_of(run, res);
                 text_copy(run->broker_message, sizeof(run->broker_message), res->message);
                 look_elsewhere(run);
         }
@@ -674,6 +666,7 @@ static void begin(struct drain_run *run, const struct stop_request *request, boo
         run->request = *request;
         run->status = (struct drain_status){.controller = -1, .before_stop = request->before_stop};
         run->has_cause = false;
+        (void)activity_has_paused(&run->activity, request->main_pid); /* the first reading */
         run->survey = host_survey_free(run->survey);
         run->host = (struct host_report){0};
         run->surveyed_ms = run->failed_surveys = 0;
@@ -845,6 +838,7 @@ const struct drain_status *drain_run_status(struct drain_run *run)
                               ? forecaster_ask(run->forecaster, FORECAST_FOR_STOP, run->broker)
                               : (struct forecast){.phase = FORECAST_NONE};
         describe(run, s);
+        drain_status_add_exit(s, d, run->broker_message, now_ms);
         return s;
 }
 

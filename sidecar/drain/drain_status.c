@@ -9,6 +9,7 @@
 
 #include "base/json_get.h"
 #include "base/text.h"
+#include "core/own_exit_core.h"
 
 void format_time_utc(int64_t real_ms, char out[32])
 {
@@ -31,6 +32,18 @@ int parse_time_utc(const char *text, int64_t *ret_ms)
                 return -EBADMSG;
         *ret_ms = (int64_t)timegm(&tm) * 1000 + ms;
         return 0;
+}
+
+void drain_status_add_exit(struct drain_status *s, const struct drain *d, const char *failure, int64_t now_ms)
+{
+        s->exit = drain_exit(d);
+        s->closed_exit.text[0] = '\0';
+        if (!drain_phase_is_active(d->state) || d->state == DRAIN_UNDOING)
+                return;
+        exit_explain(d->watch.last.exit, own_exit_judge(d, now_ms), &s->closed_exit);
+        /* The node has responded at its own address, which says more than the cluster's failure. */
+        if (d->broker_silent && d->probe.contact == CONTACT_RESPONDS && !d->probe.is_outside)
+                reason_format(&s->closed_exit, "%s", failure);
 }
 
 static json_t *count_to_json(int64_t n)
@@ -116,6 +129,10 @@ static int fill_json(const struct drain_status *s, json_t *o)
         bad |= set(o, "forced_moves", s->forced.reported ? json_integer(s->forced.count) : json_null());
         bad |= set(o, "records_at_risk",
                    s->forced.reported ? count_to_json(s->forced.records_at_risk) : json_null());
+        bad |= set(o, "unreplicated_records",
+                   s->unreplicated.known ? json_integer(s->unreplicated.n) : json_null());
+        bad |= set(o, "wait_exit", s->exit != EXIT_NONE ? json_string(exit_name(s->exit)) : json_null());
+        bad |= set(o, "closed_exit", s->closed_exit.text[0] ? json_string(s->closed_exit.text) : json_null());
         bad |= set(o, "started_at", time_to_json(s->started_real_ms));
         bad |= set(o, "ended_at", time_to_json(s->ended_real_ms));
         return bad;
@@ -221,6 +238,9 @@ int drain_status_from_json(const json_t *o, struct drain_status *ret)
         ret->queue = queue_from_json(json_object_get(o, "queue"));
         ret->terms = drain_terms_from_json(o);
         ret->ruling = ruling_from_json(o);
+        ret->unreplicated = unreplicated_from_json(o);
+        ret->exit = exit_parse(json_get_text(o, "wait_exit"));
+        text_copy(ret->closed_exit.text, sizeof(ret->closed_exit.text), json_get_text(o, "closed_exit"));
         /* Earlier releases write neither a gap nor this time. */
         if (!json_object_get(o, "gap") && json_is_string(json_object_get(o, "unprotected")))
                 ret->ruling.gap = GAP_UNSAFE;
@@ -352,6 +372,8 @@ static void add_outlook(struct line *l, const struct drain_status *s)
         forecast_queue_text(&s->queue, queue);
         if (queue[0] && drain_phase_is_waiting(s->state))
                 add(l, "; %s", queue);
+        if (s->closed_exit.text[0])
+                add(l, "; %.300s", s->closed_exit.text);
         if (s->terms.blocks) {
                 add(l, "; deadline.policy is block; ");
                 add_way_out(l, s);
@@ -455,6 +477,8 @@ static void add_verdict(struct line *l, const struct drain_status *s)
                 break;
         }
         add_records_at_risk(l, s);
+        if (s->state == DRAIN_CLEARED && s->unreplicated.n > 0)
+                add(l, "; records that are not replicated yet: %" PRId64, s->unreplicated.n);
         if (s->rf1_led > 0)
                 add(l, "; %" PRId32 " with a single replica stay%s", s->rf1_led, s->rf1_led == 1 ? "s" : "");
         if (s->why == DRAIN_WHY_SLOT && s->slot.held) {

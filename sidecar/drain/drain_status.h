@@ -46,9 +46,16 @@ struct drain_status {
         struct blocked_partition blocked[BLOCKED_MAX];
         struct affected_topics affected;
         struct forced_moves forced;
+        struct record_count unreplicated; /* Kafka: records that no successor of the broker has yet */
+        enum wait_exit exit;              /* by which the drain has ended */
+        struct reason closed_exit;        /* why it waits despite the evidence for one; usually empty */
         const char *config_path; /* for commands that a line advises; not in the JSON. NULL or empty: the
                                     default */
 };
+
+/* Sets `exit` and `closed_exit` from @d. @failure: why the last request to the node itself has failed. */
+void drain_status_add_exit(struct drain_status *s, const struct drain *d, const char *failure,
+                           int64_t now_ms);
 
 /* NULL on out of memory. */
 json_t *drain_status_to_json(const struct drain_status *s);

@@ -10,6 +10,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/fs.h"
+#include "host/listener.h"
 
 #define STAT_BYTES    2048
 #define PARENTS_MAX   8
@@ -71,4 +72,16 @@ int64_t process_start_ticks(int64_t pid)
         int64_t ticks;
 
         return read_stat(pid, STARTED_FIELD, &ticks) < 0 ? 0 : ticks;
+}
+
+struct node_probe main_process_probe(int64_t main_pid, enum contact contact, struct activity *last)
+{
+        struct node_probe p = {.contact = contact};
+
+        /* The same wrong port may be configured on every host. */
+        if (contact == CONTACT_REFUSED && !listener_is_open(main_pid))
+                p.host = HOST_FINDS_NO_LISTENER;
+        if (contact_is_silence(contact) && activity_has_paused(last, main_pid))
+                p.host = HOST_FINDS_FROZEN;
+        return p;
 }

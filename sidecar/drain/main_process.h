@@ -4,6 +4,9 @@
 
 #include <stdint.h>
 
+#include "core/drain_core.h"
+#include "host/activity.h"
+
 enum main_process {
         MAIN_PROCESS_UNKNOWN, /* not told, or the signs disagree */
         MAIN_PROCESS_OWN,
@@ -16,3 +19,5 @@ enum main_process {
 enum main_process main_process_is(int64_t main_pid, int64_t pid, int64_t started_real_ms);
 /* When the process started, in clock ticks since boot; 0: there is none. */
 int64_t process_start_ticks(int64_t pid);
+/* What this host says of the process after a request to its broker has ended with @contact. */
+struct node_probe main_process_probe(int64_t main_pid, enum contact contact, struct activity *last);

@@ -26,6 +26,7 @@ static const char *const stop_choices[] = {"clear", "drain", NULL};
 static const char *const single_choices[] = {"ignore", "wait", "refuse", NULL};
 static const char *const gate_choices[] = {"enforce", "warn", NULL};
 static const char *const failure_choices[] = {"ignore", "fail", NULL};
+static const char *const exits_choices[] = {"all", "dead", NULL};
 static const char *const policy_choices[] = {"proceed", "hold", "abort", "block", NULL};
 
 const struct config_row sidecar_config_rows[] = {
@@ -176,12 +177,15 @@ const struct config_row sidecar_config_rows[] = {
          .preset = "block", .reloadable = true,
          .help = "At the deadline: proceed (stop and report the remaining partitions), hold (wait until "
                  "stop.timeout nearly expires), abort (undo the drain) or block (under systemctl stop and "
-                 "restart, wait until the stop is safe or forced; in a reboot or a pod, proceed)."},
+                 "restart, wait until the stop is safe or forced, or takes an exit; in a reboot or a pod, "
+                 "proceed)."},
         {"unsafe.policy", CONFIG_ENUM, AT(unsafe_policy), "wait", .choices = unsafe_choices,
          .reloadable = true,
          .help = "While a stop would take a partition offline or below min.insync.replicas, and waiting can "
-                 "help: wait (move what can move shortly before the deadline), refuse (fail immediately) or "
-                 "force (do not wait). With Kafka, refuse also fails if a replicated partition has too few "
+                 "help: wait (move what can move shortly before the deadline), refuse (fail immediately, "
+                 "except "
+                 "under deadline.policy block) or force (do not wait). With Kafka, refuse also fails if a "
+                 "replicated partition has too few "
                  "replicas for any stop to be safe."},
         {"short.deadline", CONFIG_DURATION_MS, AT(limits.short_deadline_ms), "30s", .max = DAY_MS,
          .reloadable = true,
@@ -190,7 +194,8 @@ const struct config_row sidecar_config_rows[] = {
         {"single.replica.policy", CONFIG_ENUM, AT(single_policy), "ignore", .choices = single_choices,
          .reloadable = true,
          .help = "Single-replica partitions go offline with the broker: ignore (list them and continue), "
-                 "wait (until they have another replica, or the deadline) or refuse (fail immediately)."},
+                 "wait (until they have another replica, or the deadline) or refuse (fail immediately, "
+                 "except under deadline.policy block)."},
         {"drained.hold", CONFIG_DURATION_MS, AT(drained_hold_ms), "1h", .max = 7 * DAY_MS, .reloadable = true,
          .help = "How long to renew the drain slot of a drained broker that keeps running. Then the lease "
                  "expires and the broker may lead again. 0: never renew."},
@@ -200,7 +205,11 @@ const struct config_row sidecar_config_rows[] = {
         {"broker.silent.budget", CONFIG_DURATION_MS, AT(limits.budgets.silent_ms), "30s", .min = 1,
          .max = DAY_MS, .reloadable = true,
          .help = "How long to wait for an unresponsive broker to confirm that it leads no partitions, or for "
-                 "a KRaft controller that is behind to catch up."},
+                 "a KRaft controller that is behind to catch up. It also times most exits, so a lower value "
+                 "hastens unprotected stops."},
+        {"wait.exits", CONFIG_ENUM, AT(limits.exits), "all", .choices = exits_choices, .reloadable = true,
+         .help = "Which exits end a wait that is proven not to help: all, or dead (only that for a dead "
+                 "process; every other stop waits for an operator or its deadline)."},
         {"settle.timeout", CONFIG_DURATION_MS, AT(settle_ms), "10s", .max = DAY_MS, .reloadable = true,
          .help = "How long to wait for the controller to remove a drained broker from the ISRs."},
         {"stall.timeout", CONFIG_DURATION_MS, AT(stall_ms), "30s", .min = 1, .max = DAY_MS,

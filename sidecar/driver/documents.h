@@ -157,6 +157,11 @@ struct forced_moves {
         int64_t records_at_risk; /* DRAIN_UNKNOWN if an old leader did not say */
 };
 
+struct record_count {
+        bool known;
+        int64_t n;
+};
+
 struct drain_answer {
         struct ruling ruling; /* for a stop now; derived here if the cluster gives none */
         struct queue_report queue;
@@ -173,6 +178,7 @@ struct drain_answer {
         const struct blocked_partition *blocked;
         const struct affected_topics *affected; /* NULL if not reported */
         struct forced_moves forced;
+        struct record_count unreplicated; /* Kafka only */
 };
 
 struct broker_answer {
@@ -244,3 +250,5 @@ void document_done(struct document *d);
  * -EBADMSG. */
 int slot_from_json(const json_t *o, struct slot_info *ret) must_check;
 int forced_moves_from_json(const json_t *o, struct forced_moves *ret) must_check;
+/* The same for `unreplicated_records`. */
+struct record_count unreplicated_from_json(const json_t *o);

@@ -66,12 +66,6 @@ static inline bool driver_op_is_demotion(enum driver_op op)
         return op == DRIVER_DEMOTE || op == DRIVER_DEMOTE_UNDO || op == DRIVER_DEMOTE_POLL;
 }
 
-/* Errors of DRIVER_OWN_STATUS that say something about the broker, beside those of the network. */
-#define DRIVER_EXPIRED (-EKEYREVOKED) /* its certificate */
-#define DRIVER_CUT_OFF (-ENONET)      /* no route leads to the addresses that used to work */
-/* An error of DRIVER_CLUSTER: Kafka's brokers accept connections, but none responds. */
-#define DRIVER_HANGS (-ETIME)
-
 /* The HTTP statuses of replies. */
 enum driver_status {
         DRIVER_OK = 200,

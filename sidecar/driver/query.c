@@ -225,6 +225,7 @@ static void on_reply(const struct http_reply *reply, void *userdata)
         char base[ENDPOINT_SIZE], message[MESSAGE_SIZE] = "";
         struct controller_result r = {.error = reply->error,
                                       .http_status = reply->status,
+                                      .contact = reply->contact,
                                       .message = message,
                                       .base = base,
                                       .raw = reply,

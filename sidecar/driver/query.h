@@ -19,8 +19,9 @@ struct querier {
 };
 
 struct controller_result {
-        int error;           /* -errno without a response; -EBADMSG if the response is invalid */
-        int http_status;     /* 0 without a response */
+        int error;       /* -errno without a response; -EBADMSG if the response is invalid */
+        int http_status; /* 0 without a response */
+        enum contact contact;
         const char *message; /* why it failed; "" after a success, unless has_cause is set */
         bool has_cause; /* the message is a reason to wait that no other member shows, or the gap in a verdict
                          */

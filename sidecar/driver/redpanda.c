@@ -42,6 +42,7 @@ static void on_reply(const struct http_reply *reply, void *userdata)
 
         p->call = NULL;
         p->error = reply->error;
+        p->reply->probe.contact = reply->contact;
         p->status = reply->status;
         if (reply->error < 0)
                 reason_format(&p->reply->why, "%s: %s", p->request->endpoint, reply->detail);

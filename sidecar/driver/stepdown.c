@@ -158,8 +158,11 @@ static void on_probe(int r, const void *response, struct arena *arena, void *use
                 return;
         call->driver->listeners[call->endpoint] = r == 0 ? LISTENER_KAFKA : LISTENER_OTHER;
         kclient_free_later(TAKE_PTR(call->probe));
-        deliver(call, &(struct http_reply){
-                              .error = -ECONNRESET, .detail = call->detail, .url = call->url, .body = ""});
+        deliver(call, &(struct http_reply){.error = -ECONNRESET,
+                                           .contact = CONTACT_RESET,
+                                           .detail = call->detail,
+                                           .url = call->url,
+                                           .body = ""});
 }
 
 /* A Kafka listener closes the connection when it receives HTTP. ApiVersions identifies it. */
@@ -191,7 +194,7 @@ static void on_reply(const struct http_reply *reply, void *userdata)
         call->http = NULL;
         if (known && (reply->error == 0 || redirected))
                 listeners[call->endpoint] = LISTENER_OTHER;
-        if (known && listeners[call->endpoint] == LISTENER_UNKNOWN && reply->error == -ECONNRESET &&
+        if (known && listeners[call->endpoint] == LISTENER_UNKNOWN && reply->contact == CONTACT_RESET &&
             call->driver->probe_ms > 0 && start_probe(call) == 0)
                 text_copy(call->detail, sizeof(call->detail), reply->detail);
         else

@@ -144,7 +144,10 @@ static void deliver(const struct job *j)
                 text_copy(detail, sizeof(detail),
                           j->reply.why.text[0] ? j->reply.why.text : strerror(-j->error));
                 reply.detail = detail;
+                reply.contact = j->reply.probe.contact;
+                reply.probe = j->reply.is_examined ? &j->reply.probe : NULL;
         } else {
+                reply.contact = CONTACT_RESPONDS;
                 reply.status = j->reply.status;
                 reply.body = j->body;
                 reply.body_len = strlen(j->body);

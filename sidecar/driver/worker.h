@@ -13,6 +13,9 @@ struct worker_reply {
         int status;   /* 0: the cluster did not respond */
         json_t *body; /* owned by the worker afterwards */
         struct reason why;
+        /* Of a failure. A driver that sets more than `contact` also sets `is_examined`. */
+        struct node_probe probe;
+        bool is_examined;
 };
 
 struct worker_driver {

@@ -8,44 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/json_get.h"
-#include "host/model.h"
-#include "host/server_expand.h"
+#include "base/util.h"
 
 #define TCP_LISTEN "0A"
-
-static bool describe_broker(const json_t *process, struct server_node *ret)
-{
-        json_auto_t *written = NULL, *environment = NULL, *settings = NULL;
-        char hostname[256] = "";
-        struct reason why;
-
-        /* Another user's process could name a file that only this user may read, or one that blocks. */
-        if (!host_is_kafka(process) || json_get_int(process, "uid", -1) != geteuid() ||
-            kafka_process_settings(process, &written, &why) < 0)
-                return false;
-        environment = kafka_process_environment(process);
-        if (server_settings_expand(written, environment, process, &settings, &why) < 0 ||
-            gethostname(hostname, sizeof(hostname) - 1) < 0)
-                return false;
-        return server_node_derive(settings, hostname, ret, &why) == 0 && ret->is_broker;
-}
-
-int64_t listener_of_kafka(int32_t id, char ret[HOST_PORT_SIZE])
-{
-        json_auto_t *processes = host_processes();
-
-        for (size_t i = 0; i < json_array_size(processes); i++) {
-                const json_t *process = json_array_get(processes, i);
-                struct server_node node;
-
-                if (describe_broker(process, &node) && (id < 0 || node.id < 0 || node.id == id)) {
-                        memcpy(ret, node.address, HOST_PORT_SIZE);
-                        return json_get_int(process, "pid", 0);
-                }
-        }
-        return 0;
-}
 
 static bool has_descriptor(int64_t pid, const char *inode)
 {

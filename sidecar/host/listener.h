@@ -7,8 +7,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/parse.h"
-
 #define LISTENER_SOCKETS_MAX 16
 
 struct listener_socket {
@@ -16,10 +14,6 @@ struct listener_socket {
         uint16_t port;
 };
 
-/* The inter-broker address in the settings of the Kafka broker @id, or of any broker for -1. The file may
- * have changed since the broker read it. Returns the PID, or 0 if no process of the caller's user is that
- * broker. */
-int64_t listener_of_kafka(int32_t id, char ret[HOST_PORT_SIZE]);
 /* The listening TCP sockets of the process. Returns their number. */
 size_t listener_sockets(int64_t pid, struct listener_socket ret[LISTENER_SOCKETS_MAX]);
 /* Whether the process is known to have a listening TCP socket. */

@@ -128,11 +128,9 @@ static bool find_entry(const char *list, const char *name, const char *separator
         return false;
 }
 
-static int derive_listener(const json_t *settings, struct server_node *n, struct reason *why)
+static int derive_listener(const json_t *settings, const char *name, struct server_node *n,
+                           struct reason *why)
 {
-        const char *name =
-                server_setting(settings, "inter.broker.listener.name",
-                               server_setting(settings, "security.inter.broker.protocol", "PLAINTEXT"));
         char protocol[sizeof(n->listener)];
         int known;
 
@@ -193,10 +191,41 @@ int server_node_derive(const json_t *settings, const char *hostname, struct serv
         /* A broker can be asked for its ID; a controller cannot. */
         if (!n.is_broker && n.id < 0)
                 return reason_set(why, "node.id is not a number");
-        r = derive_listener(settings, &n, why);
+        r = derive_listener(
+                settings,
+                server_setting(settings, "inter.broker.listener.name",
+                               server_setting(settings, "security.inter.broker.protocol", "PLAINTEXT")),
+                &n, why);
         if (r == 0 && n.is_broker)
                 r = derive_address(settings, hostname, &n, why);
         if (r == 0)
                 *ret = n;
         return r;
+}
+
+bool server_controller_derive(const json_t *settings, const char *hostname, struct server_node *ret)
+{
+        const char *names = server_setting(settings, "controller.listener.names", "");
+        struct server_node n = {.id = server_node_id(settings), .is_controller_listener = true};
+        char name[sizeof(n.listener)], id[16], host[256];
+        struct reason ignored;
+        struct wire_str first;
+        uint16_t port;
+
+        if (!list_has(server_setting(settings, "process.roles", ""), ',', "controller") ||
+            !list_next_item(&names, ',', &first))
+                return false;
+        (void)snprintf(name, sizeof(name), "%.*s", first.len, first.data);
+        (void)snprintf(id, sizeof(id), "%d", n.id);
+        /* Kafka, too, takes a controller listener for plaintext if the map lacks it. */
+        if (derive_listener(settings, name, &n, &ignored) < 0)
+                return false;
+        /* The peers use the voter's address, so that one is in its certificate. */
+        if (!(find_entry(server_setting(settings, "controller.quorum.voters", ""), id, "@", n.address,
+                         sizeof(n.address)) &&
+              parse_host_port(n.address, host, &port) == 0) &&
+            derive_address(settings, hostname, &n, &ignored) < 0)
+                return false;
+        *ret = n;
+        return true;
 }

@@ -14,6 +14,7 @@ struct server_node {
         char listener[128];           /* the inter-broker listener's name, in lower case */
         char protocol[32];            /* its security protocol, in upper case */
         char address[HOST_PORT_SIZE]; /* as it is advertised; empty for a controller */
+        bool is_controller_listener;  /* the last three describe that listener instead */
 };
 
 /* From an array of arguments: {"properties": path, "overrides": settings, "jaas": path, "krb5": path,
@@ -35,3 +36,5 @@ int32_t server_node_id(const json_t *settings);
 /* @hostname: what Kafka advertises for a listener without a host. */
 int server_node_derive(const json_t *settings, const char *hostname, struct server_node *ret,
                        struct reason *why) must_check;
+/* The same for the listener of a KRaft controller. False if it is none, or the settings do not say. */
+bool server_controller_derive(const json_t *settings, const char *hostname, struct server_node *ret);

@@ -77,6 +77,24 @@ static int error_of(CURLcode code)
         return -EIO;
 }
 
+static enum contact contact_of(int error)
+{
+        switch (error) {
+        case 0:
+                return CONTACT_RESPONDS;
+        case -ECONNRESET:
+                return CONTACT_RESET;
+        case -ECONNREFUSED:
+                return CONTACT_REFUSED;
+        case -ETIMEDOUT:
+                return CONTACT_HANGS;
+        case -EHOSTUNREACH:
+                return CONTACT_NO_ROUTE;
+        default:
+                return CONTACT_UNKNOWN;
+        }
+}
+
 static struct http_call *call_free(struct http_call *call)
 {
         if (!call)
@@ -258,6 +276,7 @@ static void call_finish(struct http_call *finished, int error, long status)
         const char *body = buf_cstr(&call->body);
         struct http_reply reply = {
                 .error = error == 0 && !body ? -ENOMEM : error,
+                .contact = contact_of(error),
                 .detail = call->detail,
                 .status = (int)status,
                 .url = call->url,

@@ -8,11 +8,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/contact.h"
 #include "base/loop.h"
 #include "base/util.h"
 
 struct http_client;
 struct http_call;
+struct node_probe;
 
 struct http_limits {
         int64_t connect_ms, total_ms;
@@ -37,6 +39,8 @@ struct http_reply {
         const char *url;  /* that answered, after redirects */
         const char *body; /* NUL-terminated, may be empty */
         size_t body_len;
+        enum contact contact;           /* what @error says about the server */
+        const struct node_probe *probe; /* from a driver that has examined its node itself; else NULL */
 };
 
 /* The reply's memory belongs to the call and is gone when this returns. May start and cancel other calls. */

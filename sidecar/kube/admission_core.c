@@ -60,12 +60,6 @@ enum admission_action admission_begin(struct admission *a)
         return ADMISSION_READ_POD;
 }
 
-static void note_placements(const struct admission *a, const json_t *items)
-{
-        if (a->policy.placements)
-                placements_note(a->policy.placements, items, &a->policy.rules, a->policy.now_ms);
-}
-
 enum admission_action admission_on_pods(struct admission *a, const json_t *list)
 {
         const json_t *items = json_object_get(list, "items");
@@ -78,7 +72,6 @@ enum admission_action admission_on_pods(struct admission *a, const json_t *list)
         if (pod_parse(json_array_get(items, 0), &a->pod) < 0 || strcmp(p->name, a->review.pod) != 0)
                 return admission_on_failure(a, "the API server returned an invalid pod", false);
         a->pod_json = json_incref(json_array_get(items, 0));
-        note_placements(a, items);
         /* The API server will reject the request, so it must not take the slot. */
         if (a->review.pod_uid[0] && strcmp(a->review.pod_uid, p->uid) != 0)
                 return conclude(a, ADMISSION_EXEMPT, "the request is for an earlier pod of this name");
@@ -102,16 +95,22 @@ enum admission_action admission_on_gate(struct admission *a, const json_t *list)
         return ADMISSION_READ_PEERS;
 }
 
+/* Whether another pod's eviction delays the drain of this pod's node, or may be about to. */
+static bool shares_drain(const struct admission *a)
+{
+        const struct pod_wait *wait = wait_of(a);
+        bool drain_is_new = !wait || !wait_has_lasted(a->policy.limits, wait->since_ms, a->policy.now_ms);
+
+        return drain_is_new || waits_drain_node(a->policy.waits, a->pod.node, a->pod.uid, a->policy.now_ms);
+}
+
 /* Without a replica, Kafka's evictions fail, and on a cluster's only node no other replica can start. Unlike
  * a disruption budget, this holds the gate's pod only while one of Kafka's delays the same drain. */
 static enum admission_action judge_gate(struct admission *a)
 {
         const char *neighbour = peers_find_neighbour(&a->peers);
-        const struct pod_wait *wait = wait_of(a);
-        bool drain_is_new = !wait || !wait_has_lasted(a->policy.limits, wait->since_ms, a->policy.now_ms);
 
-        if (neighbour &&
-            (drain_is_new || waits_drain_node(a->policy.waits, a->pod.node, a->pod.uid, a->policy.now_ms)))
+        if (neighbour && shares_drain(a))
                 return conclude(a, ADMISSION_WAITS, "the gate leaves this node after pod %s", neighbour);
         return answer(a, ADMISSION_FOREIGN);
 }
@@ -123,9 +122,6 @@ enum admission_action admission_on_peers(struct admission *a, const json_t *page
         assert(a->pod_json);
         /* Kafka's verdict decides then, with a warning. */
         a->peers_unknown = !json_is_array(items);
-        note_placements(a, items);
-        if (a->policy.placements)
-                a->peers.n_surplus += placements_count_surplus(a->policy.placements, items, &a->policy.rules);
         if (peers_add(&a->peers, &a->pod, items) < 0)
                 return admission_defer(a, "out of memory");
         json_decref(a->next_page);
@@ -158,7 +154,7 @@ enum admission_action admission_on_budgets(struct admission *a, const json_t *li
 
 static enum admission_action reject_with_hint(struct admission *a, const char *problem, const char *detail)
 {
-        return conclude(a, ADMISSION_WAITS, "%s: %.300s; run stepdown doctor in the gate's pod", problem,
+        return conclude(a, ADMISSION_WAITS, "%s: %.500s; run stepdown doctor in the gate's pod", problem,
                         detail);
 }
 
@@ -177,40 +173,55 @@ static enum admission_action reject_as_denied(struct admission *a, const char *w
         return reject_with_hint(a, "the stop cannot be checked", why);
 }
 
-static void note_outage(const struct admission *a, enum outage outage)
+static void observe(struct admission *a, struct exit_observation seen)
 {
         struct pod_wait *wait = wait_of(a);
 
-        if (wait)
-                pod_wait_note_outage(wait, outage, a->policy.began_ms, a->policy.now_ms);
+        if (!wait)
+                return;
+        a->evidence_before = wait->watch.evidence;
+        exit_note(&wait->watch, &seen, a->policy.now_ms);
+        a->evidence_after = wait->watch.evidence;
+        wait->judged_ms = a->policy.now_ms;
 }
 
-/* Kafka gives no verdict. Waiting for one protects nobody once the evidence for that has lasted. */
-static enum admission_action judge_outage(struct admission *a, enum outage seen, const char *why,
+/* Kafka gives no ruling. @seen: the last observation. */
+static enum admission_action judge_outage(struct admission *a, struct exit_observation seen, const char *why,
                                           bool give_up)
 {
-        const char *proven = outage_text(pod_wait_outage(wait_of(a), a->policy.limits, a->policy.now_ms));
+        const struct pod_wait *wait = wait_of(a);
+        const struct exit_watch first = {.last = seen};
+        const struct wait_limits *l = a->policy.limits;
+        const struct exit_terms terms = {.budgets = l ? l->budgets : (struct wait_budgets){0},
+                                         .only_dead = l && l->exits == WAIT_EXITS_DEAD,
+                                         .is_gate = true,
+                                         .restarts = true};
+        enum exit_finding finding = exit_judge(wait ? &wait->watch : &first, &terms, a->policy.now_ms);
+        struct reason closed, both;
 
-        if (proven) {
+        if (finding == FINDING_OPEN) {
                 a->gap = GAP_UNCHECKED;
-                return conclude(a, ADMISSION_CLEARED, "waiting protects no client: %s", proven);
+                a->exit = seen.exit;
+                return conclude(a, ADMISSION_CLEARED, "waiting protects no client: %s", exit_text(a->exit));
         }
-        if (seen != OUTAGE_UNPROVEN && a->pod.may_serve && !give_up)
-                return conclude(a, ADMISSION_WAITS, "%s; if that lasts, a retry passes in about a minute",
-                                outage_text(seen));
-        return admission_on_failure(a, why, give_up);
+        if (finding == FINDING_TOO_EARLY && a->pod.may_serve && !give_up)
+                return conclude(a, ADMISSION_WAITS,
+                                "%.300s, and %s; if that lasts, a retry passes in about a minute", why,
+                                exit_text(seen.exit));
+        exit_explain(seen.exit, finding, &closed);
+        reason_format(&both, "%.200s%s%.200s", why, closed.text[0] ? "; " : "", closed.text);
+        return admission_on_failure(a, closed.text[0] ? both.text : why, give_up);
 }
 
 enum admission_action admission_on_timeout(struct admission *a, bool has_failed, bool give_up)
 {
         const struct pod_wait *wait = wait_of(a);
-        enum outage seen = wait ? wait->outage : OUTAGE_UNPROVEN;
 
         /* A slow cluster is not an unreachable one, so only failed requests start the policy's clock or let
          * an unready pod go. */
-        if (!has_failed && seen == OUTAGE_UNPROVEN)
+        if (!has_failed && (!wait || wait->watch.evidence.kind == EXIT_NONE))
                 return admission_defer(a, LATE);
-        return judge_outage(a, seen, LATE, give_up);
+        return judge_outage(a, wait ? wait->watch.last : (struct exit_observation){0}, LATE, give_up);
 }
 
 enum admission_action admission_on_failure(struct admission *a, const char *why, bool give_up)
@@ -364,34 +375,21 @@ static enum admission_action start_again(struct admission *a)
         return ADMISSION_READ_PEERS;
 }
 
-static bool is_voter(const struct doc_member *m)
+/* If the controller left first and could not be scheduled, that broker's stop could not be checked, and the
+ * drain would never end. Returns the broker's pod, or NULL. */
+static const char *find_broker_to_go_first(const struct admission *a, const struct cluster_doc *c,
+                                           const struct doc_member *m)
 {
-        return m && m->roles && strstr(m->roles, "controller");
-}
+        bool is_recorded = a->policy.waits && (a->policy.follows || !only_observes(a));
 
-/* Any node that is down may be a voter. */
-static size_t count_possible_voters(const struct cluster_doc *c)
-{
-        size_t n = c->down.n;
-
-        for (size_t i = 0; i < c->brokers.n; i++)
-                n += is_voter(&c->brokers.items[i]);
-        return n;
-}
-
-static enum admission_action judge_without_controller(struct admission *a, const struct cluster_doc *c,
-                                                      const struct mapping *m)
-{
-        bool delays_drain = a->review.eviction && peers_may_await_node(&a->peers, &a->pod, &a->policy.rules,
-                                                                       c, a->policy.placements);
-        enum outage seen = outage_without_controller(m, delays_drain);
-
-        note_outage(a, seen);
-        return judge_outage(a, seen, "Kafka has no active controller", false);
+        if (!a->review.eviction || !is_recorded || !a->lacks_spare_voter || !member_only_votes(m))
+                return NULL;
+        return shares_drain(a) ? peers_find_broker_beside(&a->peers, &a->policy.rules, c) : NULL;
 }
 
 enum admission_action admission_on_cluster(struct admission *a, const struct cluster_doc *c)
 {
+        const char *first;
         struct mapping m;
 
         assert(a->pod_json);
@@ -399,10 +397,14 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
                 return conclude(a, ADMISSION_EXEMPT, "a cluster shutdown has been declared");
         pod_map(&a->pod, &a->policy.rules, c, &m);
         a->node = m.node;
-        if (c->common.freshness != DOC_CURRENT)
-                return judge_without_controller(a, c, &m);
-        note_outage(a, OUTAGE_UNPROVEN);
-        a->lacks_spare_voter = is_voter(m.member) && count_possible_voters(c) < 3;
+        if (c->common.freshness != DOC_CURRENT) {
+                const struct exit_observation seen = pod_exit_without_controller(&m, c, a->policy.layout);
+
+                observe(a, seen);
+                return judge_outage(a, seen, "Kafka has no active controller", false);
+        }
+        observe(a, (struct exit_observation){0});
+        a->lacks_spare_voter = member_is_voter(m.member) && cluster_count_possible_voters(c) < 3;
         /* An unready pod may still be a serving node, so a conflict is no reason to let it go. */
         if (m.result == MAPPING_CONFLICT)
                 return conclude(a, ADMISSION_WAITS,
@@ -414,6 +416,13 @@ enum admission_action admission_on_cluster(struct admission *a, const struct clu
         /* After a scale-down it would hold the slot until its lease expires. */
         if (m.member && m.member->replicas == 0 && m.member->roles && strcmp(m.member->roles, "broker") == 0)
                 return conclude(a, ADMISSION_EXEMPT, "broker %" PRId32 " has no replicas", a->node);
+        first = find_broker_to_go_first(a, c, m.member);
+        if (first)
+                return conclude(
+                        a, ADMISSION_WAITS,
+                        "the quorum cannot spare this controller, so it leaves its node after pod %s; "
+                        "if only this pod is evicted, a retry passes in about a minute",
+                        first);
         return approach_slot(a, c, m.member);
 }
 
@@ -520,6 +529,7 @@ enum admission_action admission_on_drain(struct admission *a, const struct contr
                         a, &(struct doc_drain){.broker = r->slot->broker, .state = r->slot->state});
         gate_decide(&(struct gate_heard){.broker = a->node, .result = r}, &v);
         a->drain_gap = r->ruling.gap;
+        a->exit = v.allow ? exit_of_cause(r->ruling.cause) : EXIT_NONE;
         if (v.allow && r->drain && !r->drain->drain_id[0] && stop_cause_is_exit(r->ruling.cause))
                 return claim_turn(a);
         return v.allow ? clear(a, r->ruling.gap, r->has_cause ? r->message : "")
@@ -532,12 +542,6 @@ bool admission_is_silence(const struct admission *a, const struct controller_res
         if (a->policy.statefulset)
                 return r->error < 0 || r->http_status >= 500 || r->zookeeper_down;
         return !r->raw || r->raw->error < 0;
-}
-
-/* These failures are immediate, so there is time for another query, unlike after a timeout. */
-static bool has_lost_its_broker(const struct controller_result *r)
-{
-        return r->error == -ECONNREFUSED || r->error == -ECONNRESET;
 }
 
 enum admission_action admission_on_reply(struct admission *a, enum admission_action action,
@@ -555,7 +559,7 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
                               : admission_defer(a, "the node's previous stop still holds the drain slot");
         /* A broker that exits during the query is no outage of Kafka, which would exempt an unready pod just
          * when a replica is missing. The next query goes to another broker. */
-        if (has_lost_its_broker(r) && !a->has_repeated) {
+        if (contact_is_lost(r->contact) && !a->has_repeated) {
                 a->has_repeated = true;
                 return action;
         }
@@ -566,9 +570,10 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         if (r->http_status == DRIVER_DENIED)
                 return reject_as_denied(a, r->message);
         if (!r->doc && action == ADMISSION_READ_CLUSTER) {
-                enum outage seen = outage_without_response(r->error, a->policy.knows_brokers, &a->peers);
+                const struct exit_observation seen = pod_exit_without_response(
+                        r->contact, &a->pod, &a->peers, &a->policy.rules, a->policy.layout);
 
-                note_outage(a, seen);
+                observe(a, seen);
                 return judge_outage(a, seen, r->message, give_up);
         }
         if (!r->doc)
@@ -577,13 +582,12 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
                                          : admission_on_cluster(a, &r->doc->cluster);
 }
 
-enum stop_stall admission_stall(const struct admission *a)
+void admission_describe_exits(const struct admission *a, struct stop_request *ask)
 {
         const struct pod_wait *wait = wait_of(a);
 
-        if (wait && wait_has_lasted(a->policy.limits, wait->progress_ms, a->policy.now_ms))
-                return STALL_NO_PROGRESS;
-        return STALL_NONE;
+        ask->is_stalled = wait && wait_has_lasted(a->policy.limits, wait->progress_ms, a->policy.now_ms);
+        ask->only_dead = a->policy.limits->exits == WAIT_EXITS_DEAD;
 }
 
 /* The gate's own judgement finds another pod of that name, or none, or one that no longer runs. */

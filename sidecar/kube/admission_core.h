@@ -13,7 +13,7 @@
  *
  *   begin -> [CHECK] -> LOOK -> [RENEW | DRAIN]
  *
- * Only grants, waits and placements are kept between admissions, because the drain slot is in Kafka. The
+ * Only grants, waits and the layout are kept between admissions, because the drain slot is in Kafka. The
  * stand-alone gate rejects only with code 429: any other ends `kubectl drain`. */
 #pragma once
 
@@ -54,13 +54,12 @@ struct admission_policy {
         const char *pod_pattern; /* gate.pod.pattern; may be NULL */
         struct id_rules rules;
         const struct grants *grants;
-        struct placements *placements;    /* may be NULL */
+        const struct cluster_doc *layout; /* see pod_exit_core.h; may be NULL */
         struct waits *waits;              /* may be NULL */
         const struct wait_limits *limits; /* with `waits` */
         int64_t began_ms, now_ms;         /* of the request; monotonic */
         int64_t wall_ms;
-        bool follows;       /* nobody has sent the request: the gate judges one of its waits again */
-        bool knows_brokers; /* a broker has listed the others for this replica */
+        bool follows; /* nobody has sent the request: the gate judges one of its waits again */
         bool warn_only;
         int32_t max_holders; /* drain.slot.max.unavailable */
         enum single_replica_policy single;
@@ -91,8 +90,11 @@ struct admission {
         int32_t node; /* -1: unknown */
         char previous[DRAIN_TEXT_MAX];
         enum admission_outcome outcome;
-        enum stop_gap drain_gap;     /* during ADMISSION_CLAIM_TURN */
-        enum stop_gap gap;           /* of ADMISSION_CLEARED */
+        enum stop_gap drain_gap; /* during ADMISSION_CLAIM_TURN */
+        enum stop_gap gap;       /* of ADMISSION_CLEARED */
+        enum wait_exit exit;     /* the same */
+        struct evidence evidence_before,
+                evidence_after;      /* of the pod's wait, around this admission's observation */
         struct reason why;           /* with every outcome but ADMISSION_FOREIGN */
         struct gate_verdict verdict; /* of a sidecar's gate, whose codes and warnings are released */
 };
@@ -127,8 +129,8 @@ enum admission_action admission_on_timeout(struct admission *a, bool has_failed,
 /* Rejects it for a passing reason that says nothing about the cluster. */
 enum admission_action admission_defer(struct admission *a, const char *why);
 
-/* Whether a request to Kafka opens the exits of stop/causes.h. */
-enum stop_stall admission_stall(const struct admission *a);
+/* Sets the members of a request to Kafka that concern the exits. */
+void admission_describe_exits(const struct admission *a, struct stop_request *ask);
 /* Updates the policy's waits after ADMISSION_ANSWER. */
 void admission_remember(const struct admission *a);
 void admission_verdict(const struct admission *a, struct gate_verdict *ret);

@@ -7,6 +7,7 @@
 #include "base/metrics.h"
 #include "base/slog.h"
 #include "base/text.h"
+#include "stop/exit_log.h"
 
 #define RECENT_PODS 64
 /* Clients retry many times a minute, so a pod gets a repeated outcome only this often. */
@@ -146,6 +147,7 @@ void admission_report_waits(const struct waits *w, int64_t now_ms)
 
 void admission_report(struct admission_report *r, const struct admission *a)
 {
+        exit_log_change(a->node, &a->evidence_before, &a->evidence_after);
         if (a->policy.follows) {
                 remind(r, a);
                 return;
@@ -162,7 +164,8 @@ void admission_report(struct admission_report *r, const struct admission *a)
                 return;
         slog_info("gate-decided", a->why.text, SL_STR("outcome", admission_outcome_name(a->outcome)),
                   SL_STR("operation", gate_review_operation(&a->review)), SL_STR("pod", a->review.pod),
-                  SL_INT("broker", a->node), SL_STR("user", a->review.user));
+                  SL_INT("broker", a->node), SL_STR("user", a->review.user),
+                  SL_STR("wait_exit", a->outcome == ADMISSION_CLEARED && a->exit ? exit_name(a->exit) : ""));
         if (a->pod_json && events[a->outcome].reason)
                 post_decision(r, a);
 }

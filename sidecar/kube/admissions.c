@@ -8,7 +8,7 @@
 #include "base/list.h"
 #include "drain/forecaster.h"
 #include "kube/admission_report.h"
-#include "kube/placement_watch.h"
+#include "kube/layout_watch.h"
 #include "kube/slot_watch.h"
 
 #define ANSWER_MS 10000 /* the chart gives the webhook 15 s; a late response would count as a failure */
@@ -30,16 +30,14 @@ struct admissions {
         struct querier *client;
         struct forecaster *forecaster;
         struct slot_watch *watch;
-        struct placement_watch *placement_watch;
+        struct layout_watch *layout;
         struct admission_report *report;
         struct query *cluster_call; /* serves all requests that wait for ADMISSION_READ_CLUSTER */
         struct list requests;
-        struct gate_silence api_silence, kafka_silence;
+        struct evidence api_silence, kafka_silence; /* for the failure policy */
         struct grants grants;
-        struct placements placements;
         struct waits *waits; /* NULL for a sidecar's gate */
         struct loop_timer *follow_timer;
-        bool knows_brokers; /* the driver has learned their addresses from a response */
         bool stopping;
 };
 
@@ -68,7 +66,7 @@ static struct admission *core_of(struct request *q)
         q->core.policy.namespace = c->gate_namespace;
         q->core.policy.probe_pod = c->gate_probe_pod;
         q->core.policy.pod_pattern = c->gate_pod_pattern;
-        q->core.policy.knows_brokers = q->set->knows_brokers;
+        q->core.policy.layout = layout_watch_get(q->set->layout);
         q->core.policy.rules = (struct id_rules){c->gate_id_label, c->gate_id_names};
         q->core.policy.limits = &c->limits;
         q->core.policy.now_ms = clock_mono_ms();
@@ -101,10 +99,12 @@ static void respond(struct request *q)
 }
 
 /* Returns whether the failure policy ends the wait for a server that has not @responded. */
-static bool note(struct admissions *s, struct gate_silence *silence, bool responded)
+static bool note(struct admissions *s, struct evidence *silence, bool responded)
 {
-        return gate_silence_note(silence, responded, wait_no_controller_ms(&s->config->limits),
-                                 clock_mono_ms()) &&
+        int64_t now_ms = clock_mono_ms();
+
+        evidence_note(silence, !responded, now_ms);
+        return evidence_has_lasted(silence, wait_no_controller_ms(&s->config->limits), now_ms) &&
                (s->config->gate_failure_policy == GATE_FAILURE_IGNORE || !sidecar_is_gate(s->config));
 }
 
@@ -232,7 +232,6 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
 {
         struct admissions *s = userdata;
 
-        s->knows_brokers |= reply->doc != NULL;
         s->grants.drain_ms = s->config->stop_mode == STOP_MODE_DRAIN ? s->config->slot_lease_ms : 0;
         for (size_t i = 0; reply->doc && i < reply->doc->cluster.common.holders.n; i++)
                 grants_note(&s->grants, reply->doc->cluster.common.holders.items[i].id ?: "",
@@ -243,6 +242,7 @@ static void on_cluster(const struct controller_result *reply, void *userdata)
                 if (q->action == ADMISSION_READ_CLUSTER)
                         on_reply(reply, q);
         }
+        layout_watch_note(s->layout, reply);
 }
 
 static int ask_cluster(struct request *q, enum driver_op op)
@@ -257,7 +257,6 @@ static int ask_cluster(struct request *q, enum driver_op op)
                 .lease_ms = c->gate_lease_ms + a->pod.grace_ms,
                 .intent = STOP_INTENT_RESTART,
                 .before_stop = true,
-                .stall = admission_stall(a),
         };
         const struct driver_request request = {.op = op,
                                                .broker = a->node,
@@ -267,6 +266,7 @@ static int ask_cluster(struct request *q, enum driver_op op)
                 .rejection_is_final = true,
                 .last_start_ms = a->policy.statefulset ? q->core.policy.began_ms + WALK_MS : 0};
 
+        admission_describe_exits(a, &ask);
         if (q->action == ADMISSION_RENEW)
                 text_copy(ask.drain_id, sizeof(ask.drain_id), a->previous);
         else if (a->pod_json)
@@ -329,8 +329,8 @@ static void proceed(struct request *q, enum admission_action action)
 static int on_deadline(struct loop *l, void *userdata)
 {
         struct request *q = userdata;
-        struct gate_silence *silence = &q->set->kafka_silence;
-        bool has_failed = silence->last_ms != 0;
+        struct evidence *silence = &q->set->kafka_silence;
+        bool has_failed = silence->kind != 0;
 
         (void)l;
         if (q->action < ADMISSION_READ_CLUSTER)
@@ -355,7 +355,6 @@ static struct request *request_new(struct admissions *s, const struct gate_revie
         q->core.review = *review;
         q->core.policy =
                 (struct admission_policy){.grants = &s->grants,
-                                          .placements = &s->placements,
                                           .waits = s->waits,
                                           .began_ms = clock_mono_ms(),
                                           .warn_only = s->config->gate_mode == GATE_MODE_WARN,
@@ -439,7 +438,6 @@ static void on_contact(bool responded, void *userdata)
 {
         struct admissions *s = userdata;
 
-        s->knows_brokers |= responded;
         (void)note(s, &s->kafka_silence, responded);
 }
 
@@ -469,7 +467,7 @@ static int open_stand_alone(struct admissions *s, char **ret_error)
                 r = s->waits ? loop_add_timer(s->loop, on_follow_timer, s, &s->follow_timer) : -ENOMEM;
         }
         if (r == 0)
-                r = placement_watch_new(s->loop, s->config, s->api, &s->placements, &s->placement_watch);
+                r = layout_watch_new(s->loop, s->client, &s->layout);
         return r ?: slot_watch_new(s->loop, s->config, s->client, s->api, on_contact, s, &s->watch);
 }
 
@@ -504,11 +502,10 @@ struct admissions *admissions_free(struct admissions *s)
         defer_from(s, ADMISSION_READ_POD);
         (void)forecaster_free(s->forecaster);
         (void)slot_watch_free(s->watch);
-        (void)placement_watch_free(s->placement_watch);
+        (void)layout_watch_free(s->layout);
         (void)querier_free(s->client);
         (void)api_server_free(s->api);
         (void)loop_timer_remove(s->follow_timer);
-        placements_done(&s->placements);
         free(s->waits);
         free(s->report);
         free(s);

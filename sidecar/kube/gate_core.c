@@ -12,7 +12,6 @@
 #include "driver/check_facts_core.h"
 
 #define TOO_MANY_REQUESTS 429
-#define RETRY_GAP_MS      60000 /* who asks again later than this has not been asking all the time */
 
 /* --- the question --- */
 
@@ -194,6 +193,12 @@ static void still_draining(const struct gate_heard *h, const struct drain_answer
 {
         int n;
 
+        if (a->ruling.gap == GAP_RECORDS_AT_RISK && a->ruling.decision == RULING_WAIT &&
+            h->result->has_cause) {
+                (void)snprintf(v->message, sizeof(v->message), "broker %" PRId32 " cannot stop yet: %.400s",
+                               h->broker, h->result->message);
+                return;
+        }
         if (a->remaining == 0) {
                 (void)snprintf(v->message, sizeof(v->message),
                                "broker %" PRId32 " leads no partitions and is leaving the ISRs", h->broker);
@@ -339,16 +344,4 @@ json_t *gate_answer(const struct gate_review *r, const struct gate_verdict *v)
         }
         return json_pack("{s:s, s:s, s:o}", "apiVersion", "admission.k8s.io/v1", "kind", "AdmissionReview",
                          "response", response);
-}
-
-bool gate_silence_note(struct gate_silence *s, bool answered, int64_t budget_ms, int64_t now_ms)
-{
-        if (answered) {
-                *s = (struct gate_silence){0};
-                return false;
-        }
-        if (s->last_ms == 0 || now_ms - s->last_ms > RETRY_GAP_MS)
-                s->since_ms = now_ms;
-        s->last_ms = now_ms;
-        return now_ms - s->since_ms >= budget_ms;
 }

@@ -1,8 +1,6 @@
 /* The eviction gate's rules (L8). Kubernetes asks about every eviction of a pod (an AdmissionReview); the
  * answer lets it go, or says 429 with a sentence: then `kubectl drain` shows it, waits, and asks again. Any
- * other refusal would end the drain of the host. Pure; nothing is kept between two questions but struct
- * gate_silence.
- */
+ * other refusal would end the drain of the host. Pure; nothing is kept between two questions. */
 #pragma once
 
 #include <jansson.h>
@@ -71,10 +69,3 @@ void gate_decide_dry(const struct gate_heard *h, struct gate_verdict *ret);
 void gate_add_forecast(struct gate_verdict *v, struct forecast f);
 /* The AdmissionReview that answers @r; NULL: out of memory. */
 json_t *gate_answer(const struct gate_review *r, const struct gate_verdict *v);
-
-/* How long no controller has answered those who asked (L5). */
-struct gate_silence {
-        int64_t since_ms, last_ms; /* of questions without an answer; 0: there is none */
-};
-/* Note an answer, or the lack of one. True: none has come for @budget_ms, however often it was asked. */
-bool gate_silence_note(struct gate_silence *s, bool answered, int64_t budget_ms, int64_t now_ms);

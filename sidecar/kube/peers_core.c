@@ -22,7 +22,7 @@ void peers_done(struct peers *p)
         json_decref(TAKE_PTR(p->nearby));
         json_decref(TAKE_PTR(p->uids));
         json_decref(TAKE_PTR(p->unschedulable));
-        p->n_ready = p->n_unready = p->n_surplus = 0;
+        p->n_ready = 0;
 }
 
 static bool shares_node(const struct pod *own, const struct pod *other)
@@ -49,7 +49,6 @@ int peers_add(struct peers *p, const struct pod *own, const json_t *items)
                 if (other.unschedulable)
                         r |= json_array_append(p->unschedulable, json_array_get(items, i));
                 p->n_ready += other.may_serve;
-                p->n_unready += !other.may_serve;
         }
         return r < 0 ? -ENOMEM : 0;
 }
@@ -111,35 +110,28 @@ bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, 
         return false;
 }
 
-static bool has_left_node(const json_t *item, const struct pod *own, const struct id_rules *rules,
-                          const struct cluster_doc *c, const struct placements *placements)
-{
-        struct pod_ref granted;
-        struct pod p;
-
-        for (size_t i = 0; i < c->common.holders.n; i++)
-                if (succeeds_holder(item, rules, &c->common.holders.items[i], &granted))
-                        return pod_shares_node(own, &granted);
-        /* A pod that is new, as after a scale-up, or that has lost another node, gains nothing from this
-         * drain. If its origin is unknown, the broker keeps serving. */
-        return pod_parse(item, &p) == 0 && placements_was_on(placements, &p, rules, own->node);
-}
-
-bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
-                          const struct cluster_doc *c, const struct placements *placements)
-{
-        for (size_t i = 0; i < json_array_size(peers->unschedulable); i++)
-                if (has_left_node(json_array_get(peers->unschedulable, i), own, rules, c, placements))
-                        return true;
-        return false;
-}
-
 const char *peers_find_neighbour(const struct peers *peers)
 {
         for (size_t i = 0; i < json_array_size(peers->nearby); i++) {
                 struct pod p;
 
                 if (pod_parse(json_array_get(peers->nearby, i), &p) == 0 && !p.terminating)
+                        return p.name;
+        }
+        return NULL;
+}
+
+const char *peers_find_broker_beside(const struct peers *peers, const struct id_rules *rules,
+                                     const struct cluster_doc *c)
+{
+        for (size_t i = 0; i < json_array_size(peers->nearby); i++) {
+                struct mapping m;
+                struct pod p;
+
+                if (pod_parse(json_array_get(peers->nearby, i), &p) < 0 || p.terminating)
+                        continue;
+                pod_map(&p, rules, c, &m);
+                if (m.result == MAPPING_ONLINE && m.member->roles && strstr(m.member->roles, "broker"))
                         return p.name;
         }
         return NULL;

@@ -2,15 +2,14 @@
 #pragma once
 
 #include "driver/driver.h"
-#include "kube/placement_core.h"
+#include "kube/pod_core.h"
 
 /* Zero it. It keeps little of most pods, so that many admissions fit into memory. */
 struct peers {
         json_t *nearby; /* an array of the pods that terminate but still run, or share the pod's node */
         json_t *uids;   /* by name, of the pods that do not terminate */
-        json_t *unschedulable;  /* an array of such pods */
-        int n_ready, n_unready; /* by `may_serve` */
-        int n_surplus;          /* of the unready ones; the caller adds placements_count_surplus() */
+        json_t *unschedulable; /* an array of such pods */
+        int n_ready;           /* by `may_serve` */
 };
 
 void peers_done(struct peers *p);
@@ -27,11 +26,11 @@ bool peers_grant_is_unused(const struct peers *peers, const struct doc_drain *ho
  * that node's drain ends. */
 bool peers_holder_is_stranded(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                               const struct doc_drain *holder);
-/* Whether a pod cannot be scheduled, and has left the Kubernetes node of @own. @placements may be NULL. */
-bool peers_may_await_node(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
-                          const struct cluster_doc *c, const struct placements *placements);
 /* The name of another pod that runs on the same Kubernetes node and does not terminate, or NULL. */
 const char *peers_find_neighbour(const struct peers *peers);
+/* The same for a pod that runs an online broker. */
+const char *peers_find_broker_beside(const struct peers *peers, const struct id_rules *rules,
+                                     const struct cluster_doc *c);
 /* Adds the online nodes that share the Kubernetes node of @own to @host. */
 void peers_add_neighbours(const struct peers *peers, const struct pod *own, const struct id_rules *rules,
                           const struct cluster_doc *c, struct host_stop *host);

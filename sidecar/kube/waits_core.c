@@ -6,7 +6,7 @@
 #include "base/text.h"
 
 #define MINUTE_MS   INT64_C(60000)
-#define GAP_MS      (2 * MINUTE_MS)  /* a query can take most of a minute while brokers hang */
+#define GAP_MS      (2 * MINUTE_MS)  /* between two attempts of one drain */
 #define PATIENCE_MS (10 * MINUTE_MS) /* platforms evict for 15 minutes or more before they delete */
 
 /* How long a stop counts as wanted after its last request. */
@@ -86,21 +86,6 @@ bool waits_drain_node(const struct waits *w, const char *node, const char *excep
         return false;
 }
 
-void pod_wait_note_outage(struct pod_wait *p, enum outage outage, int64_t began_ms, int64_t now_ms)
-{
-        if (p->outage == OUTAGE_UNPROVEN || now_ms - p->outage_seen_ms > GAP_MS) {
-                p->outage_since_ms = began_ms;
-                p->outage_sightings = 0;
-        }
-        /* One response serves all requests that wait for it, and is one sighting. */
-        if (p->outage_sightings == 0 || began_ms >= p->outage_seen_ms) {
-                p->outage_sightings = MIN(p->outage_sightings + 1, 2);
-                p->outage_seen_ms = now_ms;
-        }
-        p->outage = outage;
-        p->judged_ms = now_ms;
-}
-
 void pod_wait_note_verdict(struct pod_wait *p, bool is_safe, const struct progress *seen, int64_t now_ms)
 {
         /* After a stop has been safe for long, an obstacle is a new one. A shorter time proves nothing,
@@ -113,14 +98,6 @@ void pod_wait_note_verdict(struct pod_wait *p, bool is_safe, const struct progre
                 p->progress_ms = now_ms;
         p->safe_since_ms = is_safe ? (p->safe_since_ms ?: now_ms) : 0;
         p->reminded &= is_safe;
-}
-
-enum outage pod_wait_outage(const struct pod_wait *p, const struct wait_limits *l, int64_t now_ms)
-{
-        /* A single slow query may have seen its evidence for only a moment. */
-        if (!p || p->outage_sightings < 2 || now_ms - p->outage_seen_ms > GAP_MS)
-                return OUTAGE_UNPROVEN;
-        return wait_has_lasted(l, p->outage_since_ms, p->outage_seen_ms) ? p->outage : OUTAGE_UNPROVEN;
 }
 
 bool pod_wait_has_exhausted(const struct pod_wait *p, const char *user, int64_t now_ms)

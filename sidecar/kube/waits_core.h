@@ -7,7 +7,7 @@
 #pragma once
 
 #include "kube/gate_core.h"
-#include "kube/outage_core.h"
+#include "kube/pod_exit_core.h"
 
 #define WAITS_MAX       256
 #define WAITS_REVIEW_MS 10000 /* between two judgements of a stop that nobody repeats */
@@ -27,11 +27,9 @@ struct pod_wait {
         int64_t since_ms, until_ms, judged_ms, progress_ms;
         int64_t evicting_since_ms, evicted_ms; /* the evictor's first and last attempt; 0: none */
         int64_t safe_since_ms;                 /* 0: it would be rejected */
-        int64_t outage_since_ms, outage_seen_ms;
-        enum outage outage;
-        int outage_sightings;
-        enum caller caller; /* the one that takes longest to retry */
-        bool reminded;      /* an Event has reported that nobody retries */
+        struct exit_watch watch;               /* while Kafka gives no ruling */
+        enum caller caller;                    /* the one that takes longest to retry */
+        bool reminded;                         /* an Event has reported that nobody retries */
 };
 
 /* Zero it. */
@@ -52,11 +50,7 @@ void waits_expire(struct waits *w, int64_t now_ms);
 /* Whether an eviction from the Kubernetes node @node is being retried, apart from that of @except_uid. */
 bool waits_drain_node(const struct waits *w, const char *node, const char *except_uid, int64_t now_ms);
 
-/* Kafka has responded, or failed to, in a judgement that began at @began_ms. */
-void pod_wait_note_outage(struct pod_wait *p, enum outage outage, int64_t began_ms, int64_t now_ms);
 void pod_wait_note_verdict(struct pod_wait *p, bool is_safe, const struct progress *seen, int64_t now_ms);
-/* The evidence that has lasted for as long as a host's stop hook requires, or OUTAGE_UNPROVEN. */
-enum outage pod_wait_outage(const struct pod_wait *p, const struct wait_limits *l, int64_t now_ms);
 /* Whether @user has been evicting the pod for so long that its deletion is the end of a platform's patience.
  */
 bool pod_wait_has_exhausted(const struct pod_wait *p, const char *user, int64_t now_ms);

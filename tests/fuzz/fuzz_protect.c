@@ -2,7 +2,7 @@
  * block in sidecar.yaml, and a report. */
 #include <string.h>
 
-#include "cli/protect/client_core.h"
+#include "host/client_core.h"
 #include "cli/protect/config_block_core.h"
 #include "doctor/findings.h"
 #include "fuzz.h"

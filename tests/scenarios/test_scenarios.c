@@ -10,10 +10,12 @@
 #include "base/parse.h"
 #include "stop/ruling_json.h"
 #include "drain/sidecar_config.h"
+#include "fake_gate.h"
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */
 #define TURN_MS      240000
-#define WORDS        8
+#define EVICT_MS     5000 /* as kubectl drain retries */
+#define WORDS        10
 #define SETTINGS     8
 
 static struct scene {
@@ -26,7 +28,14 @@ static struct scene {
 
         struct stop_facts facts;
         bool unreachable, denies, queue_moves, all_stopping;
-        enum broker_failure broker;
+        struct exit_observation evidence; /* that the cluster's state gives the driver */
+        struct exit_watch watch;
+        struct node_probe probe; /* CONTACT_RESPONDS: the broker serves */
+
+        struct fake_gate gate;
+        bool is_evicting;
+        int64_t admitted_ms;
+        struct fake_decision admitted;
 } scene;
 
 static const char *file;
@@ -46,19 +55,33 @@ static bool is(const char *word, const char *text)
 
 /* --- the cluster --- */
 
-static struct drain_event cluster_response(void)
+/* As step_add_exits(). */
+static void add_exit(const struct stop_request *ask, struct stop_facts *facts)
+{
+        const struct exit_terms terms = {.budgets = scene.gate.limits.budgets,
+                                         .only_dead = ask->only_dead,
+                                         .is_gate = scene.is_evicting,
+                                         .restarts = ask->intent == STOP_INTENT_RESTART,
+                                         .is_stalled = ask->is_stalled};
+
+        exit_note(&scene.watch, &scene.evidence, scene.now_ms);
+        if (exit_judge(&scene.watch, &terms, scene.now_ms) == FINDING_OPEN)
+                facts->cure[exit_cause(scene.evidence.exit)] = STOP_WAIT_CATCH_UP;
+        if (ask->awaits_records_check && scene.evidence.risks_records)
+                facts->cure[CAUSE_LAST_REPLICA] = STOP_WAIT_OFFLINE;
+}
+
+static struct drain_event respond_to(int32_t node, const struct stop_request *ask)
 {
         struct stop_facts facts = scene.facts;
         struct drain_event ev = {.type = DRAIN_EV_CONTROLLER_REFUSAL, .endpoint = -1, .http_status = 403};
 
+        (void)node;
         if (scene.unreachable)
                 return (struct drain_event){.type = DRAIN_EV_CONTROLLER_FAILED, .endpoint = -1};
         if (scene.denies)
                 return ev;
-        /* Only a stall opens an exit. */
-        for (enum stop_cause cause = CAUSE_NONE; cause < N_STOP_CAUSES; cause++)
-                if (stop_cause_is_exit(cause) && wait_stall(&scene.core, scene.now_ms) == STALL_NONE)
-                        facts.cure[cause] = STOP_WAIT_NOTHING;
+        add_exit(ask, &facts);
         ev.ruling = stop_ruling(&facts, (struct stop_policy){.forced = scene.request.force,
                                                              .ignores_holders = scene.request.force});
         ev.queue = (struct queue_report){.known = true, .all_stopping = scene.all_stopping};
@@ -77,6 +100,8 @@ static struct drain_event cluster_response(void)
                 ev.http_status = 404;
         } else if (ev.ruling.decision == RULING_GO) {
                 scene.holds_slot = true;
+                ev.http_status = 200;
+                ev.controller.ours = ev.ruling.cause != CAUSE_SLOTLESS_TURN;
                 ev.type = DRAIN_EV_CONTROLLER_ANSWER;
                 ev.controller.state = ev.ruling.cause == CAUSE_CLUSTER_SHUTDOWN ? CONTROLLER_CLUSTER_STOP
                                                                                 : CONTROLLER_CLEARED;
@@ -84,23 +109,55 @@ static struct drain_event cluster_response(void)
         return ev;
 }
 
+static struct drain_event cluster_response(void)
+{
+        struct stop_request ask = scene.request;
+
+        wait_describe_exits(&scene.core, scene.now_ms, &ask);
+        return respond_to(1, &ask);
+}
+
 static struct drain_event broker_response(void)
 {
-        if (scene.broker != BROKER_MAY_SERVE)
-                return (struct drain_event){.type = DRAIN_EV_BROKER_FAILED, .failure = scene.broker};
+        if (scene.probe.contact != CONTACT_RESPONDS || scene.probe.is_outside)
+                return (struct drain_event){.type = DRAIN_EV_BROKER_FAILED, .probe = scene.probe};
         return (struct drain_event){
                 .type = DRAIN_EV_BROKER_ANSWER,
                 .broker = {.epoch = DRAIN_UNKNOWN,
                            .single = scene.facts.cure[CAUSE_SINGLE_REPLICA] != STOP_WAIT_NOTHING}};
 }
 
+static bool set_evidence(const char *word)
+{
+        struct exit_observation *o = &scene.evidence;
+
+        if (exit_cause(exit_parse(word)) != CAUSE_NONE)
+                o->exit = exit_parse(word);
+        else if (is(word, "unconfirmed"))
+                o->has_witness = false;
+        else if (is(word, "in_sync"))
+                o->starts_outage = true;
+        else if (is(word, "writable"))
+                o->does_harm = false;
+        else if (is(word, "absentee"))
+                o->follows_absentee = true;
+        else if (is(word, "only_copy"))
+                o->risks_records = true;
+        else
+                return false;
+        return true;
+}
+
 static void set_cluster(char *const words[])
 {
         scene.facts = (struct stop_facts){0};
+        scene.evidence = (struct exit_observation){.has_witness = true, .does_harm = true};
         scene.unreachable = scene.denies = scene.queue_moves = scene.all_stopping = false;
         for (; **words; words++) {
                 enum stop_cause cause = stop_cause_parse(*words);
 
+                if (set_evidence(*words))
+                        continue;
                 if (is(*words, "unreachable"))
                         scene.unreachable = true;
                 else if (is(*words, "denies"))
@@ -116,20 +173,62 @@ static void set_cluster(char *const words[])
         }
 }
 
-static void set_broker(const char *state)
+static void set_broker(char *const words[])
 {
-        static const char *const names[] = {
-                [BROKER_MAY_SERVE] = "serves",   [BROKER_TIMES_OUT] = "hangs",
-                [BROKER_PORT_CLOSED] = "closed", [BROKER_NOT_LISTED] = "unlisted",
-                [BROKER_CUT_OFF] = "cut_off",    [BROKER_HAS_EXPIRED] = "expired"};
+        static const char *const contacts[] = {[CONTACT_UNKNOWN] = "unknown",
+                                               [CONTACT_REFUSED] = "refuses",
+                                               [CONTACT_NO_ROUTE] = "no_route",
+                                               [CONTACT_HANGS] = "hangs",
+                                               [CONTACT_RESET] = "resets",
+                                               [CONTACT_EXPIRED] = "expired",
+                                               [CONTACT_REJECTS_LOGIN] = "rejects_login",
+                                               [CONTACT_RESPONDS] = "serves"};
+        struct node_probe *p = &scene.probe;
 
-        for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
-                if (is(state, names[i])) {
-                        scene.broker = (enum broker_failure)i;
-                        return;
-                }
+        *p = (struct node_probe){0};
+        while (p->contact < CONTACT_RESPONDS && !is(*words, contacts[p->contact]))
+                p->contact++;
+        require(is(*words, contacts[p->contact]), "unknown result of the request");
+        while (**++words) {
+                if (is(*words, "frozen"))
+                        p->host = HOST_FINDS_FROZEN;
+                else if (is(*words, "no_listener"))
+                        p->host = HOST_FINDS_NO_LISTENER;
+                else if (is(*words, "renewed"))
+                        p->is_renewed = true;
+                else if (is(*words, "outside"))
+                        p->is_outside = true;
+                else
+                        require(false, "unknown finding about the broker");
         }
-        require(false, "unknown state of the broker");
+}
+
+/* --- the gate --- */
+
+static void set_pods(char *const words[])
+{
+        for (scene.gate.n_pods = 0; **words; words++) {
+                const char *state = strchr(*words, ':');
+
+                require(state && scene.gate.n_pods < FAKE_GATE_PODS, "invalid pods");
+                scene.gate.pods[++scene.gate.n_pods] =
+                        (struct fake_pod){.is_broker = strncmp(*words, "controller:", 11) != 0,
+                                          .votes = strncmp(*words, "broker:", 7) != 0,
+                                          .is_ready = !is(state, ":down"),
+                                          .is_listed = is(state, ":serves") || is(state, ":silent"),
+                                          .responds = is(state, ":serves")};
+        }
+}
+
+static void evict(void)
+{
+        scene.gate.drain = respond_to;
+        scene.gate.contact = scene.unreachable ? scene.probe.contact : CONTACT_RESPONDS;
+        scene.gate.has_controller = scene.facts.cure[CAUSE_NO_CONTROLLER] == STOP_WAIT_NOTHING;
+        scene.admitted = fake_gate_evict(&scene.gate, 1, scene.now_ms);
+        scene.admitted_ms = scene.now_ms;
+        scene.is_evicting = !scene.admitted.is_allowed;
+        scene.wake_ms = scene.now_ms + EVICT_MS;
 }
 
 /* --- the stop --- */
@@ -152,14 +251,17 @@ static void feed(struct drain_event ev)
 
 static void run_until(int64_t until_ms)
 {
-        while (drain_phase_is_active(scene.core.state) && scene.wake_ms <= until_ms) {
+        while ((scene.is_evicting || drain_phase_is_active(scene.core.state)) && scene.wake_ms <= until_ms) {
                 scene.now_ms = MAX(scene.now_ms, scene.wake_ms);
-                feed((struct drain_event){.type = DRAIN_EV_TICK});
+                if (scene.is_evicting)
+                        evict();
+                else
+                        feed((struct drain_event){.type = DRAIN_EV_TICK});
         }
         scene.now_ms = MAX(scene.now_ms, until_ms);
 }
 
-static const struct caller {
+static const struct action {
         const char *name;
         enum wait_bound bound;
         struct stop_request request;
@@ -172,6 +274,10 @@ static const struct caller {
         {"restart_within_5min",
          BOUND_NONE,
          {.before_stop = true, .intent = STOP_INTENT_RESTART, .deadline_ms = 300000}},
+        {"watched_restart",
+         BOUND_NONE,
+         {.before_stop = true, .local_stop = true, .intent = STOP_INTENT_RESTART, .main_pid = 1}},
+        {"evict", BOUND_NONE, {.before_stop = true}},
         {"force", BOUND_NONE, {.force = true, .replace = true}},
 };
 
@@ -179,7 +285,7 @@ static void request(const char *name)
 {
         cleanup_with(sidecar_config_donep) struct sidecar_config config = {0};
         const char *overrides[SETTINGS + 1] = {0};
-        const struct caller *caller = callers;
+        const struct action *caller = callers;
         struct stop_request next;
         struct drain_params p;
 
@@ -189,6 +295,12 @@ static void request(const char *name)
         for (int i = 0; i < scene.n_settings; i++)
                 overrides[i] = scene.settings[i];
         require(sidecar_config_load(NULL, overrides, &config, NULL) == 0, "invalid settings");
+        scene.gate.limits = config.limits;
+        if (is(name, "evict")) {
+                scene.is_evicting = true;
+                evict();
+                return;
+        }
         next = caller->request;
         next.keeps_disk = next.intent == STOP_INTENT_RESTART;
         wait_set_terms(&config.limits, config.deadline_policy, caller->bound, &next);
@@ -209,25 +321,37 @@ static void request(const char *name)
 
 /* --- the file --- */
 
-static void expect(int64_t at_ms, const char *outcome, const char *detail)
+static void expect_go(int64_t ended_ms, enum stop_gap gap, enum wait_exit exit, int64_t at_ms,
+                      char *const words[])
+{
+        require(ended_ms >= at_ms - MIN((int64_t)TOLERANCE_MS, at_ms / 5), "the wait has ended earlier");
+        require(is(words[0], stop_gap_name(gap) ?: "protected"), stop_gap_name(gap) ?: "it is protected");
+        require(is(words[1], exit_name(exit) ?: ""), exit_name(exit) ?: "it takes no exit");
+}
+
+static void expect(int64_t at_ms, char *const words[])
 {
         const struct drain *d = &scene.core;
+        const char *outcome = words[0];
 
         run_until(is(outcome, "wait") ? at_ms : at_ms + TOLERANCE_MS);
         if (is(outcome, "wait")) {
-                require(drain_phase_is_active(d->state), "the stop does not wait");
-                require(scene.holds_slot == is(detail, "with_slot"), "the slot is not as expected");
+                require(scene.is_evicting || drain_phase_is_active(d->state), "the stop does not wait");
+                require(scene.holds_slot == is(words[1], "with_slot"), "the slot is not as expected");
                 return;
         }
         require(is(outcome, "go") || is(outcome, "decline"), "unknown outcome");
-        require(drain_phase_is_ended(d->state), "the stop still waits");
-        require(d->ended_ms >= at_ms - TOLERANCE_MS, "the wait has ended earlier");
-        if (is(outcome, "decline")) {
+        require(scene.admitted.is_allowed || drain_phase_is_ended(d->state), "the stop still waits");
+        if (scene.admitted.is_allowed) {
+                expect_go(scene.admitted_ms, scene.admitted.gap, scene.admitted.exit, at_ms, words + 1);
+        } else if (is(outcome, "go")) {
+                expect_go(d->ended_ms, drain_gap(d->state, d->why, d->ruling.gap), drain_exit(d), at_ms,
+                          words + 1);
+        } else {
+                require(d->ended_ms >= at_ms - TOLERANCE_MS, "the wait has ended earlier");
                 require(drain_phase_exit_status(d->state) != 0, "the command succeeds");
                 require(!scene.holds_slot && !scene.has_place, "the drain is not undone");
-                return;
         }
-        assert_string_equal(stop_gap_name(drain_gap(d->state, d->why, d->ruling.gap)) ?: "protected", detail);
 }
 
 static void run_line(char *line)
@@ -242,7 +366,8 @@ static void run_line(char *line)
         if (!words[0][0] || words[0][0] == '#')
                 return;
         if (is(words[0], "scenario")) {
-                scene = (struct scene){0};
+                scene = (struct scene){.probe.contact = CONTACT_RESPONDS};
+                fake_gate_restart();
                 return;
         }
         if (is(words[0], "set")) {
@@ -252,7 +377,7 @@ static void run_line(char *line)
         }
         require(parse_duration_ms(words[1], 1000, &at_ms) == 0, "invalid time");
         if (is(words[0], "expect")) {
-                expect(at_ms, words[2], words[3]);
+                expect(at_ms, words + 2);
                 return;
         }
         require(is(words[0], "at"), "unknown keyword");
@@ -260,7 +385,11 @@ static void run_line(char *line)
         if (is(words[2], "cluster"))
                 set_cluster(words + 3);
         else if (is(words[2], "broker"))
-                set_broker(words[3]);
+                set_broker(words + 3);
+        else if (is(words[2], "pods"))
+                set_pods(words + 3);
+        else if (is(words[2], "new_gate"))
+                scene.gate.is_new = true;
         else
                 request(words[2]);
 }

@@ -26,7 +26,8 @@ void fake_init(struct fake_kafka *k, enum fake_layout layout)
         arena_done(&log_memory);
         k->slot.demoted.changed_ms = k->slot.demoted.n_originals = k->slot.demoted.brokers.n = 0;
         k->layout = layout;
-        k->election_error = STEP_NOT_DONE;
+        k->election_error = k->compare_error = STEP_NOT_DONE;
+        k->records_owed = 0;
         k->n_nodes = layout == FAKE_SEPARATE ? 6 : brokers;
         k->now = (struct fake_state){.n_partitions = 3};
         for (int32_t id = 1; id <= k->n_nodes; id++)
@@ -228,9 +229,26 @@ void fake_client_init(struct fake_client *c, int32_t node)
 {
         c->node = node;
         c->skew_ms = 0;
+        c->blind_to = 0;
         c->memory = (struct step_client){.lease_ms = FAKE_LEASE_MS,
                                          .budgets = {.silent_ms = 30000, .no_controller_ms = 60000}};
         c->memory.host[0] = (char)('a' + (node - 1) % 3);
+}
+
+bool fake_reaches(const struct fake_kafka *k, const struct fake_client *c, int32_t node)
+{
+        return k->now.nodes[node].up && !k->now.nodes[node].rejects_logins &&
+               !fake_has_bit(c->blind_to, node);
+}
+
+bool fake_finds_controller(const struct fake_kafka *k, const struct fake_client *c)
+{
+        int32_t first = 1;
+
+        while (first < k->n_nodes && !k->now.nodes[first].up)
+                first++;
+        return fake_has_controller(k, &k->now) &&
+               (k->layout != FAKE_ZOOKEEPER || !fake_has_bit(c->blind_to, first));
 }
 
 void fake_begin(const struct fake_kafka *k, struct fake_client *c)
@@ -300,7 +318,7 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
         bool quorum;
 
         v->kraft = k->layout != FAKE_ZOOKEEPER;
-        v->controller_available = fake_has_controller(k, &k->now);
+        v->controller_available = fake_finds_controller(k, c);
         quorum = v->kraft && v->controller_available;
         v->controller_ms =
                 quorum && !k->quorum_without_times ? FAKE_EPOCH_MS + k->now_ms + k->controller_skew_ms : 0;
@@ -313,8 +331,8 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
                 n->id = id;
                 n->rack[0] = f->rack;
                 n->registered = f->broker && f->listed;
-                n->responds = n->registered && f->up && !f->rejects_logins;
-                n->unreachable = n->registered && f->unreachable;
+                n->responds = n->registered && fake_reaches(k, c, id);
+                n->unreachable = n->registered && (f->unreachable || fake_has_bit(c->blind_to, id));
                 n->voter = quorum && f->voter;
                 n->caught_up = n->voter && f->listed;
                 n->caught_up_ms = n->caught_up ? v->controller_ms : f->caught_up_ms;
@@ -349,7 +367,7 @@ static void assess(const struct fake_kafka *k, struct fake_client *c)
         for (int32_t id = 1; id <= k->n_nodes; id++)
                 c->view.nodes[id - 1].min_isr = c->view.nodes[id - 1].responds ? k->now.nodes[id].min_isr : 0;
         c->view.nodes[c->step.broker - 1].responds &= k->now.nodes[c->step.broker].up;
-        c->step.has_successors = c->ask.stall != STALL_NONE && has_successors(k, c);
+        c->step.has_successors = (c->ask.is_stalled || c->ask.awaits_records_check) && has_successors(k, c);
         c->step.own.leaders =
                 c->view.nodes[c->step.broker - 1].responds ? fake_leaders(k, c->step.broker) : 0;
 }
@@ -413,7 +431,8 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
         switch (action) {
         case STEP_READ:
         case STEP_REREAD:
-                if (!slot_is_readable(k)) {
+                if (!slot_is_readable(k) ||
+                    (c->blind_to && !fake_reaches(k, c, MAX(k->now.partitions->leader, 0)))) {
                         c->step.access = SLOT_UNAVAILABLE;
                         c->slot.cluster_stop_ms = 0;
                         c->slot.has_orders = false;
@@ -440,6 +459,9 @@ enum step_outcome fake_perform(struct fake_kafka *k, struct fake_client *c, enum
         case STEP_CONFIRM:
                 confirm(k, c);
                 return STEP_OK;
+        case STEP_COMPARE:
+                c->step.records_owed = k->records_owed;
+                return k->compare_error ?: STEP_OK;
         case STEP_PROBE:
                 c->step.led = fake_leaders(k, c->step.broker);
                 c->step.successors_serve = true;

@@ -44,6 +44,8 @@ struct fake_kafka {
         bool settings_unknown;            /* STEP_ASSESS fails */
         bool quorum_without_times;        /* as before Kafka 3.3 */
         enum step_outcome election_error; /* of STEP_ELECT; STEP_NOT_DONE: none */
+        int64_t records_owed;             /* what STEP_COMPARE finds */
+        enum step_outcome compare_error;  /* STEP_NOT_DONE: none */
         struct slot_state slot;
         int64_t slot_end;
         struct fake_order saved[FAKE_ORDERS];
@@ -54,7 +56,8 @@ struct fake_client {
         int32_t node;
         int32_t packed[FAKE_PARTITIONS][sizeof(struct snapshot_partition) / sizeof(int32_t) + FAKE_REPLICAS +
                                         FAKE_REPLICAS + FAKE_REPLICAS];
-        int64_t skew_ms; /* of its wall clock */
+        int64_t skew_ms;  /* of its wall clock */
+        uint8_t blind_to; /* a bit per node that serves, but that this client cannot reach */
         struct step_client memory;
         struct driver_request request;
         struct stop_request ask;
@@ -83,6 +86,9 @@ void fake_start(struct fake_kafka *k, int32_t node);
 void fake_catch_up(struct fake_kafka *k, int32_t node, int32_t partition);
 
 void fake_client_init(struct fake_client *c, int32_t node);
+bool fake_reaches(const struct fake_kafka *k, const struct fake_client *c, int32_t node);
+/* In ZooKeeper mode the controller is the first broker that runs, and a client must reach it itself. */
+bool fake_finds_controller(const struct fake_kafka *k, const struct fake_client *c);
 /* Starts a step for c->request. */
 void fake_begin(const struct fake_kafka *k, struct fake_client *c);
 enum step_action fake_next(const struct fake_kafka *k, struct fake_client *c);

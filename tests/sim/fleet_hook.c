@@ -23,15 +23,25 @@ static struct drain_params params_of(const struct stop *s)
                                      .unsafe = fleet.policy_forces ? DRAIN_UNSAFE_FORCE : DRAIN_UNSAFE_WAIT,
                                      .local = true,
                                      .stops_anyway = true,
+                                     .restarts = s->intent == STOP_INTENT_RESTART,
                                      .overruled = s->forced || s->declares};
 }
 
-/* A KRaft controller has no listener for clients, so the brokers speak for it. */
-static enum broker_failure find_controller(const struct member *m)
+static struct node_probe probe_stopped(const struct member *m)
 {
-        if (!fleet.has_broker)
-                return BROKER_PORT_CLOSED;
-        return fleet.has_controller && m->node->listed ? BROKER_MAY_SERVE : BROKER_NOT_LISTED;
+        return m->hung ? (struct node_probe){.contact = CONTACT_HANGS, .host = HOST_FINDS_FROZEN}
+                       : (struct node_probe){.contact = CONTACT_REFUSED, .host = HOST_FINDS_NO_LISTENER};
+}
+
+/* A KRaft controller has no listener for clients, so the brokers speak for it while there are any. */
+static struct node_probe probe_controller(const struct member *m)
+{
+        if (!m->node->up && !(fleet.has_broker && fleet.has_controller))
+                return probe_stopped(m);
+        if (fleet.has_broker)
+                return (struct node_probe){.is_outside = !fleet.has_controller || !m->node->listed};
+        return (struct node_probe){.contact = CONTACT_RESPONDS,
+                                   .is_outside = !fleet.has_controller || fleet.n_voters == 1};
 }
 
 static struct drain_event query_broker(const struct member *m)
@@ -39,12 +49,12 @@ static struct drain_event query_broker(const struct member *m)
         struct drain_event ev = {.type = DRAIN_EV_BROKER_FAILED};
 
         if (!m->node->broker)
-                ev.failure = find_controller(m);
+                ev.probe = probe_controller(m);
         else if (!m->node->up)
-                ev.failure = m->hung ? BROKER_TIMES_OUT : BROKER_PORT_CLOSED;
-        else if (fleet.kafka && !m->node->listed)
-                ev.failure = BROKER_NOT_LISTED;
-        if (ev.failure != BROKER_MAY_SERVE)
+                ev.probe = probe_stopped(m);
+        else
+                ev.probe.is_outside = fleet.kafka && !m->node->listed;
+        if (ev.probe.is_outside || ev.probe.contact != CONTACT_UNKNOWN)
                 return ev;
         ev.type = DRAIN_EV_BROKER_ANSWER;
         ev.broker.leaders = fleet_leaders(m);

@@ -114,9 +114,9 @@ static struct drain_event respond(struct member *m, const struct request *q)
                                        .hurried = q->hurried,
                                        .before_stop = true,
                                        .queues = q->queues,
-                                       .stall = wait_stall(&m->stop.core, fleet.now_ms),
                                        .keeps_disk = m->stop.intent == STOP_INTENT_RESTART,
                                        .intent = m->stop.intent};
+        wait_describe_exits(&m->stop.core, fleet.now_ms, &c->ask);
         memcpy(c->ask.drain_id, m->stop.id, sizeof(m->stop.id));
         c->request = (struct driver_request){.op = q->call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START
                                                                              : DRIVER_DRAIN_POLL,

@@ -60,9 +60,9 @@ static const struct rule {
         {"progress by leaders", MEASURE, PROGRESS_LEADERS},
         {"progress by backlog", MEASURE, PROGRESS_BACKLOG},
         {"progress by settling", MEASURE, PROGRESS_SETTLING},
-        {"the release of a hung broker", FAILURE, BROKER_TIMES_OUT},
-        {"the release of a dead broker", FAILURE, BROKER_PORT_CLOSED},
-        {"the release of an unlisted node", FAILURE, BROKER_NOT_LISTED},
+        {"the release of a hung broker", FAILURE, CONTACT_HANGS},
+        {"the release of a dead broker", FAILURE, CONTACT_REFUSED},
+        {"the release of an unlisted node", FAILURE, CONTACT_UNKNOWN},
         {"a serving broker's veto of a shutdown", SERVING, 0},
         {"a restarting broker's veto of a shutdown", EXPECTED_BACK, 0},
         {"a crashed broker's veto of a shutdown", MISSING, 0},
@@ -180,8 +180,8 @@ void __wrap_drain_handle(struct drain *d, const struct drain_event *event, int64
         d->params.terms.blocks &= removed.kind != BLOCK;
         d->params.overruled &= removed.kind != BLOCK_FORCE;
         ev.queue.all_stopping &= removed.kind != BLOCK_SHUTDOWN || !d->params.terms.blocks;
-        if (removed.kind == FAILURE && ev.failure == removed.which)
-                ev.failure = BROKER_MAY_SERVE;
+        if (removed.kind == FAILURE && ev.probe.contact == removed.which)
+                ev.probe = (struct node_probe){0};
         /* The Kafka driver gives this ruling without stop_ruling(). */
         if (removed.kind == CAUSE && removed.which == CAUSE_SHUTDOWN_SPREADS &&
             ev.ruling.cause == removed.which) {

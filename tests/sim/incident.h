@@ -3,6 +3,8 @@
  *   incident_plan.c   draws the cluster, its fault and the commands from a seed
  *   incident_world.c  processes, replication, elections and the operator, second by second
  *   incident_hook.c   the stop hooks under deadline.policy: block, around the real cores
+ *   incident_gate.c   the stand-alone gate instead, around the real admission core
+ *   incident_observer.c  what either of them can reach
  *   incident_judge.c  compares both runs; it calls no rule of the product
  *   incident_rules.c  removes one rule of the product
  *
@@ -11,7 +13,9 @@
  * - Commands that restore service without Stepdown do so with it, in bounded time, unless a stop is in one of
  *   the waits that docs/operating/waiting.md leaves to a person.
  * - No stop causes an outage that waiting would have avoided, puts committed records at risk, or overlaps
- * with another node's turn.
+ *   with another node's turn.
+ * - No exit starts an outage in a cluster that had none, or ends a working quorum, apart from renewed
+ *   certificates.
  *
  * Kafka is the fake of fake_kafka.h, whose first partition is the slot's topic. fleet.h has the schedules in
  * which every fault ends by itself, and Stepdown's own brokers. */
@@ -33,7 +37,8 @@ enum fault {
         FAULT_LOST_DISKS,
         FAULT_STUCK_FOLLOWERS,
         FAULT_ISOLATED,
-        FAULT_EXPIRED,
+        FAULT_EXPIRED, /* and renewed on disk */
+        FAULT_HUNG,
         /* These end by themselves. */
         FAULT_SLOW_FOLLOWERS, /* they make progress, for minutes */
         FAULT_CRASH,
@@ -41,7 +46,20 @@ enum fault {
         FAULT_RETIRED,
         FAULT_SLOT_UNUSABLE,
         FAULT_WRONG_PASSWORD,
+        FAULT_BLIND,
+        /* Old connections keep the cluster working, but no node can start again. */
+        FAULT_EXPIRED_UNNOTICED,
         N_FAULTS
+};
+
+/* How Stepdown fails to see a node that serves. */
+enum blindness {
+        BLIND_PROXY,      /* it accepts every connection, and passes none on */
+        BLIND_FIREWALL,   /* it drops all of Stepdown's packets */
+        BLIND_TO_PEERS,   /* the same, but only between hosts */
+        BLIND_LIMIT,      /* one broker is at max.connections, and some observers have an old connection */
+        BLIND_WRONG_PORT, /* the local broker's, whose process is hidden */
+        N_BLINDNESSES
 };
 
 enum second_thought {
@@ -51,7 +69,7 @@ enum second_thought {
 };
 
 struct host {
-        bool wedged, cut_off, retired;
+        bool wedged, cut_off, retired, frozen;
         uint8_t stuck; /* a bit per partition that it no longer fetches */
         enum { PROCESS_RUNS, PROCESS_EXITS, PROCESS_IS_DOWN } process;
         bool commanded, stopping, restarted;
@@ -68,11 +86,9 @@ struct world {
 };
 
 enum tally {
-        TALLY_ISOLATED,
-        TALLY_NOT_SERVING,
-        TALLY_CYCLE,
-        TALLY_SLOTLESS,
-        TALLY_EXPIRED,
+        /* The values of enum wait_exit count the stops that have taken that exit. */
+        TALLY_GATE_EXITS = N_EXITS,
+        TALLY_BLIND_WAITS,
         TALLY_RESTORED,
         TALLY_DECISIONS,
         N_TALLIES
@@ -83,6 +99,9 @@ struct incident {
         enum second_thought thought;
         enum single_replica_policy single;
         bool serial, bad_config;
+        bool has_gate, only_dead;
+        enum blindness blindness;
+        uint8_t blind_to[FAKE_NODES + 1]; /* by observer; the gate is 0 */
         int64_t thought_ms;
 
         bool bare; /* this run has no Stepdown */
@@ -115,6 +134,17 @@ void world_stop(int32_t id);
 /* Runs the commands until they have ended and the cluster has settled, or nothing changes any more. */
 void world_run(void);
 
+struct wait_limits incident_limits(void);
+/* How the query for the cluster of @observer ends. */
+enum contact incident_contact(const struct fake_client *observer);
+/* How the request of a node's hook to that node ends. */
+struct node_probe incident_probe(const struct fake_client *hook);
+void incident_add_backlog(struct progress *ahead);
+
+void gate_reset(void);
+/* Call it every second, for every node. */
+void gate_poll(int32_t id);
+
 void hooks_reset(void);
 void hook_begin(int32_t id);
 /* Call it every second, for every node. */
@@ -123,8 +153,15 @@ void hook_change_intent(int32_t id);
 void hook_declare_shutdown(int32_t id);
 void hook_undo(int32_t id);
 
+/* How a stop has left its wait. */
+struct departure {
+        enum stop_gap gap;
+        enum wait_exit exit;
+        bool is_judged, is_shutdown;
+};
+
 /* Call it before the node stops. */
-void judge_stop(int32_t id, const struct drain *d);
+void judge_stop(int32_t id, const struct departure *d);
 /* Runs both sides of a seed. Sets incident.violation. */
 void judge_seed(uint64_t seed, bool trace);
 

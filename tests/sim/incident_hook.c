@@ -6,10 +6,7 @@
 #define POLL_MS   (2 * SECOND)
 #define UPKEEP_MS (10 * SECOND)
 
-static const struct wait_limits limits = {
-        .deadline_ms = 100 * SECOND,
-        .stop_timeout_ms = 200 * SECOND,
-        .budgets = {.no_controller_ms = 60 * SECOND, .silent_ms = 30 * SECOND}};
+static struct wait_limits limits;
 
 static struct hook {
         struct fake_client client;
@@ -23,6 +20,7 @@ static struct fake_kafka island;
 
 void hooks_reset(void)
 {
+        limits = incident_limits();
         fake_init(&island, cluster.layout);
         island.n_nodes = cluster.n_nodes;
         island.now = cluster.now;
@@ -33,6 +31,7 @@ void hooks_reset(void)
                 hooks[id].client.memory.lease_ms = LEASE_MS;
                 hooks[id].client.memory.host[0] = (char)('a' + id);
                 hooks[id].client.memory.back = (struct return_policy){.leaders_ms = 30 * SECOND};
+                hooks[id].client.blind_to = incident.blind_to[id];
                 hooks[id].client.skew_ms = (incident_below(7) - 3) * SECOND;
         }
 }
@@ -51,21 +50,11 @@ static struct fake_kafka *cluster_seen_by(int32_t id)
         return &island;
 }
 
-static bool can_log_in(int32_t id)
-{
-        const struct fake_kafka *k = cluster_seen_by(id);
-
-        for_each_node (other)
-                if (k->now.nodes[other].up && !k->now.nodes[other].rejects_logins)
-                        return incident.fault != FAULT_WRONG_PASSWORD;
-        return false;
-}
-
 static struct step_reply serve(int32_t id, enum driver_op op, const struct stop_request *ask)
 {
         struct fake_client *c = &hooks[id].client;
 
-        if (!can_log_in(id))
+        if (incident_contact(c) != CONTACT_RESPONDS)
                 return c->step.reply = (struct step_reply){.kind = REPLY_ERROR};
         c->ask = ask ? *ask : (struct stop_request){0};
         c->request = (struct driver_request){
@@ -84,27 +73,14 @@ static int32_t count_single_replicas(int32_t id)
 
 static struct drain_event query_broker(int32_t id)
 {
-        struct drain_event ev = {.type = DRAIN_EV_BROKER_FAILED};
+        struct drain_event ev = {.type = DRAIN_EV_BROKER_FAILED, .probe = incident_probe(&hooks[id].client)};
 
-        if (cluster.now.nodes[id].rejects_logins) {
-                ev.failure = BROKER_HAS_EXPIRED;
-        } else if (can_log_in(id)) {
+        if (ev.probe.contact == CONTACT_RESPONDS) {
                 ev.type = DRAIN_EV_BROKER_ANSWER;
                 ev.broker.leaders = fake_leaders(cluster_seen_by(id), id);
                 ev.broker.single = count_single_replicas(id);
         }
         return ev;
-}
-
-static void add_backlog(struct progress *ahead)
-{
-        for_each_node (id) {
-                if (world.hosts[id].sync_ms <= world.now_ms ||
-                    (ahead->awaited != 0 && ahead->awaited != id + 1))
-                        continue;
-                ahead->awaited = id + 1;
-                ahead->left[PROGRESS_BACKLOG] = world.hosts[id].sync_ms - world.now_ms;
-        }
 }
 
 static struct drain_event query_cluster(int32_t id)
@@ -116,7 +92,7 @@ static struct drain_event query_cluster(int32_t id)
         ask.deadline_ms = drain_limit_ms(&h->core) - world.now_ms;
         ask.force = ask.hurried = drain_must_force(&h->core, world.now_ms);
         ask.queues = drain_phase_is_waiting(h->core.state);
-        ask.stall = wait_stall(&h->core, world.now_ms);
+        wait_describe_exits(&h->core, world.now_ms, &ask);
         (void)serve(id, h->core.call == DRAIN_CALL_PUT ? DRIVER_DRAIN_START : DRIVER_DRAIN_POLL,
                     h->core.call == DRAIN_CALL_LOOK ? NULL : &ask);
         ev = fake_event_of(&h->client.step);
@@ -125,7 +101,7 @@ static struct drain_event query_cluster(int32_t id)
         ev.controller.rf1_led = count_single_replicas(id);
         if (ev.http_status == DRIVER_WAIT) {
                 ev.ahead.left[PROGRESS_POSITION] = ev.queue.position;
-                add_backlog(&ev.ahead);
+                incident_add_backlog(&ev.ahead);
         }
         if (ev.ruling.cause != h->core.ruling.cause && ev.ruling.cause != CAUSE_NONE)
                 incident_trace(id, stop_cause_name(ev.ruling.cause));
@@ -135,6 +111,7 @@ static struct drain_event query_cluster(int32_t id)
 static void feed(int32_t id, struct drain_event ev)
 {
         struct hook *h = &hooks[id];
+        const struct drain *d = &h->core;
         struct drain_effects fx;
 
         for (;;) {
@@ -151,7 +128,10 @@ static void feed(int32_t id, struct drain_event ev)
         if (!drain_phase_is_ended(h->core.state))
                 return;
         incident_trace(id, drain_phase_name(h->core.state));
-        judge_stop(id, &h->core);
+        judge_stop(id, &(struct departure){.gap = drain_gap(d->state, d->why, d->ruling.gap),
+                                           .exit = drain_exit(d),
+                                           .is_judged = d->ruling.decision != RULING_NONE,
+                                           .is_shutdown = d->state == DRAIN_CLUSTER_STOP});
         world_stop(id);
 }
 

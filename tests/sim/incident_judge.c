@@ -60,6 +60,11 @@ static bool causes_outage(int32_t id)
         return breaks_quorum(id);
 }
 
+static bool restarts(int32_t id)
+{
+        return world.hosts[id].intent == STOP_INTENT_RESTART;
+}
+
 static bool is_only_copy(const struct fake_partition *p, int32_t id)
 {
         return p->n_replicas > 1 && p->n_isr == 1 && p->isr[0] == id;
@@ -70,7 +75,8 @@ static bool risks_records(const struct fake_partition *p, int32_t id)
         for (int32_t r = 0; r < p->n_replicas; r++)
                 if (fake_has_bit(p->eligible, p->order[r]) && stays(p->order[r]))
                         return false;
-        return is_only_copy(p, id) && (p->unclean || world.hosts[id].intent != STOP_INTENT_RESTART);
+        /* A pod may come back with another volume. */
+        return is_only_copy(p, id) && (p->unclean || incident.has_gate || !restarts(id));
 }
 
 /* A stop that harms no reader and no writer. */
@@ -133,28 +139,51 @@ static void check_turn(int32_t id)
                 bool is_away = h->stopped_ms > 0 && h->process != PROCESS_RUNS;
 
                 /* Exception: the cluster cannot know of the stop of a node that it has lost already. */
-                if (other != id && is_away && !h->cut_off)
+                if (other != id && is_away && !h->cut_off && !h->frozen)
                         expect(id, world.now_ms - h->stopped_ms >= LEASE_MS - 3 * SESSION_MS,
                                "two nodes are away together");
         }
 }
 
-static void count(const struct drain *d)
+/* --- the conditions of every exit --- */
+
+static bool has_absentee(int32_t id)
 {
-        incident.tallies[TALLY_ISOLATED] += d->ruling.cause == CAUSE_ISOLATED;
-        incident.tallies[TALLY_NOT_SERVING] += d->ruling.cause == CAUSE_NOT_SERVING;
-        incident.tallies[TALLY_CYCLE] += d->ruling.cause == CAUSE_CYCLE;
-        incident.tallies[TALLY_SLOTLESS] += d->ruling.cause == CAUSE_SLOTLESS_TURN;
-        incident.tallies[TALLY_EXPIRED] += d->why == DRAIN_WHY_BROKER_SILENT;
+        for_each_node (other) {
+                const struct host *h = &world.hosts[other];
+
+                if (other != id && !h->retired && h->process != PROCESS_RUNS)
+                        return true;
+        }
+        return false;
 }
 
-void judge_stop(int32_t id, const struct drain *d)
+static void check_exit(int32_t id, enum wait_exit exit)
 {
-        bool is_protected = drain_gap(d->state, d->why, d->ruling.gap) == GAP_NONE;
-        bool serves_nobody = world.hosts[id].cut_off || cluster.now.nodes[id].rejects_logins;
+        /* Exception: nodes with renewed certificates cannot rejoin singly. */
+        bool is_renewed = incident.fault == FAULT_EXPIRED;
 
-        count(d);
-        expect(id, d->state != DRAIN_CLUSTER_STOP, "a cluster shutdown that is not in effect");
+        incident.tallies[exit]++;
+        incident.tallies[TALLY_GATE_EXITS] += incident.has_gate;
+        expect(id, !incident.only_dead || exit == EXIT_DEAD, "an exit that is turned off is taken");
+        if (stays(id) && !is_harmless(id))
+                expect(id, restarts(id), "an unsafe stop that cures nothing takes an exit");
+        if (is_renewed)
+                return;
+        expect(id, !is_served() || !causes_outage(id), "an exit starts an outage");
+        expect(id, !breaks_quorum(id), "an exit ends a working quorum");
+        expect(id, !stays(id) || !has_absentee(id), "a serving node takes an exit while another is away");
+}
+
+void judge_stop(int32_t id, const struct departure *d)
+{
+        const struct host *h = &world.hosts[id];
+        bool is_protected = d->gap == GAP_NONE;
+        bool serves_nobody = h->cut_off || h->frozen || cluster.now.nodes[id].rejects_logins;
+
+        if (d->exit != EXIT_NONE)
+                check_exit(id, d->exit);
+        expect(id, !d->is_shutdown, "a cluster shutdown that is not in effect");
         expect(id, incident.fault != FAULT_WRONG_PASSWORD, "a wrong password lets a stop through");
         expect(id, !is_protected || is_harmless(id), "a protected stop costs availability");
         for_each_data_partition (p)
@@ -163,11 +192,11 @@ void judge_stop(int32_t id, const struct drain *d)
         if (incident.fault == FAULT_RETIRED && cluster.may_reassign)
                 expect(id, is_protected, "the slot stays on retired brokers");
         /* Exception: Kafka reports such followers exactly as it reports a leader that serves none of them. */
-        if (!is_harmless(id) && !serves_nobody && !(d->ruling.cause == CAUSE_NOT_SERVING && looks_wedged(id)))
+        if (!is_harmless(id) && !serves_nobody && !(d->exit == EXIT_NOT_SERVING && looks_wedged(id)))
                 expect(id, !waiting_would_help(id), "waiting would have avoided an outage");
         /* Exception: while no broker accepts a connection, nobody can read the topics' settings. */
         for_each_data_partition (p)
-                if (d->ruling.decision != RULING_NONE || world.hosts[id].intent != STOP_INTENT_RESTART)
+                if (!h->frozen && (d->is_judged || !restarts(id)))
                         expect(id, !risks_records(p, id), "a stop puts committed records at risk");
         /* Exception: a node that serves no client can wait for no turn, and takes nothing away. */
         if (!serves_nobody)
@@ -184,6 +213,16 @@ static bool has_lost_replicas(int32_t id)
         return false;
 }
 
+/* Whether a partition rejects writes that the restart of @id may cure. */
+static bool harms_clients(int32_t id)
+{
+        for_each_data_partition (p)
+                if (!is_writable(p, 0) && fake_hosts(p, id) &&
+                    (p->leader == id || (p->leader > 0 && !fake_in_isr(p, id)) || fake_has_bit(p->lost, id)))
+                        return true;
+        return false;
+}
+
 /* Whether the stop of @id waits for a replica of @p whose broker a person must start, or restart first. */
 static bool awaits_sick_replica(const struct fake_partition *p, int32_t id)
 {
@@ -192,8 +231,8 @@ static bool awaits_sick_replica(const struct fake_partition *p, int32_t id)
         for (int32_t r = 0; r < p->n_replicas; r++) {
                 int32_t other = p->order[r];
                 const struct host *h = &world.hosts[other];
-                /* Exception: a stop that waits can show that only in the slot's topic. */
-                bool is_known_to_wait = h->stopping && fake_slot_is_writable(&cluster);
+                /* Exception: only a hook shows that its stop waits, and only in the slot's topic. */
+                bool is_known_to_wait = h->stopping && fake_slot_is_writable(&cluster) && !incident.has_gate;
 
                 if (other == id || fake_in_isr(p, other))
                         continue;
@@ -205,17 +244,47 @@ static bool awaits_sick_replica(const struct fake_partition *p, int32_t id)
         return false;
 }
 
+static bool is_whole_without(int32_t id)
+{
+        for_each_node (other)
+                if (other != id && !world.hosts[other].retired && !fake_is_in_sync(&cluster, other))
+                        return false;
+        return true;
+}
+
+/* Whether a condition closes every exit that the node's stop would need. */
+static bool lacks_exit(int32_t id)
+{
+        const struct host *h = &world.hosts[id];
+        bool has_slot = fake_slot_is_writable(&cluster) && !cluster.slot_unusable;
+        bool has_expired = cluster.now.nodes[id].rejects_logins;
+
+        if (!has_slot && (incident.only_dead || !is_whole_without(id)) && !has_expired && !h->frozen)
+                return true;
+        if (stays(id) && !has_expired && !fake_has_controller(&cluster, &cluster.now))
+                return true;
+        if (stays(id) && !has_expired && is_harmless(id))
+                return false;
+        if (incident.only_dead || (!restarts(id) && !h->frozen))
+                return true;
+        /* No witness confirms these. */
+        return (h->cut_off && cluster.layout == FAKE_ZOOKEEPER) || (has_expired && incident.has_gate);
+}
+
 /* The table of waits in docs/operating/waiting.md. */
 static bool is_for_a_person(int32_t id)
 {
-        if (incident.fault == FAULT_WRONG_PASSWORD || breaks_quorum(id))
+        /* The restart of a hung node that its peers have fenced never needs a person. */
+        if (world.hosts[id].frozen && !cluster.now.nodes[id].listed)
+                return false;
+        if (incident.fault == FAULT_WRONG_PASSWORD || incident.fault == FAULT_BLIND)
                 return true;
-        if (cluster.now.nodes[id].rejects_logins && world.hosts[id].intent != STOP_INTENT_RESTART)
+        if (breaks_quorum(id) || lacks_exit(id))
                 return true;
         for_each_data_partition (p) {
                 bool is_needed = breaks_partition(p, id) || is_only_copy(p, id);
 
-                if (risks_records(p, id) || (is_needed && awaits_sick_replica(p, id)))
+                if (risks_records(p, id) || (is_needed && (!harms_clients(id) || awaits_sick_replica(p, id))))
                         return true;
                 if (p->n_replicas == 1 && p->order[0] == id && incident.single == SINGLE_WAIT)
                         return true;
@@ -256,4 +325,5 @@ void judge_seed(uint64_t seed, bool trace)
                 expect(0, is_served() && commands_have_ended(), "the commands succeed only without Stepdown");
         incident.tallies[TALLY_RESTORED] += !was_served && is_served();
         incident.tallies[TALLY_DECISIONS] += needs_person;
+        incident.tallies[TALLY_BLIND_WAITS] += needs_person && incident.fault == FAULT_BLIND;
 }

@@ -107,6 +107,21 @@ static void crash(int32_t id, int64_t start_ms)
         fake_fence(&cluster, id);
 }
 
+static void plan_blindness(int32_t busy)
+{
+        incident.blindness = (enum blindness)incident_below(N_BLINDNESSES);
+        for (int32_t observer = 0; observer <= cluster.n_nodes; observer++) {
+                uint8_t *to = &incident.blind_to[observer];
+
+                if (incident.blindness == BLIND_PROXY || incident.blindness == BLIND_FIREWALL)
+                        *to = UINT8_MAX;
+                else if (incident.blindness == BLIND_TO_PEERS)
+                        *to = (uint8_t) ~(1 << (observer ?: busy));
+                else if (incident.blindness == BLIND_LIMIT && incident_below(4) > 0)
+                        *to = (uint8_t)(1 << busy);
+        }
+}
+
 /* Returns the nodes that need a restart, a bit each. */
 static unsigned plan_fault(void)
 {
@@ -132,6 +147,19 @@ static unsigned plan_fault(void)
                 for_each_node (id)
                         cluster.now.nodes[id].rejects_logins = true;
                 return ~0U;
+        case FAULT_HUNG:
+                if (incident_below(2) == 0)
+                        crash(second, NEVER);
+                world.hosts[first].frozen = true;
+                world.hosts[first].down_ms = world.now_ms;
+                cluster.now.nodes[first].up = false;
+                return 1U << first;
+        case FAULT_BLIND:
+                plan_blindness(first);
+                /* The cluster still serves without it, but can spare no other node. */
+                if (incident_below(2) == 0)
+                        crash(second, NEVER);
+                return 0;
         case FAULT_CRASH:
                 crash(first, incident_below(3) == 0 ? NEVER : world.now_ms + incident_below(400) * SECOND);
                 return 0;
@@ -153,11 +181,19 @@ static void plan_commands(unsigned sick)
         enum stop_intent intent = incident_below(4) == 0 ? STOP_INTENT_UNDECIDED : STOP_INTENT_RESTART;
 
         incident.serial = incident_below(2) == 0;
-        incident.bad_config = incident_below(6) == 0;
-        if (incident.fault == FAULT_NONE && incident_below(2) == 0)
+        incident.bad_config = incident_below(6) == 0 || incident.fault == FAULT_EXPIRED_UNNOTICED;
+        incident.only_dead = incident_below(16) == 0;
+        /* The gate reaches a node that is cut off no better than its peers do. */
+        incident.has_gate = incident_below(5) == 0 && incident.fault != FAULT_ISOLATED;
+        if (incident.has_gate) {
+                intent = STOP_INTENT_RESTART;
+                incident.single = SINGLE_IGNORE;
+        }
+        if (incident.fault == FAULT_NONE && !incident.has_gate && incident_below(2) == 0)
                 incident.thought = THOUGHT_CALLS_OFF;
         /* With a broker missing, such stops may be a cluster shutdown, so their wait has a limit. */
-        if (incident.fault == FAULT_CRASH && !incident.serial && incident_below(2) == 0) {
+        if (incident.fault == FAULT_CRASH && !incident.serial && !incident.has_gate &&
+            incident_below(2) == 0) {
                 incident.thought = THOUGHT_STARTS;
                 intent = STOP_INTENT_STOP;
         }
@@ -179,6 +215,7 @@ void incident_plan(uint64_t seed, bool bare)
         world.changed_ms = world.now_ms;
         plan_cluster();
         cluster.now_ms = world.now_ms;
-        hooks_reset();
         plan_commands(plan_fault());
+        hooks_reset();
+        gate_reset();
 }

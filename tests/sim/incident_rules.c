@@ -6,16 +6,22 @@
 enum kind {
         NOTHING,
         CAUSE,
+        EXIT,
+        WITNESS,
+        OUTAGE,
+        HARM,
+        RENEWAL,
+        ABSENTEE,
+        RECORDS,
+        RESTART,
+        SWITCH,
         PROGRESS,
         SOLE_LEADER,
         CYCLE,
         CLOCK,
-        ABSENTEE,
         SUCCESSORS,
         SAME_DISK,
         REPAIR,
-        EXPIRY,
-        ANY_LOGIN,
         LOOK,
         NEW_JOB
 };
@@ -23,26 +29,32 @@ enum kind {
 static const struct rule {
         const char *name;
         enum kind kind;
-        enum stop_cause cause;
+        unsigned which; /* the cause or the exit */
 } rules[] = {
-        {"the exit isolated", CAUSE, CAUSE_ISOLATED},
-        {"the exit not_serving", CAUSE, CAUSE_NOT_SERVING},
-        {"the exit cycle", CAUSE, CAUSE_CYCLE},
-        {"the exit slotless_turn", CAUSE, CAUSE_SLOTLESS_TURN},
-        {"the cause last_replica", CAUSE, CAUSE_LAST_REPLICA},
+        {"the exit hung", EXIT, EXIT_HUNG},
+        {"the exit isolated", EXIT, EXIT_ISOLATED},
+        {"the exit not_serving", EXIT, EXIT_NOT_SERVING},
+        {"the exit cycle", EXIT, EXIT_CYCLE},
+        {"the exit expired", EXIT, EXIT_EXPIRED},
+        {"the exit slotless_turn", EXIT, EXIT_SLOTLESS_TURN},
+        {"the second witness", WITNESS, 0},
+        {"the peers' report that a node is in sync", OUTAGE, 0},
+        {"present harm as a condition of a cure", HARM, 0},
+        {"the renewed key store", RENEWAL, 0},
+        {"one node at a time", ABSENTEE, 0},
+        {"committed records as a condition of a cure", RECORDS, 0},
+        {"a restart as a condition of a cure", RESTART, 0},
+        {"wait.exits", SWITCH, 0},
+        {"progress as a veto of a ruling's exits", PROGRESS, 0},
         {"the cause slotless_peer", CAUSE, CAUSE_SLOTLESS_PEER},
-        {"the exit for an expired certificate", EXPIRY, CAUSE_NONE},
-        {"the difference between that and a wrong password", ANY_LOGIN, CAUSE_NONE},
-        {"progress as a veto of every exit", PROGRESS, CAUSE_NONE},
-        {"the evidence for not_serving", SOLE_LEADER, CAUSE_NONE},
-        {"the evidence for a cycle", CYCLE, CAUSE_NONE},
-        {"turns by the clock", CLOCK, CAUSE_NONE},
-        {"the lease of a node that stopped without the slot", ABSENTEE, CAUSE_NONE},
-        {"eligible leader replicas", SUCCESSORS, CAUSE_NONE},
-        {"the restart on the same disk", SAME_DISK, CAUSE_NONE},
-        {"the repair of the slot's topic", REPAIR, CAUSE_NONE},
-        {"waiting for a second replica without the slot", LOOK, CAUSE_NONE},
-        {"following the service's job", NEW_JOB, CAUSE_NONE},
+        {"the evidence for not_serving", SOLE_LEADER, 0},
+        {"the evidence for a cycle", CYCLE, 0},
+        {"turns by the clock", CLOCK, 0},
+        {"eligible leader replicas", SUCCESSORS, 0},
+        {"the restart on the same disk", SAME_DISK, 0},
+        {"the repair of the slot's topic", REPAIR, 0},
+        {"waiting for a second replica without the slot", LOOK, 0},
+        {"following the service's job", NEW_JOB, 0},
 };
 
 static struct rule removed;
@@ -56,13 +68,12 @@ const char *incident_remove_rule(size_t index)
 #define WRAP(name) __typeof__(name) __real_##name, __wrap_##name
 
 WRAP(stop_ruling);
-WRAP(wait_stall);
-WRAP(wait_note_broker);
+WRAP(exit_note);
+WRAP(exit_judge);
 WRAP(wait_looks_first);
 WRAP(stall_is_not_serving);
 WRAP(stall_is_cycle);
 WRAP(stall_has_turn);
-WRAP(stall_measure_absence);
 WRAP(stall_needs_successor);
 WRAP(stall_risks_records);
 WRAP(step_repair_slot);
@@ -72,20 +83,35 @@ struct ruling __wrap_stop_ruling(const struct stop_facts *facts, struct stop_pol
 {
         struct stop_facts f = *facts;
 
-        f.cure[removed.cause] = STOP_WAIT_NOTHING;
+        if (removed.kind == CAUSE)
+                f.cure[removed.which] = STOP_WAIT_NOTHING;
         return __real_stop_ruling(&f, policy);
 }
 
-enum stop_stall __wrap_wait_stall(const struct drain *d, int64_t now_ms)
+void __wrap_exit_note(struct exit_watch *w, const struct exit_observation *seen, int64_t now_ms)
 {
-        return __real_wait_stall(d, removed.kind == PROGRESS ? NEVER : now_ms);
+        struct exit_observation o = *seen;
+
+        if (removed.kind == EXIT && o.exit == removed.which)
+                o.exit = EXIT_NONE;
+        o.has_witness |= removed.kind == WITNESS;
+        o.starts_outage &= removed.kind != OUTAGE;
+        o.does_harm |= removed.kind == HARM;
+        o.is_renewed |= removed.kind == RENEWAL;
+        o.follows_absentee &= removed.kind != ABSENTEE;
+        o.risks_records &= removed.kind != RECORDS;
+        __real_exit_note(w, &o, now_ms);
 }
 
-bool __wrap_wait_note_broker(struct drain *d, enum broker_failure failure, int64_t now_ms)
+enum exit_finding __wrap_exit_judge(const struct exit_watch *w, const struct exit_terms *terms,
+                                    int64_t now_ms)
 {
-        if (removed.kind == EXPIRY || removed.kind == ANY_LOGIN)
-                failure = removed.kind == EXPIRY ? BROKER_MAY_SERVE : BROKER_HAS_EXPIRED;
-        return __real_wait_note_broker(d, failure, now_ms);
+        struct exit_terms t = *terms;
+
+        t.restarts |= removed.kind == RESTART;
+        t.only_dead &= removed.kind != SWITCH;
+        t.is_stalled |= removed.kind == PROGRESS;
+        return __real_exit_judge(w, &t, now_ms);
 }
 
 bool __wrap_wait_looks_first(const struct drain *d)
@@ -106,11 +132,6 @@ bool __wrap_stall_is_cycle(struct kafka_view *v, int32_t id, const int32_t *wait
 bool __wrap_stall_has_turn(const struct kafka_view *v, int32_t id, int64_t time_ms)
 {
         return removed.kind == CLOCK || __real_stall_has_turn(v, id, time_ms);
-}
-
-int32_t __wrap_stall_measure_absence(const struct kafka_view *v, int32_t id)
-{
-        return removed.kind == ABSENTEE ? 0 : __real_stall_measure_absence(v, id);
 }
 
 bool __wrap_stall_needs_successor(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,

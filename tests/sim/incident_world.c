@@ -198,10 +198,12 @@ static void operate(int32_t id)
                 note(id, stop_intent_name(h->intent));
                 if (incident.bare)
                         world_stop(id);
-                else
+                else if (!incident.has_gate)
                         hook_begin(id);
         }
-        if (!incident.bare)
+        if (!incident.bare && incident.has_gate)
+                gate_poll(id);
+        else if (!incident.bare)
                 hook_poll(id);
 }
 

@@ -20,6 +20,9 @@ test('sim/kafka_driver', exe, suite: 'sim', protocol: 'exitcode', timeout: 120,
 exe = executable('test_sim_kafka_steps', ['test_kafka_steps.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
 test('sim/kafka_steps', exe, suite: 'sim', protocol: 'exitcode')
 
+exe = executable('test_sim_kafka_records', ['test_kafka_records.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
+test('sim/kafka_records', exe, suite: 'sim', protocol: 'exitcode')
+
 exe = executable('test_sim_kafka_return', ['test_kafka_return.c', 'fake_kafka.c'], dependencies: [sidecar_dep, cmocka_dep])
 test('sim/kafka_return', exe, suite: 'sim', protocol: 'exitcode')
 
@@ -46,14 +49,15 @@ test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
     args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
 
 wrapped = []
-foreach name : ['stop_ruling', 'wait_stall', 'wait_note_broker', 'wait_looks_first', 'stall_is_not_serving',
-                'stall_is_cycle', 'stall_has_turn', 'stall_measure_absence', 'stall_needs_successor',
-                'stall_risks_records', 'step_repair_slot', 'stop_request_merge']
+foreach name : ['stop_ruling', 'exit_note', 'exit_judge', 'wait_looks_first', 'stall_is_not_serving',
+                'stall_is_cycle', 'stall_has_turn', 'stall_needs_successor', 'stall_risks_records',
+                'step_repair_slot', 'stop_request_merge']
         wrapped += '-Wl,--wrap=' + name
 endforeach
 exe = executable('test_sim_incidents',
-                 ['test_incidents.c', 'fake_kafka.c', 'incident_hook.c', 'incident_judge.c', 'incident_plan.c',
-                  'incident_rules.c', 'incident_world.c', 'search.c'],
+                 ['test_incidents.c', 'fake_gate.c', 'fake_kafka.c', 'incident_gate.c', 'incident_hook.c',
+                  'incident_judge.c', 'incident_observer.c', 'incident_plan.c', 'incident_rules.c',
+                  'incident_world.c', 'search.c'],
                  c_args: ['-DFAKE_NODES=6', '-DFAKE_PARTITIONS=8'], link_args: wrapped,
                  dependencies: [sidecar_dep, cmocka_dep])
 test('sim/incidents', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,

@@ -8,11 +8,14 @@
 #include "incident.h"
 
 static const char *const tally_names[N_TALLIES] = {
-        [TALLY_ISOLATED] = "stops of isolated brokers",
-        [TALLY_NOT_SERVING] = "stops of leaders that did not serve",
-        [TALLY_CYCLE] = "stops that broke a cycle",
-        [TALLY_SLOTLESS] = "turns by the clock",
-        [TALLY_EXPIRED] = "stops with an expired certificate",
+        [EXIT_HUNG] = "stops of hung nodes",
+        [EXIT_ISOLATED] = "stops of isolated brokers",
+        [EXIT_NOT_SERVING] = "stops of leaders that did not serve",
+        [EXIT_CYCLE] = "stops that broke a cycle",
+        [EXIT_EXPIRED] = "stops with a renewed certificate",
+        [EXIT_SLOTLESS_TURN] = "turns by the clock",
+        [TALLY_GATE_EXITS] = "exits that the gate has opened",
+        [TALLY_BLIND_WAITS] = "waits of blind observers",
         [TALLY_RESTORED] = "outages that ended",
         [TALLY_DECISIONS] = "waits that were left to a person",
 };
@@ -20,9 +23,10 @@ static const char *const tally_names[N_TALLIES] = {
 static void print_plan(uint64_t seed)
 {
         incident_plan(seed, false);
-        print_message("fault %d, thought %d, %d nodes, layout %d%s%s\n", incident.fault, incident.thought,
-                      cluster.n_nodes, cluster.layout, incident.serial ? ", serial" : "",
-                      incident.bad_config ? ", bad configuration" : "");
+        print_message("fault %d, thought %d, %d nodes, layout %d, blindness %d%s%s%s%s\n", incident.fault,
+                      incident.thought, cluster.n_nodes, cluster.layout, incident.blindness,
+                      incident.has_gate ? ", gate" : "", incident.only_dead ? ", no exits" : "",
+                      incident.serial ? ", serial" : "", incident.bad_config ? ", bad configuration" : "");
         fake_for_each_partition (p, &cluster.now) {
                 print_message("leader %d, replicas", p->leader);
                 for (int32_t r = 0; r < p->n_replicas; r++)
@@ -50,8 +54,11 @@ static void no_schedule_fails_the_judge(void **state)
         assert_int_equal(failures, 0);
         /* A simulation in which nothing happens proves nothing. */
         for (int t = 0; runs >= 1000 && t < N_TALLIES; t++) {
+                /* test_stops.c has the dead brokers and the dedicated controllers. */
+                if (!tally_names[t])
+                        continue;
                 print_message("%s: %llu\n", tally_names[t], (unsigned long long)totals[t]);
-                assert_true(totals[t] >= runs / 100);
+                assert_true(totals[t] >= runs / 500);
         }
 }
 

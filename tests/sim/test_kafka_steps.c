@@ -189,7 +189,7 @@ static void a_hung_broker_is_judged_by_its_peers_after_a_while(void **state)
         kafka.now.nodes[1].up = false;
         assert_int_equal(stop(1).ruling.cause, CAUSE_BROKER_SILENT);
         kafka.now_ms += clients[1].memory.budgets.silent_ms;
-        assert_cleared(stop(1), GAP_NONE);
+        assert_cleared(stop(1), GAP_RECORDS_AT_RISK);
 }
 
 static enum stop_cause evict(int32_t node)

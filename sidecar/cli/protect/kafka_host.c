@@ -5,7 +5,7 @@
 
 #include "base/json_get.h"
 #include "cli/common/kafka_user.h"
-#include "cli/protect/client_core.h"
+#include "host/client_core.h"
 #include "cli/protect/unprivileged.h"
 #include "host/model.h"
 #include "host/server_expand.h"

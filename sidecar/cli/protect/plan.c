@@ -11,7 +11,7 @@
 #include "base/text.h"
 #include "cli/common/admin_ask.h"
 #include "cli/common/kafka_user.h"
-#include "cli/protect/client_core.h"
+#include "host/client_core.h"
 #include "cli/protect/trial_core.h"
 #include "cli/protect/unprivileged.h"
 #include "host/stop_commands_core.h"

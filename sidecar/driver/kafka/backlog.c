@@ -1,21 +1,14 @@
-/* DRIVER_CATCH_UP. Each call takes one sample: the records between the follower's log end and the leader's
- * high watermark, weighted by each topic's mean record size. Comparing the sizes of the logs would not work,
+/* DRIVER_CATCH_UP. Each call takes one sample: the records between the follower's log end and the leader's,
+ * weighted by each topic's mean record size. Comparing the sizes of the logs would not work,
  * because a follower that is behind still has old segments that its leader has deleted. */
 #include <string.h>
 
 #include "base/catch_up_core.h"
 #include "base/clock.h"
-#include "base/compare.h"
 #include "base/map.h"
 #include "driver/kafka/kafka.h"
 #include "wire/describe_log_dirs.h"
-#include "wire/error.h"
-#include "wire/list_offsets.h"
 
-#define LATEST         (-1)
-#define EARLIEST       (-2)
-#define CONSUMER       (-1)
-#define ANY_REPLICA    (-2) /* a follower responds too, with its log end offset */
 #define SIZES_AGAIN_MS 10000
 
 /* What the driver remembers of a broker that is catching up. */
@@ -30,8 +23,8 @@ struct sample {
         struct kafka *k;
         const struct kafka_view *view;
         const struct kafka_node *node;
-        int32_t *awaited, n; /* ascending indexes into the view's partitions */
-        int64_t *end, *start, *watermark;
+        struct offsets_query awaited;
+        int64_t *end, *start, *leader_end;
 };
 
 static void tracked_free(struct tracked *t)
@@ -71,57 +64,6 @@ static bool is_awaited(const struct sample *s, const struct kafka_partition *p)
         return partition_is_behind(p, s->node->id) && !partition_is_lost(s->view, p, s->node->id);
 }
 
-/* The index into the sample's arrays, or -1. @p may be NULL. */
-static ptrdiff_t index_of(const struct sample *s, const struct kafka_partition *p)
-{
-        int32_t key = p ? (int32_t)(p - s->view->partitions) : -1;
-        const int32_t *found = bsearch(&key, s->awaited, (size_t)s->n, sizeof(key), compare_int32);
-
-        return found ? found - s->awaited : -1;
-}
-
-/* Asks @to about the awaited partitions that it follows or leads. */
-static int list_offsets(const struct sample *s, const struct kafka_node *to, int64_t which, int64_t *ret)
-{
-        KAFKA_SCRATCH(s->k);
-        size_t room = (size_t)(to == s->node ? s->n : MIN(s->n, to->leaders)) + 1;
-        struct list_offsets_request_partition *partitions =
-                arena_alloc(&s->k->arena, room, sizeof(*partitions));
-        struct list_offsets_request_topic *topics = arena_alloc(&s->k->arena, room, sizeof(*topics));
-        struct list_offsets_request req = {.replica_id = to == s->node ? ANY_REPLICA : CONSUMER,
-                                           .topics.items = topics};
-        struct list_offsets_response res = {0};
-        const struct kafka_topic *last = NULL;
-        int r;
-
-        if (!partitions || !topics)
-                return -ENOMEM;
-        for (int32_t i = 0; i < s->n; i++) {
-                const struct kafka_partition *p = &s->view->partitions[s->awaited[i]];
-
-                if (to != s->node && (p->m->leader_id != to->id || !partition_is_on(p, to->id)))
-                        continue;
-                if (p->topic != last)
-                        topics[req.topics.n++] = (struct list_offsets_request_topic){wire_str(p->topic->name),
-                                                                                     {partitions, 0}};
-                last = p->topic;
-                topics[req.topics.n - 1].partitions.n++;
-                *partitions++ = (struct list_offsets_request_partition){p->m->partition_index, -1, which, 1};
-        }
-        r = req.topics.n > 0 ? kafka_ask(s->k, to, KEY_LIST_OFFSETS, &req, &res) : 0;
-        for (int32_t i = 0; r == 0 && i < res.topics.n; i++)
-                for (int32_t j = 0; j < res.topics.items[i].partitions.n; j++) {
-                        const struct list_offsets_response_partition *a =
-                                &res.topics.items[i].partitions.items[j];
-                        ptrdiff_t at = index_of(
-                                s, view_partition(s->view, res.topics.items[i].name, a->partition_index));
-
-                        if (at >= 0 && a->error_code == KAFKA_NONE)
-                                ret[at] = a->offset;
-                }
-        return r;
-}
-
 /* A size is kept once it is known, because a new one would look like progress or like a setback. */
 static void learn_record_size(const struct sample *s, struct tracked *t,
                               const struct describe_log_dirs_response_topic *topic)
@@ -133,7 +75,7 @@ static void learn_record_size(const struct sample *s, struct tracked *t,
                 const struct describe_log_dirs_response_partition *log = &topic->partitions.items[i];
                 const struct kafka_partition *found =
                         view_partition(s->view, topic->name, log->partition_index);
-                ptrdiff_t at = index_of(s, found);
+                ptrdiff_t at = offsets_query_find(&s->awaited, found);
 
                 if (at < 0 || log->is_future_key || s->start[at] < 0 || s->end[at] <= s->start[at])
                         continue;
@@ -154,13 +96,14 @@ static void learn_record_sizes(const struct sample *s, struct tracked *t)
         struct describe_log_dirs_response res;
         bool needed = false;
 
-        for (int32_t i = 0; i < s->n; i++)
-                needed |= s->end[i] > 0 &&
-                          !map_get_str(t->record_bytes, s->view->partitions[s->awaited[i]].topic->name);
+        for (int32_t i = 0; i < s->awaited.n; i++)
+                needed |=
+                        s->end[i] > 0 &&
+                        !map_get_str(t->record_bytes, s->view->partitions[s->awaited.indexes[i]].topic->name);
         if (!needed || clock_mono_ms() - t->sized_ms < SIZES_AGAIN_MS)
                 return;
         t->sized_ms = clock_mono_ms();
-        if (list_offsets(s, s->node, EARLIEST, s->start) < 0 ||
+        if (kafka_list_offsets(s->k, &s->awaited, s->node, OFFSETS_LOG_START, s->start) < 0 ||
             kafka_ask_blocking(s->k, KAFKA_DISKS, s->node, KEY_DESCRIBE_LOG_DIRS,
                                &(struct describe_log_dirs_request){.topics.n = -1}, &res) < 0)
                 return;
@@ -175,18 +118,19 @@ static int64_t measure(const struct sample *s, struct tracked *t)
         const struct kafka_view *v = s->view;
         struct backlog sum = {0};
 
-        if (s->node->responds && list_offsets(s, s->node, LATEST, s->end) == 0)
+        if (s->node->responds && kafka_list_offsets(s->k, &s->awaited, s->node, OFFSETS_LOG_END, s->end) == 0)
                 learn_record_sizes(s, t);
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
                 if (n != s->node && n->responds)
-                        (void)!list_offsets(s, n, LATEST, s->watermark);
-        for (int32_t i = 0; i < s->n; i++) {
-                const double *size = map_get_str(t->record_bytes, v->partitions[s->awaited[i]].topic->name);
+                        (void)!kafka_list_offsets(s->k, &s->awaited, n, OFFSETS_LEADER_END, s->leader_end);
+        for (int32_t i = 0; i < s->awaited.n; i++) {
+                const double *size =
+                        map_get_str(t->record_bytes, v->partitions[s->awaited.indexes[i]].topic->name);
 
                 backlog_add(&sum,
-                            s->end[i] < 0 || s->watermark[i] < 0
+                            s->end[i] < 0 || s->leader_end[i] < 0
                                     ? CATCH_UP_UNKNOWN
-                                    : MAX(s->watermark[i] - s->end[i], INT64_C(0)),
+                                    : MAX(s->leader_end[i] - s->end[i], INT64_C(0)),
                             size ? *size : 0);
         }
         return backlog_bytes(&sum);
@@ -197,8 +141,8 @@ int kafka_report_catch_up(struct kafka *k)
         const struct kafka_view *v = &k->round->view;
         const struct kafka_node *n = view_node(v, k->request->broker);
         size_t count = n ? (size_t)n->replicas : 0;
-        struct sample s = {
-                .k = k, .view = v, .node = n, .awaited = arena_alloc(&k->arena, count, sizeof(*s.awaited))};
+        int32_t *awaited = arena_alloc(&k->arena, count + 1, sizeof(*awaited));
+        struct sample s = {.k = k, .view = v, .node = n, .awaited = {.view = v, .indexes = awaited}};
         int64_t *offsets = arena_alloc(&k->arena, 3 * count + 1, sizeof(*offsets));
         struct catch_up_forecast f;
         struct tracked *t;
@@ -206,7 +150,7 @@ int kafka_report_catch_up(struct kafka *k)
         if (!n)
                 return kafka_reject_unknown(k);
         t = find_tracked(k, n->id);
-        if (!offsets || !s.awaited || !t)
+        if (!offsets || !awaited || !t)
                 return -ENOMEM;
         memset(offsets, -1, 3 * count * sizeof(*offsets));
         /* Without the list, replicas that are being added count too. */
@@ -214,10 +158,10 @@ int kafka_report_catch_up(struct kafka *k)
                 (void)!kafka_load_reassignments(k);
         s.end = offsets;
         s.start = offsets + count;
-        s.watermark = offsets + 2 * count;
+        s.leader_end = offsets + 2 * count;
         for (int32_t i = 0; i < v->n_partitions; i++)
                 if (is_awaited(&s, &v->partitions[i]))
-                        s.awaited[s.n++] = i;
+                        awaited[s.awaited.n++] = i;
         f = catch_up_note(&t->series,
                           v->controller_available && n->registered ? measure(&s, t) : CATCH_UP_UNKNOWN,
                           clock_mono_ms());

@@ -11,8 +11,7 @@ static bool has_successor(const struct kafka_view *v, const struct kafka_partiti
         for (int32_t i = 0; i < described->eligible_leader_replicas.n; i++) {
                 const struct kafka_node *n = view_node(v, described->eligible_leader_replicas.items[i]);
 
-                if (n && n->id != id && n->registered && n->responds && !n->departing &&
-                    !partition_is_lost(v, p, n->id))
+                if (n && n->id != id && node_serves(n) && !partition_is_lost(v, p, n->id))
                         return true;
         }
         return false;

@@ -9,6 +9,7 @@
 #include "wire/error.h"
 
 #define ABSENT_MS (3 * STEP_PRESENCE_MS)
+#define RENEWAL_S (14 * INT64_C(86400))
 /* Bits of Metadata's topic_authorized_operations. */
 #define MAY_READ  (1 << 3)
 #define MAY_WRITE (1 << 4)
@@ -38,6 +39,23 @@ static bool is_denial(int r)
         return r == -EACCES || r == -EPERM;
 }
 
+/* A short-lived certificate is usually renewed when a third of its time is left. */
+static void examine_certificate(struct kafka *k, struct finding *f)
+{
+        const struct kafka_address *at = &k->addresses[k->next_address];
+        struct validity v;
+        int64_t left_s;
+
+        if (!kafka_read_certificate(k, at, &v))
+                return;
+        left_s = v.until_s - clock_real_ms() / 1000;
+        if (left_s >= 0 && left_s < MIN(RENEWAL_S, (v.until_s - v.from_s) / 3))
+                conclude(f, WARNING,
+                         "renew it, and restart the brokers while they can still rejoin each other",
+                         "a certificate of %s:%u expires within %" PRId64 " hour%s", at->host, at->port,
+                         left_s / 3600 + 1, left_s < 3600 ? "" : "s");
+}
+
 static void examine_credentials(struct exam *e, struct finding *f)
 {
         struct kafka *k = e->k;
@@ -52,6 +70,8 @@ static void examine_credentials(struct exam *e, struct finding *f)
         else
                 conclude(f, FAILED, "start Kafka, or correct bootstrap.servers and client.properties", "%s",
                          k->reply->why.text);
+        if (e->connected)
+                examine_certificate(k, f);
 }
 
 static void examine_brokers(struct exam *e, struct finding *f)
@@ -86,7 +106,15 @@ static void examine_brokers(struct exam *e, struct finding *f)
                         return;
                 }
         }
-        conclude(f, OK, "", "all %d online brokers respond", registered);
+        /* A gate's one address is a Service, behind which are all brokers. */
+        if (e->k->n_configured == 1 && registered > 1 && !e->k->client.is_gate)
+                conclude(f, WARNING, "add other brokers to bootstrap.servers",
+                         "all %d online brokers respond, but only one is configured, so a stop may be unable "
+                         "to "
+                         "reach the cluster while that one is down",
+                         registered);
+        else
+                conclude(f, OK, "", "all %d online brokers respond", registered);
 }
 
 static void examine_controller(struct exam *e, struct finding *f)

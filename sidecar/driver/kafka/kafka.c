@@ -1,9 +1,11 @@
 /* The Kafka driver's operations, and how their errors become replies. */
+#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/text.h"
 #include "driver/kafka/kafka.h"
+#include "stop/exit_log.h"
 
 #define CLIENT_ID   "stepdown-sidecar"
 #define ATTEMPTS    10
@@ -106,6 +108,8 @@ static int serve(void *state, const struct driver_request *request, struct worke
 {
         int64_t began_ms = clock_mono_ms();
         struct kafka *k = state;
+        const struct evidence before = step_exit_evidence(&k->client, request->broker);
+        struct evidence after;
         int r;
 
         k->request = request;
@@ -117,6 +121,8 @@ static int serve(void *state, const struct driver_request *request, struct worke
         r = run_rounds(k, began_ms);
         if (r == -ESTALE)
                 r = run_with_fresh_view(k, began_ms);
+        after = step_exit_evidence(&k->client, request->broker);
+        exit_log_change(request->broker, &before, &after);
         /* The broker's next process must not be reported as in sync because this one was. */
         if (request->op == DRIVER_RESTARTED || (request->op == DRIVER_OWN_STATUS && r < 0))
                 shared_own_forget();
@@ -133,6 +139,8 @@ static void destroy(void *state)
         (void)kpool_free(((struct kafka *)state)->probe_pool);
         (void)kafka_backlogs_free(((struct kafka *)state)->backlogs);
         (void)kafka_readings_free(((struct kafka *)state)->readings);
+        (void)kafka_marks_free(((struct kafka *)state)->marks);
+        free(((struct kafka *)state)->bootstrap);
         json_decref(((struct kafka *)state)->setback.reply.body);
         free(state);
 }
@@ -160,12 +168,15 @@ static int create(struct loop *loop, const atomic_bool *closing, const struct dr
         arena_init(&k->arena, 0);
         if (kafka_parse_bootstrap(k, config->bootstrap) < 0)
                 return -EINVAL;
+        k->n_configured = k->n_addresses;
+        k->bootstrap = strdup(config->bootstrap);
         k->pool = kpool_new(loop, CLIENT_ID, closing);
         k->probe_pool = kpool_new(loop, CLIENT_ID, closing);
-        if (!k->pool || !k->probe_pool) {
+        if (!k->bootstrap || !k->pool || !k->probe_pool) {
                 destroy(TAKE_PTR(k));
                 return -ENOMEM;
         }
+        kafka_recall_brokers(k);
         *ret = TAKE_PTR(k);
         return 0;
 }

@@ -14,6 +14,8 @@
 #include "client/kpool.h"
 #include "driver/kafka/shared_view.h"
 #include "driver/worker.h"
+#include "host/activity.h"
+#include "host/own_node.h"
 
 #define KAFKA_ADDRESSES_MAX 64
 #define KAFKA_VISIBLE_MS    60000
@@ -29,10 +31,11 @@ struct kafka_round {
         const struct kafka_node *via;      /* the broker that supplied the view */
         const struct kafka_node *slot_leader;
         const struct list_partition_reassignments_response *reassignments;
-        bool delays_downloads;  /* the round ends with shared_download_end() */
-        bool local_responds;    /* the first bootstrap server, which is on this host, has sent the metadata */
-        bool store_responds;    /* kafka_probe_store() has succeeded */
-        bool reads_all_lagging; /* kafka_load_min_isr() includes every under-replicated topic */
+        bool delays_downloads; /* the round ends with shared_download_end() */
+        bool local_responds;   /* the first bootstrap server, which is on this host, has sent the metadata */
+        struct node_probe first_address; /* how its request has failed, if kafka_bootstrap() has */
+        bool store_responds;             /* kafka_probe_store() has succeeded */
+        bool reads_all_lagging;          /* kafka_load_min_isr() includes every under-replicated topic */
         struct reason slot_trouble;
         struct kafka_failure {
                 int error;
@@ -42,18 +45,19 @@ struct kafka_round {
 
 struct kafka {
         struct kpool *pool;
-        struct kpool *probe_pool; /* for kafka_has_expired(), which must not close a connection that works */
-        int64_t probe_after_ms;
-        bool has_expired;
-        bool has_connected; /* to any broker, ever */
+        struct kpool *probe_pool; /* for new connections, which must not replace one that works */
+        int64_t probe_after_ms;   /* of kafka_check_expiry() */
+        struct activity activity; /* of this host's node */
         int64_t timeout_ms;
         char topic[250]; /* of the slot */
         char state_dir[PATH_MAX];
+        char *bootstrap;      /* as configured */
+        char cluster_id[256]; /* of the brokers that are not configured; empty: unknown */
         struct kafka_address {
                 char host[256];
                 uint16_t port;
         } addresses[KAFKA_ADDRESSES_MAX]; /* the bootstrap list, then discovered brokers */
-        int n_addresses, next_address;
+        int n_addresses, n_configured, next_address;
         unsigned turn;           /* rotates the broker that supplies the view */
         int32_t local_id;        /* of the broker at the first address, if it is on this host; or -1 */
         struct reason local_why; /* why local_id cannot be found; empty: not tried yet */
@@ -66,6 +70,7 @@ struct kafka {
         struct step_client client;
         struct reason warned;
         struct map *backlogs;  /* backlog.c, by broker ID */
+        struct map *marks;     /* unreplicated.c, by broker ID */
         struct map *readings;  /* settings.c */
         struct kafka_setback { /* kafka.c: a waiting stop has not advanced, although its old view let it */
                 int64_t until_ms;
@@ -110,13 +115,16 @@ static inline void kafka_scratch_end(struct kafka_scratch *s)
 int kafka_parse_bootstrap(struct kafka *k, const char *list) must_check;
 /* The error for a Kafka error code. @operation and @topic (NULL: the cluster) name the ACL of the request. */
 int kafka_error(struct kafka *k, int16_t code, const char *request, const char *operation, const char *topic);
+/* Where this client reaches @n. */
+struct kafka_address kafka_address_of(const struct kafka *k, const struct kafka_node *n);
 struct kpool_call kafka_call(const struct kafka *k, const struct kafka_node *to, int16_t key,
                              const void *body, void *response);
 struct kpool_call kafka_call_at(const char *host, uint16_t port, int16_t key, const void *body,
                                 void *response);
 /* It names the client, without which Kafka lists no API. */
 struct api_versions_request kafka_versions_request(void);
-/* The result of a call that has run, with its reason. */
+extern const struct describe_quorum_request kafka_quorum_request;
+/* The result of a call that has run. A failure also sets the reply's reason and contact. */
 int kafka_result(struct kafka *k, const struct kpool_call *call) must_check;
 int kafka_ask(struct kafka *k, const struct kafka_node *to, int16_t key, const void *body, void *response)
         must_check;
@@ -133,16 +141,54 @@ const char *kafka_broker_setting(struct kafka *k, const struct kafka_node *n, co
 /* Logs a warning unless it repeats the last one. */
 void kafka_warn(struct kafka *k, const char *consequence);
 
-/* --- own_broker.c: why this host's broker is out of reach --- */
+/* --- known_brokers.c: addresses that outlast the process --- */
 
-/* Whether @call has failed because the broker's inter-broker certificate has expired. */
-bool kafka_met_expiry(const struct kafka *k, const struct kpool_call *call);
-/* Whether a new connection to @n fails because its inter-broker certificate has expired. Old connections
- * outlive that. */
-bool kafka_has_expired(struct kafka *k, const struct kafka_node *n);
-/* Whether this host's broker responds at an address of its own, although the bootstrap has failed with
- * @error. */
-bool kafka_listens_elsewhere(struct kafka *k, int error);
+void kafka_recall_brokers(struct kafka *k);
+/* After kafka_bootstrap(). */
+void kafka_remember_brokers(struct kafka *k);
+
+/* --- own_broker.c, own_controller.c: why this host's node is out of reach --- */
+
+/* These two set the reply's probe, if the request is a local stop's. Here, a request to the address @failed,
+ * which may be the node's, has ended as @seen. */
+void kafka_probe_own(struct kafka *k, const struct kafka_address *failed, struct node_probe seen);
+/* The view lists the node neither as a broker nor as a voter that is caught up. */
+void kafka_probe_outsider(struct kafka *k);
+/* Fails, with the reply's probe, if a new connection to this host's broker @n finds that its inter-broker
+ * certificate has expired. Old connections outlive that. */
+int kafka_check_expiry(struct kafka *k, const struct kafka_node *n) must_check;
+/* What the dedicated controller @own says about itself. It may set the reply's reason. */
+struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node *own);
+/* The certificate that a new connection to @at gets. False if there is none. */
+bool kafka_read_certificate(struct kafka *k, const struct kafka_address *at, struct validity *ret);
+
+/* --- offsets.c, unreplicated.c --- */
+
+struct offsets_query {
+        const struct kafka_view *view;
+        const int32_t *indexes; /* into its partitions, ascending */
+        int32_t n;
+};
+
+enum offsets_kind {
+        OFFSETS_LOG_START,
+        OFFSETS_LOG_END,
+        /* These two concern only the partitions that the broker leads. */
+        OFFSETS_LEADER_END,
+        OFFSETS_HIGH_WATERMARK,
+};
+
+/* The position of @p, which may be NULL, in `indexes`; or -1. */
+ptrdiff_t offsets_query_find(const struct offsets_query *q, const struct kafka_partition *p);
+/* Asks @to about its replicas. @ret is parallel to `indexes`, and keeps its value for all other partitions
+ * and for those with an error. */
+int kafka_list_offsets(struct kafka *k, const struct offsets_query *q, const struct kafka_node *to,
+                       enum offsets_kind kind, int64_t *ret) must_check;
+/* STEP_COMPARE. It takes up to half a second while followers are behind. */
+int kafka_compare_logs(struct kafka *k, const struct kafka_node *leader) must_check;
+/* The request's stop has its verdict, so the next one needs marks of its own. */
+void kafka_forget_marks(struct kafka *k);
+struct map *kafka_marks_free(struct map *marks);
 
 /* --- blocking.c: requests that can occupy one of a broker's request threads indefinitely --- */
 

@@ -4,10 +4,13 @@
 
 #include "base/parse.h"
 #include "base/slog.h"
+#include "base/text.h"
 #include "driver/kafka/kafka.h"
 #include "wire/api_versions.h"
 #include "wire/describe_configs.h"
 #include "wire/error.h"
+
+#define METADATA_TOPIC "__cluster_metadata"
 
 /* A minimum is the first version with a guarantee that the driver relies on. */
 static const struct {
@@ -25,10 +28,16 @@ static const struct {
         {KEY_ALTER_PARTITION_REASSIGNMENTS, 0, 1},
         {KEY_LIST_PARTITION_REASSIGNMENTS, 0, 0},
         {KEY_DESCRIBE_QUORUM, 0, 2},
+        {KEY_DESCRIBE_CLUSTER, 1, 2}, /* describes controllers */
         {KEY_API_VERSIONS, 0, 3},
         {KEY_INCREMENTAL_ALTER_CONFIGS, 0, 1},
         {KEY_DESCRIBE_TOPIC_PARTITIONS, 0, 0},
 };
+
+static struct describe_quorum_request_partition metadata_partition;
+static struct describe_quorum_request_topic metadata_topic = {
+        {.data = METADATA_TOPIC, .len = sizeof(METADATA_TOPIC) - 1}, {&metadata_partition, 1}};
+const struct describe_quorum_request kafka_quorum_request = {{&metadata_topic, 1}};
 
 static void add_address(struct kafka *k, const char *host, uint16_t port)
 {
@@ -94,12 +103,22 @@ struct kpool_call kafka_call(const struct kafka *k, const struct kafka_node *to,
         return kafka_call_at(to->host, to->port, key, body, response);
 }
 
+struct kafka_address kafka_address_of(const struct kafka *k, const struct kafka_node *n)
+{
+        const struct kpool_call call = kafka_call(k, n, KEY_API_VERSIONS, NULL, NULL);
+        struct kafka_address at = {.port = call.port};
+
+        (void)snprintf(at.host, sizeof(at.host), "%s", call.host);
+        return at;
+}
+
 int kafka_result(struct kafka *k, const struct kpool_call *call)
 {
         char address[HOST_PORT_SIZE];
 
         if (call->result == 0)
                 return 0;
+        k->reply->probe.contact = call->contact;
         format_host_port(call->host, call->port, address);
         if (call->result == -EPROTONOSUPPORT)
                 return kafka_fail(
@@ -266,49 +285,71 @@ static void find_local_id_by_advertised_name(struct kafka *k)
         (void)snprintf(k->addresses[0].host, sizeof(k->addresses[0].host), "%s", found->host);
 }
 
+/* An address that is not configured may have passed to another cluster since it was learned. */
+static int check_metadata(struct kafka *k, const struct kpool_call *call, const struct metadata_response *m)
+{
+        if (m->brokers.n == 0)
+                return kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call->host);
+        if (k->next_address >= k->n_configured && k->cluster_id[0] &&
+            !wire_str_equal(m->cluster_id, k->cluster_id))
+                return kafka_fail(k, -ENXIO, "%s belongs to another cluster now", call->host);
+        return 0;
+}
+
+/* Tries every address once. After a success, *@call is the one that has responded. */
+static int ask_any_address(struct kafka *k, const struct metadata_request *req, struct kpool_call *call,
+                           struct metadata_response *ret)
+{
+        enum contact best = CONTACT_UNKNOWN;
+        struct reason rejection = {0};
+        int first_error = -EHOSTUNREACH;
+
+        for (int tried = 0; tried < k->n_addresses; tried++) {
+                int r;
+
+                *call = kafka_call_at(k->addresses[k->next_address].host, k->addresses[k->next_address].port,
+                                      KEY_METADATA, req, ret);
+                r = run(k, call) ?: check_metadata(k, call, ret);
+                if (r == 0)
+                        return 0;
+                if (k->next_address == 0) {
+                        first_error = r;
+                        k->round->first_address = (struct node_probe){
+                                .contact = call->result == 0 ? CONTACT_UNKNOWN : call->contact,
+                                .is_outside = call->result == 0};
+                }
+                best = MAX(best, call->contact);
+                if (r == -EKEYREJECTED)
+                        rejection = k->reply->why;
+                k->next_address = (k->next_address + 1) % k->n_addresses;
+        }
+        /* Another host's closed port must not hide a wrong password. */
+        if (rejection.text[0])
+                k->reply->why = rejection;
+        k->reply->probe.contact = best;
+        return first_error;
+}
+
 int kafka_bootstrap(struct kafka *k, struct metadata_response *ret)
 {
         struct metadata_request_topic topic = {.name = wire_str(k->topic)};
         const struct metadata_request req = {.topics = {&topic, 1}};
         struct kafka_view *v = &k->round->view;
         bool seeks_local = k->next_address == 0 && k->request->broker < 0 && k->local_id < 0;
-        struct kpool_call call;
-        struct reason rejection = {0};
-        int r = -EHOSTUNREACH, first_error = r, n_may_run = 0, n_hanging = 0;
+        struct kpool_call call = {0};
+        int r = ask_any_address(k, &req, &call, ret);
 
-        for (int tried = 0; r < 0 && tried < k->n_addresses; tried++) {
-                call = kafka_call_at(k->addresses[k->next_address].host, k->addresses[k->next_address].port,
-                                     KEY_METADATA, &req, ret);
-                r = run(k, &call);
-                if (r == 0 && ret->brokers.n == 0)
-                        r = kafka_fail(k, -EHOSTDOWN, "%s has no metadata yet", call.host);
-                if (k->next_address == 0)
-                        first_error = kafka_met_expiry(k, &call) ? DRIVER_EXPIRED : r;
-                n_may_run += r == -ETIMEDOUT || r == -ECONNRESET;
-                n_hanging += call.hangs;
-                if (r == -EKEYREJECTED)
-                        rejection = k->reply->why;
-                if (r < 0)
-                        k->next_address = (k->next_address + 1) % k->n_addresses;
-        }
-        /* Another host's closed port must not hide a wrong password. */
-        if (r < 0 && rejection.text[0])
-                k->reply->why = rejection;
-        /* A query for the cluster has no local broker, and its error describes all of them. */
-        if (r < 0 && k->request->op == DRIVER_CLUSTER && rejection.text[0])
-                return -EKEYREJECTED;
-        if (r < 0 && k->request->op == DRIVER_CLUSTER && n_hanging > 0 && n_hanging == n_may_run)
-                return DRIVER_HANGS;
-        /* The first address is the local broker's, and its error tells a dead broker from a failed login. */
         if (r < 0)
-                return first_error;
-        k->has_connected = true;
+                return r;
         k->round->local_responds = k->next_address == 0 && call.local;
         if (view_set_brokers(v, ret) < 0)
                 return kafka_fail(k, -EACCES, "the cluster has more than %d nodes", KAFKA_NODES_MAX);
         for (int32_t i = 0; i < v->n_nodes; i++)
                 if (v->nodes[i].registered)
                         add_address(k, v->nodes[i].host, v->nodes[i].port);
+        text_copy(k->cluster_id, sizeof(k->cluster_id), v->cluster_id);
+        if (k->request->op == DRIVER_UPKEEP)
+                kafka_remember_brokers(k);
         if (k->next_address == 0 && k->local_id < 0 && !k->local_why.text[0])
                 find_local_id(k, call.local);
         else if (k->next_address != 0 && seeks_local && is_loopback_name(k->addresses[0].host))

@@ -1,61 +1,40 @@
-/* Why this host's broker is out of reach: probes that tell its faults from those of Stepdown's settings. */
+/* Why this host's node is out of reach: probes that tell its faults from those of Stepdown's settings. They
+ * only gather facts, which core/own_exit_core.h interprets. */
 #include <string.h>
 
 #include "base/clock.h"
 #include "base/parse.h"
 #include "client/login.h"
 #include "driver/kafka/kafka.h"
+#include "host/address.h"
 #include "host/listener.h"
 
 #define PROBE_MS 5000
 
-/* Only on that listener does an expired certificate keep a restarted broker from rejoining its peers. Another
- * one may be Stepdown's alone. */
-static bool is_inter_broker_port(int32_t broker, uint16_t port)
-{
-        char address[HOST_PORT_SIZE], host[256];
-        uint16_t own_port;
-
-        return listener_of_kafka(broker, address) > 0 && parse_host_port(address, host, &own_port) == 0 &&
-               own_port == port;
-}
-
-bool kafka_met_expiry(const struct kafka *k, const struct kpool_call *call)
-{
-        if (call->result != -EKEYREJECTED || !kclient_peer_has_expired())
-                return false;
-        return k->request->op == DRIVER_OWN_STATUS && k->request->local_stop &&
-               is_inter_broker_port(k->request->broker, call->port);
-}
-
-bool kafka_has_expired(struct kafka *k, const struct kafka_node *n)
-{
-        const struct api_versions_request request = kafka_versions_request();
-        struct api_versions_response ignored;
-        struct kpool_call call = kafka_call(k, n, KEY_API_VERSIONS, &request, &ignored);
-
-        if (!login_is_needed() || clock_mono_ms() < k->probe_after_ms)
-                return k->has_expired;
-        kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
-        k->has_expired = kafka_met_expiry(k, &call);
-        k->probe_after_ms = k->has_expired ? 0 : clock_mono_ms() + PROBE_MS;
-        kpool_close_idle(k->probe_pool);
-        (void)!kafka_result(k, &call); /* sets the message */
-        return k->has_expired;
-}
-
-static bool responds_at(struct kafka *k, const char *host, uint16_t port)
+/* Uses a new connection, and leaves those alone that work. */
+static struct kpool_call try_address(struct kafka *k, const char *host, uint16_t port)
 {
         const struct api_versions_request request = kafka_versions_request();
         struct api_versions_response ignored;
         struct kpool_call call = kafka_call_at(host, port, KEY_API_VERSIONS, &request, &ignored);
 
-        if (port == k->addresses[0].port && strcmp(host, k->addresses[0].host) == 0)
-                return false;
+        kpool_close_idle(k->probe_pool);
         kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
-        /* A broker that rejects the login, or the protocol, has responded too. */
-        return call.result == 0 || call.result == -EKEYREJECTED || call.result == -ECONNRESET ||
-               call.result == -EBADMSG || call.result == -EMSGSIZE;
+        call.body = call.response = NULL;
+        return call;
+}
+
+bool kafka_read_certificate(struct kafka *k, const struct kafka_address *at, struct validity *ret)
+{
+        struct kpool_call call;
+        bool found;
+
+        if (!login_is_needed(NULL))
+                return false;
+        call = try_address(k, at->host, at->port);
+        found = kpool_peer_validity(k->probe_pool, &call, ret);
+        kpool_close_idle(k->probe_pool);
+        return found;
 }
 
 /* Finds a broker whose file no longer says where it listens. Its JVM may also listen as a controller, or for
@@ -86,24 +65,109 @@ static bool serves_on_a_socket(struct kafka *k, int64_t pid, const char *host, c
         return false;
 }
 
-bool kafka_listens_elsewhere(struct kafka *k, int error)
+/* Stepdown's own address may be wrong on every host, so the broker's address counts too. */
+static void probe_broker(struct kafka *k, const struct own_node *own, const struct kafka_address *failed,
+                         struct node_probe *p)
 {
         char address[HOST_PORT_SIZE], host[256];
-        int64_t pid = listener_of_kafka(k->request->broker, address);
+        enum contact at_own = p->contact;
         uint16_t port;
-        bool found;
 
-        if (pid == 0 || parse_host_port(address, host, &port) < 0)
-                return false;
-        found = responds_at(k, host, port);
-        /* A broker that is cut off still responds on the loopback address. */
-        if (!found && error == -ECONNREFUSED)
-                found = serves_on_a_socket(k, pid, host, address);
-        kpool_close_idle(k->probe_pool);
-        if (found)
+        memcpy(address, own->node.address, sizeof(address));
+        if (parse_host_port(address, host, &port) < 0)
+                return;
+        /* Only there does an expired certificate keep a restarted broker from rejoining its peers. Another
+         * listener may be Stepdown's alone. */
+        if (p->contact == CONTACT_EXPIRED && port != failed->port)
+                p->contact = CONTACT_RESET;
+        if (p->contact == CONTACT_EXPIRED)
+                p->is_renewed = own_node_is_renewed(own, &own->node);
+        if (contact_is_reaction(p->contact))
+                return;
+        if (port != failed->port || strcmp(host, failed->host) != 0)
+                at_own = try_address(k, host, port).contact;
+        if (contact_is_reaction(at_own) ||
+            (p->contact == CONTACT_REFUSED && serves_on_a_socket(k, own->pid, host, address))) {
+                p->contact = CONTACT_RESPONDS;
                 reason_format(&k->reply->why,
                               "Kafka responds at %s, but not at bootstrap.servers: run stepdown protect, or "
                               "correct that key",
                               address);
-        return found;
+        } else if (p->contact == CONTACT_REFUSED && at_own == CONTACT_REFUSED) {
+                p->host = HOST_FINDS_NO_LISTENER;
+        }
+        kpool_close_idle(k->probe_pool);
+}
+
+/* The process has exited, or is hidden. */
+static void probe_without_process(const struct kafka_address *failed, struct node_probe *p)
+{
+        enum place place =
+                p->contact == CONTACT_REFUSED || p->is_outside ? address_place(failed->host) : PLACE_UNKNOWN;
+
+        /* Another host's broker says nothing about this node. */
+        if (place != PLACE_HERE && place != PLACE_LOOPBACK)
+                *p = (struct node_probe){0};
+        else if (p->contact == CONTACT_REFUSED)
+                p->host = HOST_FINDS_NO_LISTENER;
+}
+
+static struct node_probe add_activity(struct kafka *k, const struct own_node *own, struct node_probe p)
+{
+        if (contact_is_silence(p.contact) && activity_has_paused(&k->activity, own->pid))
+                p.host = HOST_FINDS_FROZEN;
+        return p;
+}
+
+void kafka_probe_own(struct kafka *k, const struct kafka_address *failed, struct node_probe seen)
+{
+        cleanup_with(own_node_done) struct own_node own = {0};
+
+        if (!k->request->local_stop)
+                return;
+        if (!own_node_find(k->request->broker, failed->port, &own))
+                probe_without_process(failed, &seen);
+        else if (own.node.is_broker)
+                probe_broker(k, &own, failed, &seen);
+        else
+                seen = kafka_probe_controller(k, &own);
+        k->reply->probe = add_activity(k, &own, seen);
+        k->reply->is_examined = true;
+}
+
+void kafka_probe_outsider(struct kafka *k)
+{
+        cleanup_with(own_node_done) struct own_node own = {0};
+        struct node_probe direct = {0};
+        bool knows_better;
+
+        if (!k->request->local_stop)
+                return;
+        /* Brokers also report no controller if they have lost its address, or cannot log in to it. */
+        if (!k->round->view.controller_available && own_node_find(k->request->broker, 0, &own) &&
+            !own.node.is_broker)
+                direct = add_activity(k, &own, kafka_probe_controller(k, &own));
+        knows_better = direct.contact == CONTACT_RESPONDS || direct.host != HOST_FINDS_NOTHING;
+        k->reply->probe = knows_better ? direct : (struct node_probe){.is_outside = true};
+        k->reply->is_examined = true;
+}
+
+int kafka_check_expiry(struct kafka *k, const struct kafka_node *n)
+{
+        const struct kafka_address at = kafka_address_of(k, n);
+        struct kpool_call call;
+        int r;
+
+        if (!k->request->local_stop || !login_is_needed(NULL) || clock_mono_ms() < k->probe_after_ms)
+                return 0;
+        call = try_address(k, at.host, at.port);
+        kpool_close_idle(k->probe_pool);
+        r = kafka_result(k, &call);
+        if (call.contact == CONTACT_EXPIRED)
+                kafka_probe_own(k, &at, (struct node_probe){.contact = CONTACT_EXPIRED});
+        if (call.contact == CONTACT_EXPIRED && k->reply->probe.contact == CONTACT_EXPIRED)
+                return r;
+        k->reply->is_examined = false;
+        k->probe_after_ms = clock_mono_ms() + PROBE_MS;
+        return 0;
 }

@@ -7,6 +7,11 @@
 
 /* --- messages --- */
 
+/* Brokers report the same if a controller is active, and they have lost its address. */
+#define NO_KRAFT_CONTROLLER                                                                                  \
+        "the brokers find no active controller: start the controllers, or if one is active, see why the "    \
+        "brokers cannot reach it"
+
 const char *kafka_state_name(enum step_state state)
 {
         static const char *const names[] = {
@@ -149,8 +154,17 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                 reason_format(ret, "%s: %.700s", stop_cause_text(cause),
                               k->round->failures[STEP_ASSESS].why.text);
                 break;
+        case CAUSE_NO_CONTROLLER:
+                reason_format(ret, "%s", s->view->kraft ? NO_KRAFT_CONTROLLER : stop_cause_text(cause));
+                break;
         case CAUSE_REPLICAS:
-                describe_replicas(s, ret);
+                if (s->records_owed > 0)
+                        reason_format(ret,
+                                      "its in-sync followers have yet to copy %" PRId64
+                                      " records, which a leader election would drop",
+                                      s->records_owed);
+                else
+                        describe_replicas(s, ret);
                 break;
         case CAUSE_TOO_FEW_REPLICAS:
                 describe_doomed(s, ret);
@@ -172,7 +186,6 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
         case CAUSE_NOT_SERVING:
         case CAUSE_CYCLE:
         case CAUSE_LAST_REPLICA:
-        case CAUSE_NO_CONTROLLER:
         case CAUSE_VOTER_BEHIND:
         case CAUSE_CONTROLLER_STOPPED:
                 reason_format(ret, "%s", stop_cause_text(cause));
@@ -287,18 +300,20 @@ static json_t *wait_json(struct kafka *k)
 {
         const struct step *s = &k->round->step;
         bool for_slot = stop_cause_is_slot(s->reply.ruling.cause);
-        struct reason cause, slot = {""}, both;
+        struct reason cause, more = {""}, both;
 
         kafka_describe(k, s->reply.ruling.cause, &cause);
         if (!for_slot && s->access == SLOT_UNUSABLE)
-                describe_slot(k->round, &slot);
-        reason_format(&both, "%.380s%s%.380s", cause.text, cause.text[0] && slot.text[0] ? "; " : "",
-                      slot.text);
+                describe_slot(k->round, &more);
+        else if (s->reply.ruling.cause != CAUSE_LAST_REPLICA)
+                exit_explain(s->exit, s->exit_finding, &more);
+        reason_format(&both, "%.380s%s%.380s", cause.text, cause.text[0] && more.text[0] ? "; " : "",
+                      more.text);
         return json_pack("{s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "error", for_slot ? "slot_held" : "unsafe",
                          "message",
                          for_slot ? stop_cause_text(s->reply.ruling.cause)
                                   : "stopping the broker is not safe yet",
-                         "cause", text_json(slot.text[0] ? both.text : cause.text), "leaders_remaining",
+                         "cause", text_json(more.text[0] ? both.text : cause.text), "leaders_remaining",
                          s->remaining, "holder", kafka_holder_json(k, s->broker), "risks",
                          s->judged ? stop_check_summary_json(&s->check->sum) : NULL, "affected_topics",
                          s->judged ? kafka_affected_json(k) : NULL);
@@ -310,6 +325,11 @@ static int respond(struct kafka *k, int status, json_t *body)
         const struct queue_report queue = step_queue(s);
 
         (void)json_object_set_new(body, "queue", queue_to_json(&queue));
+        if (s->did[STEP_COMPARE] == STEP_OK)
+                (void)json_object_set_new(body, "unreplicated_records",
+                                          json_integer(s->records_unreplicated));
+        if (s->reply.ruling.decision == RULING_GO && s->did[STEP_COMPARE])
+                kafka_forget_marks(k);
         return worker_respond(k->reply, status, ruling_add_json(body, s->reply.ruling));
 }
 

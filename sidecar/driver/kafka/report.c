@@ -195,12 +195,15 @@ static int report_unregistered(struct kafka *k, int32_t broker)
                 return r;
         if (k->round->view.controller_available && view_is_unlisted(&k->round->view, n))
                 return kafka_fail(k, -EDESTADDRREQ, "%s", stop_cause_text(CAUSE_UNLISTED));
-        if (n && n->voter && !node_is_broker(n) && !n->caught_up)
-                return kafka_fail(k, -EHOSTDOWN,
-                                  "controller %" PRId32 " is offline, or behind the active controller",
-                                  broker);
-        if (!node_is_up(n))
-                return kafka_fail(k, -EHOSTDOWN, "broker %" PRId32 " is not registered", broker);
+        if (!node_is_up(n)) {
+                bool is_controller = n && n->voter && !node_is_broker(n);
+
+                r = kafka_fail(k, -EHOSTDOWN, "%s %" PRId32 " is %s", is_controller ? "controller" : "broker",
+                               broker,
+                               is_controller ? "offline, or behind the active controller" : "not registered");
+                kafka_probe_outsider(k);
+                return r;
+        }
         return respond_own(k, broker, node_is_broker(n) ? "starting" : "running", &tally, !node_is_broker(n));
 }
 
@@ -214,6 +217,24 @@ static bool is_mistaken_id(const struct kafka *k, int32_t broker)
         return !view_node(v, broker) && node_is_up(view_node(v, k->local_id));
 }
 
+static int report_registered(struct kafka *k, const struct kafka_node *n)
+{
+        const struct kafka_address at = kafka_address_of(k, n);
+        struct kafka_tally own;
+        int r = kafka_check_expiry(k, n);
+
+        if (r < 0)
+                return r;
+        k->reply->probe.contact = CONTACT_UNKNOWN;
+        r = kafka_load_own_status(k, n, &own);
+        if (r == 0)
+                return respond_own(k, n->id, "running", &own, own.behind == 0 && own.lost == 0);
+        /* If a broker on this host has just responded, only its advertised address may be at fault. */
+        if (!k->round->local_responds || k->local_id >= 0)
+                kafka_probe_own(k, &at, (struct node_probe){.contact = k->reply->probe.contact});
+        return r;
+}
+
 int kafka_report_own(struct kafka *k)
 {
         int32_t broker = k->request->broker;
@@ -222,15 +243,10 @@ int kafka_report_own(struct kafka *k)
         struct kafka_tally own;
         int r = kafka_bootstrap(k, &m);
 
-        /* Stepdown's own address may be wrong on every host, so it must not pass for a dead broker. */
-        if (r < 0 && r != -EKEYREJECTED && k->request->local_stop && r != DRIVER_EXPIRED &&
-            kafka_listens_elsewhere(k, r))
-                return -EDESTADDRREQ;
-        /* An address that has never worked may simply be wrong. */
-        if ((r == -EHOSTUNREACH || r == -ENETUNREACH) && k->has_connected)
-                return DRIVER_CUT_OFF;
-        if (r < 0)
+        if (r < 0) {
+                kafka_probe_own(k, &k->addresses[0], k->round->first_address);
                 return r;
+        }
         if (broker < 0 && k->local_id < 0)
                 return kafka_fail(k, -EDESTADDRREQ, "%s",
                                   k->local_why.text[0] ? k->local_why.text
@@ -247,14 +263,7 @@ int kafka_report_own(struct kafka *k)
                 own = view_tally(&k->round->view, k->local_id);
                 return respond_own(k, k->local_id, "running", &own, own.behind == 0 && own.lost == 0);
         }
-        if (k->request->local_stop && kafka_has_expired(k, n))
-                return DRIVER_EXPIRED;
-        r = kafka_load_own_status(k, n, &own);
-        /* A broker on this host has just responded, so only its advertised address may be at fault. The
-         * caller must not take it for hung. */
-        if ((r == -ETIMEDOUT || r == -ECONNREFUSED) && k->round->local_responds && k->local_id < 0)
-                return -EHOSTUNREACH;
-        return r < 0 ? r : respond_own(k, broker, "running", &own, own.behind == 0 && own.lost == 0);
+        return report_registered(k, n);
 }
 
 /* --- the cluster --- */

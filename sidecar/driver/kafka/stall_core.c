@@ -12,9 +12,6 @@ bool stall_is_isolated(const struct kafka_view *v, int32_t id)
         if (v->controller_available || !own || !own->responds)
                 return false;
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
-                /* A broker was down already, perhaps from the configuration that this restart applies. */
-                if (n != own && !n->registered && view_stores_data(v, n))
-                        return false;
                 if (n == own || !n->registered)
                         continue;
                 /* A peer that refuses the connection is reachable, and may be about to start. */
@@ -44,24 +41,10 @@ static bool follows_another_leader(const struct kafka_view *v, int32_t follower,
         return false;
 }
 
-static bool others_serve(const struct kafka_view *v, int32_t id)
-{
-        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
-                bool serves = n->registered && n->responds && !n->departing;
-
-                /* A broker that is missing may be the whole cause, and another stop must not add to it. */
-                if (n->id != id && view_stores_data(v, n) && !serves)
-                        return false;
-        }
-        return true;
-}
-
 bool stall_is_not_serving(const struct kafka_view *v, int32_t id)
 {
         int32_t witnesses[KAFKA_NODES_MAX], n_witnesses = 0;
 
-        if (!others_serve(v, id))
-                return false;
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
                 if (!view_holds_up(v, p, id))
                         continue;
@@ -140,7 +123,7 @@ bool stall_is_cycle(struct kafka_view *v, int32_t id, const int32_t *waiting, in
         bool is_cycle;
 
         /* The restart of a healthy broker cures nothing. */
-        if (own.lost + own.behind == 0 || !others_serve(v, id))
+        if (own.lost + own.behind == 0)
                 return false;
         for (int32_t i = 0; i < n_group; i++) {
                 const struct kafka_node *n = view_node(v, v->group[i]);
@@ -153,6 +136,43 @@ bool stall_is_cycle(struct kafka_view *v, int32_t id, const int32_t *waiting, in
         is_cycle = leads_back(v, &a);
         v->n_group = n_group;
         return is_cycle;
+}
+
+static bool rejects_writes(const struct kafka_view *v, const struct kafka_partition *p)
+{
+        return p != view_slot_partition(v) && (p->m->leader_id < 0 || view_is_under_min_isr(v, p));
+}
+
+bool stall_is_sound(const struct kafka_view *v, int32_t id)
+{
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
+                if (partition_is_on(p, id) && (!partition_has_in_sync(p, id) || rejects_writes(v, p)))
+                        return false;
+        return true;
+}
+
+bool stall_does_harm(const struct kafka_view *v, int32_t id)
+{
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                bool is_at_fault =
+                        p->m->leader_id == id || partition_is_lost(v, p, id) || partition_is_behind(p, id);
+
+                if (is_at_fault && rejects_writes(v, p))
+                        return true;
+        }
+        return false;
+}
+
+bool stall_follows_absentee(const struct kafka_view *v, int32_t id)
+{
+        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
+                /* A broker that is cut off knows only who had left before. */
+                bool is_present = v->controller_available ? node_serves(n) : n->registered;
+
+                if (n->id != id && ((view_stores_data(v, n) && !is_present) || (n->voter && !n->caught_up)))
+                        return true;
+        }
+        return false;
 }
 
 bool stall_needs_successor(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
@@ -175,7 +195,7 @@ bool stall_risks_records(const struct kafka_view *v, int32_t id, bool has_succes
         return false;
 }
 
-int32_t stall_measure_absence(const struct kafka_view *v, int32_t id)
+struct absence stall_measure_absence(const struct kafka_view *v, int32_t id)
 {
         int32_t behind[KAFKA_NODES_MAX], n_behind = 0, n_down = 0;
         const struct kafka_partition *slot = view_slot_partition(v);
@@ -199,7 +219,12 @@ int32_t stall_measure_absence(const struct kafka_view *v, int32_t id)
                                 behind[n_behind++] = replica;
                 }
         }
-        return n_down * KAFKA_NODES_MAX + n_behind;
+        return (struct absence){.down = n_down, .behind = n_behind};
+}
+
+int absence_compare(struct absence a, struct absence b)
+{
+        return a.down != b.down ? a.down - b.down : a.behind - b.behind;
 }
 
 bool stall_has_turn(const struct kafka_view *v, int32_t id, int64_t time_ms)

@@ -1,11 +1,12 @@
-/* The evidence that waiting cannot help a stop, for the exits of stop/causes.h. Pure.
- *
- * All of it is what Kafka itself reports. A failed login or a closed port says something about Stepdown's
- * configuration, which may be wrong on every host, so it opens no exit. stop_facts_core.c requires the
- * evidence to last. */
+/* The evidence in a view that waiting cannot help a stop, and the facts that stop/exits_core.h judges it by.
+ * Pure. */
 #pragma once
 
 #include "driver/kafka/view_core.h"
+
+struct absence {
+        int32_t down, behind;
+};
 
 /* Broker @id responds, but is cut off from the controller and from every other broker, which could spare it.
  */
@@ -17,6 +18,15 @@ bool stall_is_not_serving(const struct kafka_view *v, int32_t id);
  */
 bool stall_is_cycle(struct kafka_view *v, int32_t id, const int32_t *waiting, int32_t n_waiting);
 
+/* The next two need min_isr of the broker's topics and of the under-replicated ones. */
+
+/* Whether @id is in all of its ISRs, and all of its partitions accept writes. */
+bool stall_is_sound(const struct kafka_view *v, int32_t id);
+/* Whether a partition rejects writes that @id leads, or whose replica on @id is out of sync. */
+bool stall_does_harm(const struct kafka_view *v, int32_t id);
+/* Whether a broker with data or a voter, other than @id, has left or is about to. */
+bool stall_follows_absentee(const struct kafka_view *v, int32_t id);
+
 /* Whether the committed records of @p survive the stop of @id only if Kafka knows another replica that has
  * them. */
 bool stall_needs_successor(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
@@ -24,8 +34,9 @@ bool stall_needs_successor(const struct kafka_view *v, const struct kafka_partit
 /* Whether the stop of @id could lose committed records. @has_successors: see struct step. */
 bool stall_risks_records(const struct kafka_view *v, int32_t id, bool has_successors, bool keeps_disk);
 
-/* Counts the nodes other than @id that are behind, and above all those that are down. A stop raises it until
- * its node is back in sync. */
-int32_t stall_measure_absence(const struct kafka_view *v, int32_t id);
+/* Counts the nodes other than @id. A stop raises the result until its node is back in sync. */
+struct absence stall_measure_absence(const struct kafka_view *v, int32_t id);
+/* Like strcmp(). A node that is down outweighs any that are behind. */
+int absence_compare(struct absence a, struct absence b);
 /* Without the slot, the nodes take turns by the clock. Whether @id may begin its stop at @time_ms. */
 bool stall_has_turn(const struct kafka_view *v, int32_t id, int64_t time_ms);

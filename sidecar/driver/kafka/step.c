@@ -85,6 +85,8 @@ static int perform(struct kafka *k, enum step_action action)
                 return kafka_assess(k, subject(k));
         case STEP_CONFIRM:
                 return kafka_confirm_peers(k, subject(k));
+        case STEP_COMPARE:
+                return kafka_compare_logs(k, subject(k));
         case STEP_MAY_ALTER:
                 return kafka_check_alter_right(k);
         case STEP_REASSIGNMENTS:

@@ -745,7 +745,8 @@ void step_done(struct step *s, enum step_action action, enum step_outcome outcom
                 s->client->restored.valid = false;
         if ((action == STEP_RESTORE || action == STEP_RESTORE_REST) && outcome == STEP_OK)
                 s->client->restored = s->restoring;
-        if (step_is_write(action) && outcome == STEP_OK)
-                s->client->force_waits_until_ms = s->client->unrecorded_until_ms =
-                        s->client->slotless.since_ms = 0;
+        if (step_is_write(action) && outcome == STEP_OK) {
+                s->client->force_waits_until_ms = s->client->unrecorded_until_ms = 0;
+                s->client->slotless.watch = (struct exit_watch){0};
+        }
 }

@@ -23,6 +23,7 @@
 #include "stop/return_core.h"
 #include "stop/ruling_core.h"
 #include "driver/kafka/orders_core.h"
+#include "driver/kafka/stall_core.h"
 
 /* How long original replica orders are still enforced after a demotion. Kafka does not fence a reordering, so
  * a stalled client can send an outdated one. */
@@ -43,6 +44,7 @@ enum step_action {
         STEP_ASSESS,  /* fill `own`, `has_successors` and the settings; clear `responds` if the node is silent
                        */
         STEP_CONFIRM, /* clear `responds` and `caught_up` of nodes that give no new sign of life */
+        STEP_COMPARE, /* set `records_owed` and `records_unreplicated` */
         STEP_MAY_ALTER,
         STEP_REASSIGNMENTS,   /* add them to the view */
         STEP_APPLY_DRAIN,     /* apply `batch` */
@@ -149,15 +151,17 @@ struct step_client {
         char noted_stop[DRAIN_TEXT_MAX];    /* the last drain recorded as a stop without a restart */
         int32_t most_voters;                /* the largest quorum that it has seen recently, and when */
         int64_t most_voters_ms;
-        struct step_patience {
+        struct node_evidence {
                 int32_t node;
-                int64_t since_ms, last_ms;
-        } silent[STEP_WATCHED], behind[STEP_WATCHED], orphaned[STEP_WATCHED], futile[STEP_WATCHED];
-        struct step_slotless {                   /* what replaces the slot while its stop lacks it */
-                int64_t since_ms, last_ms;       /* 0: it does not */
-                int64_t turns_until_ms;          /* until then, other nodes may stop by the clock */
-                int64_t departed_ms;             /* when one of them last did; 0: none has */
-                int32_t absence, absence_before; /* see stall_measure_absence(): last, and before that stop */
+                int64_t used_ms; /* 0: the entry is free */
+                struct evidence silent, behind, orphaned;
+                struct exit_watch cure;
+        } watched[STEP_WATCHED];
+        struct step_slotless { /* what replaces the slot while its stop lacks it */
+                struct exit_watch watch;
+                int64_t turns_until_ms;                 /* until then, other nodes may stop by the clock */
+                int64_t departed_ms;                    /* when one of them last did; 0: none has */
+                struct absence absence, absence_before; /* the last one, and that before this stop */
         } slotless;
         struct step_progress { /* restored orders that are not recorded yet */
                 int64_t from, last_grant_ms;
@@ -192,6 +196,9 @@ struct step {
         struct kafka_tally own;  /* by the node itself */
         /* Only for a stall: every partition that needs a successor has a live eligible leader replica. */
         bool has_successors;
+        /* Of the partitions that the node leads, the records that an in-sync follower lacks: those that the
+         * node had when its stop got its turn, and all. */
+        int64_t records_owed, records_unreplicated;
         int32_t led;
         bool successors_serve;
         struct replica_order *saved;
@@ -200,6 +207,8 @@ struct step {
         /* What the core has decided. */
         int64_t not_before_ms;
         struct step_reply reply;
+        enum wait_exit exit; /* for which there is evidence, and its judgement */
+        enum exit_finding exit_finding;
         int32_t remaining; /* the most leaders that any source reports */
         bool judged, restore_failed, originals_full;
         int32_t slot_replicas[ZNODE_MAX_REPLICAS], n_slot_replicas;
@@ -254,5 +263,7 @@ void step_judge(struct step *s);
 /* What the step has found that bears on the stop of the request's node. A stop and a check both rule on it.
  * It also times the node's silence in the client's memory. */
 struct stop_facts step_facts(struct step *s);
+/* The evidence for an exit of @node that the client has timed. */
+struct evidence step_exit_evidence(const struct step_client *c, int32_t node);
 /* The queue as the request's node sees it. */
 struct queue_report step_queue(const struct step *s);

@@ -63,6 +63,10 @@ int32_t step_list_waiting(const struct step *s, int32_t ret[KAFKA_NODES_MAX]);
 bool step_overtakes(const struct step *s, int32_t broker);
 /* For a step whose reply is a wait: takes or renews a place in the queue if that is due, and replies. */
 int step_keep_place(struct step *s);
+/* What the client remembers of @node. A new entry replaces the one that was used least recently. */
+struct node_evidence *step_evidence(struct step_client *c, int32_t node, int64_t now_ms);
+/* Observes the stop's node, and adds the causes of the exits that are open to the other facts in @f. */
+void step_add_exits(struct step *s, struct stop_facts *f);
 /* Whether the stops that the slot records amount to a cluster shutdown. */
 enum shutdown_finding step_find_shutdown(const struct step *s);
 /* DRIVER_DRAIN_START and DRIVER_DRAIN_POLL. */

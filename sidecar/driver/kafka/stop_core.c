@@ -107,7 +107,7 @@ static int obey(struct step *s, struct ruling ruling)
         if (ruling.decision == RULING_REJECT)
                 return step_reply(s, (struct step_reply){.kind = REPLY_REJECT, .ruling = ruling});
         if (s->access == SLOT_READ)
-                s->client->slotless.since_ms = 0;
+                s->client->slotless.watch = (struct exit_watch){0};
         s->reply = (struct step_reply){.kind = REPLY_WAIT, .ruling = ruling};
         return step_keep_place(s);
 }
@@ -118,6 +118,36 @@ static int confirm(struct step *s)
         int r = step_require(s, STEP_CONFIRM);
 
         return r == GO_ON ? assess(s) : r;
+}
+
+/* --- records that only the leader has --- */
+
+static bool may_drop_records(const struct step *s)
+{
+        return is_forced(s) || ask_of(s)->hurried;
+}
+
+/* Kafka elects any in-sync follower, and the old leader then truncates what that one lacks. */
+static int compare_logs(struct step *s)
+{
+        /* A silent broker's stop may be its cure, and no request could find its log ends. */
+        if (s->remaining == 0 || !node_of(s)->responds)
+                return GO_ON;
+        if (s->did[STEP_COMPARE] && may_drop_records(s))
+                return GO_ON;
+        return step_require(s, STEP_COMPARE);
+}
+
+static bool awaits_followers(const struct step *s)
+{
+        return s->records_owed > 0 && !may_drop_records(s);
+}
+
+static enum stop_gap gap_of_records(const struct step *s)
+{
+        bool is_known = s->remaining == 0 || s->did[STEP_COMPARE] == STEP_OK;
+
+        return is_known && s->records_owed == 0 ? GAP_NONE : GAP_RECORDS_AT_RISK;
 }
 
 /* --- without the slot --- */
@@ -149,8 +179,12 @@ static int go_without_slot(struct step *s)
         bool takes_exit = ruling.decision == RULING_GO && stop_cause_is_exit(ruling.cause);
         /* The stop usually follows this rejection, so it needs the same evidence as a verdict. */
         bool is_rejected = ruling.decision == RULING_REJECT && ruling.cause == CAUSE_SLOT_UNUSABLE;
-        int r = is_rejected || takes_exit ? confirm(s) : GO_ON;
+        int r = takes_exit && ruling.cause == CAUSE_SLOTLESS_TURN ? compare_logs(s) : GO_ON;
 
+        if (r == GO_ON && awaits_followers(s))
+                return wait_for(s, CAUSE_REPLICAS, GAP_NO_SLOT);
+        if (r == GO_ON && (is_rejected || takes_exit))
+                r = confirm(s);
         if (r == GO_ON)
                 r = obey(s, ruling);
         if (r != GO_ON)
@@ -381,6 +415,7 @@ static int give_verdict(struct step *s, enum step_state verdict)
         ruling = rule(s, verdict == STATE_DRAINED);
         if (ruling.decision != RULING_GO)
                 return obey(s, ruling);
+        ruling.gap = MAX(ruling.gap, gap_of_records(s));
         if (h->ready_ms == 0)
                 h->ready_ms = SLOT_NOW;
         h->remaining = s->remaining;
@@ -388,6 +423,18 @@ static int give_verdict(struct step *s, enum step_state verdict)
         renew(s, h);
         /* The write fails if the slot has changed hands since it was read. */
         return step_commit(s, (struct step_reply){.kind = REPLY_STATE, .state = verdict, .ruling = ruling});
+}
+
+/* The drain keeps the slot meanwhile, so that no follower stops. */
+static int hold_for_followers(struct step *s, struct slot_drain *h)
+{
+        const struct step_reply reply = {.kind = REPLY_STATE,
+                                         .state = STATE_DRAINING,
+                                         .ruling = {RULING_WAIT, CAUSE_REPLICAS, GAP_RECORDS_AT_RISK}};
+
+        assert(h);
+        renew(s, h);
+        return step_commit(s, reply);
 }
 
 /* --- demotion --- */
@@ -497,8 +544,7 @@ static int advance(struct step *s)
 {
         struct slot_drain *h = own_drain(s);
         /* Behind a rival the ruling is to wait, so a long queue need not query the brokers' settings. */
-        bool only_waits =
-                step_rival(s, s->broker) && !ask_of(s)->replace && ask_of(s)->stall != STALL_CERTIFICATE;
+        bool only_waits = step_rival(s, s->broker) && !ask_of(s)->replace && !ask_of(s)->awaits_records_check;
         struct ruling ruling;
         bool may = true;
         int r = only_waits ? GO_ON : assess(s);
@@ -509,8 +555,12 @@ static int advance(struct step *s)
                 return go_without_slot(s);
         ruling = rule(s, true);
         r = obey(s, ruling);
+        if (r == GO_ON && h)
+                r = compare_logs(s);
         if (r != GO_ON)
                 return r;
+        if (awaits_followers(s))
+                return hold_for_followers(s, h);
         /* The leaders that matter have no successor, so a demotion would never finish. */
         if (stop_cause_is_exit(ruling.cause))
                 return h ? give_verdict(s, STATE_CLEARED) : claim(s, false);

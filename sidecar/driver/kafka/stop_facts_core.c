@@ -1,22 +1,30 @@
 /* The facts of ruling_core.h, from the slot and the view of a Kafka cluster. */
-#include "driver/kafka/stall_core.h"
 #include "driver/kafka/step_internal.h"
 
-#define POLL_GAP_MS 60000 /* a condition that was not seen for this long starts anew */
-
-/* Whether @holds has been true of the request's node at every poll for @limit_ms. */
-static bool has_lasted(const struct step *s, struct step_patience watched[STEP_WATCHED], bool holds,
-                       int64_t limit_ms)
+struct node_evidence *step_evidence(struct step_client *c, int32_t node, int64_t now_ms)
 {
-        struct step_patience *p = watched;
+        struct node_evidence *e = c->watched;
 
-        for (int i = 1; i < STEP_WATCHED && p->node != s->broker; i++)
-                if (watched[i].node == s->broker || watched[i].last_ms < p->last_ms)
-                        p = &watched[i];
-        if (p->last_ms == 0 || p->node != s->broker || s->now_ms - p->last_ms > POLL_GAP_MS)
-                *p = (struct step_patience){.node = s->broker, .since_ms = s->now_ms};
-        p->last_ms = holds ? s->now_ms : 0;
-        return holds && s->now_ms - p->since_ms >= limit_ms;
+        for (int i = 1; i < STEP_WATCHED && e->node != node; i++)
+                if (c->watched[i].node == node || c->watched[i].used_ms < e->used_ms)
+                        e = &c->watched[i];
+        if (e->node != node)
+                *e = (struct node_evidence){.node = node};
+        e->used_ms = now_ms;
+        return e;
+}
+
+struct evidence step_exit_evidence(const struct step_client *c, int32_t node)
+{
+        for (int i = 0; i < STEP_WATCHED; i++)
+                if (c->watched[i].node == node && c->watched[i].cure.evidence.kind != EXIT_NONE)
+                        return c->watched[i].cure.evidence;
+        return c->slotless.watch.evidence;
+}
+
+static struct node_evidence *evidence_of(struct step *s)
+{
+        return step_evidence(s->client, s->broker, s->now_ms);
 }
 
 static bool has_verdict(const struct step *s, int32_t node)
@@ -43,9 +51,11 @@ static bool majority_stays(const struct step *s)
 static bool voter_may_be_running(struct step *s, const struct kafka_node *n)
 {
         bool behind = s->view->controller_available && n && n->voter && !node_is_up(n);
+        struct evidence *e = &evidence_of(s)->behind;
 
+        evidence_note(e, behind, s->now_ms);
         /* The stop may be the cure for a hung controller, so the doubt has a limit. */
-        if (has_lasted(s, s->client->behind, behind, s->client->budgets.silent_ms) || !behind)
+        if (!behind || evidence_has_lasted(e, s->client->budgets.silent_ms, s->now_ms))
                 return false;
         if (n->caught_up_ms > 0 && s->view->controller_ms - n->caught_up_ms >= s->client->budgets.silent_ms)
                 return false;
@@ -74,6 +84,7 @@ static bool is_silent(struct step *s, const struct kafka_node *n)
 {
         bool silent = n && n->registered && !n->responds;
         bool is_assessed = s->did[STEP_ASSESS] || s->judged;
+        struct evidence *e = &evidence_of(s)->silent;
 
         /* A check predicts a stop that begins now, unless it continues a gate's wait. Before STEP_ASSESS, a
          * response proves too little to end the count, except behind a rival, where no assessment follows. */
@@ -83,8 +94,9 @@ static bool is_silent(struct step *s, const struct kafka_node *n)
         /* With an old view, the assessment has not touched the broker's disks. */
         if (!silent && s->view_age != VIEW_FRESH)
                 return false;
+        evidence_note(e, silent, s->now_ms);
         /* The stop may be the cure for a hung broker, and its peers' view is enough to judge it. */
-        return !has_lasted(s, s->client->silent, silent, s->client->budgets.silent_ms) && silent;
+        return silent && !evidence_has_lasted(e, s->client->budgets.silent_ms, s->now_ms);
 }
 
 static bool zookeeper_stopped_here(const struct step *s)
@@ -148,9 +160,10 @@ static void add_controllers(struct step *s, struct stop_facts *f)
 {
         bool absent = !s->view->controller_available || zookeeper_stopped_here(s);
         bool may_regrow = quorum_has_just_shrunk(s);
+        struct evidence *orphaned = &evidence_of(s)->orphaned;
 
-        if (has_lasted(s, s->client->orphaned, controller_stopped_here(s),
-                       s->client->budgets.no_controller_ms))
+        evidence_note(orphaned, controller_stopped_here(s), s->now_ms);
+        if (evidence_has_lasted(orphaned, s->client->budgets.no_controller_ms, s->now_ms))
                 f->cure[zookeeper_stopped_here(s) ? CAUSE_ZOOKEEPER_STOPPED : CAUSE_CONTROLLER_STOPPED] =
                         STOP_WAIT_NEVER;
         if (absent)
@@ -222,90 +235,6 @@ static bool slot_needs_operator(const struct step *s)
         return p && online < p->topic->min_isr && !slot_holder(s->slot);
 }
 
-/* CAUSE_NONE if waiting may end what makes the stop unsafe. */
-static enum stop_cause find_futility(struct step *s, const struct stop_facts *f)
-{
-        int32_t waiting[KAFKA_NODES_MAX];
-
-        if (stall_is_isolated(s->view, s->broker))
-                return CAUSE_ISOLATED;
-        if (f->cure[CAUSE_REPLICAS] == STOP_WAIT_NOTHING || !s->view->controller_available)
-                return CAUSE_NONE;
-        if (stall_is_not_serving(s->view, s->broker))
-                return CAUSE_NOT_SERVING;
-        return stall_is_cycle(s->view, s->broker, waiting, step_list_waiting(s, waiting)) ? CAUSE_CYCLE
-                                                                                          : CAUSE_NONE;
-}
-
-/* Keeps the record that the slot would keep of the other nodes' stops. */
-static void follow_slotless(struct step *s)
-{
-        struct step_slotless *w = &s->client->slotless;
-        /* A Stepdown controller has a slot of its own, whose holders this client cannot see. */
-        bool lacks_slot = !step_knows_slot(s) && !s->view->stepdown;
-        int32_t absence;
-
-        if (!lacks_slot && w->departed_ms == 0 && s->now_ms >= w->turns_until_ms)
-                return;
-        absence = stall_measure_absence(s->view, s->broker);
-        if (absence > w->absence && s->now_ms < w->turns_until_ms) {
-                w->absence_before = w->departed_ms != 0 ? w->absence_before : w->absence;
-                w->departed_ms = s->now_ms;
-        }
-        if (absence <= w->absence_before || s->now_ms - w->departed_ms >= s->client->lease_ms)
-                w->departed_ms = 0;
-        w->absence = absence;
-        if (!lacks_slot)
-                return;
-        if (w->since_ms == 0 || s->now_ms - w->last_ms > POLL_GAP_MS)
-                w->since_ms = s->now_ms;
-        w->last_ms = s->now_ms;
-        /* Another node may have begun to wait a little earlier. */
-        if (s->now_ms - w->since_ms >= s->client->budgets.silent_ms / 2)
-                w->turns_until_ms = s->now_ms + s->client->budgets.silent_ms;
-}
-
-static bool has_slotless_turn(const struct step *s)
-{
-        const struct step_slotless *w = &s->client->slotless;
-        int64_t needed_ms = s->client->budgets.silent_ms;
-
-        if (step_knows_slot(s) || s->view->stepdown)
-                return false;
-        /* That node may have stopped before this one began to wait, and would have kept the slot this long.
-         */
-        if (w->absence > 0)
-                needed_ms = MAX(needed_ms, s->client->lease_ms);
-        if (s->now_ms - w->since_ms < needed_ms)
-                return false;
-        /* A gate's callers would miss their turns by the clock, so it takes them in Kubernetes. */
-        return s->client->is_gate || stall_has_turn(s->view, s->broker, s->view->controller_ms ?: s->wall_ms);
-}
-
-/* The evidence is timed from the first poll, but only a client that has seen no progress may use it. */
-static void add_exits(struct step *s, struct stop_facts *f)
-{
-        const struct stop_request *ask = s->request->ask;
-        enum stop_cause futility = find_futility(s, f);
-        bool is_futile =
-                has_lasted(s, s->client->futile, futility != CAUSE_NONE, s->client->budgets.silent_ms);
-
-        follow_slotless(s);
-        /* If the slot has returned meanwhile, a holder is proof of a turn, and this guess is not needed. */
-        if (s->client->slotless.departed_ms != 0 && !slot_holder(s->slot))
-                add_cause(f, CAUSE_SLOTLESS_PEER);
-        if (ask->stall == STALL_NONE)
-                return;
-        if (is_futile)
-                add_cause(f, futility);
-        if (has_slotless_turn(s))
-                add_cause(f, CAUSE_SLOTLESS_TURN);
-        /* With an expired certificate, the client takes the exit itself unless this cause holds. */
-        if ((is_futile || ask->stall == STALL_CERTIFICATE) &&
-            stall_risks_records(s->view, s->broker, s->has_successors, ask->keeps_disk))
-                f->cure[CAUSE_LAST_REPLICA] = STOP_WAIT_OFFLINE;
-}
-
 struct stop_facts step_facts(struct step *s)
 {
         const struct kafka_node *n = view_node(s->view, s->broker);
@@ -333,6 +262,6 @@ struct stop_facts step_facts(struct step *s)
         if (s->request->op == DRIVER_CHECK && !s->judged)
                 return f;
         if (n && s->request->ask && s->request->ask->before_stop && !s->request->ask->renew_only)
-                add_exits(s, &f);
+                step_add_exits(s, &f);
         return f;
 }

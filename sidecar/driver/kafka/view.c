@@ -45,10 +45,9 @@ static int ping_brokers(struct kafka *k)
         kpool_run(k->pool, calls, count, k->timeout_ms, &k->arena);
         for (size_t i = 0; i < count; i++) {
                 asked[i]->responds = kafka_result(k, &calls[i]) == 0;
-                asked[i]->unreachable = calls[i].result == -ETIMEDOUT || calls[i].result == -EHOSTUNREACH ||
-                                        calls[i].result == -ENETUNREACH;
+                asked[i]->unreachable = contact_is_silence(calls[i].contact);
                 /* On a host, the login is the broker's own, and a peer that rejects it is misconfigured. */
-                asked[i]->denies_login = calls[i].denied && k->client.is_gate;
+                asked[i]->denies_login = calls[i].contact == CONTACT_REJECTS_LOGIN && k->client.is_gate;
                 if (calls[i].result == -EKEYREJECTED)
                         asked[i]->login_failure = arena_strndup(&k->arena, kclient_login_error(),
                                                                 strlen(kclient_login_error()));
@@ -84,12 +83,9 @@ static int reject_size(struct kafka *k)
 /* A timeout is no error: it means that the quorum is unavailable, which makes every stop unsafe. */
 static int load_quorum(struct kafka *k)
 {
-        struct describe_quorum_request_partition partition = {0};
-        struct describe_quorum_request_topic topic = {wire_str("__cluster_metadata"), {&partition, 1}};
         struct kafka_view *v = &k->round->view;
         struct describe_quorum_response res;
-        int r = kafka_ask(k, k->round->via, KEY_DESCRIBE_QUORUM,
-                          &(struct describe_quorum_request){{&topic, 1}}, &res);
+        int r = kafka_ask(k, k->round->via, KEY_DESCRIBE_QUORUM, &kafka_quorum_request, &res);
 
         v->kraft = r != -EPROTONOSUPPORT;
         if (r == 0 && kafka_error(k, res.error_code, "DescribeQuorum", "Describe", NULL) == -EACCES)
@@ -243,7 +239,8 @@ static int reuse_view(struct kafka *k, int32_t subject, enum view_need need)
         return r == -E2BIG ? reject_size(k) : r;
 }
 
-static int download_once(struct kafka *k, int32_t subject, bool from_any, struct snapshot *s)
+static int download_once(struct kafka *k, int32_t subject, bool from_any, struct snapshot *s,
+                         bool *ret_is_lost)
 {
         struct kafka_view *v = &k->round->view;
         const struct kafka_node *from;
@@ -253,9 +250,12 @@ static int download_once(struct kafka *k, int32_t subject, bool from_any, struct
                 return r;
         from = from_any ? choose_source(k, subject) : k->round->via;
         shared_view_publish(NULL);
+        k->reply->probe.contact = CONTACT_UNKNOWN;
         r = load_metadata(k, from, s, v);
-        if (r == -ECONNREFUSED || r == -ECONNRESET)
-                v->nodes[from - v->nodes].responds = false;
+        if (r == 0 || !contact_is_lost(k->reply->probe.contact))
+                return r;
+        v->nodes[from - v->nodes].responds = false;
+        *ret_is_lost = true;
         return r;
 }
 
@@ -267,11 +267,12 @@ static int download_view(struct kafka *k, int32_t subject, enum view_need need)
         /* In ZooKeeper mode a verdict needs the controller's view, but that broker cannot serve every
          * sidecar. */
         bool from_any = need == VIEW_RELAXED && shared_view_is_large();
-        int r = new ? download_once(k, subject, from_any, &new->snapshot) : -ENOMEM;
+        bool is_lost = false;
+        int r = new ? download_once(k, subject, from_any, &new->snapshot, &is_lost) : -ENOMEM;
 
         /* During a rolling restart, the chosen broker can exit just after it has responded. */
-        if (r == -ECONNREFUSED || r == -ECONNRESET)
-                r = download_once(k, subject, from_any, &new->snapshot);
+        if (is_lost)
+                r = download_once(k, subject, from_any, &new->snapshot, &is_lost);
         if (r < 0)
                 return r;
         for (int32_t i = 0; i < v->n_nodes; i++)
@@ -465,21 +466,22 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
                 k->round->reads_all_lagging = t.lost + t.behind > 0; /* for stall_is_cycle() */
         }
         r = kafka_load_min_isr(k, n->id);
-        if (r == 0 && ask && ask->stall != STALL_NONE)
+        if (r == 0 && ask && (ask->is_stalled || ask->awaits_records_check))
                 k->round->step.has_successors = kafka_has_successors(k, n->id, ask->keeps_disk);
         return r;
 }
 
-/* A voter counts as caught up only if its fetch timestamp advances. */
+/* A voter counts as caught up only if it fetches again. */
 static int await_fetches(struct kafka *k, int32_t subject)
 {
         struct kafka_view *v = &k->round->view;
-        int64_t before[KAFKA_NODES_MAX] = {0}, until_ms = clock_mono_ms() + QUORUM_LAG_MS;
+        struct voter_progress before[KAFKA_NODES_MAX] = {0};
+        int64_t until_ms = clock_mono_ms() + QUORUM_LAG_MS;
         bool waiting = true;
         int r = 0;
 
         for (int32_t i = 0; i < v->n_nodes; i++)
-                before[i] = v->nodes[i].fetched_ms;
+                before[i] = v->nodes[i].progress;
         while (r == 0 && waiting && v->controller_available && clock_mono_ms() < until_ms) {
                 r = kpool_pause(k->pool, QUORUM_POLL_MS);
                 if (r == 0)
@@ -487,10 +489,11 @@ static int await_fetches(struct kafka *k, int32_t subject)
                 waiting = false;
                 for (int32_t i = 0; i < v->n_nodes; i++)
                         waiting |= v->nodes[i].caught_up && v->nodes[i].id != subject &&
-                                   v->nodes[i].fetched_ms <= before[i];
+                                   !voter_has_fetched(&v->nodes[i], before[i]);
         }
         for (int32_t i = 0; i < v->n_nodes; i++)
-                v->nodes[i].caught_up &= v->nodes[i].id == subject || v->nodes[i].fetched_ms > before[i];
+                v->nodes[i].caught_up &=
+                        v->nodes[i].id == subject || voter_has_fetched(&v->nodes[i], before[i]);
         return r;
 }
 

@@ -158,23 +158,45 @@ static void set_controller_addresses(struct kafka_view *v, const struct describe
         }
 }
 
-int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q)
+static const struct describe_quorum_replica *find_leader(const struct describe_quorum_response_partition *p)
+{
+        for (int32_t i = 0; i < p->current_voters.n; i++)
+                if (p->current_voters.items[i].replica_id == p->leader_id)
+                        return &p->current_voters.items[i];
+        return NULL;
+}
+
+const struct describe_quorum_response_partition *quorum_of(const struct describe_quorum_response *q)
 {
         const struct describe_quorum_response_partition *p;
-        bool has_leader = false;
-        int64_t now_ms = -1;
 
         if (q->error_code != 0 || q->topics.n != 1 || q->topics.items->partitions.n != 1)
-                return -EAGAIN;
+                return NULL;
         p = q->topics.items->partitions.items;
-        for (int32_t i = 0; i < p->current_voters.n; i++) {
-                if (p->current_voters.items[i].replica_id == p->leader_id) {
-                        now_ms = p->current_voters.items[i].last_caught_up_timestamp;
-                        has_leader = true;
-                }
-        }
-        if (p->error_code != 0 || !has_leader)
+        return p->error_code == 0 && find_leader(p) ? p : NULL;
+}
+
+bool quorum_is_alone(const struct describe_quorum_response_partition *p, int64_t silent_ms)
+{
+        int64_t now_ms = find_leader(p)->last_caught_up_timestamp;
+
+        /* Before Kafka 3.3 the quorum reports no times. */
+        if (p->current_voters.n > 1 || now_ms <= 0)
+                return false;
+        for (int32_t i = 0; i < p->observers.n; i++)
+                if (p->observers.items[i].last_fetch_timestamp > now_ms - silent_ms)
+                        return false;
+        return true;
+}
+
+int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q)
+{
+        const struct describe_quorum_response_partition *p = quorum_of(q);
+        int64_t now_ms;
+
+        if (!p)
                 return -EAGAIN;
+        now_ms = find_leader(p)->last_caught_up_timestamp;
         for (int32_t i = 0; i < p->current_voters.n; i++) {
                 const struct describe_quorum_replica *voter = &p->current_voters.items[i];
                 struct kafka_node *n = add_node(v, voter->replica_id);
@@ -186,7 +208,8 @@ int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response 
                                            : voter->last_caught_up_timestamp >=
                                                      MAX(now_ms - QUORUM_LAG_MS, INT64_C(0));
                 n->caught_up_ms = now_ms > 0 ? MAX(voter->last_caught_up_timestamp, INT64_C(0)) : 0;
-                n->fetched_ms = n->id == p->leader_id ? now_ms : voter->last_fetch_timestamp;
+                n->progress = (struct voter_progress){
+                        n->id == p->leader_id ? now_ms : voter->last_fetch_timestamp, voter->log_end_offset};
         }
         v->controller = p->leader_id;
         v->controller_ms = MAX(now_ms, INT64_C(0));

@@ -16,6 +16,12 @@
 /* The default of controller.quorum.fetch.timeout.ms, after which a voter counts as lagging. */
 #define QUORUM_LAG_MS 2000
 
+/* Of a voter, as the active controller reports it. */
+struct voter_progress {
+        int64_t fetched_ms; /* by that controller's clock */
+        int64_t log_end_offset;
+};
+
 struct kafka_node {
         int32_t id;
         char host[256], rack[256];
@@ -31,8 +37,8 @@ struct kafka_node {
         bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
         int32_t min_isr; /* its default for min.insync.replicas; 0: not asked */
         bool min_isr_uncapped; /* see versions_cap_min_isr(); asked only if it matters */
-        int64_t fetched_ms;    /* a voter's last fetch, by the active controller's clock */
-        int64_t caught_up_ms;  /* when it was last caught up; 0: not since that controller's election */
+        struct voter_progress progress;
+        int64_t caught_up_ms; /* when it was last caught up; 0: not since that controller's election */
         int32_t leaders, replicas;
 };
 
@@ -90,6 +96,10 @@ bool versions_cap_min_isr(const struct api_versions_response *r);
 /* Both return -E2BIG beyond KAFKA_NODES_MAX nodes. view_set_topics() may also return -ENOMEM. */
 int view_set_brokers(struct kafka_view *v, const struct metadata_response *m) must_check;
 int view_set_topics(struct kafka_view *v, const struct snapshot *s, struct arena *arena) must_check;
+/* The quorum in @q, or NULL if no active controller has described it. */
+const struct describe_quorum_response_partition *quorum_of(const struct describe_quorum_response *q);
+/* Whether the active controller is the only voter, and no broker has fetched from it for @silent_ms. */
+bool quorum_is_alone(const struct describe_quorum_response_partition *p, int64_t silent_ms);
 /* -EAGAIN if the response names no active controller; -E2BIG. */
 int view_set_quorum(struct kafka_view *v, const struct describe_quorum_response *q) must_check;
 void view_set_reassignments(struct kafka_view *v, const struct list_partition_reassignments_response *r);
@@ -108,6 +118,20 @@ static inline bool node_is_up(const struct kafka_node *n)
 static inline bool node_shows_life(const struct kafka_node *n)
 {
         return n->responds || n->denies_login;
+}
+
+/* Whether it is a broker that can be relied on to stay. */
+static inline bool node_serves(const struct kafka_node *n)
+{
+        return n->registered && n->responds && !n->departing;
+}
+
+/* Kafka never lowers a fetch time, so that stands still after the controller's clock has stepped back. The
+ * metadata log keeps growing, twice a second by default. */
+static inline bool voter_has_fetched(const struct kafka_node *n, struct voter_progress before)
+{
+        return n->progress.fetched_ms > before.fetched_ms ||
+               n->progress.log_end_offset > before.log_end_offset;
 }
 
 static inline bool node_is_broker(const struct kafka_node *n)

@@ -1,5 +1,5 @@
 #include "../sidecar/host_fixture.h"
-#include "cli/protect/client_core.h"
+#include "host/client_core.h"
 #include "cli/protect/config_block_core.h"
 #include "cli/protect/drop_in_core.h"
 #include "cli/protect/trial_core.h"

@@ -245,7 +245,7 @@ static void cancelling_does_not_wait_for_a_blocked_login(void **state)
         id->refresh = block;
         identity_install(id);
         assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair), 0);
-        assert_int_equal(login_start(pair[0], "host", "client", &l, &done_fd), 0);
+        assert_int_equal(login_start(pair[0], "host", "client", NULL, &l, &done_fd), 0);
         assert_int_equal(sem_wait(&entered), 0);
         assert_non_null(strstr(login_stall(l), "client.properties"));
 

@@ -18,7 +18,6 @@ static struct admission a;
 static struct doc_member members[3];
 static struct doc_drain holder;
 static struct cluster_doc cluster;
-static struct placements placements;
 
 /* JSON with single quotes. */
 static printf_like(1, 2) json_t *parse(const char *format, ...)
@@ -78,7 +77,6 @@ static int tear_down(void **state)
 {
         (void)state;
         admission_done(&a);
-        placements_done(&placements);
         json_decref(documents);
         return 0;
 }

@@ -472,16 +472,17 @@ static void one_lost_connection_does_not_exempt_an_unready_pod(void **state)
 {
         static const enum admission_action queries[] = {ADMISSION_READ_CLUSTER, ADMISSION_CHECK,
                                                         ADMISSION_DRAIN};
-        static const int errors[] = {-ECONNREFUSED, -ECONNRESET, -ETIMEDOUT};
+        static const enum contact contacts[] = {CONTACT_REFUSED, CONTACT_RESET, CONTACT_HANGS};
 
         (void)state;
         for (size_t q = 0; q < ARRAY_SIZE(queries); q++) {
-                for (size_t e = 0; e < ARRAY_SIZE(errors); e++) {
-                        const struct controller_result lost = {.error = errors[e], .message = "lost"};
+                for (size_t e = 0; e < ARRAY_SIZE(contacts); e++) {
+                        const struct controller_result lost = {
+                                .error = -EIO, .contact = contacts[e], .message = "lost"};
 
                         given("k-broker-0", true);
                         assert_int_equal(read_pod("", RUNNING), ADMISSION_READ_CLUSTER);
-                        if (errors[e] != -ETIMEDOUT)
+                        if (contacts[e] != CONTACT_HANGS)
                                 assert_int_equal(admission_on_reply(&a, queries[q], &lost, false),
                                                  queries[q]);
                         assert_answer(admission_on_reply(&a, queries[q], &lost, false), ADMISSION_EXEMPT,

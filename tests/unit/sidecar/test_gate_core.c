@@ -156,7 +156,7 @@ static void L5_silence_is_not_waited_for_without_end(void **state)
 {
         struct controller_result down = {.http_status = 503, .message = "no quorum"};
         struct gate_verdict v = decide(NULL, false);
-        struct gate_silence s = {0};
+        struct evidence s = {0};
 
         (void)state;
         assert_waits(&v, "no controller is responding");
@@ -166,12 +166,14 @@ static void L5_silence_is_not_waited_for_without_end(void **state)
         assert_true(v.allow);
         assert_non_null(strstr(v.message, "without a drain"));
 
-        for (int64_t at = 1000; at < 61000; at += 5000)
-                assert_false(gate_silence_note(&s, false, 60000, at));
-        assert_true(gate_silence_note(&s, false, 60000, 61000));
-        assert_false(gate_silence_note(&s, true, 60000, 62000));
-        assert_false(gate_silence_note(&s, false, 60000, 63000));
-        assert_false(gate_silence_note(&s, false, 60000, 9000000)); /* hours later is another time */
+        for (int64_t at = 1000; at <= 61000; at += 5000) {
+                evidence_note(&s, true, at);
+                assert_int_equal(evidence_has_lasted(&s, 60000, at), at == 61000);
+        }
+        assert_false(evidence_has_lasted(&s, 60000, 9000000)); /* hours later is another time */
+        evidence_note(&s, false, 62000);
+        evidence_note(&s, true, 63000);
+        assert_false(evidence_has_lasted(&s, 60000, 63000));
 }
 
 static void a_drain_is_renewed_and_else_begun(void **state)

@@ -31,7 +31,7 @@ static const struct drain_event denied = {.type = DRAIN_EV_CONTROLLER_REFUSAL, .
 static const struct drain_event no_controller = {.type = DRAIN_EV_CONTROLLER_FAILED};
 
 static struct fixture f;
-static enum broker_failure broker;
+static struct node_probe broker;
 
 static struct drain_params params_for(struct drain_terms terms)
 {
@@ -47,7 +47,7 @@ static void begin(struct drain_terms terms)
 {
         const struct drain_params p = params_for(terms);
 
-        broker = BROKER_MAY_SERVE;
+        broker = (struct node_probe){0};
         init(&f, &p, 1);
         feed_type(&f, DRAIN_EV_START);
 }
@@ -58,10 +58,10 @@ static bool lasts(struct drain_event response, int64_t duration_ms)
         for (int64_t end_ms = f.now + duration_ms; f.now < end_ms && drain_phase_is_active(f.d.state);) {
                 if (f.d.call != DRAIN_CALL_NONE)
                         feed(&f, response);
-                else if (f.d.broker_asked && broker == BROKER_MAY_SERVE)
+                else if (f.d.broker_asked && broker.contact == CONTACT_UNKNOWN)
                         broker_says(&f, EPOCH, 0);
                 else if (f.d.broker_asked)
-                        feed(&f, (struct drain_event){.type = DRAIN_EV_BROKER_FAILED, .failure = broker});
+                        feed(&f, (struct drain_event){.type = DRAIN_EV_BROKER_FAILED, .probe = broker});
                 else
                         wait_for_tick(&f);
         }
@@ -193,11 +193,11 @@ static void a_hung_or_dead_broker_waits_briefly_even_without_a_controller(void *
 {
         (void)state;
         begin(blocking);
-        broker = BROKER_TIMES_OUT;
+        broker = (struct node_probe){.contact = CONTACT_HANGS, .host = HOST_FINDS_FROZEN};
         assert_true(lasts(held, standard.broker_silent_ms - 1000));
         assert_false(lasts(no_controller, 2000));
         begin(blocking);
-        broker = BROKER_PORT_CLOSED;
+        broker = (struct node_probe){.contact = CONTACT_REFUSED, .host = HOST_FINDS_NO_LISTENER};
         assert_false(lasts(no_controller, 6000));
 }
 
@@ -205,11 +205,11 @@ static void a_wrong_address_or_a_remote_timeout_is_not_taken_for_a_hung_broker(v
 {
         (void)state;
         begin(blocking);
-        broker = BROKER_PORT_CLOSED;
+        broker = (struct node_probe){.contact = CONTACT_REFUSED, .host = HOST_FINDS_NO_LISTENER};
         assert_true(lasts(held, HOUR_MS));
         begin(blocking);
         f.d.params.local = false;
-        broker = BROKER_TIMES_OUT;
+        broker = (struct node_probe){.contact = CONTACT_HANGS, .host = HOST_FINDS_FROZEN};
         assert_true(lasts(held, HOUR_MS));
 }
 

@@ -1,17 +1,15 @@
 /* The stand-alone gate over time: its exits, its callers and its own pods. */
 #include "admission_fixture.h"
 
-#define STARTED       "'phase':'Running'," RUNNING
 #define ACCOUNT(name) "system:serviceaccount:kube-system:" name
 
 static struct waits waits;
 static struct attempt {
         const char *pod, *user, *status;
         const json_t *peers;
-        int error;   /* of the query for the cluster */
-        int grace_s; /* plus 1 */
+        enum contact failure; /* of the query for the cluster */
+        int grace_s;          /* plus 1 */
         bool eviction, follows;
-        bool never_connected;
 } attempt;
 
 static void begin_attempts(struct attempt first)
@@ -20,11 +18,18 @@ static void begin_attempts(struct attempt first)
         attempt = first;
 }
 
-/* One admission whose query for the cluster ends at @second. A check that follows finds the stop safe. */
+/* One admission whose query for the cluster ends at @second. A check or a drain that follows finds the stop
+ * safe. */
 static enum admission_outcome attempt_at(int second)
 {
         static const struct wait_limits limits = {.budgets.silent_ms = 30000};
-        const struct controller_result failure = {.error = attempt.error, .message = "failed"};
+        const struct controller_result failure = {
+                .error = -EIO, .contact = attempt.failure, .message = "failed"};
+        const struct controller_result cleared = {.http_status = 200,
+                                                  .drain =
+                                                          &(struct drain_answer){.state = CONTROLLER_CLEARED},
+                                                  .ruling.decision = RULING_GO,
+                                                  .message = ""};
         json_t *list = pod_list(attempt.pod, "", attempt.status ?: READY RUNNING);
         enum admission_action next;
 
@@ -36,18 +41,19 @@ static enum admission_outcome attempt_at(int second)
         a.review.has_grace = attempt.grace_s > 0;
         a.review.grace_s = attempt.grace_s - 1;
         a.has_repeated = true;
-        a.policy.knows_brokers = !attempt.never_connected;
-        a.policy.placements = &placements;
+        a.policy.layout = &cluster;
         a.policy.waits = &waits;
         a.policy.limits = &limits;
         a.policy.follows = attempt.follows;
         a.policy.began_ms = a.policy.now_ms = 1 + (int64_t)second * 1000;
         assert_int_equal(admission_on_pods(&a, list), ADMISSION_READ_PEERS);
         assert_int_not_equal(admission_on_peers(&a, attempt.peers ?: list), ADMISSION_ANSWER);
-        next = attempt.error ? admission_on_reply(&a, ADMISSION_READ_CLUSTER, &failure, false)
-                             : admission_on_cluster(&a, &cluster);
+        next = attempt.failure ? admission_on_reply(&a, ADMISSION_READ_CLUSTER, &failure, false)
+                               : admission_on_cluster(&a, &cluster);
         if (next == ADMISSION_CHECK)
                 next = admission_on_check(&a, &(struct check_doc){.common.freshness = DOC_CURRENT});
+        if (next == ADMISSION_DRAIN)
+                next = admission_on_drain(&a, &cleared);
         assert_int_equal(next, ADMISSION_ANSWER);
         admission_remember(&a);
         return a.outcome;
@@ -75,101 +81,30 @@ static void without_a_controller_only_a_serving_broker_waits(void **state)
         members[1].silent = true; /* it only rejects the login */
         assert_int_equal(PASSES_AT(.pod = "k-broker-0"), -1);
         members[1].unresponsive = true;
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0"), 40);
-        assert_answer(ADMISSION_ANSWER, ADMISSION_CLEARED, "this broker does not respond");
+        assert_int_equal(PASSES_AT(.pod = "k-broker-0"), -1);
+        assert_answer(ADMISSION_ANSWER, ADMISSION_WAITS, "only Stepdown's own requests show that");
+        assert_int_equal(PASSES_AT(.pod = "k-controller-2"), 40);
+        assert_answer(ADMISSION_ANSWER, ADMISSION_CLEARED, "not part of a working cluster");
         assert_int_equal(a.gap, GAP_UNCHECKED);
         assert_int_equal(waits.n, 0);
 }
 
-/* A list of one pod that was created at @minute. It is pending without a @node. */
-static json_t *pod_on(const char *node, const char *name, const char *labels, int minute, const char *status)
+static void the_only_controller_leaves_its_node_after_the_brokers(void **state)
 {
-        return parse(
-                "{'items':[{'metadata':{'name':'%s','uid':'u%d','labels':{%s},"
-                "'creationTimestamp':'2026-01-01T12:%02d:00Z'},'spec':{'nodeName':'%s'},'status':{%s}}]}",
-                name, minute, labels, minute, node, status);
-}
-
-static json_t *pending(const char *name, const char *labels)
-{
-        return pod_on("", name, labels, 59, "'conditions':[{'reason':'Unschedulable'}]");
-}
-
-static void observe(const json_t *list)
-{
-        placements_note(&placements, json_object_get(list, "items"), &a.policy.rules, 1);
-}
-
-static void a_drain_ends_if_the_controller_waits_for_it(void **state)
-{
-        const json_t *stranded = pending("k-controller-2", "");
-        static char id[DRAIN_TEXT_MAX];
+        const json_t *beside = pod_list("k-broker-0", "", READY RUNNING);
+        struct attempt controller = {.pod = "k-controller-0", .peers = beside, .eviction = true};
 
         (void)state;
-        cluster.common.freshness = DOC_NO_CONTROLLER;
-        cluster.common.holders.n = 1;
-        holder = (struct doc_drain){.broker = 2, .state = "down", .id = id};
-        pod_drain_id(&(struct pod){.name = "k-controller-2", .uid = "u0", .node = "n"}, "nonce", id);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), 40);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded), -1);
-        pod_drain_id(&(struct pod){.name = "k-controller-2", .uid = "u0", .node = "other"}, "nonce", id);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
-        cluster.common.holders.n = 0;
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .peers = stranded, .eviction = true), -1);
-}
-
-static void without_the_slot_a_pending_pod_must_have_been_seen_on_this_node(void **state)
-{
-        const struct attempt drain = {
-                .pod = "k-broker-0", .peers = pending("k-2-c", "'id':'2'"), .eviction = true};
-
-        (void)state;
-        cluster.common.freshness = DOC_NO_CONTROLLER;
-        observe(pod_on("n", "k-3-a", "'id':'3'", 1, READY RUNNING));
-        assert_int_equal(passes_at(drain), -1);
-        observe(pod_on("n", "k-2-a", "'id':'2'", 1, READY RUNNING));
-        assert_int_equal(passes_at(drain), 40);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .eviction = true), -1);
-        /* It has moved since, and left a failed pod behind. */
-        observe(pod_on("other", "k-2-b", "'id':'2'", 2, READY RUNNING));
-        observe(pod_on("n", "k-2-a", "'id':'2'", 1, "'phase':'Failed'"));
-        assert_int_equal(passes_at(drain), -1);
-        observe(pod_on("n", "k-2-d", "'id':'2'", 3, READY RUNNING));
-        placements_expire(&placements, 86400000);
-        assert_int_equal(passes_at(drain), 40);
-        placements_expire(&placements, 8 * 86400000);
-        assert_int_equal(passes_at(drain), -1);
-}
-
-static void a_new_or_replaced_pod_is_no_witness_of_an_outage(void **state)
-{
-        struct attempt cut_off = {
-                .pod = "k-broker-0", .error = -ETIMEDOUT, .peers = pending("k-broker-1", "")};
-
-        (void)state;
-        assert_int_equal(passes_at(cut_off), -1);
-        cut_off.never_connected = true;
-        assert_int_equal(passes_at(cut_off), -1);
-        placements.is_complete = true;
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT,
-                                   .peers = pod_on("n", "k-broker-2", "", 2, STARTED)),
-                         -1);
-        observe(pod_on("n", "k-broker-1", "", 2, READY RUNNING));
-        assert_int_equal(passes_at(cut_off), 40);
-        cut_off.peers = pod_on("n", "old", "'id':'101'", 1, "'phase':'Failed'");
-        assert_int_equal(passes_at(cut_off), -1);
-}
-
-static void a_node_that_returns_after_a_scale_down_is_new_again(void **state)
-{
-        const json_t *items = json_object_get(pending("k-broker-1", ""), "items");
-
-        (void)state;
-        for (int minutes = 1; minutes <= 11; minutes += 10) {
-                observe(pod_on("n", "k-broker-1", "", 2, READY RUNNING));
-                placements_note(&placements, items, &a.policy.rules, (int64_t)minutes * 60000);
-                assert_int_equal(placements_count_surplus(&placements, items, &a.policy.rules), minutes > 10);
-        }
+        begin_attempts(controller);
+        assert_int_equal(attempt_at(0), ADMISSION_WAITS);
+        assert_answer(ADMISSION_ANSWER, ADMISSION_WAITS, "after pod k-broker-0");
+        /* No drain evicts the broker, so the controller does not wait for it any longer. */
+        assert_int_equal(passes_at(controller), 30);
+        controller.eviction = false;
+        assert_int_equal(passes_at(controller), 0);
+        controller.eviction = true;
+        controller.peers = pod_list("k-broker-0", "", "'phase':'Pending'");
+        assert_int_equal(passes_at(controller), 0);
 }
 
 static void a_pod_is_as_ready_as_its_kafka_container(void **state)
@@ -191,11 +126,9 @@ static void a_pod_is_as_ready_as_its_kafka_container(void **state)
                         "'containerStatuses':[{'name':'proxy','ready':true},"
                         "{'name':'kafka','ready':%s,'state':{'running':{}}}]",
                         rows[i].reason, rows[i].ready);
-                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT, .status = status),
-                                 rows[i].serves ? -1 : 0);
-                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ETIMEDOUT,
-                                           .peers = pod_list("k-broker-1", "", status)),
-                                 rows[i].serves ? -1 : 40);
+                assert_int_equal(
+                        PASSES_AT(.pod = "k-broker-0", .failure = CONTACT_NO_ROUTE, .status = status),
+                        rows[i].serves ? -1 : 0);
                 cluster.common.freshness = DOC_NO_CONTROLLER;
                 assert_int_equal(PASSES_AT(.pod = "k-broker-0", .status = status), rows[i].serves ? -1 : 0);
         }
@@ -238,52 +171,22 @@ static void an_unreadable_pod_waits_only_if_it_may_be_kafkas_and_is_not_forced(v
         assert_false(pod_pattern_excludes("", "web") || pod_pattern_excludes("(", "web"));
 }
 
-static void the_gates_own_faults_open_no_exit(void **state)
-{
-        static const int own_faults[] = {-ECONNREFUSED, -ETIMEDOUT, -EHOSTUNREACH};
-        const json_t *half_down = pod_list("k-broker-1", "", STARTED);
-
-        (void)state;
-        for (size_t i = 0; i < ARRAY_SIZE(own_faults); i++) {
-                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = own_faults[i]), -1);
-                assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = own_faults[i], .peers = half_down),
-                                 40);
-        }
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -EKEYREJECTED, .peers = half_down), -1);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = -ECONNRESET, .peers = half_down), -1);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = DRIVER_HANGS), 40);
-}
-
-static void an_address_that_has_never_responded_is_no_evidence(void **state)
-{
-        json_t *three = pod_list("k-broker-0", "", READY RUNNING), *items = json_object_get(three, "items");
-        struct attempt new_replica = {.pod = "k-broker-0", .error = DRIVER_HANGS, .peers = three};
-
-        (void)state;
-        (void)json_array_extend(items, json_object_get(pod_list("k-broker-1", "", READY RUNNING), "items"));
-        (void)json_array_extend(items, json_object_get(pod_list("k-broker-2", "", READY RUNNING), "items"));
-        assert_int_equal(passes_at(new_replica), 40);
-        new_replica.never_connected = true;
-        assert_int_equal(passes_at(new_replica), -1);
-        assert_int_equal(PASSES_AT(.pod = "k-broker-0", .error = DRIVER_HANGS, .never_connected = true), 40);
-}
-
 static void evidence_starts_anew_after_a_response_or_a_gap(void **state)
 {
         (void)state;
-        begin_attempts((struct attempt){.pod = "k-broker-0", .error = DRIVER_HANGS});
+        begin_attempts((struct attempt){.pod = "k-controller-0", .failure = CONTACT_REFUSED});
         for (int second = 0; second <= 30; second += 10)
                 assert_int_equal(attempt_at(second), ADMISSION_WAITS);
-        attempt.error = -EKEYREJECTED;
+        attempt.failure = CONTACT_REJECTS_LOGIN;
         assert_int_equal(attempt_at(35), ADMISSION_WAITS);
-        attempt.error = DRIVER_HANGS;
+        attempt.failure = CONTACT_REFUSED;
         assert_int_equal(attempt_at(40), ADMISSION_WAITS);
         assert_int_equal(attempt_at(200), ADMISSION_WAITS);
         /* The gate's own judgements complete the evidence for a request that times out. */
         attempt.follows = true;
         assert_int_equal(attempt_at(230), ADMISSION_CLEARED);
         a.policy.follows = false;
-        assert_answer(admission_on_timeout(&a, false, false), ADMISSION_CLEARED, "none responds");
+        assert_answer(admission_on_timeout(&a, false, false), ADMISSION_CLEARED, "working cluster");
 }
 
 static void only_a_deletion_with_a_deadline_is_forced(void **state)
@@ -306,6 +209,14 @@ static void only_a_deletion_with_a_deadline_is_forced(void **state)
         assert_int_equal(attempt_at(601), ADMISSION_WAITS);
         attempt.user = "admin";
         assert_int_equal(attempt_at(602), ADMISSION_UNGUARDED);
+}
+
+static bool is_stalled(void)
+{
+        struct stop_request ask = {0};
+
+        admission_describe_exits(&a, &ask);
+        return ask.is_stalled;
 }
 
 static void a_deletion_that_nobody_repeats_is_noticed(void **state)
@@ -336,9 +247,9 @@ static void a_deletion_that_nobody_repeats_is_noticed(void **state)
                 assert_int_equal(v.retry_after_s, callers[i].retry_after_s);
                 attempt.follows = true;
                 assert_int_equal(attempt_at(20), ADMISSION_WARNED);
-                assert_int_equal(admission_stall(&a), STALL_NONE);
+                assert_false(is_stalled());
                 assert_int_equal(attempt_at(30), ADMISSION_WARNED);
-                assert_int_equal(admission_stall(&a), STALL_NO_PROGRESS);
+                assert_true(is_stalled());
                 assert_int_equal(pod_wait_blocked_ms(waits.items, a.policy.now_ms), 30000);
                 cluster.common.holders.n = 0;
                 assert_int_equal(attempt_at(40), ADMISSION_CLEARED);
@@ -395,7 +306,7 @@ static void the_gate_stays_only_while_a_kafka_pod_delays_the_same_drain(void **s
         const json_t *beside = pod_list("k-broker-0", "", READY RUNNING);
 
         (void)state;
-        begin_attempts((struct attempt){.pod = "k-broker-0", .eviction = true, .error = -ECONNREFUSED});
+        begin_attempts((struct attempt){.pod = "k-broker-0", .eviction = true, .failure = CONTACT_REFUSED});
         assert_int_equal(evict_gate(0, parse("{'items':[]}")), ADMISSION_FOREIGN);
         assert_int_equal(evict_gate(0, pod_list("k-broker-0", "'deletionTimestamp':'now',", RUNNING)),
                          ADMISSION_FOREIGN);
@@ -409,15 +320,10 @@ int main(void)
 {
         const struct CMUnitTest tests[] = {
                 TEST(without_a_controller_only_a_serving_broker_waits),
-                TEST(a_drain_ends_if_the_controller_waits_for_it),
-                TEST(without_the_slot_a_pending_pod_must_have_been_seen_on_this_node),
-                TEST(a_new_or_replaced_pod_is_no_witness_of_an_outage),
-                TEST(a_node_that_returns_after_a_scale_down_is_new_again),
+                TEST(the_only_controller_leaves_its_node_after_the_brokers),
                 TEST(a_pod_is_as_ready_as_its_kafka_container),
                 TEST(a_stop_that_has_been_safe_for_long_waits_anew),
                 TEST(an_unreadable_pod_waits_only_if_it_may_be_kafkas_and_is_not_forced),
-                TEST(the_gates_own_faults_open_no_exit),
-                TEST(an_address_that_has_never_responded_is_no_evidence),
                 TEST(evidence_starts_anew_after_a_response_or_a_gap),
                 TEST(only_a_deletion_with_a_deadline_is_forced),
                 TEST(a_deletion_that_nobody_repeats_is_noticed),

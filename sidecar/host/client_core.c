@@ -1,4 +1,4 @@
-#include "cli/protect/client_core.h"
+#include "host/client_core.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -169,14 +169,15 @@ static void copy_setting(struct writer *w, const char *key)
 
 static void copy_sasl(struct writer *w)
 {
-        const char *name =
-                server_setting(w->from->settings, "sasl.mechanism.inter.broker.protocol", "GSSAPI");
+        const char *setting = w->from->node->is_controller_listener ? "sasl.mechanism.controller.protocol"
+                                                                    : "sasl.mechanism.inter.broker.protocol";
+        const char *name = server_setting(w->from->settings, setting, "GSSAPI");
         const char *jaas = json_get_text(w->from->command, "jaas"),
                    *krb5 = json_get_text(w->from->command, "krb5");
         char text[KEY_SIZE];
 
         if (properties_trim(name, w->mechanism, sizeof(w->mechanism)) < 0) {
-                w->error = reason_set(w->why, "sasl.mechanism.inter.broker.protocol is too long");
+                w->error = reason_set(w->why, "%s is too long", setting);
                 return;
         }
         put(w, "sasl.mechanism", w->mechanism, false);

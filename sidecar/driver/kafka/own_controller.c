@@ -1,0 +1,79 @@
+/* Asks this host's KRaft controller about the quorum at its own listener (KIP-919), and with the login that
+ * it uses for its peers. Only a stop that gets no such report from a broker does this. */
+#include <inttypes.h>
+
+#include "base/parse.h"
+#include "driver/kafka/kafka.h"
+#include "host/listener.h"
+#include "wire/describe_cluster.h"
+#include "wire/error.h"
+
+#define ENDPOINT_CONTROLLERS 2
+
+static enum contact ask(struct kafka *k, const struct kafka_address *at, int16_t key, const void *body,
+                        void *response)
+{
+        struct kpool_call call = kafka_call_at(at->host, at->port, key, body, response);
+
+        kpool_run(k->probe_pool, &call, 1, k->timeout_ms, &k->arena);
+        if (call.contact == CONTACT_EXPIRED)
+                (void)!kafka_result(k, &call); /* sets the message */
+        return call.result == -EPROTONOSUPPORT ? CONTACT_UNKNOWN : call.contact;
+}
+
+static struct node_probe report_working(struct kafka *k, int32_t leader)
+{
+        reason_format(
+                &k->reply->why,
+                "controller %" PRId32 " is active, but no broker can check this stop: start a broker, "
+                "correct bootstrap.servers, or declare a shutdown with stepdown drain --cluster-shutdown",
+                leader);
+        return (struct node_probe){.contact = CONTACT_RESPONDS};
+}
+
+static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_address *at)
+{
+        const struct describe_cluster_request controllers = {.endpoint_type = ENDPOINT_CONTROLLERS};
+        const struct describe_quorum_response_partition *quorum;
+        struct describe_quorum_response described;
+        struct describe_cluster_response cluster;
+        enum contact contact = ask(k, at, KEY_DESCRIBE_QUORUM, &kafka_quorum_request, &described);
+
+        if (contact != CONTACT_RESPONDS)
+                return (struct node_probe){.contact = contact};
+        quorum = quorum_of(&described);
+        if (quorum && quorum_is_alone(quorum, k->client.budgets.silent_ms))
+                return (struct node_probe){.contact = CONTACT_RESPONDS, .is_outside = true};
+        if (quorum)
+                return report_working(k, quorum->leader_id);
+        /* Only the active controller describes the quorum. Since Kafka 3.7, the others name it. */
+        if (ask(k, at, KEY_DESCRIBE_CLUSTER, &controllers, &cluster) != CONTACT_RESPONDS ||
+            cluster.error_code != KAFKA_NONE)
+                return (struct node_probe){0};
+        if (cluster.controller_id >= 0)
+                return report_working(k, cluster.controller_id);
+        return (struct node_probe){.contact = CONTACT_RESPONDS, .is_outside = true};
+}
+
+struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node *own)
+{
+        cleanup_with(identity_unrefp) struct identity *id = NULL;
+        struct server_node listener;
+        struct kafka_address at;
+        struct node_probe p;
+        struct reason why;
+
+        if (!own_node_controller(own, &listener) ||
+            parse_host_port(listener.address, at.host, &at.port) < 0 ||
+            own_node_identity(own, &listener, &id, &why) < 0)
+                return (struct node_probe){0};
+        kpool_set_identity(k->probe_pool, id);
+        p = ask_about_quorum(k, &at);
+        kpool_set_identity(k->probe_pool, NULL);
+        if (p.contact == CONTACT_EXPIRED)
+                p.is_renewed = own_node_is_renewed(own, &listener);
+        /* The file may name a new port, while the process still serves on the old one. */
+        if (p.contact == CONTACT_REFUSED && !listener_is_open(own->pid))
+                p.host = HOST_FINDS_NO_LISTENER;
+        return p;
+}
