@@ -5,6 +5,7 @@
 
 #include <cmocka.h>
 
+#include "driver/kafka/step_internal.h"
 #include "fake_kafka.h"
 
 #define TWENTY_MINUTES_MS 1200000
@@ -397,6 +398,44 @@ static void a_sidecar_records_its_presence_once_per_interval(void **state)
         assert_int_equal(slot_node_of(&kafka.slot, 2).seen_ms, FAKE_EPOCH_MS + kafka.now_ms);
 }
 
+/* Partition 0 is the slot's topic on brokers 1 to 3. All other data is on brokers 4 to 6. */
+static void given_brokers_to_retire(void)
+{
+        given(FAKE_SIX);
+        kafka.slot_listed = kafka.may_reassign = true;
+        kafka.now.nodes[1].voter = false;
+        kafka.now.nodes[4].voter = true;
+        fake_for_each_partition (p, &kafka.now) {
+                int32_t b = p == kafka.now.partitions ? 1 : 4;
+
+                *p = (struct fake_partition){.order = {b, b + 1, b + 2},
+                                             .isr = {b, b + 1, b + 2},
+                                             .n_replicas = 3,
+                                             .n_isr = 3,
+                                             .leader = b};
+        }
+}
+
+static void a_repair_that_kafka_has_rejected_leaves_out_the_cordoned_brokers(void **state)
+{
+        static const int32_t cordoned[] = {1, 2, 3, 4, 5};
+        struct step *s = &clients[6].step;
+
+        (void)state;
+        given_brokers_to_retire();
+        take_down(1);
+        kafka.may_reassign = false;
+        (void)request(6, DRIVER_UPKEEP);
+        assert_memory_equal(s->slot_replicas, ((int32_t[]){2, 3, 4}), 3 * sizeof(int32_t));
+
+        assert_true(step_plan_repair(s, cordoned, 3));
+        assert_memory_equal(s->slot_replicas, ((int32_t[]){4, 5, 6}), 3 * sizeof(int32_t));
+        assert_true(step_plan_repair(s, cordoned, 4));
+        assert_int_equal(s->n_slot_replicas, 2);
+        assert_memory_equal(s->slot_replicas, ((int32_t[]){5, 6}), 2 * sizeof(int32_t));
+        assert_false(step_plan_repair(s, cordoned, 5));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -424,6 +463,7 @@ int main(void)
                 cmocka_unit_test(stops_of_all_brokers_are_a_cluster_shutdown),
                 cmocka_unit_test(an_undo_keeps_another_clients_order_and_ends_the_drain_for_good),
                 cmocka_unit_test(a_sidecar_records_its_presence_once_per_interval),
+                cmocka_unit_test(a_repair_that_kafka_has_rejected_leaves_out_the_cordoned_brokers),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

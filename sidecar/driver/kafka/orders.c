@@ -4,7 +4,9 @@
 
 #include "base/slog.h"
 #include "driver/kafka/kafka.h"
+#include "driver/kafka/step_internal.h"
 #include "wire/alter_partition_reassignments.h"
+#include "wire/describe_log_dirs.h"
 #include "wire/elect_leaders.h"
 #include "wire/error.h"
 #include "wire/list_offsets.h"
@@ -108,7 +110,7 @@ int kafka_revert(struct kafka *k, const struct order_batch *b)
         return reorder(k, b->orders, b->n_orders, true);
 }
 
-int kafka_move_slot(struct kafka *k, const int32_t *replicas, int32_t n)
+static int assign_slot(struct kafka *k, const int32_t *replicas, int32_t n)
 {
         struct alter_partition_reassignments_request_partition partition = {0, {(int32_t *)replicas, n}};
         struct alter_partition_reassignments_request_topic topic = {wire_str(k->topic), {&partition, 1}};
@@ -120,6 +122,55 @@ int kafka_move_slot(struct kafka *k, const int32_t *replicas, int32_t n)
         if (r == 0)
                 slog_notice("slot-topic-moved", "replacing the offline replicas of the drain slot's topic",
                             SL_STR("topic", k->topic));
+        return r;
+}
+
+/* Kafka rejects an assignment that names a broker whose log directories are all cordoned (KIP-1066), or one
+ * that was unregistered, even if it has the replica already. An offline broker may be either. */
+static bool accepts_replicas(struct kafka *k, const struct kafka_node *n)
+{
+        struct describe_log_dirs_request_topic none;
+        const struct describe_log_dirs_request req = {.topics = {&none, 0}};
+        struct describe_log_dirs_response res;
+
+        if (!n->responds || kafka_ask_blocking(k, KAFKA_DISKS, n, KEY_DESCRIBE_LOG_DIRS, &req, &res) < 0)
+                return false;
+        for (int32_t i = 0; i < res.results.n; i++)
+                if (res.results.items[i].error_code == KAFKA_NONE && !res.results.items[i].is_cordoned)
+                        return true;
+        return false;
+}
+
+/* Queries only the brokers that a plan names, because the request can block on a disk. */
+static bool plan_around_unfit(struct kafka *k)
+{
+        struct step *s = &k->round->step;
+        int32_t unfit[KAFKA_NODES_MAX], n_unfit = 0;
+
+        for (;;) {
+                int32_t n_before = n_unfit;
+
+                for (int32_t i = 0; i < s->n_slot_replicas && n_unfit < KAFKA_NODES_MAX; i++)
+                        if (!accepts_replicas(k, view_node(s->view, s->slot_replicas[i])))
+                                unfit[n_unfit++] = s->slot_replicas[i];
+                if (n_unfit == n_before)
+                        return n_unfit > 0;
+                if (!step_plan_repair(s, unfit, n_unfit))
+                        return false;
+        }
+}
+
+int kafka_move_slot(struct kafka *k, const int32_t *replicas, int32_t n)
+{
+        const struct step *s = &k->round->step;
+        int r = assign_slot(k, replicas, n);
+        const struct reason why = k->reply->why;
+
+        if (r != -EPERM)
+                return r;
+        if (plan_around_unfit(k))
+                return assign_slot(k, s->slot_replicas, s->n_slot_replicas);
+        k->reply->why = why;
         return r;
 }
 

@@ -28,7 +28,7 @@ static bool shares_rack(const struct step *s, const struct kafka_node *n)
 }
 
 /* Every client makes the same choice, so concurrent repairs agree. NULL if no broker is left. */
-static const struct kafka_node *choose_broker(const struct step *s)
+static const struct kafka_node *choose_broker(const struct step *s, const int32_t *unfit, int32_t n_unfit)
 {
         const struct kafka_node *best = NULL;
         int best_flaws = 0;
@@ -37,7 +37,7 @@ static const struct kafka_node *choose_broker(const struct step *s)
                 /* A broker without partitions may be the next one to be retired. */
                 int flaws = (view_stores_data(s->view, n) ? 0 : 2) + (shares_rack(s, n) ? 1 : 0);
 
-                if (!n->registered || !n->responds ||
+                if (!n->registered || !n->responds || ids_contain(unfit, n_unfit, n->id) ||
                     ids_contain(s->slot_replicas, s->n_slot_replicas, n->id))
                         continue;
                 if (!best || flaws < best_flaws || (flaws == best_flaws && n->id < best->id)) {
@@ -48,26 +48,31 @@ static const struct kafka_node *choose_broker(const struct step *s)
         return best;
 }
 
-/* Sets `slot_replicas`. Returns whether they include a new broker. */
-static bool plan_repair(struct step *s, const struct kafka_partition *p)
+bool step_plan_repair(struct step *s, const int32_t *unfit, int32_t n_unfit)
 {
+        const struct kafka_partition *p = view_slot_partition(s->view);
+        const int32_t *replicas = p->m->replicas;
         int32_t wanted = MIN((int32_t)p->m->n_replicas, SLOT_REPLICAS), n_kept;
         const struct kafka_node *next;
 
         s->n_slot_replicas = 0;
         for (int32_t i = 0; i < p->m->n_replicas; i++)
-                if (!is_stranded(s, p, view_node(s->view, p->m->replicas[i])))
-                        s->slot_replicas[s->n_slot_replicas++] = p->m->replicas[i];
+                if (!is_stranded(s, p, view_node(s->view, replicas[i])) &&
+                    !ids_contain(unfit, n_unfit, replicas[i]))
+                        s->slot_replicas[s->n_slot_replicas++] = replicas[i];
         n_kept = s->n_slot_replicas;
-        while (s->n_slot_replicas < wanted && (next = choose_broker(s)))
+        while (s->n_slot_replicas < wanted && (next = choose_broker(s, unfit, n_unfit)))
                 s->slot_replicas[s->n_slot_replicas++] = next->id;
         if (s->n_slot_replicas == n_kept)
                 return false;
         /* A replica that cannot be replaced stays, because its broker may return. */
         for (int32_t i = 0; i < p->m->n_replicas && s->n_slot_replicas < wanted; i++)
-                if (!ids_contain(s->slot_replicas, s->n_slot_replicas, p->m->replicas[i]))
-                        s->slot_replicas[s->n_slot_replicas++] = p->m->replicas[i];
-        return true;
+                if (!ids_contain(s->slot_replicas, s->n_slot_replicas, replicas[i]) &&
+                    !ids_contain(unfit, n_unfit, replicas[i]))
+                        s->slot_replicas[s->n_slot_replicas++] = replicas[i];
+        /* Two replicas are better than three on brokers that are being retired. With one, every restart of
+         * that broker would take the slot away. */
+        return s->n_slot_replicas >= MIN(wanted, 2);
 }
 
 int step_repair_slot(struct step *s)
@@ -82,5 +87,5 @@ int step_repair_slot(struct step *s)
         /* A new replica needs a leader to copy from. */
         if (!p || p->m->leader_id < 0 || !s->view->controller_available || s->view->stepdown)
                 return GO_ON;
-        return s->now_ms >= c->repair_after_ms && plan_repair(s, p) ? STEP_REPAIR : GO_ON;
+        return s->now_ms >= c->repair_after_ms && step_plan_repair(s, NULL, 0) ? STEP_REPAIR : GO_ON;
 }

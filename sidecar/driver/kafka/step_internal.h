@@ -50,6 +50,9 @@ int step_find_time(struct step *s);
 int step_settle(struct step *s);
 /* Moves the slot's topic off brokers that are gone. A failure does not end the step. */
 int step_repair_slot(struct step *s);
+/* Sets `slot_replicas` without the @unfit brokers. Returns whether that assignment is worth requesting. The
+ * view must have the slot's topic. */
+bool step_plan_repair(struct step *s, const int32_t *unfit, int32_t n_unfit);
 bool step_is_partner(const struct step *s, const struct slot_drain *h, int32_t broker);
 /* Whether any holder competes with the request's node. */
 bool step_has_competitor(const struct step *s);
