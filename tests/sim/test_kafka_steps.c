@@ -436,6 +436,33 @@ static void a_repair_that_kafka_has_rejected_leaves_out_the_cordoned_brokers(voi
         assert_false(step_plan_repair(s, cordoned, 5));
 }
 
+/* Kafka responds with OFFSET_NOT_AVAILABLE, although the topic has a leader. */
+static void keep_up_unreadable_slot(struct fake_client *c)
+{
+        c->request = (struct driver_request){.op = DRIVER_UPKEEP, .broker = c->node};
+        fake_begin(&kafka, c);
+        for (enum step_action action; (action = fake_next(&kafka, c)) != STEP_REPLY;) {
+                enum step_outcome outcome = fake_perform(&kafka, c, action);
+
+                if (action == STEP_READ)
+                        c->step.access = SLOT_UNAVAILABLE;
+                step_done(&c->step, action, outcome);
+        }
+        assert_int_equal(c->step.reply.kind, REPLY_NO_SLOT);
+}
+
+static void an_unreadable_slot_topic_is_repaired_once_it_has_a_single_replica_in_sync(void **state)
+{
+        (void)state;
+        given_brokers_to_retire();
+        take_down(1);
+        keep_up_unreadable_slot(&clients[6]);
+        assert_true(fake_hosts(kafka.now.partitions, 1));
+        take_down(2);
+        keep_up_unreadable_slot(&clients[6]);
+        assert_memory_equal(kafka.now.partitions->order, ((int32_t[]){3, 4, 5}), 3 * sizeof(int32_t));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -464,6 +491,7 @@ int main(void)
                 cmocka_unit_test(an_undo_keeps_another_clients_order_and_ends_the_drain_for_good),
                 cmocka_unit_test(a_sidecar_records_its_presence_once_per_interval),
                 cmocka_unit_test(a_repair_that_kafka_has_rejected_leaves_out_the_cordoned_brokers),
+                cmocka_unit_test(an_unreadable_slot_topic_is_repaired_once_it_has_a_single_replica_in_sync),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

@@ -241,7 +241,8 @@ static int read_at_leader(struct kafka *k, const struct metadata_response *m)
                                           "stepdown protect, or correct bootstrap.servers",
                                           k->topic);
                 round->slot_leader = view_node(&round->view, p->leader_id);
-                round->step.slot_lacks_replica = p->offline_replicas.n > 0 && m->brokers.n > p->isr_nodes.n;
+                round->step.slot_lacks_replica =
+                        p->leader_id >= 0 && p->offline_replicas.n > 0 && m->brokers.n > p->isr_nodes.n;
         }
         if (!round->slot_leader || !round->slot_leader->registered)
                 return kafka_fail(k, -EREMOTEIO,

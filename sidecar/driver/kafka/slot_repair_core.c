@@ -15,8 +15,10 @@ static bool is_stranded(const struct step *s, const struct kafka_partition *p, c
         /* The topic rejects writes, so no stop can take the slot until a replica is replaced. */
         if (p->m->n_isr < 2)
                 return true;
-        /* A broker that holds the slot is expected back. */
-        return !view_stores_data(s->view, n) && !slot_held_by(s->slot, n->id);
+        /* A broker that holds the slot is expected back, and any broker may hold a slot that is unreadable.
+         */
+        return s->access != SLOT_UNAVAILABLE && !view_stores_data(s->view, n) &&
+               !slot_held_by(s->slot, n->id);
 }
 
 static bool shares_rack(const struct step *s, const struct kafka_node *n)

@@ -502,6 +502,14 @@ static int upkeep(struct step *s)
         if (r != GO_ON)
                 return r;
         step_note_shutdown(s);
+        /* Below its minimum ISR, a new leader serves no reads until the topic has another replica. */
+        if (s->access == SLOT_UNAVAILABLE && s->slot_lacks_replica) {
+                r = step_require(s, STEP_VIEW);
+                if (r == GO_ON)
+                        r = step_repair_slot(s);
+                if (r != GO_ON)
+                        return r;
+        }
         if (step_knows_slot(s) && has_work(s)) {
                 r = step_require(s, STEP_VIEW);
                 if (r == GO_ON)
