@@ -463,6 +463,38 @@ static void an_unreadable_slot_topic_is_repaired_once_it_has_a_single_replica_in
         assert_memory_equal(kafka.now.partitions->order, ((int32_t[]){3, 4, 5}), 3 * sizeof(int32_t));
 }
 
+static void only_a_broker_without_replicas_or_vote_frees_the_slot_by_stopping_for_good(void **state)
+{
+        static const struct {
+                int32_t node;
+                enum stop_intent intent;
+                bool votes, frees;
+        } rows[] = {
+                {1, STOP_INTENT_UNDECIDED, false, true},  {1, STOP_INTENT_STOP, false, true},
+                {1, STOP_INTENT_RESTART, false, false},   {1, STOP_INTENT_UNDECIDED, true, false},
+                {2, STOP_INTENT_UNDECIDED, false, false},
+        };
+
+        (void)state;
+        for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+                struct fake_partition *slot = kafka.now.partitions;
+
+                given_brokers_to_retire();
+                slot->order[0] = slot->isr[0] = slot->leader = 4;
+                kafka.may_reassign = false;
+                kafka.now.nodes[1].voter = rows[i].votes;
+                options.intent = rows[i].intent;
+                assert_cleared(stop(rows[i].node), GAP_NONE);
+                (void)request(6, DRIVER_UPKEEP);
+                assert_non_null(slot_holder(&kafka.slot));
+
+                take_down(rows[i].node);
+                (void)request(6, DRIVER_UPKEEP); /* records the departure */
+                (void)request(6, DRIVER_UPKEEP);
+                assert_int_equal(slot_holder(&kafka.slot) == NULL, rows[i].frees);
+        }
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -492,6 +524,7 @@ int main(void)
                 cmocka_unit_test(a_sidecar_records_its_presence_once_per_interval),
                 cmocka_unit_test(a_repair_that_kafka_has_rejected_leaves_out_the_cordoned_brokers),
                 cmocka_unit_test(an_unreadable_slot_topic_is_repaired_once_it_has_a_single_replica_in_sync),
+                cmocka_unit_test(only_a_broker_without_replicas_or_vote_frees_the_slot_by_stopping_for_good),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);

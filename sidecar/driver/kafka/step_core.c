@@ -123,6 +123,17 @@ static bool has_progressed(const struct step *s, const struct slot_drain *h)
                step_cluster_time(s) >= h->renewed_ms + h->lease_ms / 2;
 }
 
+/* No partition and no quorum waits for a decommissioned broker. A restart keeps the slot all the same: its
+ * host may be rebooting, or its new configuration may keep the next broker from starting too. */
+static bool has_retired(const struct step *s, const struct slot_drain *h)
+{
+        const struct kafka_node *n = view_node(s->view, h->broker);
+        bool view_is_complete = s->view->controller_available && s->view->topic_error == 0;
+
+        return view_is_complete && h->registered && h->intent != STOP_INTENT_RESTART &&
+               (!n || (!node_is_broker(n) && !n->voter));
+}
+
 /* What has happened to a holder but is not recorded yet. Queries and upkeep must agree on it. */
 enum change { UNCHANGED, DEPARTED, PROGRESSED, SYNCED, RELAPSED, RETURNED, EXPIRED };
 
@@ -133,6 +144,8 @@ static enum change change_of(const struct step *s, const struct slot_drain *h)
         /* A departure restarts the lease, so it comes before an expiry. */
         if (step_holder_is_down(s, h) && h->left_ms == 0)
                 return DEPARTED;
+        if (has_retired(s, h))
+                return RETURNED;
         /* Being in sync alone must not release the slot, because that also holds just before SIGTERM. From
          * here on the drain's policy limits the wait, and not its lease. */
         if (is_returning(s, h) && view_node(s->view, h->broker)->in_sync) {
