@@ -62,6 +62,7 @@ struct kafka {
         int32_t local_id;        /* of the broker at the first address, if it is on this host; or -1 */
         struct reason local_why; /* why local_id cannot be found; empty: not tried yet */
         bool slot_topic_verified;
+        int64_t trim_after_ms; /* of the slot's topic */
         struct kafka_node
                 slot_read_at; /* the slot's leader at the last read; its port is 0 after a failure */
         int64_t slot_read_end;

@@ -16,15 +16,16 @@
 #include "wire/produce.h"
 #include "wire/record_batch.h"
 
-#define LATEST      (-1)
-#define EARLIEST    (-2)
-#define FETCH_BYTES (1024 * 1024)
-#define TRIM_AT     320 /* records */
-#define TRIM_TO     256
-#define LOOK_BACK   INT64_C(512) /* all that a topic has if an earlier release trims it */
-#define ELECTION_MS 2000         /* how long a read waits for a new leader */
-#define APPENDS     6            /* of one record, while it collides only with void ones */
-#define RETRY_MS    100
+#define LATEST         (-1)
+#define EARLIEST       (-2)
+#define FETCH_BYTES    (1024 * 1024)
+#define TRIM_AT        320 /* records */
+#define TRIM_TO        256
+#define TRIM_DENIED_MS (INT64_C(6) * 3600 * 1000)
+#define LOOK_BACK      INT64_C(512) /* all that a topic has if an earlier release trims it */
+#define ELECTION_MS    2000         /* how long a read waits for a new leader */
+#define APPENDS        6            /* of one record, while it collides only with void ones */
+#define RETRY_MS       100
 /* Sidecars renew the state every few minutes, so Kafka's default retention of a week cannot lose it. */
 #define RETENTION_MIN_MS INT64_C(604800000)
 #define REQUIRED_SETTINGS                                                                                    \
@@ -513,18 +514,24 @@ static int produce(struct kafka *k, struct wire_bytes value, struct produce_resp
         return kafka_error(k, ret->error_code, "Produce", "Write", k->topic);
 }
 
-/* Without the right to delete, the topic only grows. */
+/* Without the right to delete, the topic only grows. Kafka's authorizer logs every denial. */
 static void trim(struct kafka *k)
 {
         const struct kafka_round *round = k->round;
         struct delete_records_request_partition partition = {.offset = round->step.slot_end - TRIM_TO};
         struct delete_records_request_topic topic = {wire_str(k->topic), {&partition, 1}};
         struct delete_records_response res;
+        int16_t code;
 
         if (round->slot.has_orders)
                 partition.offset = MIN(partition.offset, round->slot.orders_from);
-        (void)!kafka_ask(k, round->slot_leader, KEY_DELETE_RECORDS,
-                         &(struct delete_records_request){{&topic, 1}, 0}, &res);
+        if (kafka_ask(k, round->slot_leader, KEY_DELETE_RECORDS,
+                      &(struct delete_records_request){{&topic, 1}, 0}, &res) < 0 ||
+            res.topics.n != 1 || res.topics.items->partitions.n != 1)
+                return;
+        code = res.topics.items->partitions.items->error_code;
+        if (code == KAFKA_TOPIC_AUTHORIZATION_FAILED || is_permanent(code))
+                k->trim_after_ms = round->step.now_ms + TRIM_DENIED_MS;
 }
 
 static int conflict(struct kafka *k)
@@ -572,7 +579,7 @@ static int append(struct kafka *k, const struct replica_order *orders, size_t n)
                 return 1;
         if (r == 0)
                 return conflict(k);
-        if (r > 0 && ++s->slot_end - res.log_start_offset >= TRIM_AT)
+        if (r > 0 && ++s->slot_end - res.log_start_offset >= TRIM_AT && s->now_ms >= k->trim_after_ms)
                 trim(k);
         return MIN(r, 0);
 }
