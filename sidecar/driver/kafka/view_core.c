@@ -561,7 +561,9 @@ void view_check(struct kafka_view *v, int32_t id, struct kafka_check *ret)
                                                   .topic = p->topic->name,
                                                   .partition = p->m->partition_index,
                                                   .leader = p->m->leader_id,
-                                                  .min_isr = min_isr,
+                                                  .min_isr = verdict.risk == STOP_BELOW_MIN_ISR
+                                                                     ? min_isr
+                                                                     : min_isr_without(v, p, id),
                                                   .isr = partition_isr(p),
                                                   .n_isr = p->m->n_isr,
                                                   .replicas = p->m->replicas,

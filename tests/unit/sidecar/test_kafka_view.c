@@ -252,6 +252,7 @@ static void the_slots_topic_must_stay_writable_only_for_concurrent_stops(void **
         given(1, "123", "12", 2);
         view.slot_topic = view.topics->name;
         assert_int_equal(waited_for(-1), 0);
+        assert_int_equal(check.items[STOP_ONE_COPY][0].min_isr, 2);
         /* It rejects writes already, so the stop waits for the slot instead. */
         given(1, "123", "1", 2);
         view.slot_topic = view.topics->name;
