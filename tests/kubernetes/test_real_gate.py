@@ -179,7 +179,7 @@ class StrimziPods(GateCase):
         ):
             # The gate serves a cluster document for two seconds before it reads the next.
             c.wait_for(f"/{path} shows {text}", lambda path=path, text=text: text in read(path), 30, 0.5)
-        self.kubectl("exec", gate, "--", "stepdown", "drain", "--undo", "--broker", 11, "--socket", "")
+        self.kubectl("exec", gate, "--", "stepdown", "drain", "--undo", "--broker", 11)
         self.assertEqual(self.overview()["slot_holders"], [])
 
     def test_a_decision_outlives_its_replica_and_a_restart_that_no_replica_saw(self):
