@@ -212,6 +212,7 @@ class Chart(unittest.TestCase):
         for values, checked in (({}, False), ({"deletions": False}, False), ({"deletions": True}, True)):
             self.render(**values)
             self.assertEqual((self.config["gate.deletions"], len(self.webhooks)), (checked, 4 if checked else 2))
+            self.assertEqual("# WARNING: pod deletions are not checked" in template(values).stdout, not values)
 
     def test_bad_values_and_settings_are_explained(self):
         for values, message in (

@@ -38,6 +38,10 @@ spec:
     - {name: webhook, port: 443, targetPort: webhook}
     - {name: status, port: 9645, targetPort: status}
 ---
+{{- if not (or (kindIs "bool" .Values.deletions) (include "gate.deletions" .)) }}
+{{- /* `helm template` prints no notes. */}}
+# WARNING: pod deletions are not checked, so rolling updates are unprotected. Set deletions=true.
+{{- end }}
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
 metadata:
