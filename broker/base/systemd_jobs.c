@@ -88,6 +88,7 @@ static int read_jobs(struct systemd_jobs *ret)
         if (r < 0)
                 return r;
         while ((r = sd_bus_message_read(jobs, "(usssoo)", NULL, &unit, &type, NULL, NULL, NULL)) > 0) {
+                ret->has_job |= strcmp(unit, own_unit) == 0;
                 ret->restarts |= job_restarts(unit, type, own_unit);
                 ret->host_goes_down |= strcmp(unit, "shutdown.target") == 0 && strcmp(type, "start") == 0;
         }

@@ -7,6 +7,7 @@
 
 struct systemd_jobs {
         bool known;
+        bool has_job;        /* the caller's unit */
         bool restarts;       /* the caller's unit, or the host */
         bool host_goes_down; /* a reboot or a poweroff, which systemd does not delay indefinitely */
 };

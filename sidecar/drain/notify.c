@@ -28,15 +28,30 @@ void notify_extend(void)
         (void)sd_notifyf(0, "EXTEND_TIMEOUT_USEC=%" PRId64, (int64_t)NOTIFY_EXTEND_MS * 1000);
 }
 
-void notify_drain(const struct drain_status *s)
+static void notify_drain_after(const char *note, const struct drain_status *s)
 {
-        char line[DRAIN_LINE_SIZE] = NOTIFY_UNPROTECTED;
-        size_t prefix = drain_status_unprotected(s) ? strlen(line) : 0;
+        char line[DRAIN_LINE_SIZE];
 
-        drain_status_line(s, line + prefix, sizeof(line) - prefix);
-        notify_status(line);
+        drain_status_line(s, line, sizeof(line));
+        (void)sd_notifyf(0, "STATUS=%s%s%s", drain_status_unprotected(s) ? NOTIFY_UNPROTECTED : "", note,
+                         line);
         if (s->may_extend)
                 notify_extend();
+}
+
+void notify_drain(const struct drain_status *s)
+{
+        notify_drain_after("", s);
+}
+
+void notify_cancelled_stop(const struct drain_status *s, const char *unit)
+{
+        char note[512];
+
+        (void)snprintf(note, sizeof(note),
+                       NOTIFY_CANCELLED "; to start it: systemctl start %.256s" NOTIFY_NOTE_END,
+                       unit[0] ? unit : "UNIT");
+        notify_drain_after(note, s);
 }
 
 /* sd_notify_barrier() needs systemd 246. Older versions also close a descriptor that they do not store. */

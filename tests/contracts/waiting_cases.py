@@ -178,6 +178,20 @@ class Operator:
         self.lose_broker(3)
         self.blocked_restart(1)
 
+    def test_after_a_cancelled_restart_the_status_names_the_command_that_starts_the_broker(self):
+        self.lose_broker(3)
+        self.blocked_restart(1)
+        self.sh(1, f"systemctl cancel {self.show(1, 'Job')}")
+        self.wait_status(1, "the broker will stay down")
+        start = self.wait("drain --status has it too", lambda: re.search(
+            r"(?m)will stay down; to start it: (.*)$", self.sh(1, "stepdown drain --status")))[1]
+        self.systemctl(3, "start")
+        self.assert_protected(1)
+        self.wait("the broker is down", lambda: self.show(1, "ActiveState") in ("inactive", "failed"))
+        self.sh(1, start)
+        self.wait_idle()
+        self.assertNotIn("stay down", self.show(1, "StatusText"))
+
     def test_a_blocked_stop_follows_a_new_policy(self):
         self.lose_broker(3)
         self.blocked_restart(1)

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "base/slog.h"
 #include "base/text.h"
@@ -23,6 +24,7 @@
 #include "cli/drain/waiting_unit.h"
 #include "drain/notify.h"
 #include "drain/sidecar_config.h"
+#include "host/unit.h"
 #include "io/json_lines.h"
 
 #define NO_CONFIG "its configuration or credentials are invalid; run stepdown doctor"
@@ -236,6 +238,21 @@ static void fill_session(const struct options *o, const struct sidecar_config *c
                   getenv("INVOCATION_ID") ?: "");
 }
 
+/* Only the hook knows that its unit's job was cancelled, and it reports that in the unit's status. */
+static void print_cancelled(const struct sidecar_config *config)
+{
+        json_auto_t *unit = NULL;
+        const char *note, *end;
+        struct reason why;
+
+        if (!config->broker_unit[0] || unit_load(config->broker_unit, &unit, &why) < 0)
+                return;
+        note = strstr(json_get_text(unit, "StatusText"), NOTIFY_CANCELLED);
+        end = note ? strstr(note, NOTIFY_NOTE_END) : NULL;
+        if (end)
+                printf("%.*s\n", (int)(end - note), note);
+}
+
 static int do_status(const struct options *o, const struct sidecar_config *config, struct drain_status *st)
 {
         struct drain_session_options session;
@@ -246,6 +263,9 @@ static int do_status(const struct options *o, const struct sidecar_config *confi
         if (r < 0)
                 return cli_fail(CLI_UNAVAILABLE, "drain", "no response: %s%s",
                                 st->message[0] ? st->message : strerrordesc_np(-r), o->hint);
+        if (!o->json && st->intent != STOP_INTENT_RESTART && drain_phase_is_active(st->state) &&
+            (o->broker < 0 || o->broker == config->broker_id))
+                print_cancelled(config);
         print_status(o, st);
         if (!o->json) {
                 print_blocked(st);

@@ -53,6 +53,7 @@ struct session {
         struct drain_record record;
         int error;
         bool over, announced, withdraws;
+        bool lost_job;           /* `systemctl cancel` removes the unit's job, and leaves its stop running */
         bool sidecar_may_return; /* it was absent or has exited; it has not failed a request */
         bool starts_again;       /* the last drain was cancelled, and the next one is not requested yet */
         int64_t limited_real_ms; /* when the host began to shut down during the wait; 0: it has not */
@@ -89,6 +90,14 @@ static void show_progress(struct session *s, const struct drain_status *st)
                               line);
 }
 
+static void notify_stop(const struct session *s)
+{
+        if (s->lost_job)
+                notify_cancelled_stop(&s->last, s->config->broker_unit);
+        else
+                notify_drain(&s->last);
+}
+
 static bool is_enough(const struct session *s, const struct drain_status *st)
 {
         if (drain_phase_is_ended(st->state))
@@ -120,7 +129,7 @@ static void see(struct session *s, const struct drain_status *st)
         drain_record_change(&s->record, st, from);
         show_progress(s, st);
         if (s->request.local_stop && st->state != from)
-                notify_drain(st);
+                notify_stop(s);
         /* systemd cannot cancel a stop, so the end of the hook would let an unsafe one through. */
         s->starts_again = st->state == DRAIN_ABORTED && s->params.terms.blocks && s->request.local_stop;
         if (s->starts_again)
@@ -336,7 +345,7 @@ static int on_tick(struct loop *l, void *userdata)
         if (s->run)
                 s->last = *drain_run_status(s->run);
         if (s->request.local_stop)
-                notify_drain(&s->last);
+                notify_stop(s);
         if (!s->announced && clock_mono_ms() - s->started_ms >= ANNOUNCE_MS && getenv("INVOCATION_ID") &&
             !s->jobs.host_goes_down && drain_status_stop_waits(&s->last)) {
                 terminals_announce_wait(&s->last);
@@ -383,11 +392,14 @@ static bool jobs_have_changed(struct session *s)
 {
         /* A host's shutdown is not called off, and D-Bus stops with it. */
         const struct systemd_jobs now = s->jobs.host_goes_down ? s->jobs : systemd_pending_jobs();
+        const struct systemd_jobs before = s->jobs;
 
-        if (!now.known || (now.restarts == s->jobs.restarts && now.host_goes_down == s->jobs.host_goes_down))
+        if (!now.known)
                 return false;
+        /* A stop that never had a job follows the exit of the main process, and Restart= applies to it. */
+        s->lost_job = !now.has_job && (before.has_job || s->lost_job);
         s->jobs = now;
-        return true;
+        return now.restarts != before.restarts || now.host_goes_down != before.host_goes_down;
 }
 
 /* Only a pod's own preStop hook asks, unless its options already state the intent. */
