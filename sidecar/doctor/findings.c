@@ -16,15 +16,23 @@ const char *finding_result_name(enum finding_result result)
         return result_names[result];
 }
 
-void findings_add(struct findings *f, const char *name, enum finding_result result, const char *fix,
-                  const char *format, ...)
+/* The first free item if there is none of that name. */
+static struct finding *find(struct findings *f, const char *name)
 {
         struct finding *item = f->items;
-        char message[sizeof(item->message)];
-        va_list args;
 
         while (item < f->items + f->n && strcmp(item->name, name) != 0)
                 item++;
+        return item;
+}
+
+void findings_add(struct findings *f, const char *name, enum finding_result result, const char *fix,
+                  const char *format, ...)
+{
+        struct finding *item = find(f, name);
+        char message[sizeof(item->message)];
+        va_list args;
+
         if (item == f->items + f->n) {
                 assert(f->n < FINDINGS_MAX);
                 f->n++;
@@ -35,6 +43,7 @@ void findings_add(struct findings *f, const char *name, enum finding_result resu
         (void)vsnprintf(message, sizeof(message), format, args);
         va_end(args);
         item->result = result;
+        item->is_outage = false;
         text_copy(item->name, sizeof(item->name), name);
         text_copy(item->message, sizeof(item->message), message);
         text_copy(item->fix, sizeof(item->fix), fix);
@@ -54,14 +63,24 @@ bool findings_are_protected(const struct findings *f)
         return f->n > 0 && findings_count(f, FINDING_FAILED) == 0;
 }
 
+bool findings_blame_outage(const struct findings *f)
+{
+        int outages = 0;
+
+        for (int i = 0; i < f->n; i++)
+                outages += f->items[i].is_outage;
+        return outages > 0 && outages == findings_count(f, FINDING_FAILED);
+}
+
 json_t *findings_to_json(const struct findings *f)
 {
         json_auto_t *list = json_array();
 
         for (const struct finding *item = f->items; item < f->items + f->n; item++)
-                if (json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "name", item->name,
+                if (json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:o*}", "name", item->name,
                                                           "result", result_names[item->result], "message",
-                                                          item->message, "fix", item->fix)) < 0)
+                                                          item->message, "fix", item->fix, "outage",
+                                                          item->is_outage ? json_true() : NULL)) < 0)
                         return NULL;
         return json_pack("{s:b, s:o, s:I, s:O}", "protected", findings_are_protected(f), "broker",
                          f->broker < 0 ? json_null() : json_integer(f->broker), "checked_ms",
@@ -80,7 +99,11 @@ static int merge_one(struct findings *f, json_t *item)
                 return -EBADMSG;
         for (enum finding_result r = 0; r < N_FINDING_RESULTS; r++) {
                 if (strcmp(result, result_names[r]) == 0) {
+                        struct finding *merged = find(f, name);
+
                         findings_add(f, name, r, fix, "%s", message);
+                        if (r == FINDING_FAILED)
+                                merged->is_outage = json_is_true(json_object_get(item, "outage"));
                         return 0;
                 }
         }

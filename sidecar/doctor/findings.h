@@ -18,6 +18,8 @@ enum finding_result {
 struct finding {
         char name[32], message[768], fix[512];
         enum finding_result result;
+        bool is_outage; /* it has failed because other nodes are down, which no setting of this host changes
+                         */
 };
 
 struct findings {
@@ -34,6 +36,8 @@ void findings_add(struct findings *f, const char *name, enum finding_result resu
                   const char *format, ...) printf_like(5, 6);
 int findings_count(const struct findings *f, enum finding_result result);
 bool findings_are_protected(const struct findings *f);
+/* Whether checks have failed, and all of them because of an outage. */
+bool findings_blame_outage(const struct findings *f);
 
 /* The document of `stepdown doctor --json` and of /protection. NULL: out of memory. */
 json_t *findings_to_json(const struct findings *f);

@@ -43,7 +43,7 @@ static const struct cli_exit_row exits[] = {
         {CLI_USAGE, ""},
         {CLI_UNAVAILABLE, "the cluster does not respond with these settings; nothing was changed"},
         {CLI_INCOMPLETE, "the unit is stopping; nothing was changed"},
-        {CLI_RISK, "installed, but the verification failed"},
+        {CLI_RISK, "installed, but the verification failed for another reason than an outage"},
         {0, NULL},
 };
 
@@ -129,7 +129,11 @@ static int verify(const struct plan *p, json_t *document)
         (void)json_object_set(document, "doctor", report);
         printf("\n");
         findings_print(f);
-        return findings_are_protected(f) ? CLI_OK : CLI_RISK;
+        if (!findings_blame_outage(f))
+                return findings_are_protected(f) ? CLI_OK : CLI_RISK;
+        printf("The installation has succeeded: only an outage of the cluster fails these checks. When it is "
+               "over, run: stepdown doctor\n");
+        return CLI_OK;
 }
 
 /* --- the subcommand --- */

@@ -407,6 +407,27 @@ static void every_reported_stop_command_must_be_in_the_files(void **state)
         }
 }
 
+static void only_failures_that_all_name_an_outage_are_blamed_on_it(void **state)
+{
+        json_auto_t *examined = json_of("{'findings': [{'name': 'slot', 'result': 'failed', 'message': '', "
+                                        "'fix': '', 'outage': true}]}"),
+                    *reported = NULL;
+        static struct findings doctor, protect;
+
+        (void)state;
+        assert_int_equal(findings_merge(&doctor, examined), 0);
+        findings_add(&doctor, "alerts", FINDING_WARNING, "fix", "message");
+        reported = findings_to_json(&doctor);
+        assert_int_equal(findings_merge(&protect, reported), 0);
+        assert_true(findings_blame_outage(&protect));
+        assert_false(findings_are_protected(&protect));
+
+        findings_add(&protect, "hook", FINDING_FAILED, "fix", "message");
+        assert_false(findings_blame_outage(&protect));
+        findings_add(&doctor, "slot", FINDING_FAILED, "fix", "another cause");
+        assert_false(findings_blame_outage(&doctor));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -430,6 +451,7 @@ int main(void)
                 cmocka_unit_test_teardown(another_brokers_configuration_is_left_alone, tear_down),
                 cmocka_unit_test_teardown(the_hook_runs_before_the_units_own_stop_commands, tear_down),
                 cmocka_unit_test_teardown(the_drop_in_takes_nothing_from_the_unit, tear_down),
+                cmocka_unit_test(only_failures_that_all_name_an_outage_are_blamed_on_it),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
