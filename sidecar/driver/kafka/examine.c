@@ -20,6 +20,7 @@ struct finding {
         enum result result;
         struct reason message;
         const char *fix;
+        bool is_outage;
 };
 
 struct exam {
@@ -133,6 +134,7 @@ static void examine_controller(struct exam *e, struct finding *f)
         else
                 conclude(f, OK, "", "an active controller responds");
         e->can_judge = f->result == OK;
+        f->is_outage = !e->can_judge;
 }
 
 static void examine_node(struct exam *e, struct finding *f)
@@ -239,6 +241,19 @@ static int32_t count_brokers(const struct kafka_view *v)
         return brokers;
 }
 
+static bool slot_has_replica_down(const struct kafka_view *v)
+{
+        const struct kafka_partition *p = view_slot_partition(v);
+
+        for (int32_t i = 0; p && i < p->m->n_replicas; i++) {
+                const struct kafka_node *n = view_node(v, p->m->replicas[i]);
+
+                if (!n->registered && !view_is_unlisted(v, n))
+                        return true;
+        }
+        return false;
+}
+
 static void examine_slot_replicas(struct exam *e, struct finding *f)
 {
         const struct kafka_view *v = e->step->view;
@@ -285,6 +300,8 @@ static void examine_slot(struct exam *e, struct finding *f)
                          "the controller is a Stepdown broker, which keeps the drain slot itself");
                 return;
         }
+        f->is_outage =
+                e->slot_error == 0 && !e->step->slot_is_damaged && slot_has_replica_down(e->step->view);
         if (!step_knows_slot(e->step)) {
                 conclude(f, FAILED, "make the slot's topic readable", "%s", k->round->slot_trouble.text);
                 return;
@@ -293,6 +310,7 @@ static void examine_slot(struct exam *e, struct finding *f)
                 return;
         k->slot_topic_verified = false; /* a setting may have changed */
         r = e->step->access == SLOT_READ ? slot_verify(k) : slot_create(k, true);
+        f->is_outage &= !is_denial(r);
         if (r < 0)
                 conclude(f, FAILED,
                          is_denial(r) ? "repair the slot's topic; until then, nodes can stop at the same time"
@@ -401,15 +419,15 @@ int kafka_examine(struct kafka *k)
         struct queue_report queue = {0};
 
         for (size_t i = 0; i < ARRAY_SIZE(tests); i++) {
-                struct finding f = {UNKNOWN, {"not tested because of an earlier failure"}, ""};
+                struct finding f = {UNKNOWN, {"not tested because of an earlier failure"}, "", false};
                 char message[sizeof(f.message.text)];
 
                 e.step->now_ms = clock_mono_ms();
                 tests[i].run(&e, &f);
                 text_copy(message, sizeof(message), f.message.text);
-                if (json_array_append_new(list,
-                                          json_pack("{s:s, s:s, s:s, s:s}", "name", tests[i].name, "result",
-                                                    results[f.result], "message", message, "fix", f.fix)) < 0)
+                if (json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s, s:b}", "name", tests[i].name,
+                                                          "result", results[f.result], "message", message,
+                                                          "fix", f.fix, "outage", f.is_outage)) < 0)
                         return -ENOMEM;
         }
         step_note_shutdown(e.step);
