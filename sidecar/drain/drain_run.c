@@ -317,7 +317,8 @@ static void note_host_ruling(struct drain_run *run, struct ruling ruling, struct
 
         run->failed_surveys += ruling.cause == CAUSE_HOST_UNKNOWN;
         ev->with_neighbours = run->request.host == HOST_GOES_DOWN && run->host.stop.n_neighbours > 0;
-        if (concerns_host && host_report_explain(&run->host, run->broker, ruling.cause, &text)) {
+        if ((concerns_host && host_report_explain(&run->host, run->broker, ruling.cause, &text)) ||
+            (!run->status.message[0] && host_report_warn(&run->host, &run->request, ruling, &text))) {
                 set_message(run, text.text);
                 run->has_cause = true;
         }

@@ -274,3 +274,16 @@ bool host_report_explain(const struct host_report *r, int32_t broker, enum stop_
                 return false;
         }
 }
+
+bool host_report_warn(const struct host_report *r, const struct stop_request *request, struct ruling ruling,
+                      struct reason *ret)
+{
+        /* A hook knows whether its host goes down, and a gap or an exit has a message of its own. */
+        if (request->host != HOST_MAY_GO_DOWN || request->local_stop || ruling.decision != RULING_GO ||
+            ruling.gap != GAP_NONE || stop_cause_is_exit(ruling.cause))
+                return false;
+        if (r->stop.ensemble != ENSEMBLE_TOO_SMALL && r->stop.ensemble != ENSEMBLE_UNKNOWN)
+                return false;
+        reason_format(ret, "a reboot of this host would be UNPROTECTED: %.600s", r->text.text);
+        return true;
+}

@@ -34,3 +34,7 @@ void host_report_name_nodes(const struct host_report *r, int32_t broker, struct 
 /* The message for a ruling with @cause. Returns false if the host has nothing to add to the cluster's. */
 bool host_report_explain(const struct host_report *r, int32_t broker, enum stop_cause cause,
                          struct reason *ret);
+/* The warning for a drain that is cleared although the reboot that may follow would lack protection. Its
+ * ruling has no such gap, because the same command precedes a restart. Returns false if there is none. */
+bool host_report_warn(const struct host_report *r, const struct stop_request *request, struct ruling ruling,
+                      struct reason *ret);

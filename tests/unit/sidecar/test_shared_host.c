@@ -124,6 +124,7 @@ static void groups_and_weights_decide_the_quorum(void **state)
                 {"VVVVVVDVD", TWO_GROUPS "\ngroup.3=7:8:9", ENSEMBLE_SURVIVES},
                 {"VVV", "group.1=1\ngroup.2=2:3", ENSEMBLE_TOO_SMALL},
                 {"VVV", "group.1=1\ngroup.2=2:3\nweight.1=0", ENSEMBLE_SURVIVES},
+                {"VVV", "group.1=1:2:3\nweight.1=1\nweight.2=1\nweight.3=0", ENSEMBLE_TOO_SMALL},
                 {"VVV", "group.1=1:2", ENSEMBLE_UNKNOWN},
                 {"VVV", "group.1=1:2:x", ENSEMBLE_UNKNOWN},
                 {"VVV", "future.rule=1", ENSEMBLE_UNKNOWN},
@@ -284,6 +285,25 @@ static void only_a_refusal_shows_that_a_local_server_has_stopped(void **state)
         assert_int_equal(ensemble_ask_server(&server), SERVER_SILENT);
 }
 
+static void the_command_before_a_reboot_warns_unless_the_quorum_is_known_to_survive(void **state)
+{
+        struct stop_request request = {.host = HOST_MAY_GO_DOWN};
+        const struct ruling go = {.decision = RULING_GO};
+        struct host_report host = {.text = {"the cause"}};
+        struct reason text;
+
+        (void)state;
+        host.stop.ensemble = ENSEMBLE_SURVIVES;
+        assert_false(host_report_warn(&host, &request, go, &text));
+        host.stop.ensemble = ENSEMBLE_UNKNOWN;
+        assert_true(host_report_warn(&host, &request, go, &text));
+        host.stop.ensemble = ENSEMBLE_TOO_SMALL;
+        assert_true(host_report_warn(&host, &request, go, &text));
+        assert_non_null(strstr(text.text, "UNPROTECTED: the cause"));
+        request.local_stop = true; /* a restart has followed instead */
+        assert_false(host_report_warn(&host, &request, go, &text));
+}
+
 int main(void)
 {
         const struct CMUnitTest tests[] = {
@@ -298,6 +318,7 @@ int main(void)
                 cmocka_unit_test(only_what_waiting_can_change_delays_a_reboot),
                 cmocka_unit_test(an_earlier_controller_does_not_protect_a_host_with_two_brokers),
                 cmocka_unit_test(invalid_parameters_are_rejected),
+                cmocka_unit_test(the_command_before_a_reboot_warns_unless_the_quorum_is_known_to_survive),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
