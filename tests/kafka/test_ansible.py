@@ -18,10 +18,13 @@ from kafka_hosts import UNIT, KafkaHosts
 from kafka_load import KafkaLoad
 from stock_kafka import IsrWatch
 
-# Ansible's own ssh plugin runs this instead of ssh, whose last arguments are the host and the command.
+# Ansible's own ssh plugin runs this instead of ssh, whose last arguments are the host and the command. With $BREAKS,
+# the host is unreachable once it has the drain slot.
 SSH = f"""#!/bin/bash
 host=${{@: -2:1}}
 ! {HOSTS} is-off --dir "$HOSTS_DIR" "$host" || exit 255
+[ -z "$BREAKS" ] || ! {HOSTS} exec --dir "$HOSTS_DIR" "$host" stepdown drain --status </dev/null |
+    grep -Eq '^(Cleared|Drained)' || exit 255
 {HOSTS} exec --dir "$HOSTS_DIR" "$host" env -i PATH=/usr/sbin:/usr/bin HOME=/root sh -c "${{@: -1}}"
 status=$?
 exit $((status > 128 ? 255 : status))
@@ -57,7 +60,7 @@ class Role(unittest.TestCase):
         cls.cluster.up()
         cls.cluster.create_topic("orders", 6)
 
-    def play(self, tasks, *options, fails=False, serial=0, strategy="linear", **variables):
+    def play(self, tasks, *options, fails=False, breaks=False, serial=0, strategy="linear", **variables):
         """Returns the output, and the hosts that have changed."""
         directory = self.cluster.dir
         (directory / "play.yml").write_text(json.dumps([{
@@ -69,10 +72,12 @@ class Role(unittest.TestCase):
             **os.environ, "HOSTS_DIR": str(directory / "hosts"), "ANSIBLE_HOME": str(directory / "home"),
             "ANSIBLE_ROLES_PATH": str(directory / "control/usr/share/ansible/roles"), "ANSIBLE_PIPELINING": "1",
             "ANSIBLE_SSH_EXECUTABLE": str(directory / "ssh"), "ANSIBLE_SSH_TRANSFER_METHOD": "piped",
-            "ANSIBLE_SSH_ARGS": "-C", "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "0", "ANSIBLE_NOCOLOR": "1"})
+            "ANSIBLE_SSH_ARGS": "-C", "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "0", "ANSIBLE_NOCOLOR": "1",
+            "BREAKS": "1" * breaks})
         print(f"{tasks} {options} serial={serial}: status {r.returncode} after {time.monotonic() - began:.0f} s",
               flush=True)
-        self.assertEqual(r.returncode, 1 if strategy != "linear" else 2 if fails else 0, r.stdout + r.stderr)
+        self.assertEqual(r.returncode, 1 if strategy != "linear" else 4 if breaks else 2 if fails else 0,
+                         r.stdout + r.stderr)
         changed = re.findall(r"(?m)^h(\d) +: ok=\d+ +changed=[1-9]", r.stdout)
         return r.stdout + r.stderr, [int(i) for i in changed]
 
@@ -190,6 +195,13 @@ class Role(unittest.TestCase):
         self.assertIn("EDITED=1", self.show("Environment")[0])
         self.assertNotIn("Wait until the node can stop safely", output)
         self.assertEqual((changed, self.show("SubState")), ([1], ["running"] * 3))
+
+    def test_a_host_that_the_play_has_lost_releases_the_slot(self):
+        self.prepare()
+        before = self.show("InvocationID")
+        self.play("restart", "--limit", "h1", breaks=True)
+        c.wait_for("the slot is free", lambda: self.cluster.query("cluster")["slot_holders"] == [], 120, 1)
+        self.assertEqual(self.show("InvocationID"), before)
 
     def test_a_strategy_that_lets_hosts_run_ahead_is_rejected(self):
         for tasks in "restart", "reboot", "shutdown":

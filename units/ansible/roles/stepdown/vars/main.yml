@@ -11,3 +11,12 @@ stepdown_node:
   config: "{{ stepdown_matches[0][0] }}"
   unit: "{{ stepdown_matches[0][1] }}"
   id: "{{ stepdown_ids.get(stepdown_matches[0][0], '') }}"
+# Undoes the drain if the same process still runs this long after it was cleared. If the play was only slow, the stop's
+# hook waits for the slot again.
+stepdown_unused_seconds: 60
+stepdown_release_unused: >-
+  systemctl is-active --quiet {{ stepdown_node.unit | quote }}
+  && systemctl show --property InvocationID {{ stepdown_node.unit | quote }}
+  | grep -qx InvocationID={{ stepdown_service.status.InvocationID | default('') }}
+  && stepdown drain --status --json --config {{ stepdown_node.config | quote }} | grep -Eq '"state": ?"(cleared|drained)"'
+  && stepdown drain --undo --config {{ stepdown_node.config | quote }} || true

@@ -28,11 +28,14 @@
 
     # If it fails, the command gives up the slot and its place in the queue. A restart of a stopped unit stops nothing,
     # and the cluster cannot tell a stopped controller from a slow one.
+    # The host itself releases a slot that no stop uses, because the play may be interrupted at any time.
     - name: Wait until the node can stop safely
-      ansible.builtin.command:
+      ansible.builtin.shell:
         cmd: >-
           stepdown drain --wait --restart --before-stop --json --config {{ stepdown_node.config | quote }}
-          --deadline {{ stepdown_deadline_seconds | int }}s --reason 'Ansible {{ stepdown_action }}'
+          --deadline {{ stepdown_deadline_seconds | int }}s --reason 'Ansible {{ stepdown_action }}' || exit;
+          systemd-run --quiet --collect --on-active={{ stepdown_unused_seconds }} --timer-property=AccuracySec=1
+          sh -c {{ stepdown_release_unused | quote }} || true
       register: stepdown_drain
       when: >-
         stepdown_action == 'reboot' or stepdown_node.id == ''
