@@ -153,7 +153,7 @@ class Replacement(ProtectedHosts):
             cl.stepdown("decommission", old, "--bootstrap-server", cl.bootstrap)
             cl.remove_voter(old)
             self.begin("stop", old)()
-            cl.exec(old, "stepdown", "drain", "--undo")
+            c.wait_for("the slot is free", lambda: cl.query("cluster")["slot_holders"] == [], 120, 1)
             cl.exec(old, "stepdown", "protect", "kafka", "--remove")
             cl.set_members(set(cl.ids) - {old})
             cl.java(NEWCOMER, "org.apache.kafka.tools.ClusterTool", "unregister", "--bootstrap-server", cl.bootstrap,
