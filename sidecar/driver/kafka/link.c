@@ -23,7 +23,7 @@ static const struct {
         {KEY_CREATE_TOPICS, 2, 7},
         {KEY_DELETE_RECORDS, 0, 2},
         {KEY_DESCRIBE_CONFIGS, 1, 4},
-        {KEY_DESCRIBE_LOG_DIRS, 1, 4},
+        {KEY_DESCRIBE_LOG_DIRS, 1, 5}, /* 5 reports cordoned directories */
         {KEY_ELECT_LEADERS, 1, 2},
         {KEY_ALTER_PARTITION_REASSIGNMENTS, 0, 1},
         {KEY_LIST_PARTITION_REASSIGNMENTS, 0, 0},
