@@ -410,17 +410,6 @@ int log_rename_deleted(struct partition_log *l, char out[4096])
         return r < 0 ? r : rename_dir(l->dir, out);
 }
 
-int partition_log_delete(struct partition_log *l)
-{
-        char doomed[PATH_MAX];
-        int r = log_rename_deleted(l, doomed);
-
-        if (r == 0)
-                r = log_dir_remove(doomed);
-        partition_log_unref(l);
-        return r;
-}
-
 /* --- what is known without looking --- */
 
 int64_t partition_log_start_offset(const struct partition_log *l)

@@ -64,8 +64,6 @@ int partition_log_close(struct partition_log *l) must_check;
 /* Closes (an error then costs a scan at the next start) and gives the owner's reference back. */
 struct partition_log *partition_log_free(struct partition_log *l);
 DEFINE_FREEP(struct partition_log, partition_log_free)
-int partition_log_delete(struct partition_log *l)
-        must_check; /* renames the directory to <dir>.<uuid>-delete and unlinks; frees */
 /* Whoever reads or flushes without the partition's lock holds a reference, so that freeing and deleting wait
  * for it. */
 struct partition_log *partition_log_ref(struct partition_log *l);

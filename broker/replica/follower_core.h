@@ -18,7 +18,6 @@ struct follower_answer { /* one partition of the response */
         int32_t diverging_epoch; /* -1: none */
         int64_t diverging_end_offset;
         int64_t fetch_offset; /* what we had asked for */
-        int64_t records_bytes;
 };
 
 enum follower_action {

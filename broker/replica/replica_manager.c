@@ -460,29 +460,6 @@ void replica_manager_begin_shutdown(struct replica_manager *m)
         atomic_store(&m->shutting_down, true);
 }
 
-void replica_manager_cancel_shutdown(struct replica_manager *m)
-{
-        struct replica_snapshot s;
-
-        atomic_store(&m->shutting_down, false);
-        if (replica_snapshot(m, &s) < 0)
-                return; /* the next LeaderAndIsr starts them */
-        for (size_t i = 0; i < s.n; i++) {
-                struct partition *p = s.items[i];
-                int32_t leader = -1, epoch = -1;
-
-                pthread_mutex_lock(&p->lock);
-                if (p->role == REPLICA_FOLLOWER) {
-                        leader = p->leader_id;
-                        epoch = p->leader_epoch;
-                }
-                pthread_mutex_unlock(&p->lock);
-                if (leader >= 0)
-                        fetchers_want(fetchers_of(m->fetchers, p), p, leader, epoch);
-        }
-        replica_snapshot_free(&s);
-}
-
 static void stop_isr_changes(void *userdata)
 {
         struct replica_manager *m = userdata;

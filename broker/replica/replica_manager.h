@@ -109,8 +109,6 @@ bool replica_manager_controller_transfers(struct replica_manager *m);
 /* From here on becoming a follower starts no fetcher, so that a drained broker stays out of the ISR (R9).
  * [any thread] */
 void replica_manager_begin_shutdown(struct replica_manager *m);
-/* Undoes it (D2): replicas that follow get their fetchers back. Control thread. */
-void replica_manager_cancel_shutdown(struct replica_manager *m);
 /* Stop fetchers, complete what waits in the purgatories, write the high watermark checkpoint, end the
  * threads. New produce and fetch calls are answered NOT_LEADER_OR_FOLLOWER. Idempotent; not from a thread of
  * the manager. */

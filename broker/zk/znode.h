@@ -21,7 +21,6 @@
 #define ZNODE_PREFERRED_ELECTION   "/admin/preferred_replica_election"
 #define ZNODE_DELETE_TOPICS        "/admin/delete_topics"
 #define ZNODE_ISR_CHANGES          "/isr_change_notification"
-#define ZNODE_ISR_CHANGE_PREFIX    "/isr_change_notification/isr_change_"
 #define ZNODE_LOG_DIR_EVENTS       "/log_dir_event_notification"
 #define ZNODE_LOG_DIR_PREFIX       "/log_dir_event_notification/log_dir_event_"
 #define ZNODE_CONFIG_TOPICS        "/config/topics"
@@ -46,8 +45,6 @@ void znode_path_topic_config(const char *topic, char out[ZNODE_PATH_SIZE]); /* /
 #define ZNODE_DEFAULT_ENTITY "<default>"
 /* /config/brokers/N; @name is N in decimal or ZNODE_DEFAULT_ENTITY. */
 void znode_path_broker_config(const char *name, char out[ZNODE_PATH_SIZE]);
-/* "/brokers/topics/T/partitions/P/state" -> T (into @topic) and P. -EINVAL. */
-int znode_path_parse_state(const char *path, char topic[250], int32_t *ret_partition) must_check;
 
 /* --- /brokers/ids/N (written as version 5; read: 1–5) --- */
 struct znode_endpoint {

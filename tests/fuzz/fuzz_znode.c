@@ -122,21 +122,6 @@ static void check_small(const char *s, size_t len)
                 FUZZ_CHECK(number >= 0);
 }
 
-static void check_path(const char *s, size_t len)
-{
-        char text[512], topic[250], path[ZNODE_PATH_SIZE];
-        int32_t partition;
-
-        if (len >= sizeof(text))
-                return;
-        memcpy(text, s, len);
-        text[len] = '\0';
-        if (znode_path_parse_state(text, topic, &partition) < 0)
-                return;
-        znode_path_state(topic, partition, path);
-        FUZZ_CHECK(strncmp(path, ZNODE_TOPICS "/", sizeof(ZNODE_TOPICS)) == 0);
-}
-
 static void check_slot(const char *s, size_t len)
 {
         cleanup_with(freep) struct znode_slot *slot = malloc(sizeof(*slot)), *again = malloc(sizeof(*again));
@@ -182,8 +167,8 @@ static void check_roster(const char *s, size_t len)
 }
 
 static void (*const checks[])(const char *s, size_t len) = {
-        check_broker, check_topic,  check_state, check_partitions, check_config, check_small,
-        check_path,   check_drains, check_slot,  check_health,     check_roster,
+        check_broker, check_topic,  check_state, check_partitions, check_config,
+        check_small,  check_drains, check_slot,  check_health,     check_roster,
 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

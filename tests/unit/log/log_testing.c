@@ -12,6 +12,8 @@
 #include "base/fs.h"
 #include "log/compress.h"
 #include "wire/crc32c.h"
+#include "log/partition_log_internal.h"
+#include "log/log_dir.h"
 
 static int setup_in(const char *pattern, void **state)
 {
@@ -289,4 +291,13 @@ void read_range(struct partition_log *l, int64_t offset, int64_t bound, size_t m
                         *ret_first = batch.base_offset;
                 *ret_last = record_batch_last_offset(&batch);
         }
+}
+
+void delete_log(struct partition_log *l)
+{
+        char doomed[4096];
+
+        assert_int_equal(log_rename_deleted(l, doomed), 0);
+        assert_int_equal(log_dir_remove(doomed), 0);
+        partition_log_unref(l);
 }

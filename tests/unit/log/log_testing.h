@@ -55,3 +55,5 @@ int check_readable(struct partition_log *l, size_t max_bytes);
 /* First and last offset of what a read at @offset gives; -1, -1 when it is empty. */
 void read_range(struct partition_log *l, int64_t offset, int64_t bound, size_t max_bytes, bool min_one,
                 int64_t *ret_first, int64_t *ret_last);
+/* Renames and unlinks the directory, as the log manager does, and gives up the owner's reference. */
+void delete_log(struct partition_log *l);

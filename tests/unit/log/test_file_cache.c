@@ -254,7 +254,7 @@ static void a_deleted_log_is_not_read_from_its_successor(void **state)
         append_many(old, 2, (struct made){0}, 1);
         push_out(state, "t-1");
         (void)partition_log_ref(old);
-        assert_int_equal(partition_log_delete(old), 0);
+        delete_log(old);
         new = open_log(dir, NULL, 0, false);
         append_many(new, 2, (struct made){0}, 1);
         assert_true(partition_log_read(old, 0, 2, 1 << 20, true, &b, &n) < 0);

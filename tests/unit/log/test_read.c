@@ -268,7 +268,7 @@ static void what_is_lent_outlives_the_log(void **state)
 
         assert_int_equal(partition_log_read_or_lend(l, 0, 40, 1 << 20, true, &out, &n, &loan, NULL), 0);
         assert_non_null(loan.segment);
-        assert_int_equal(partition_log_delete(l), 0);
+        delete_log(l);
         assert_int_equal(pread(loan.fd, &byte, 1, loan.position + (int64_t)loan.len - 1), 1);
         segment_loan_done(&loan);
 }

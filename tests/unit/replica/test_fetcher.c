@@ -563,8 +563,6 @@ static void who_is_about_to_stop_follows_only_where_it_is_needed(void **state)
         assert_int_equal(i.end_offset, 0);
         assign(t, 1, 1, 1);
         write_one(&t->peers[0].node, 1, -1, KAFKA_NONE);
-        replica_manager_cancel_shutdown(t->peers[1].node.rm); /* D2 */
-        await_end(&t->peers[1].node, 0, 1, 1);
 }
 
 static void a_follower_rejoins_the_isr(void **state)

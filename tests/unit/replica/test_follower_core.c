@@ -15,8 +15,7 @@ static enum follower_action on(int16_t error, int64_t fetch_offset, int32_t dive
         struct follower_answer a = {.error = error,
                                     .fetch_offset = fetch_offset,
                                     .diverging_epoch = diverging_epoch,
-                                    .diverging_end_offset = 50,
-                                    .records_bytes = 1};
+                                    .diverging_end_offset = 50};
 
         return follower_on_answer(&at_100, &a);
 }

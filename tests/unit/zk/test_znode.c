@@ -472,10 +472,9 @@ static void slots_that_are_none_are_refused(void **state)
         assert_int_equal(got->n_holders, 0);
 }
 
-static void paths_are_kafkas_and_the_state_path_is_parsed_back(void **state)
+static void paths_are_kafkas_and_the_longest_one_fits(void **state)
 {
-        char path[ZNODE_PATH_SIZE], topic[250], longest[250];
-        int32_t partition;
+        char path[ZNODE_PATH_SIZE], longest[250];
 
         (void)state;
         znode_path_broker(7, path);
@@ -487,17 +486,7 @@ static void paths_are_kafkas_and_the_state_path_is_parsed_back(void **state)
         memset(longest, 'x', 249);
         longest[249] = '\0';
         znode_path_state(longest, INT32_MAX, path);
-        assert_int_equal(znode_path_parse_state(path, topic, &partition), 0);
-        assert_string_equal(topic, longest);
-        assert_int_equal(partition, INT32_MAX);
-        assert_int_equal(znode_path_parse_state("/brokers/topics//partitions/1/state", topic, &partition),
-                         -EINVAL);
-        assert_int_equal(znode_path_parse_state("/brokers/topics/t/partitions/x/state", topic, &partition),
-                         -EINVAL);
-        assert_int_equal(
-                znode_path_parse_state("/brokers/topics/t/partitions/1/statement", topic, &partition),
-                -EINVAL);
-        assert_int_equal(znode_path_parse_state("/brokers/topics/t", topic, &partition), -EINVAL);
+        assert_non_null(strstr(path, "x/partitions/2147483647/state"));
 }
 
 int main(void)
@@ -520,7 +509,7 @@ int main(void)
                 cmocka_unit_test(small_nodes_round_trip),
                 cmocka_unit_test(the_drain_slot_round_trips_with_any_text),
                 cmocka_unit_test(slots_that_are_none_are_refused),
-                cmocka_unit_test(paths_are_kafkas_and_the_state_path_is_parsed_back),
+                cmocka_unit_test(paths_are_kafkas_and_the_longest_one_fits),
         };
 
         return cmocka_run_group_tests(tests, NULL, NULL);
