@@ -43,7 +43,7 @@ static void check_view(const uint8_t *data, size_t size, struct arena *arena)
             view_set_brokers(&view, &m) < 0 || view_set_topics(&view, &snapshot, arena) < 0)
                 return;
         for (int32_t i = 0; i < view.n_nodes; i++)
-                view.nodes[i].responds = true;
+                view.nodes[i].contact = CONTACT_RESPONDS;
         view.nodes[0].departing = true;
         view_check(&view, 1, &check);
         FUZZ_CHECK(check.sum.partitions == view_tally(&view, 1).replicas);

@@ -312,6 +312,14 @@ static void view_partitions(const struct fake_kafka *k, struct fake_client *c)
         c->view.n_topics = c->view.n_partitions = k->now.n_partitions;
 }
 
+static enum contact contact_with(const struct fake_kafka *k, const struct fake_client *c, int32_t node)
+{
+        if (fake_reaches(k, c, node))
+                return CONTACT_RESPONDS;
+        return k->now.nodes[node].unreachable || fake_has_bit(c->blind_to, node) ? CONTACT_NO_ROUTE
+                                                                                 : CONTACT_RESET;
+}
+
 static void view(const struct fake_kafka *k, struct fake_client *c)
 {
         struct kafka_view *v = &c->view;
@@ -331,8 +339,7 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
                 n->id = id;
                 n->rack[0] = f->rack;
                 n->registered = f->broker && f->listed;
-                n->responds = n->registered && fake_reaches(k, c, id);
-                n->unreachable = n->registered && (f->unreachable || fake_has_bit(c->blind_to, id));
+                n->contact = n->registered ? contact_with(k, c, id) : CONTACT_UNKNOWN;
                 n->voter = quorum && f->voter;
                 n->caught_up = n->voter && f->listed;
                 n->caught_up_ms = n->caught_up ? v->controller_ms : f->caught_up_ms;
@@ -350,7 +357,7 @@ static bool has_successors(const struct fake_kafka *k, const struct fake_client 
 
                 for (int32_t r = 0; r < p->n_replicas; r++)
                         found |= fake_has_bit(p->eligible, p->order[r]) &&
-                                 c->view.nodes[p->order[r] - 1].responds;
+                                 node_responds(&c->view.nodes[p->order[r] - 1]);
                 if (!found)
                         return false;
         }
@@ -365,17 +372,20 @@ static void assess(const struct fake_kafka *k, struct fake_client *c)
                 c->topics[i].min_isr = k->now.partitions[i].min_isr ?: k->now.nodes[c->step.broker].min_isr;
         }
         for (int32_t id = 1; id <= k->n_nodes; id++)
-                c->view.nodes[id - 1].min_isr = c->view.nodes[id - 1].responds ? k->now.nodes[id].min_isr : 0;
-        c->view.nodes[c->step.broker - 1].responds &= k->now.nodes[c->step.broker].up;
+                c->view.nodes[id - 1].min_isr =
+                        node_responds(&c->view.nodes[id - 1]) ? k->now.nodes[id].min_isr : 0;
+        if (!k->now.nodes[c->step.broker].up)
+                c->view.nodes[c->step.broker - 1].contact = CONTACT_UNKNOWN;
         c->step.has_successors = (c->ask.is_stalled || c->ask.awaits_records_check) && has_successors(k, c);
         c->step.own.leaders =
-                c->view.nodes[c->step.broker - 1].responds ? fake_leaders(k, c->step.broker) : 0;
+                node_responds(&c->view.nodes[c->step.broker - 1]) ? fake_leaders(k, c->step.broker) : 0;
 }
 
 static void confirm(const struct fake_kafka *k, struct fake_client *c)
 {
         for (int32_t id = 1; id <= k->n_nodes; id++) {
-                c->view.nodes[id - 1].responds &= k->now.nodes[id].up;
+                if (!k->now.nodes[id].up && node_responds(&c->view.nodes[id - 1]))
+                        c->view.nodes[id - 1].contact = CONTACT_UNKNOWN;
                 c->view.nodes[id - 1].caught_up &= k->now.nodes[id].up || id == c->step.broker;
         }
 }

@@ -118,10 +118,11 @@ static int64_t measure(const struct sample *s, struct tracked *t)
         const struct kafka_view *v = s->view;
         struct backlog sum = {0};
 
-        if (s->node->responds && kafka_list_offsets(s->k, &s->awaited, s->node, OFFSETS_LOG_END, s->end) == 0)
+        if (node_responds(s->node) &&
+            kafka_list_offsets(s->k, &s->awaited, s->node, OFFSETS_LOG_END, s->end) == 0)
                 learn_record_sizes(s, t);
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
-                if (n != s->node && n->responds)
+                if (n != s->node && node_responds(n))
                         (void)!kafka_list_offsets(s->k, &s->awaited, n, OFFSETS_LEADER_END, s->leader_end);
         for (int32_t i = 0; i < s->awaited.n; i++) {
                 const double *size =

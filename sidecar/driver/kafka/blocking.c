@@ -213,7 +213,7 @@ void kafka_forget_blocked(struct kafka *k)
 
 static bool can_serve(const struct kafka *k, const struct kafka_node *n)
 {
-        return n && n->registered && (n->responds || !k->round->via);
+        return n && n->registered && (node_responds(n) || !k->round->via);
 }
 
 const struct kafka_node *kafka_home(const struct kafka *k)

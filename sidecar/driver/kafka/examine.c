@@ -100,7 +100,7 @@ static void examine_brokers(struct exam *e, struct finding *f)
                                  "%s", why.text);
                         return;
                 }
-                if (n->registered && !n->responds) {
+                if (n->registered && !node_responds(n)) {
                         conclude(f, FAILED, fix,
                                  "broker %" PRId32 " does not respond at %s:%u, so its replicas do not count",
                                  n->id, n->host, n->port);

@@ -24,9 +24,9 @@ static int add_to_node(const struct kafka_view *v, const struct kafka_tally *tal
         const struct kafka_node *n = view_node(v, (int32_t)json_integer_value(json_object_get(node, "id")));
         const struct kafka_tally t = tallies[n - v->nodes];
 
-        return json_object_update_new(node,
-                                      json_pack("{s:b, s:i, s:i}", "silent", n->registered && !n->responds,
-                                                "catching_up_total", t.behind, "replicas_failed", t.lost));
+        return json_object_update_new(node, json_pack("{s:b, s:i, s:i}", "silent",
+                                                      n->registered && !node_responds(n), "catching_up_total",
+                                                      t.behind, "replicas_failed", t.lost));
 }
 
 int kafka_add_monitoring(struct kafka *k)

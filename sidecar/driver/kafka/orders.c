@@ -133,7 +133,7 @@ static bool accepts_replicas(struct kafka *k, const struct kafka_node *n)
         const struct describe_log_dirs_request req = {.topics = {&none, 0}};
         struct describe_log_dirs_response res;
 
-        if (!n->responds || kafka_ask_blocking(k, KAFKA_DISKS, n, KEY_DESCRIBE_LOG_DIRS, &req, &res) < 0)
+        if (!node_responds(n) || kafka_ask_blocking(k, KAFKA_DISKS, n, KEY_DESCRIBE_LOG_DIRS, &req, &res) < 0)
                 return false;
         for (int32_t i = 0; i < res.results.n; i++)
                 if (res.results.items[i].error_code == KAFKA_NONE && !res.results.items[i].is_cordoned)
@@ -247,7 +247,7 @@ int kafka_probe_leaders(struct kafka *k, const struct kafka_node *n, int32_t *re
                 struct list_offsets_response res;
                 int r;
 
-                if (!to->responds)
+                if (!node_responds(to))
                         continue;
                 r = build_probe(k, n->id, to->id, &req);
                 if (r == 0 && req.topics.n == 0)

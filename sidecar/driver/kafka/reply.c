@@ -46,7 +46,7 @@ static bool describe_replica(const struct step *s, const struct kafka_partition 
         else if (!n->registered)
                 reason_format(ret, "broker %" PRId32 " is offline: start it, or reassign its replicas",
                               n->id);
-        else if (n->login_failure && !n->denies_login)
+        else if (n->login_failure && !node_shows_life(n))
                 kafka_describe_login(n, ret);
         else if (!node_shows_life(n))
                 reason_format(ret,
@@ -92,7 +92,7 @@ static void describe_quorum(const struct step *s, struct reason *ret)
         for (const struct kafka_node *n = s->view->nodes; n < s->view->nodes + s->view->n_nodes; n++)
                 if (n->caught_up && n->departing && n->id != s->broker && step_rank(s, n->id) == RANK_LEAVING)
                         reason_format(&fix, LEAVING_CAUSE, n->id, n->id);
-                else if (n->caught_up && n->login_failure && !n->denies_login)
+                else if (n->caught_up && n->login_failure && !node_shows_life(n))
                         kafka_describe_login(n, &fix);
         reason_format(ret,
                       "the controller quorum needs %" PRId32 " of its %" PRId32 " voters, and %" PRId32

@@ -282,7 +282,7 @@ static json_t *node_json(struct kafka *k, const struct kafka_node *n)
 {
         const char *state = drain_state(k, n->id);
         json_t *rack = n->rack[0] ? json_string(n->rack) : NULL;
-        bool is_unresponsive = n->registered && !n->responds && !n->login_failure;
+        bool is_unresponsive = n->registered && !node_responds(n) && !n->login_failure;
 
         return json_pack("{s:i, s:o, s:s, s:i, s:s, s:o, s:b, s:s, s:i, s:i, s:o*, s:o*}", "id", n->id,
                          "epoch", epoch_json(k, n->id), "host", n->host, "port", (int)n->port, "admin", "",

@@ -292,12 +292,12 @@ static int load_brokers(struct kafka *k, struct kafka_topic *sample)
         int r = 0;
 
         for (struct kafka_node *n = v->nodes; sample && r == 0 && n < v->nodes + v->n_nodes; n++)
-                if (n->responds && n->replicas > 0)
+                if (node_responds(n) && n->replicas > 0)
                         r = load_default(k, sample, n);
         if (r < 0 || !caps_matter(v))
                 return r;
         for (struct kafka_node *n = v->nodes; r == 0 && n < v->nodes + v->n_nodes; n++)
-                if (n->responds && n->replicas > 0)
+                if (node_responds(n) && n->replicas > 0)
                         r = load_cap(k, n);
         return r;
 }

@@ -481,7 +481,7 @@ int slot_verify(struct kafka *k)
                 return 0;
         r = verify_at(k, k->round->slot_leader);
         for (const struct kafka_node *n = v->nodes; r == 0 && p && n < v->nodes + v->n_nodes; n++)
-                if (n->responds && n != k->round->slot_leader && partition_is_on(p, n->id))
+                if (node_responds(n) && n != k->round->slot_leader && partition_is_on(p, n->id))
                         r = verify_at(k, n);
         k->slot_topic_verified = r == 0;
         return r;

@@ -39,7 +39,7 @@ static const struct kafka_node *choose_broker(const struct step *s, const int32_
                 /* A broker without partitions may be the next one to be retired. */
                 int flaws = (view_stores_data(s->view, n) ? 0 : 2) + (shares_rack(s, n) ? 1 : 0);
 
-                if (!n->registered || !n->responds || ids_contain(unfit, n_unfit, n->id) ||
+                if (!n->registered || !node_responds(n) || ids_contain(unfit, n_unfit, n->id) ||
                     ids_contain(s->slot_replicas, s->n_slot_replicas, n->id))
                         continue;
                 if (!best || flaws < best_flaws || (flaws == best_flaws && n->id < best->id)) {

@@ -9,13 +9,13 @@ bool stall_is_isolated(const struct kafka_view *v, int32_t id)
         const struct kafka_node *own = view_node(v, id);
         int32_t unreachable = 0;
 
-        if (v->controller_available || !own || !own->responds)
+        if (v->controller_available || !own || !node_responds(own))
                 return false;
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
                 if (n == own || !n->registered)
                         continue;
                 /* A peer that refuses the connection is reachable, and may be about to start. */
-                if (!n->unreachable)
+                if (!contact_is_silence(n->contact))
                         return false;
                 unreachable++;
         }

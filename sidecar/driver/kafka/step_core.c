@@ -89,7 +89,7 @@ struct return_progress step_return_of(const struct step *s, const struct slot_dr
         if (!is_returning(s, h))
                 return (struct return_progress){.wait = RETURN_DONE};
         facts = (struct return_facts){
-                .responds = n->responds || !n->registered,
+                .responds = node_responds(n) || !n->registered,
                 .in_sync = n->in_sync,
                 .in_sync_ms = h->synced_ms > 0 ? MAX(step_cluster_time(s) - h->synced_ms, INT64_C(0)) : 0,
                 .leaders_owed = orders_plan_return(s->view, h->broker, NULL)};

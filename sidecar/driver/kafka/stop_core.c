@@ -131,7 +131,7 @@ static bool may_drop_records(const struct step *s)
 static int compare_logs(struct step *s)
 {
         /* A silent broker's stop may be its cure, and no request could find its log ends. */
-        if (s->remaining == 0 || !node_of(s)->responds)
+        if (s->remaining == 0 || !node_responds(node_of(s)))
                 return GO_ON;
         if (s->did[STEP_COMPARE] && may_drop_records(s))
                 return GO_ON;
@@ -521,15 +521,15 @@ static int demote(struct step *s, struct slot_drain *h)
         int r = s->did[STEP_PROBE] ? GO_ON : begin_batch(s, h);
 
         /* Metadata is a cache, so the brokers themselves must confirm who leads. */
-        if (r == GO_ON && s->remaining == 0 && n->responds)
+        if (r == GO_ON && s->remaining == 0 && node_responds(n))
                 r = step_require(s, STEP_PROBE);
         if (r != GO_ON)
                 return r;
         s->remaining = MAX(s->remaining, s->led);
-        if (s->remaining == 0 && (n->responds ? s->successors_serve : !n->registered))
+        if (s->remaining == 0 && (node_responds(n) ? s->successors_serve : !n->registered))
                 return give_verdict(s, STATE_DRAINED);
         /* A hung broker never confirms that it leads nothing, but its stop needs no more than clearance. */
-        if (s->remaining == 0 && !n->responds && ask_of(s)->before_stop)
+        if (s->remaining == 0 && !node_responds(n) && ask_of(s)->before_stop)
                 return give_verdict(s, STATE_CLEARED);
         /* A leader cannot leave a host that has all its replicas. The verdict still waits for the others. */
         if (s->remaining > 0 && s->view->group_is_host && s->check->sum.doomed > 0)

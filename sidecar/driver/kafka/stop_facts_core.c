@@ -82,7 +82,7 @@ static enum stop_cause find_absence(struct step *s, const struct kafka_node *n)
 
 static bool is_silent(struct step *s, const struct kafka_node *n)
 {
-        bool silent = n && n->registered && !n->responds;
+        bool silent = n && n->registered && !node_responds(n);
         bool is_assessed = s->did[STEP_ASSESS] || s->judged;
         struct evidence *e = &evidence_of(s)->silent;
 
@@ -203,7 +203,7 @@ static enum stop_cause find_slot_cause(const struct step *s)
                 return CAUSE_NONE;
         /* No holder can return without a controller, and this node's restart may bring one back. The ruling
          * must name the missing controller, so that the client tests whether the node is dead. */
-        if (!s->view->controller_available && !(n && n->responds))
+        if (!s->view->controller_available && !(n && node_responds(n)))
                 return CAUSE_NONE;
         if (step_rival(s, s->broker))
                 return CAUSE_SLOT_HELD;

@@ -107,7 +107,7 @@ static int ask_followers(struct kafka *k, const struct offsets_query *led, int64
                 if (n->id == k->round->step.broker)
                         continue;
                 memset(ends, -1, (size_t)led->n * sizeof(*ends));
-                if (n->responds)
+                if (node_responds(n))
                         (void)!kafka_list_offsets(k, led, n, OFFSETS_LOG_END, ends); /* they stay unknown */
                 for (int32_t i = 0; i < led->n; i++)
                         if (partition_has_in_sync(&v->partitions[led->indexes[i]], n->id))

@@ -36,7 +36,7 @@ static int ping_brokers(struct kafka *k)
         if (!calls)
                 return -ENOMEM;
         for (struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
-                if (!n->registered || n->responds)
+                if (!n->registered || node_responds(n))
                         continue;
                 calls[count] = kafka_call(k, n, KEY_METADATA, &no_topics, &ignored);
                 calls[count].sink = &no_brokers;
@@ -44,10 +44,11 @@ static int ping_brokers(struct kafka *k)
         }
         kpool_run(k->pool, calls, count, k->timeout_ms, &k->arena);
         for (size_t i = 0; i < count; i++) {
-                asked[i]->responds = kafka_result(k, &calls[i]) == 0;
-                asked[i]->unreachable = contact_is_silence(calls[i].contact);
                 /* On a host, the login is the broker's own, and a peer that rejects it is misconfigured. */
-                asked[i]->denies_login = calls[i].contact == CONTACT_REJECTS_LOGIN && k->client.is_gate;
+                bool is_misconfigured = calls[i].contact == CONTACT_REJECTS_LOGIN && !k->client.is_gate;
+                bool is_unusable = kafka_result(k, &calls[i]) < 0 && calls[i].contact == CONTACT_RESPONDS;
+
+                asked[i]->contact = is_misconfigured || is_unusable ? CONTACT_RESET : calls[i].contact;
                 if (calls[i].result == -EKEYREJECTED)
                         asked[i]->login_failure = arena_strndup(&k->arena, kclient_login_error(),
                                                                 strlen(kclient_login_error()));
@@ -67,7 +68,7 @@ static const struct kafka_node *choose_source(const struct kafka *k, int32_t sub
         for (int32_t i = 0; i < v->n_nodes; i++) {
                 const struct kafka_node *n = &v->nodes[(first + (unsigned)i) % (unsigned)v->n_nodes];
 
-                if (n->responds && (!found || found->id == subject))
+                if (node_responds(n) && (!found || found->id == subject))
                         found = n;
         }
         return found;
@@ -160,7 +161,7 @@ static int find_quorum(struct kafka *k)
 
         for (int32_t i = 0; r == 0 && !v->kraft && i < v->n_nodes; i++) {
                 k->round->via = &v->nodes[i];
-                r = v->nodes[i].responds ? load_quorum(k) : 0;
+                r = node_responds(&v->nodes[i]) ? load_quorum(k) : 0;
         }
         if (!v->kraft)
                 k->round->via = first;
@@ -178,7 +179,7 @@ static int load_controller(struct kafka *k)
         struct list_partition_reassignments_response res;
         int r;
 
-        to = to && to->responds ? to : k->round->via;
+        to = to && node_responds(to) ? to : k->round->via;
         r = identify_software(k, to);
         if (r == 0 && v->migrating)
                 r = find_quorum(k);
@@ -227,12 +228,15 @@ static int reuse_view(struct kafka *k, int32_t subject, enum view_need need)
 
         k->round->step.view_age = need;
         for (struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
-                n->responds = n->registered && n->id != k->request->broker &&
-                              ids_contain(old->responded, old->n_responded, n->id);
+                if (n->registered && n->id != k->request->broker &&
+                    ids_contain(old->responded, old->n_responded, n->id))
+                        n->contact = CONTACT_RESPONDS;
+                else
+                        n->contact = CONTACT_UNKNOWN;
         /* Its silence would pass for that of the controller. */
         via = choose_source(k, subject);
         if (via)
-                v->nodes[via - v->nodes].responds = false;
+                v->nodes[via - v->nodes].contact = CONTACT_UNKNOWN;
         r = load_nodes(k, subject);
         if (r == 0)
                 r = view_set_topics(v, &old->snapshot, &k->arena);
@@ -254,7 +258,7 @@ static int download_once(struct kafka *k, int32_t subject, bool from_any, struct
         r = load_metadata(k, from, s, v);
         if (r == 0 || !contact_is_lost(k->reply->probe.contact))
                 return r;
-        v->nodes[from - v->nodes].responds = false;
+        v->nodes[from - v->nodes].contact = CONTACT_UNKNOWN;
         *ret_is_lost = true;
         return r;
 }
@@ -276,7 +280,7 @@ static int download_view(struct kafka *k, int32_t subject, enum view_need need)
         if (r < 0)
                 return r;
         for (int32_t i = 0; i < v->n_nodes; i++)
-                if (v->nodes[i].responds)
+                if (node_responds(&v->nodes[i]))
                         new->responded[new->n_responded++] = v->nodes[i].id;
         new->download = describe_download(k, received);
         shared_view_publish(new);
@@ -429,7 +433,7 @@ int kafka_is_in_sync(struct kafka *k, const struct kafka_node *n)
                 return 0;
         if (!node_is_broker(n))
                 return n->voter;
-        if (!n->registered || !n->responds)
+        if (!n->registered || !node_responds(n))
                 return 0;
         if (view_tally(v, n->id).behind > 0)
                 r = kafka_load_reassignments(k);
@@ -447,7 +451,7 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
 {
         const struct stop_request *ask = k->request->ask;
         bool is_fresh = k->round->step.view_age == VIEW_FRESH;
-        int r = is_fresh && n->registered && n->responds ? load_own(k, n, &k->round->step.own) : 0;
+        int r = is_fresh && n->registered && node_responds(n) ? load_own(k, n, &k->round->step.own) : 0;
 
         if (r == -EACCES || r == -ENOMEM)
                 return r;
@@ -455,9 +459,9 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
                 return kafka_fail(k, -EREMOTEIO, "Metadata reports %s instead of a topic's partitions",
                                   kafka_error_name(k->round->view.topic_error));
         if (r < 0)
-                n->responds = false;
+                n->contact = CONTACT_UNKNOWN;
         /* A silent broker cannot list its topics, but its peers have replicas of them. */
-        r = is_fresh && n->registered && !n->responds ? kafka_check_all_visible(k) : 0;
+        r = is_fresh && n->registered && !node_responds(n) ? kafka_check_all_visible(k) : 0;
         if (r < 0)
                 return r;
         if (ask && ask->before_stop) {
@@ -514,14 +518,13 @@ int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n)
 
         for (int32_t i = 0; i < v->n_nodes; i++) {
                 responded[i] = node_shows_life(&v->nodes[i]);
-                v->nodes[i].responds = false;
+                v->nodes[i].contact = CONTACT_UNKNOWN;
         }
         if (r == 0)
                 r = ping_brokers(k);
         /* The view's ISRs say nothing about a broker that has started since. */
-        for (int32_t i = 0; i < v->n_nodes; i++) {
-                v->nodes[i].responds &= responded[i];
-                v->nodes[i].denies_login &= responded[i];
-        }
+        for (int32_t i = 0; i < v->n_nodes; i++)
+                if (!responded[i] && node_shows_life(&v->nodes[i]))
+                        v->nodes[i].contact = CONTACT_UNKNOWN;
         return r;
 }

@@ -3,6 +3,7 @@
  * A view borrows the snapshot and the responses that it was built from. Its own arrays live in an arena. */
 #pragma once
 
+#include "base/contact.h"
 #include "stop/host_stop_core.h"
 #include "controller/model/stop_check_core.h"
 #include "driver/kafka/snapshot_core.h"
@@ -26,12 +27,11 @@ struct kafka_node {
         int32_t id;
         char host[256], rack[256];
         uint16_t port;
-        bool registered;           /* Metadata lists it as a broker */
-        bool responds;             /* it answered a request during this operation */
+        bool registered; /* Metadata lists it as a broker */
+        /* Of a request during this operation. Only a gate records CONTACT_REJECTS_LOGIN, because the node may
+         * merely not have restarted with the gate's new credentials. */
+        enum contact contact;
         const char *login_failure; /* why this client could not log in to it; usually NULL */
-        bool unreachable;          /* a request has timed out, or found no route */
-        bool denies_login;         /* it is alive, and may merely not have restarted with this client's new
-                                      credentials */
         bool voter, caught_up;
         bool departing;  /* view_check() counts it as gone */
         bool in_sync;    /* by its own view and a peer's; known only for a holder of the slot that has left */
@@ -115,15 +115,20 @@ static inline bool node_is_up(const struct kafka_node *n)
         return n && (n->registered || n->caught_up);
 }
 
+static inline bool node_responds(const struct kafka_node *n)
+{
+        return n->contact == CONTACT_RESPONDS;
+}
+
 static inline bool node_shows_life(const struct kafka_node *n)
 {
-        return n->responds || n->denies_login;
+        return n->contact >= CONTACT_REJECTS_LOGIN;
 }
 
 /* Whether it is a broker that can be relied on to stay. */
 static inline bool node_serves(const struct kafka_node *n)
 {
-        return n->registered && n->responds && !n->departing;
+        return n->registered && node_responds(n) && !n->departing;
 }
 
 /* Kafka never lowers a fetch time, so that stands still after the controller's clock has stepped back. The

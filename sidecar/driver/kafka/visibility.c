@@ -51,7 +51,7 @@ int kafka_check_all_visible(struct kafka *k)
         for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++) {
                 int r;
 
-                if (!n->registered || !n->responds)
+                if (!n->registered || !node_responds(n))
                         continue;
                 r = kafka_check_visible(k, v, n);
                 listed += r == 0;
@@ -80,7 +80,7 @@ int kafka_sample_visible(struct kafka *k)
         for (int32_t i = 0; r == 0 && left > 0 && i < v->n_nodes; i++) {
                 const struct kafka_node *n = &v->nodes[(home - v->nodes + i) % v->n_nodes];
 
-                if (n->registered && n->responds) {
+                if (n->registered && node_responds(n)) {
                         r = kafka_check_visible(k, v, n);
                         left--;
                 }

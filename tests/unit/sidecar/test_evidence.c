@@ -143,7 +143,7 @@ static int set_up(void **state)
         assert_int_equal(view_set_brokers(v, &(struct metadata_response){.brokers = {brokers, 3}}), 0);
         assert_int_equal(view_set_topics(v, &snapshot, &k.arena), 0);
         for (int i = 0; i < 3; i++)
-                v->nodes[i].responds = true;
+                v->nodes[i].contact = CONTACT_RESPONDS;
         v->controller_available = true;
         k.round->via = k.round->slot_leader = view_node(v, 2);
         return 0;
@@ -233,7 +233,7 @@ static void a_check_does_not_advise_waiting_for_what_needs_an_operator(void **st
         struct kafka_node *own = view_node(&k.round->view, 1);
 
         (void)state;
-        own->responds = false;
+        own->contact = CONTACT_UNKNOWN;
         assert_int_equal(advise(), RULING_WAIT);
         k.round->step.slot_is_damaged = true;
         assert_int_equal(advise(), RULING_REJECT);

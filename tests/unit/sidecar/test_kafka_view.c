@@ -50,7 +50,7 @@ static void given_offline(int32_t leader, const char *assigned, const char *in_s
         assert_int_equal(view_set_topics(&view, &snapshot, &arena), 0);
         view.topics->min_isr = min_isr;
         for (int i = 0; i < 3; i++)
-                view.nodes[i].responds = true;
+                view.nodes[i].contact = CONTACT_RESPONDS;
 }
 
 static void given(int32_t leader, const char *assigned, const char *in_sync, int32_t min_isr)
@@ -109,11 +109,10 @@ static void a_broker_that_denies_only_the_login_is_alive(void **state)
 {
         (void)state;
         given(1, "123", "123", 2);
-        view_node(&view, 3)->responds = false;
-        view_node(&view, 3)->denies_login = true;
+        view_node(&view, 3)->contact = CONTACT_REJECTS_LOGIN;
         assert_int_equal(waited_for(-1), 0);
         given(1, "123", "12", 2);
-        view_node(&view, 3)->denies_login = true;
+        view_node(&view, 3)->contact = CONTACT_REJECTS_LOGIN;
         assert_int_equal(waited_for(-1), 1);
 }
 
@@ -123,7 +122,7 @@ static void a_stop_needs_min_isr_among_responding_peers(void **state)
         given(1, "123", "123", 2);
         assert_int_equal(waited_for(-1), 0);
         assert_int_equal(waited_for(2), 1);
-        view_node(&view, 3)->responds = false;
+        view_node(&view, 3)->contact = CONTACT_UNKNOWN;
         assert_int_equal(waited_for(-1), 1);
         given(1, "123", "12", 2);
         assert_int_equal(waited_for(-1), 1);
@@ -164,7 +163,7 @@ static void the_quorum_needs_a_caught_up_majority_without_the_node(void **state)
         given_quorum(3, NOW_MS - QUORUM_LAG_MS);
         assert_int_equal(quorum_wait(1, -1), STOP_WAIT_NOTHING);
         assert_int_equal(quorum_wait(1, 3), STOP_WAIT_DRAINED);
-        view_node(&view, 3)->responds = false;
+        view_node(&view, 3)->contact = CONTACT_UNKNOWN;
         assert_int_equal(quorum_wait(1, -1), STOP_WAIT_OFFLINE);
         given_quorum(3, NOW_MS - QUORUM_LAG_MS - 1);
         assert_int_equal(quorum_wait(1, -1), STOP_WAIT_OFFLINE);
