@@ -8,8 +8,9 @@
 #include "driver/check_facts_core.h"
 #include "kube/ordinal_core.h"
 
-#define LATE    "Kafka has given no verdict within 10 s"
-#define TURN_MS 15000 /* outlasts an admission, so the next one sees this pod terminate */
+#define LATE           "Kafka has given no verdict within 10 s"
+#define EXPIRED_ADVICE "; Kafka loads a renewed one only when it restarts, so then let one pod go at a time"
+#define TURN_MS        15000 /* outlasts an admission, so the next one sees this pod terminate */
 
 #define conclude(a, outcome_, ...) (reason_format(&(a)->why, __VA_ARGS__), answer((a), (outcome_)))
 
@@ -572,9 +573,14 @@ enum admission_action admission_on_reply(struct admission *a, enum admission_act
         if (!r->doc && action == ADMISSION_READ_CLUSTER) {
                 const struct exit_observation seen = pod_exit_without_response(
                         r->contact, &a->pod, &a->peers, &a->policy.rules, a->policy.layout);
+                struct reason why;
 
                 observe(a, seen);
-                return judge_outage(a, seen, r->message, give_up);
+                /* The gate cannot see the key store, so only the operator knows whether a restart cures this.
+                 */
+                reason_format(&why, "%.300s%s", r->message,
+                              r->contact == CONTACT_EXPIRED ? EXPIRED_ADVICE : "");
+                return judge_outage(a, seen, why.text, give_up);
         }
         if (!r->doc)
                 return admission_on_failure(a, r->message, give_up);
