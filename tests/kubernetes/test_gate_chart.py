@@ -84,6 +84,13 @@ class Chart(unittest.TestCase):
         self.assertNotIn("gate.leaving.taints", self.check_config())
         self.assertIn("leave out values and effects", self.check_config("gate.leaving.taints=a:NoSchedule"))
 
+    def test_only_a_gate_without_exits_gets_their_key(self):
+        self.render()
+        self.assertNotIn("wait.exits", self.config)
+        self.render(waitExits="dead")
+        self.assertEqual(self.config["wait.exits"], "dead")
+        self.assertNotIn("wait.exits", self.check_config())
+
     def test_each_preset_selects_its_pods_and_gives_a_valid_configuration(self):
         for preset, selector, label, names in (
             ("strimzi", "strimzi.io/cluster=c,strimzi.io/kind=Kafka,strimzi.io/name=c-kafka", "", "*=0"),

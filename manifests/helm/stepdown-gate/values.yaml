@@ -39,6 +39,9 @@ deletions: null
 # While the gate is down or cannot reach Kafka: Fail rejects the stops of Kafka's pods, and Ignore allows them.
 # Empty: Fail for a new release, while an upgraded one keeps its policy.
 failurePolicy: ""
+# Which exits end a wait that is proven not to help: all, or dead, with which only a pod that is down or not ready
+# passes during an outage.
+waitExits: all
 # Keys of node taints that announce the loss of a node, such as aws-node-termination-handler/spot-itn. A broker on
 # such a node is demoted as leaving. The gate gets permission to read nodes.
 leavingTaints: []

@@ -134,6 +134,10 @@ koperator:
 {{- if eq (get $config "gate.failure.policy") "fail" }}
 {{- $_ := set $config "gate.pod.pattern" $pods.pattern }}
 {{- end }}
+{{- /* An image of 0.4 does not know this key. */}}
+{{- if eq (.Values.waitExits | default "all") "dead" }}
+{{- $_ := set $config "wait.exits" "dead" }}
+{{- end }}
 {{- with .Values.leavingTaints }}
 {{- $_ := set $config "gate.leaving.taints" (join "," .) }}
 {{- end }}
