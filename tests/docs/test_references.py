@@ -21,6 +21,16 @@ def find(pattern, files):
     return [(name, match) for name, text in files.items() for match in re.findall(pattern, text)]
 
 
+def exits_of_table():
+    source = (ROOT / "broker/stop/exits_core.c").read_text(encoding="utf-8")
+    return re.findall(r'\[EXIT_\w+\] =\s*\{\s*"(\w+)"', source)
+
+
+def listed_in_causes():
+    first_cells = re.findall(r"(?m)^\| (`[a-z_]+`(?:, `[a-z_]+`)*)[: ]", pages()["docs/reference/causes.md"])
+    return set(re.findall(r"\w+", " ".join(first_cells)))
+
+
 class References(unittest.TestCase):
     maxDiff = None
 
@@ -59,9 +69,16 @@ class References(unittest.TestCase):
     def test_the_reference_lists_exactly_the_causes_of_the_table(self):
         source = (ROOT / "broker/stop/causes.c").read_text(encoding="utf-8")
         table = re.findall(r'\[CAUSE_\w+\] =\s*\{\s*"(\w+)"', source)
-        page = pages()["docs/reference/causes.md"]
-        first_cells = re.findall(r"(?m)^\| (`[a-z_]+`(?:, `[a-z_]+`)*)[: ]", page)
-        self.assertEqual(set(re.findall(r"\w+", " ".join(first_cells))), set(table))
+        self.assertEqual(listed_in_causes() | set(exits_of_table()), set(table) | set(exits_of_table()))
+
+    def test_the_reference_lists_exactly_the_exits_of_the_table(self):
+        section = pages()["docs/reference/causes.md"].partition("\n## Exits\n")[2].partition("\n## ")[0]
+        self.assertCountEqual(re.findall(r"(?m)^\| `(\w+)` \|", section), exits_of_table())
+
+    def test_the_exits_and_their_decisions_stay_short(self):
+        section = pages()["docs/reference/causes.md"].partition("\n## Exits\n")[2].partition("\n## ")[0]
+        decisions = [text for name, text in pages().items() if re.search("/002[89]-", name)]
+        self.assertLessEqual(len(" ".join([section, *decisions]).split()), 1000)
 
     def test_the_pages_for_a_first_maintenance_stay_short(self):
         for name in "kafka.md", "kubernetes-gate.md":

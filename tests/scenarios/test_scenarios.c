@@ -10,7 +10,7 @@
 #include "base/parse.h"
 #include "stop/ruling_json.h"
 #include "drain/sidecar_config.h"
-#include "fake_gate.h"
+#include "../sim/fake_gate.h"
 
 #define TOLERANCE_MS 6000 /* one retry after the longest backoff */
 #define TURN_MS      240000

@@ -558,11 +558,13 @@ const struct cli_verb cli_verb_drain = {
                    "on SIGTERM\n"
                    "or when the main process exits. With deadline.policy: block, an unsafe stop waits until "
                    "it is safe or\n"
-                   "forced. With --wait --restart --before-stop, a drain that fails is undone.",
+                   "forced, or takes an exit. With --wait --restart --before-stop, a drain that fails is "
+                   "undone.",
         .examples = "stepdown drain 2 --wait --reason 'new disk'  # before maintenance\n"
                     "stepdown drain 2 --undo                      # let it lead again\n"
                     "stepdown drain --status                      # why does this stop wait?\n"
                     "stepdown drain --force --reason TEXT         # stop anyway\n"
+                    "# Beside Apache Kafka, only wait for a turn; SIGTERM moves the leaders:\n"
                     "stepdown drain --wait --restart --before-stop --deadline 10min",
         .sections = sections,
         .options = options,
