@@ -121,7 +121,7 @@ void exit_explain(enum wait_exit exit, enum exit_finding finding, struct reason 
         static const char *const obstacles[N_EXIT_FINDINGS] = {
                 [FINDING_TURNED_OFF] = "wait.exits is dead",
                 [FINDING_NO_WITNESS] = "only Stepdown's own requests show that",
-                [FINDING_STARTS_OUTAGE] = "the controller reports the node as online",
+                [FINDING_STARTS_OUTAGE] = "no controller has reported the node as offline",
                 [FINDING_NO_HARM] =
                         "this restart would end no outage: reassign the missing replicas to another broker",
                 [FINDING_NOT_RENEWED] = "its key store has no valid one: renew that first",

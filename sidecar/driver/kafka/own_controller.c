@@ -31,6 +31,12 @@ static struct node_probe report_working(struct kafka *k, int32_t leader)
         return (struct node_probe){.contact = CONTACT_RESPONDS};
 }
 
+static struct node_probe report_outside(struct kafka *k, const char *why)
+{
+        reason_format(&k->reply->why, "controller %" PRId32 " %s", k->request->broker, why);
+        return (struct node_probe){.contact = CONTACT_RESPONDS, .is_outside = true};
+}
+
 static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_address *at)
 {
         const struct describe_cluster_request controllers = {.endpoint_type = ENDPOINT_CONTROLLERS};
@@ -43,7 +49,7 @@ static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_ad
                 return (struct node_probe){.contact = contact};
         quorum = quorum_of(&described);
         if (quorum && quorum_is_alone(quorum, k->client.budgets.silent_ms))
-                return (struct node_probe){.contact = CONTACT_RESPONDS, .is_outside = true};
+                return report_outside(k, "is the only voter, and no broker fetches from it");
         if (quorum)
                 return report_working(k, quorum->leader_id);
         /* Only the active controller describes the quorum. Since Kafka 3.7, the others name it. */
@@ -52,7 +58,7 @@ static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_ad
                 return (struct node_probe){0};
         if (cluster.controller_id >= 0)
                 return report_working(k, cluster.controller_id);
-        return (struct node_probe){.contact = CONTACT_RESPONDS, .is_outside = true};
+        return report_outside(k, "has no quorum");
 }
 
 struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node *own)
