@@ -36,7 +36,7 @@ static const struct row {
         [EXIT_EXPIRED] = {"expired", CURES, CERTIFICATE, CERTIFICATE, EVERYTHING, CAUSE_NONE,
                           "the certificate that the node presents to its peers has expired"},
         [EXIT_SLOTLESS_TURN] = {"slotless_turn", LACKS_SLOT, SILENT_BUDGET, SILENT_BUDGET, SLOT,
-                                CAUSE_SLOTLESS_TURN, "the stop could take its turn without the drain slot"},
+                                CAUSE_SLOTLESS_TURN, "the drain slot is missing"},
 };
 
 /* Brokers with renewed certificates cannot rejoin singly, because their peers' certificates have expired. */
