@@ -26,9 +26,12 @@ class SickKafka(StockKafka):
     def ca(self):
         return Authority(self.dir)
 
+    def issue(self, days):
+        self.store.write_text("".join(path.read_text() for path in self.ca.issue("broker", days=days)))
+
     def launch(self):
         self.store = self.dir / "keystore.pem"
-        self.store.write_text("".join(path.read_text() for path in self.ca.issue("broker", days=-1)))
+        self.issue(-1)
         super().launch()
 
     def kafka_settings(self, node):
@@ -63,12 +66,16 @@ class Exits(StockKafkaCase):
 
     def assert_exit(self, stop, cause):
         record = result_of(stop)
-        self.assertEqual((record["verdict"], record["ruling_cause"]), ("cleared", cause), record)
+        self.assertEqual((record["verdict"], record["ruling_cause"], record["wait_exit"]), ("cleared", cause, cause),
+                         record)
         self.assertTrue(record["unprotected"], record)
 
     def assert_keeps_waiting(self, stop):
         with self.assertRaises(subprocess.TimeoutExpired):
             stop.wait(3 * BUDGET_S)
+
+    def wait_status(self, node, member, text):
+        c.wait_for(f"{member} has '{text}'", lambda: text in (self.cluster[node].status().get(member) or ""), 120, 0.5)
 
     def isr(self, partition=0, topic="orders"):
         return sorted(metadata(self.cluster[1])[topic, partition]["isr"])
@@ -102,9 +109,13 @@ class Exits(StockKafkaCase):
 
         c.wait_for("the leader is alone", is_alone, interval=1)
 
-    def test_a_leader_that_serves_no_follower_stops_if_kafka_has_an_eligible_replica(self):
+    def test_a_leader_that_serves_no_follower_restarts_if_kafka_has_an_eligible_replica(self):
+        self.configure("orders", "--add-config", "unclean.leader.election.enable=true")
+        self.addCleanup(self.configure, "orders", "--delete-config", "unclean.leader.election.enable")
         self.strand_leader()
-        self.assert_exit(self.begin_stop(1, restart=False), "not_serving")
+        self.begin_stop(1, restart=False)
+        self.wait_status(1, "message", "only a restart cures that")
+        self.assert_exit(self.begin_stop(1), "not_serving")
         self.cluster[1].stop()
         c.wait_for("writes work again", lambda: len(metadata(self.cluster[2])["orders", 0]["isr"]) == 2)
         self.cluster[1].start()
@@ -153,7 +164,10 @@ class Exits(StockKafkaCase):
         self.addCleanup(node.stop)
         node.start()
 
-    def test_one_of_two_brokers_with_failed_disks_goes_first(self):
+    def test_one_of_two_brokers_with_failed_disks_goes_first_if_that_ends_an_outage(self):
+        self.succeed(self.cluster.ask("topics", "create", "pair", "--replica-assignment-list", "4:1,4:1,4:1,4:1",
+                                      "--config", "min.insync.replicas=1"))
+        self.addCleanup(self.cluster.ask, "topics", "delete", "pair")
         self.move_slot([4, 3])
         self.addCleanup(self.move_slot, [4, 3, 1])
         self.addCleanup(lambda: [self.cluster[i].start() for i in (1, 2)])
@@ -162,9 +176,11 @@ class Exits(StockKafkaCase):
         self.fail_directory(self.cluster[2], kept[0])
         c.wait_for("each lacks the other", lambda: {(1, 3), (2, 3)} <= {tuple(self.isr(i)) for i in range(4)})
         stops = [self.begin_stop(i) for i in (1, 2)]
-        [first] = c.wait_for("one stop goes ahead", lambda: [s for s in stops if s.poll() is not None], 120)
-        self.assert_exit(first, "cycle")
-        self.assert_keeps_waiting(stops[1 - stops.index(first)])
+        self.wait_status(1, "message", "this restart would end no outage")
+        self.assert_keeps_waiting(stops[0])
+        self.configure("pair", "--add-config", "min.insync.replicas=2")
+        self.assert_exit(stops[0], "cycle")
+        self.assert_keeps_waiting(stops[1])
 
     def use_tls(self, authority):
         path = write_properties(self.cluster.dir / "tls.properties",
@@ -173,7 +189,7 @@ class Exits(StockKafkaCase):
         self.cluster.use_sidecars(lambda node: SETTINGS | {"client.properties": str(path),
                                                            "bootstrap.servers": f"127.0.0.1:{node.settings['other']}"})
 
-    def test_only_an_expired_inter_broker_certificate_lets_a_restart_through(self):
+    def test_only_a_renewed_inter_broker_certificate_lets_a_restart_through(self):
         self.use_tls(self.cluster.ca)
         restart, stop = self.begin_stop(1), self.begin_stop(2, restart=False)
         self.assert_keeps_waiting(restart)
@@ -181,7 +197,13 @@ class Exits(StockKafkaCase):
         for path in (self.cluster[1].config, self.cluster[2].config):
             self.addCleanup(path.write_text, path.read_text())
             path.write_text(path.read_text().replace("listener.name=PEERS", "listener.name=TLS"))
-        self.assertIn("certificate has expired", result_of(restart)["unprotected"])
+        self.wait_status(1, "closed_exit", "renew that first")
+        self.assert_keeps_waiting(restart)
+        self.addCleanup(self.cluster.issue, -1)
+        self.cluster.issue(2)
+        record = result_of(restart)
+        self.assertIn("certificate has expired", record["unprotected"])
+        self.assertEqual((record["wait_exit"], record["gap"]), ("expired", "unchecked"))
         self.assert_keeps_waiting(stop)
 
     def test_a_restart_declines_if_the_configured_id_is_not_the_local_brokers(self):

@@ -1,11 +1,16 @@
 """The life of the gate's Helm release on real Kubernetes with one node, beside a fake of Kafka."""
 
+import contextlib
+import socket
+import ssl
 import sys
 import unittest
 
 import cluster as c
+from certificates import Authority
+from control_plane import NODE_ADDRESS
 from gate_case import CHART, import_programs
-from kafka_pods import is_ready
+from kafka_pods import Background, is_ready
 from sites import SET, FakeSite, Idle, SiteCase
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))
@@ -108,8 +113,7 @@ class Release(ReleaseCase):
         self.site.kubectl("wait", f"pod/{name}", "--for=jsonpath={.status.phase}=Failed", "--timeout=120s")
         self.site.helm("test stepdown-gate")
 
-    def test_without_a_controller_a_broker_goes_only_for_a_pod_that_has_left_its_node(self):
-        self.add_pod("events-kafka-broker-0", {"nodeSelector": {"pool": "none"}}, self.broker_labels())
+    def test_without_a_controller_a_serving_broker_goes_only_by_the_way_out(self):
         self.site.hang(1)
         self.site.hang(2)
         c.wait_for("the quorum is lost", lambda: not self.site.kafka.has_quorum())
@@ -118,13 +122,46 @@ class Release(ReleaseCase):
             self.assertEqual(self.site.evict(f"{SET}-0").status, 429)
             return self.site.seconds("stepdown_gate_stop_blocked_seconds") >= 90
 
-        c.wait_for("the serving broker has waited", is_blocked_for_long, 300, 3)
         self.plane.kubectl("cordon", "node-1")
         self.addCleanup(self.plane.kubectl, "uncordon", "node-1")
-        self.site.kubectl("annotate", "pod", f"{SET}-2", "stepdown/allow-stop=true")
-        self.site.delete(2)
-        warning = c.wait_for("the eviction passes", lambda: self.site.evict(f"{SET}-0").warning, 300, 3)
-        self.assertIn("a pod that has left this node", warning)
+        warning = c.wait_for("a hung voter goes", lambda: self.site.delete(2).warning, 300, 3)
+        self.assertIn("waiting protects no client", warning)
+        c.wait_for("the serving broker has waited", is_blocked_for_long, 300, 3)
+        self.site.shell(self.site.evict(f"{SET}-0").message.partition("unchecked, run ")[2])
+        self.assertTrue(self.site.evict(f"{SET}-0").ok)
+
+    def serve_expired_certificate(self):
+        """A TLS listener that only shakes hands. Returns its address and its CA."""
+        authority = Authority(self.site.dir)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*authority.issue("broker", days=-1, names=f"IP:{NODE_ADDRESS}"))
+        listener = self.enterContext(socket.create_server((NODE_ADDRESS, 0)))
+        listener.settimeout(1)
+
+        def shake_hands():
+            with contextlib.suppress(OSError), listener.accept()[0] as connection:
+                connection.settimeout(10)
+                context.wrap_socket(connection, server_side=True).close()
+
+        self.enterContext(Background(shake_hands))
+        return f"{NODE_ADDRESS}:{listener.getsockname()[1]}", authority.cert.read_text()
+
+    def test_with_an_expired_certificate_a_pod_goes_only_by_the_way_out(self):
+        address, ca = self.serve_expired_certificate()
+        files = {"client.properties": "security.protocol=SSL\nssl.ca.location=/etc/kafka-client/ca.crt\n", "ca.crt": ca}
+        self.site.apply({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "tls"}, "stringData": files})
+        self.upgrade(f"--no-hooks --set kafka.secretName=tls,kafka.bootstrap={address}")
+        self.site.kubectl("rollout", "status", "deployment/stepdown-gate", "--timeout=300s")
+
+        def advice():
+            message = self.site.delete(2, "?dryRun=All").warning
+            return "Kafka loads a renewed one only when it restarts" in message
+
+        c.wait_for("only new replicas respond", lambda: len(self.site.gates()) == 2 and advice(), 300, 1)
+        rejection = self.site.delete(2)
+        self.assertEqual(rejection.status, 429)
+        self.site.shell(rejection.message.partition("unchecked, run ")[2])
+        self.assertTrue(self.site.delete(2).ok)
 
     def test_a_deletion_that_is_not_retried_is_reported_and_the_advice_works(self):
         self.site.hold(0)
