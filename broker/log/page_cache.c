@@ -3,9 +3,11 @@
 #include "log/page_cache.h"
 
 #include <fcntl.h>
+#include <linux/futex.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/fs.h"
@@ -96,18 +98,34 @@ void page_cache_request(int fd, int64_t position, int64_t len)
                 (void)posix_fadvise(fd, position + done, MIN(len - done, REQUEST_BYTES), POSIX_FADV_WILLNEED);
 }
 
+/* XFS holds the inode's lock while pread() waits for the disk, and an append needs that lock. A page fault
+ * waits without it. The futex call only makes the kernel touch the page, which raises no SIGBUS after an I/O
+ * error or a truncation. The read that follows reports those. */
+static int await_page(int fd, int64_t position)
+{
+        size_t page = (size_t)getpagesize();
+        void *map = mmap(NULL, page, PROT_READ, MAP_SHARED, fd, position - position % (int64_t)page);
+        uint8_t byte;
+
+        if (map != MAP_FAILED) {
+                (void)madvise(map, page, MADV_RANDOM); /* no read-ahead beyond the budget */
+                (void)syscall(SYS_futex, map, FUTEX_WAIT_PRIVATE, UINT32_MAX, &(struct timespec){0}, NULL, 0);
+                (void)munmap(map, page);
+        }
+        return fs_pread_full(fd, &byte, 1, position);
+}
+
 /* The kernel protects pages that were read twice. Had this read them all, sending them would make a replay
  * look busier than the logs' tails. */
 int page_cache_await(int fd, int64_t position, int64_t len)
 {
         int64_t page = getpagesize(), end = position + len;
-        uint8_t byte;
-        int r = len > 0 ? fs_pread_full(fd, &byte, 1, end - 1) : 0;
+        int r = len > 0 ? await_page(fd, end - 1) : 0;
 
         while (r == 0 && position < end) {
                 position += page_cache_resident(fd, position, end - position);
                 if (position < end)
-                        r = fs_pread_full(fd, &byte, 1, position);
+                        r = await_page(fd, position);
                 position = (position / page + 1) * page;
         }
         return r;
