@@ -371,6 +371,9 @@ def long_stages():
 
     sanitized = {**SANITIZED_CLUSTER, **PLAIN_LOADGEN}
     faults = ["tests/faults/run", "--build=build", "--schedules=25", "--jobs=4"]
+    on_xfs = [*python("cluster", ["test_damage", "test_disks", "test_page_cache", "test_recovery"], in_memory=False),
+              Job("faults", [*faults, "--schedules=8"]), Job("faults-storage", [*faults, "--schedules=8", "--storage"])]
+    on_xfs = [replace(job, command=["tests/support/file_system.py", "xfs", *job.command]) for job in on_xfs]
     tables = one_job_per_class(*python("kafka", ["test_comparison_tables"]), ["StandIn"])
     suites = one_job_per_class(*python("clients", ["test_suites"]), ["Librdkafka", "LibrdkafkaConsumerProtocol"])
     return [
@@ -418,6 +421,7 @@ def long_stages():
               [Job(f"run-{i + 1}", [*faults, "--storage"], in_memory=True) for i in range(4)], phase=Phase.ALONE),
         stage("faults-pauses", "100 random schedules that pause one part during planned operations",
               [Job(f"run-{i + 1}", [*faults, "--pauses", "--steps=2"]) for i in range(4)], phase=Phase.ALONE),
+        stage("xfs", "the tests of storage and of lost tails on XFS", on_xfs, may_skip=False, phase=Phase.ALONE),
         stage("soak", "a ten-minute soak", soak("build", {})),
         stage("soak-asan", "the soak under ASan", soak("build-asan", sanitized), "build-asan"),
         stage("soak-tsan", "the soak under TSan", soak("build-tsan", sanitized), "build-tsan"),
