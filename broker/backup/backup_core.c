@@ -144,6 +144,12 @@ int backup_parse(const char *text, size_t len, struct backup *ret)
         return 0;
 }
 
+uint32_t backup_checksum(const char *path, const json_t *data)
+{
+        return crc32c(crc32c(0, path, strlen(path) + 1), json_string_value(data) ?: "",
+                      json_string_length(data));
+}
+
 int64_t backup_digest(const json_t *znodes)
 {
         const char *path;
@@ -152,8 +158,7 @@ int64_t backup_digest(const json_t *znodes)
 
         json_object_foreach((json_t *)znodes, path, data)
         {
-                sum += crc32c(crc32c(0, path, strlen(path) + 1), json_string_value(data) ?: "",
-                              json_string_length(data));
+                sum += backup_checksum(path, data);
         }
         return sum;
 }
@@ -188,6 +193,7 @@ void backup_collect(struct backup *newest, struct backup *rival, struct backup *
 void backup_marks_done(struct backup_marks *m)
 {
         json_decref(m->digests);
+        json_decref(m->recent);
         lineage_done(&m->lineage);
         *m = (struct backup_marks){0};
 }

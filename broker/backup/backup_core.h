@@ -40,7 +40,9 @@ void backup_done(struct backup *b);
 int backup_format(const struct backup *b, struct buf *out) must_check;
 /* -EBADMSG; -EPROTONOSUPPORT for a later version. */
 int backup_parse(const char *text, size_t len, struct backup *ret) must_check;
-/* Equal for equal znodes, in any order. */
+/* Of one member of `znodes` or `deleting`. */
+uint32_t backup_checksum(const char *path, const json_t *data);
+/* The sum of the checksums, which is equal for equal znodes in any order. */
 int64_t backup_digest(const json_t *znodes);
 /* Of the *content*, which is `znodes` and `deleting`. */
 int64_t backup_content_digest(const struct backup *b);
@@ -68,6 +70,7 @@ struct backup_marks {
         json_t *digests;     /* of the znodes of the backups that the recovery was given; may be NULL */
         struct lineage lineage;
         int32_t lineage_version; /* of its znode; -1: there is none */
+        json_t *recent;          /* see recent_core.h; may be NULL */
 };
 
 void backup_marks_done(struct backup_marks *m);

@@ -7,12 +7,12 @@
 #include "base/clock.h"
 #include "base/fs.h"
 #include "base/parse.h"
+#include "security/records.h"
 #include "zk/znode.h"
 
 #define ZNODE_SERIAL       "/stepdown/backups/%" PRId32
 #define ZNODE_LINEAGE      "/stepdown/lineage"
 #define PRODUCER_ID_MARGIN 1000000 /* for the blocks that were claimed after the backup */
-#define READ_BATCH         100     /* the controller's writes share the session, and wait behind one batch */
 
 int backup_load(const char *dir, struct backup *ret)
 {
@@ -48,42 +48,23 @@ static int note_znode(json_t *znodes, const char *path, const struct zk_value *v
                        : 0;
 }
 
-static int read_tree(struct zk_admin *z, const char *parent, int depth, json_t *znodes);
-
-static int read_batch(struct zk_admin *z, const char *parent, char **names, size_t n, int depth,
-                      json_t *znodes)
+static int read_tree(struct zk_admin *z, struct record_cache *cache, const char *parent, int depth,
+                     json_t *znodes)
 {
         cleanup_with(arena_donep) struct arena a = {0};
-        struct zk_value values[READ_BATCH];
-        const char *paths[READ_BATCH] = {0};
-        int r;
+        struct records all;
+        int r = records_read(z, cache, parent, &a, &all);
 
-        for (size_t i = 0; i < n; i++) {
-                paths[i] = arena_join_path(&a, parent, names[i]);
-                if (!paths[i])
-                        return -ENOMEM;
-        }
-        r = zk_admin_get_all(z, paths, n, &a, values);
-        r = r == -EPERM ? 0 : r;
-        for (size_t i = 0; r == 0 && i < n; i++) {
-                r = note_znode(znodes, paths[i], &values[i]);
-                if (r == 0 && depth > 1 && values[i].n_children > 0)
-                        r = read_tree(z, paths[i], depth - 1, znodes);
-        }
-        return r;
-}
-
-static int read_tree(struct zk_admin *z, const char *parent, int depth, json_t *znodes)
-{
-        cleanup_with(arena_donep) struct arena a = {0};
-        char **names = NULL;
-        size_t n = 0;
-        int r = zk_admin_children(z, parent, &a, &names, &n);
-
-        if (r < 0)
+        if (r < 0 && all.n == 0)
                 return note_znode(znodes, parent, &(struct zk_value){.r = r});
-        for (size_t at = 0; r == 0 && at < n; at += READ_BATCH)
-                r = read_batch(z, parent, names + at, MIN(n - at, (size_t)READ_BATCH), depth, znodes);
+        r = r == -EPERM ? 0 : r;
+        for (size_t i = 0; r == 0 && i < all.n; i++) {
+                const char *path = arena_join_path(&a, parent, all.names[i]);
+
+                r = path ? note_znode(znodes, path, &all.values[i]) : -ENOMEM;
+                if (r == 0 && depth > 1 && all.values[i].n_children > 0)
+                        r = read_tree(z, cache, path, depth - 1, znodes);
+        }
         return r;
 }
 
@@ -102,13 +83,13 @@ static int read_deleting(struct zk_admin *z, json_t *deleting)
 }
 
 /* The requests come last, so that none applies to a topic that was created again after it. */
-int backup_read_content(struct zk_admin *z, struct backup *b)
+int backup_read_content(struct zk_admin *z, struct record_cache *cache, struct backup *b)
 {
         json_auto_t *znodes = json_object(), *deleting = json_object();
         int r = znodes && deleting ? 0 : -ENOMEM;
 
         for (const struct backup_root *root = backup_roots; r == 0 && root->path; root++)
-                r = read_tree(z, root->path, root->depth, znodes);
+                r = read_tree(z, cache, root->path, root->depth, znodes);
         if (r == 0)
                 r = read_deleting(z, deleting);
         if (r < 0)
@@ -143,6 +124,7 @@ int backup_read_marks(struct zk_admin *z, struct backup_marks *m)
         static const char *const paths[] = {ZNODE_RECOVERY, ZNODE_LINEAGE};
         cleanup_with(arena_donep) struct arena a = {0};
         json_auto_t *lineage = NULL;
+        json_t *recent;
         struct zk_value v[2] = {0};
         int r = zk_admin_sync(z) ?: zk_admin_get_all(z, paths, 2, &a, v);
 
@@ -153,6 +135,8 @@ int backup_read_marks(struct zk_admin *z, struct backup_marks *m)
                 backup_marks_parse(v[0].data, v[0].len, m);
         lineage = v[1].r == 0 ? json_loadb(v[1].data, v[1].len, 0, NULL) : NULL;
         m->lineage = lineage_from_json(lineage);
+        recent = json_object_get(lineage, "recent");
+        m->recent = json_is_object(recent) ? json_incref(recent) : NULL;
         m->lineage_version = v[1].r == 0 ? v[1].version : -1;
         return 0;
 }
@@ -220,12 +204,15 @@ int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int6
         return r;
 }
 
-int backup_write_lineage(struct zk_admin *z, const struct lineage *l, int32_t version)
+int backup_write_lineage(struct zk_admin *z, const struct backup_marks *m)
 {
-        json_auto_t *o = lineage_to_json(l);
-        cleanup_with(freep) char *text = json_dumps(o, JSON_COMPACT);
+        json_auto_t *o = lineage_to_json(&m->lineage);
+        cleanup_with(freep) char *text = NULL;
 
-        return text ? put_if_unchanged(z, ZNODE_LINEAGE, text, version) : -ENOMEM;
+        if (m->recent && json_object_set(o, "recent", m->recent) < 0)
+                return -ENOMEM;
+        text = json_dumps(o, JSON_COMPACT);
+        return text ? put_if_unchanged(z, ZNODE_LINEAGE, text, m->lineage_version) : -ENOMEM;
 }
 
 int backup_raise_producer_ids(struct zk_admin *z, const struct backup *b)

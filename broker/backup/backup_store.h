@@ -1,7 +1,8 @@
 /* Reads and writes what backup_core.h decides from. Every function blocks.
  *
  *   /stepdown/backups/ID   the serial number of that broker's backup, in decimal
- *   /stepdown/lineage      {"version": 1, "head", "change", "digest", "writers"}: struct lineage
+ *   /stepdown/lineage      {"version": 1, "head", "change", "digest", "writers"}: struct lineage.
+ * Releases up to 0.4 ignore and drop its member "recent".
  *   /stepdown/recovery     {"version": 1, "complete", "id", "digests", "chosen"}: struct backup_marks.
  * Brokers of release 0.3 read "read_ms" and "digest" instead of "digests".
  *
@@ -9,7 +10,7 @@
 #pragma once
 
 #include "backup/backup_core.h"
-#include "zk/zk_admin.h"
+#include "security/record_cache.h"
 
 #define ZNODE_RECOVERY      "/stepdown/recovery"
 #define BACKUP_FOREIGN_FILE BACKUP_FILE ".foreign"
@@ -19,8 +20,8 @@ int backup_load(const char *dir, struct backup *ret) must_check;
 /* Renames it to BACKUP_FOREIGN_FILE. The errors are those of the disk. */
 int backup_set_aside(const char *dir) must_check;
 
-/* Replaces `znodes` and `deleting`. */
-int backup_read_content(struct zk_admin *z, struct backup *b) must_check;
+/* Replaces `znodes` and `deleting`. @cache may be NULL. */
+int backup_read_content(struct zk_admin *z, struct record_cache *cache, struct backup *b) must_check;
 /* Raises `controller_epoch` and `producer_id` to ZooKeeper's values. */
 int backup_read_counters(struct zk_admin *z, struct backup *b) must_check;
 /* Replaces *@m, which starts zeroed. Current as of the call, as are all later reads. */
@@ -33,7 +34,7 @@ int backup_put(struct zk_admin *z, const char *path, const char *data) must_chec
 /* *@ret_ms: ZooKeeper's time of the write. -ESTALE: ZooKeeper's number is no longer @judged. */
 int backup_write_serial(struct zk_admin *z, int32_t broker, int64_t judged, int64_t serial, int64_t *ret_ms)
         must_check;
-/* -ESTALE: another client has written the lineage since it was read at @version. */
-int backup_write_lineage(struct zk_admin *z, const struct lineage *l, int32_t version) must_check;
+/* Writes `lineage` and `recent`. -ESTALE: another client has done so since `lineage_version`. */
+int backup_write_lineage(struct zk_admin *z, const struct backup_marks *m) must_check;
 /* Puts the counter above every producer ID that may have been issued, even by a clock that was ahead. */
 int backup_raise_producer_ids(struct zk_admin *z, const struct backup *b) must_check;

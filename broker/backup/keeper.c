@@ -1,6 +1,6 @@
 /* A watch on each znode would make the C client exceed ZooKeeper's packet limit when it reconnects. So the
- * keeper watches the notification directories, and reads everything again when one of them or an assignment
- * changes. */
+ * keeper watches the notification directories, and reads what has changed when one of them or an
+ * assignment changes. */
 #include "backup/keeper.h"
 
 #include <errno.h>
@@ -9,9 +9,9 @@
 
 #include "backup/file_writer.h"
 #include "backup/leftover_core.h"
+#include "backup/recent_core.h"
 #include "base/clock.h"
 #include "base/slog.h"
-#include "security/acl_znodes.h"
 #include "zk/znode.h"
 
 #define PAUSE_MIN_MS    200
@@ -38,7 +38,9 @@ struct keeper {
 
         /* On the keeper's thread. */
         struct zk_admin *admin;
-        struct loop_timer *timer;
+        struct loop_timer *timer, *expiry_timer;
+        struct record_cache cache;
+        uint64_t cached_assignments; /* the version up to which the cache has forgotten reassigned topics */
         struct feed {
                 struct keeper *keeper;
                 const char *path;
@@ -183,8 +185,7 @@ static int record_start(struct keeper *k, struct reading *z)
         bool is_displaced =
                 backup_is_displaced(&k->last, &z->marks) || backup_is_displaced(&k->rival, &z->marks);
         int64_t written_ms;
-        int r = lineage_extend(&z->marks.lineage, k->writer)
-                        ?: backup_write_lineage(k->admin, &z->marks.lineage, z->marks.lineage_version);
+        int r = lineage_extend(&z->marks.lineage, k->writer) ?: backup_write_lineage(k->admin, &z->marks);
 
         if (r == -ENOENT && !k->last.znodes) /* a new cluster, whose chroot the registration creates */
                 r = 0;
@@ -322,6 +323,40 @@ static int watch_feeds(struct keeper *k)
         return r;
 }
 
+static void forget_path(const char *path, void *cache)
+{
+        record_cache_forget(cache, path);
+}
+
+/* It may have been deleted and created again, which writes its settings without a notification. */
+static void forget_topic(const char *topic, void *cache)
+{
+        char path[ZNODE_PATH_SIZE];
+
+        znode_path_topic(topic, path);
+        record_cache_forget(cache, path);
+        znode_path_topic_config(topic, path);
+        record_cache_forget(cache, path);
+}
+
+/* No part of the result is older than the content that @marks records. */
+static int read_content(struct keeper *k, const struct backup_marks *marks, struct backup *ret)
+{
+        int r = record_cache_follow(&k->cache, k->admin);
+        bool uses_cache = k->cache.n_values > 0;
+
+        k->cached_assignments =
+                k->o.each_reassigned(k->cached_assignments, forget_topic, &k->cache, k->o.userdata);
+        recent_each_difference(marks, &k->last, forget_path, &k->cache);
+        r = r ?: backup_read_content(k->admin, &k->cache, ret);
+        if (r < 0 || !uses_cache || recent_explains(marks, &k->last) ||
+            lineage_records(&marks->lineage, backup_content_digest(ret)))
+                return r;
+        /* Another broker has recorded a change that this one cannot locate, and so may lack. */
+        record_cache_clear(&k->cache);
+        return backup_read_content(k->admin, &k->cache, ret);
+}
+
 /* Makes @marks a lineage that records the content of @read, which was read after @marks. The write succeeds
  * only if no other broker has recorded anything meanwhile, so a later step never has older content. -ESTALE:
  * one has recorded other content, which may be newer. */
@@ -335,7 +370,7 @@ static int record_content(struct keeper *k, struct backup_marks *marks, const st
                 if (marks->lineage.change.number != change || marks->recovering || i == MAX_RACES)
                         return -ESTALE;
                 r = lineage_record(&marks->lineage, k->writer, digest)
-                            ?: backup_write_lineage(k->admin, &marks->lineage, marks->lineage_version);
+                            ?: recent_update(marks, &k->last, read) ?: backup_write_lineage(k->admin, marks);
                 if (r == -ESTALE)
                         r = backup_read_marks(k->admin, marks);
                 if (r < 0)
@@ -366,7 +401,7 @@ static int renew(struct keeper *k, struct reading *z, int64_t began_ms)
         cleanup_with(backup_done) struct backup read = {0};
         bool is_stale = atomic_exchange(&k->znodes_stale, false) || !k->last.lineage.writers ||
                         !lineage_records(&z->marks.lineage, k->last.lineage.digest);
-        int r = is_stale ? backup_read_content(k->admin, &read) ?: record_content(k, &z->marks, &read) : 0;
+        int r = is_stale ? read_content(k, &z->marks, &read) ?: record_content(k, &z->marks, &read) : 0;
         bool is_overtaken = r == -ESTALE;
         int64_t written_ms = 0;
 
@@ -427,6 +462,17 @@ static int on_timer(struct loop *l, void *userdata)
                 k->znodes_stale = true;
                 schedule(k);
         }
+        return 0;
+}
+
+static int on_cache_expired(struct loop *l, void *userdata)
+{
+        struct keeper *k = userdata;
+
+        (void)l;
+        record_cache_clear(&k->cache);
+        k->znodes_stale = true;
+        schedule(k);
         return 0;
 }
 
@@ -503,7 +549,11 @@ int keeper_new(const struct keeper_options *o, struct backup *last, struct backu
         if (r == 0)
                 r = loop_add_timer(k->loop, on_timer, k, &k->timer);
         if (r == 0)
+                r = loop_add_timer(k->loop, on_cache_expired, k, &k->expiry_timer);
+        if (r == 0) {
+                loop_timer_arm(k->expiry_timer, RECORD_CACHE_LIFETIME_MS, RECORD_CACHE_LIFETIME_MS);
                 r = loop_thread_start(k->loop);
+        }
         *ret = r < 0 ? keeper_free(k) : k;
         return r;
 }
@@ -539,6 +589,7 @@ struct keeper *keeper_free(struct keeper *k)
         for (size_t i = 0; i < k->n_writers; i++)
                 (void)file_writer_free(k->writers[i]);
         free(k->writers);
+        record_cache_clear(&k->cache);
         backup_done(&k->last);
         backup_done(&k->rival);
         free(k);

@@ -30,6 +30,9 @@ struct keeper_options {
                 *cluster_id; /* borrowed; filled in before the first keeper_resume(), and constant after it */
         /* The @i-th log directory: NULL behind the last, "" if it has failed. Any thread. */
         const char *(*dir)(size_t i, void *userdata);
+        /* As metadata_cache_each_reassigned(). Any thread. */
+        uint64_t (*each_reassigned)(uint64_t since, void (*fn)(const char *topic, void *arg), void *arg,
+                                    void *userdata);
         void (*on_checked)(const struct keeper_result *result, void *userdata);
         void (*on_unusable)(const char *why, void *userdata); /* while the broker is registered */
         void *userdata;

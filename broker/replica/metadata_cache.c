@@ -375,12 +375,14 @@ static int apply_partition(struct metadata_cache *m, struct wire_str name, const
          * other. */
         bool another = t && !uuid_is_zero(id) && !uuid_is_zero(&t->id) && !uuid_equal(id, &t->id);
         const struct cached_partition *old;
+        uint64_t was_version;
         int r;
 
         if (name.len < 1 || s->partition_index < 0)
                 return 0; /* nothing a client could ask for */
         old = t ? metadata_find_partition(t, s->partition_index) : NULL;
-        note_progress(m, old, s);
+        was_version = m->progress.assignments_version;
+        note_progress(m, another ? NULL : old, s);
         m->topics_version += !old || s->leader == LEADER_DELETED || !uuid_equal(id, &t->id);
         if (s->leader == LEADER_DELETED) {
                 if (t && !another)
@@ -396,6 +398,8 @@ static int apply_partition(struct metadata_cache *m, struct wire_str name, const
                 if (r < 0)
                         return r;
         }
+        if (m->progress.assignments_version != was_version)
+                t->assignments_version = m->progress.assignments_version;
         r = topic_set_id(m, t, id);
         return r < 0 ? r : put_partition(t, s);
 }
@@ -482,6 +486,20 @@ int metadata_cache_each_topic(struct metadata_cache *m,
                         r = fn((struct wire_str){t->name, t->name_len}, &t->id, t->n_partitions, userdata);
         pthread_rwlock_unlock(&m->lock);
         return r;
+}
+
+uint64_t metadata_cache_each_reassigned(struct metadata_cache *m, uint64_t since,
+                                        void (*fn)(const char *topic, void *userdata), void *userdata)
+{
+        uint64_t version;
+
+        pthread_rwlock_rdlock(&m->lock);
+        version = m->progress.assignments_version;
+        map_for_each (struct cached_topic, t, m->topics)
+                if (t->assignments_version > since)
+                        fn(t->name, userdata);
+        pthread_rwlock_unlock(&m->lock);
+        return version;
 }
 
 bool metadata_cache_is_filling(struct metadata_cache *m, int64_t now_ms)

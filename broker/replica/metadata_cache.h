@@ -127,6 +127,10 @@ struct metadata_progress {
         int32_t highest_leader_epoch;
 };
 struct metadata_progress metadata_cache_progress(struct metadata_cache *m);
+/* Like metadata_cache_each(), for the topics that have raised `assignments_version` above @since. Returns its
+ * present value. */
+uint64_t metadata_cache_each_reassigned(struct metadata_cache *m, uint64_t since,
+                                        void (*fn)(const char *topic, void *userdata), void *userdata);
 /* Like metadata_cache_each(), for topics. Stops at and returns a negative result of @fn. */
 int metadata_cache_each_topic(struct metadata_cache *m,
                               int (*fn)(struct wire_str name, const struct uuid *id, int32_t n_partitions,

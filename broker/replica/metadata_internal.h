@@ -18,6 +18,7 @@ struct cached_topic {
         struct uuid id;
         struct cached_partition **partitions; /* ascending by index */
         int32_t n_partitions, capacity;
+        uint64_t assignments_version; /* the cache's, when this topic last changed it */
         int32_t name_len;
         char name[];
 };

@@ -47,7 +47,8 @@ int acls_describe(struct zk_admin *z, const struct describe_acls_request *req, s
         struct describe_acls_response_acl *entries;
         size_t n;
 
-        res->error_code = select_acls(set, acls_load(z, set), &FILTER_OF(req), &found, &res->error_message);
+        res->error_code =
+                select_acls(set, acls_load(z, NULL, set), &FILTER_OF(req), &found, &res->error_message);
         n = found.len / sizeof(struct acl);
         entries = WIRE_NEW(&set->arena, describe_acls_response_acl, n);
         res->resources.items = WIRE_NEW(&set->arena, describe_acls_response_resource, n);
@@ -91,7 +92,7 @@ static int delete_all(struct zk_admin *z, const struct acl *acls, size_t n, stru
 int acls_delete(struct zk_admin *z, const struct delete_acls_request *req, struct acl_set *set,
                 struct delete_acls_response *res)
 {
-        int loaded = acls_load(z, set), r = 0;
+        int loaded = acls_load(z, NULL, set), r = 0;
 
         res->filter_results.items =
                 WIRE_NEW(&set->arena, delete_acls_response_filter_result, (size_t)req->filters.n);

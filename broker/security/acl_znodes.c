@@ -74,7 +74,7 @@ static int load_resource(struct acl resource, const struct zk_value *v, struct a
         return r == 0 && list->n > 0 ? acl_set_add(set, list) : r;
 }
 
-int acls_load(struct zk_admin *z, struct acl_set *ret)
+int acls_load(struct zk_admin *z, struct record_cache *cache, struct acl_set *ret)
 {
         int r = 0;
 
@@ -86,7 +86,7 @@ int acls_load(struct zk_admin *z, struct acl_set *ret)
                 struct records all;
 
                 parent_path(&resource, parent);
-                r = records_read(z, parent, &a, &all);
+                r = records_read(z, cache, parent, &a, &all);
                 for (size_t k = 0; r == 0 && k < all.n; k++) {
                         resource.resource_name = keep(&ret->arena, all.names[k]);
                         r = load_resource(resource, &all.values[k], ret);
@@ -136,7 +136,7 @@ int acls_change(struct zk_admin *z, const struct acl *acl, bool present)
                                        name.data, name.len, "patternType", "PREFIXED");
         cleanup_with(freep) char *extended = json_dumps(event, JSON_COMPACT);
         char path[RECORD_PATH_SIZE], literal[RECORD_PATH_SIZE];
-        struct record_change c = {path, ZNODE_ACL_CHANGES "/acl_changes_", literal, edit,
+        struct record_change c = {path, notification_feeds[FEED_LITERAL].prefix, literal, edit,
                                   &(struct wanted){acl, present}};
         size_t used = parent_path(acl, path);
 
@@ -145,7 +145,7 @@ int acls_change(struct zk_admin *z, const struct acl *acl, bool present)
         (void)snprintf(path + used, sizeof(path) - used, "/%.*s", name.len, name.data);
         (void)snprintf(literal, sizeof(literal), "%s:%.*s", type, name.len, name.data);
         if (acl->resource_pattern_type == ACL_PREFIXED) {
-                c.notification_prefix = ZNODE_ACL_EXTENDED_CHANGES "/acl_changes_";
+                c.notification_prefix = notification_feeds[FEED_PREFIXED].prefix;
                 c.notification = extended;
         }
         return record_change(z, &c);
@@ -155,7 +155,7 @@ static void purge(struct zk_admin *z, const char *parent)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         struct records all;
-        int r = records_read(z, parent, &a, &all);
+        int r = records_read(z, NULL, parent, &a, &all);
 
         for (size_t i = 0; r == 0 && i < all.n; i++) {
                 char path[RECORD_PATH_SIZE];

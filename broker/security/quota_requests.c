@@ -90,7 +90,7 @@ int quotas_describe(struct zk_admin *z, const struct describe_client_quotas_requ
 
         res->error_code = read_filter(req, &filter, &res->error_message);
         if (res->error_code == KAFKA_NONE)
-                res->error_code = record_error(quotas_load(z, scratch), &res->error_message);
+                res->error_code = record_error(quotas_load(z, NULL, scratch), &res->error_message);
         if (res->error_code != KAFKA_NONE) {
                 res->entries.n = -1;
                 return 0;

@@ -44,6 +44,7 @@ static int decode_name(const char *znode, struct arena *a, struct wire_str *ret)
 
 struct loader {
         struct zk_admin *zk;
+        struct record_cache *cache;
         struct quota_set *set;
         struct arena *scratch;
 };
@@ -53,7 +54,7 @@ static int load_folder(const struct loader *l, const char *path, enum quota_type
                        struct records *all)
 {
         struct arena *a = &l->set->arena;
-        int r = records_read(l->zk, path, l->scratch, all);
+        int r = records_read(l->zk, l->cache, path, l->scratch, all);
 
         for (size_t i = 0; r == 0 && i < all->n; i++) {
                 struct quota q = {0}, *kept;
@@ -78,33 +79,29 @@ static int load_folder(const struct loader *l, const char *path, enum quota_type
         return r;
 }
 
-/* Few users have the folder, and one pipelined read finds them. */
 static int load_clients_of(const struct loader *l, const struct records *users)
 {
-        const char **paths = arena_alloc(l->scratch, users->n + 1, sizeof(*paths));
         struct records clients;
-        int r;
+        int r = 0;
 
-        for (size_t i = 0; paths && i < users->n; i++) {
-                char *path =
-                        arena_alloc(l->scratch, sizeof(ZNODE_USERS "//clients") + strlen(users->names[i]), 1);
+        for (size_t i = 0; r == 0 && i < users->n; i++) {
+                char *path;
 
+                if (users->values[i].n_children == 0)
+                        continue;
+                path = arena_alloc(l->scratch, sizeof(ZNODE_USERS "//clients") + strlen(users->names[i]), 1);
                 if (!path)
                         return -ENOMEM;
                 stpcpy(stpcpy(stpcpy(path, ZNODE_USERS "/"), users->names[i]), "/clients");
-                paths[i] = path;
+                r = load_folder(l, path, QUOTA_CLIENT_ID, users->names[i], &clients);
         }
-        r = paths ? zk_admin_get_all(l->zk, paths, users->n, l->scratch, users->values) : -ENOMEM;
-        for (size_t i = 0; r == 0 && i < users->n; i++)
-                if (users->values[i].r == 0)
-                        r = load_folder(l, paths[i], QUOTA_CLIENT_ID, users->names[i], &clients);
         return r;
 }
 
-int quotas_load(struct zk_admin *z, struct quota_set *set)
+int quotas_load(struct zk_admin *z, struct record_cache *cache, struct quota_set *set)
 {
         cleanup_with(arena_donep) struct arena scratch = {0};
-        const struct loader l = {z, set, &scratch};
+        const struct loader l = {z, cache, set, &scratch};
         int r = 0;
 
         for (enum quota_type type = 0; r == 0 && type < N_QUOTA_TYPES; type++) {

@@ -7,25 +7,19 @@
 
 #define ATTEMPTS 20
 
-int records_read(struct zk_admin *z, const char *parent, struct arena *a, struct records *ret)
+int records_read(struct zk_admin *z, struct record_cache *cache, const char *parent, struct arena *a,
+                 struct records *ret)
 {
-        char **paths;
         int r;
 
         *ret = (struct records){0};
         r = zk_admin_children(z, parent, a, &ret->names, &ret->n);
-        if (r < 0)
-                return r == -ENOENT ? 0 : r;
-        paths = arena_alloc(a, ret->n + 1, sizeof(*paths));
+        if (r < 0 && r != -ENOENT)
+                return r;
         ret->values = arena_alloc(a, ret->n + 1, sizeof(*ret->values));
-        if (!paths || !ret->values)
+        if (!ret->values)
                 return -ENOMEM;
-        for (size_t i = 0; i < ret->n; i++) {
-                paths[i] = arena_join_path(a, parent, ret->names[i]);
-                if (!paths[i])
-                        return -ENOMEM;
-        }
-        return zk_admin_get_all(z, (const char *const *)paths, ret->n, a, ret->values);
+        return record_cache_read(cache, z, parent, ret->names, ret->n, a, ret->values);
 }
 
 static int change_once(struct zk_admin *z, const struct record_change *c)

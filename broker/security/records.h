@@ -3,8 +3,8 @@
 
 #include <jansson.h>
 
+#include "security/record_cache.h"
 #include "wire/types.h"
-#include "zk/zk_admin.h"
 
 #define RECORD_PATH_SIZE 1024
 
@@ -14,8 +14,10 @@ struct records {
         size_t n;
 };
 
-/* All children of @parent, which need not exist. */
-int records_read(struct zk_admin *z, const char *parent, struct arena *a, struct records *ret) must_check;
+/* All children of @parent, which need not exist. @cache may be NULL. After -EPERM, *@ret has the children, if
+ * they could be listed. */
+int records_read(struct zk_admin *z, struct record_cache *cache, const char *parent, struct arena *a,
+                 struct records *ret) must_check;
 
 struct record_change {
         const char *path, *notification_prefix, *notification;

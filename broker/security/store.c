@@ -13,10 +13,6 @@
 #define RETRY_MS        1000
 #define DENIED_RETRY_MS 60000
 
-enum { FEED_LITERAL, FEED_PREFIXED, FEED_CONFIGS, N_FEEDS };
-static const char *const feed_paths[N_FEEDS] = {ZNODE_ACL_CHANGES, ZNODE_ACL_EXTENDED_CHANGES,
-                                                ZNODE_CONFIG_CHANGES};
-
 /* A directory of change notifications. Its data is reloaded whenever the watch has been set anew, so no
  * change is missed. */
 struct feed {
@@ -30,7 +26,8 @@ struct security_store {
         struct zk *zk;
         struct zk_admin *admin;
         struct loop *loop;
-        struct loop_timer *timer;
+        struct loop_timer *timer, *expiry_timer;
+        struct record_cache cache;
         struct feed feeds[N_FEEDS];
         bool acls_stale, users_stale, quotas_stale;
         size_t n_unenforced[N_QUOTA_KINDS]; /* as last logged */
@@ -49,7 +46,7 @@ static int reload_acls(struct security_store *s)
 {
         cleanup_with(acl_set_done) struct acl_set fresh = {0};
         struct acl_set old = s->acls;
-        int r = acls_load(s->admin, &fresh);
+        int r = record_cache_follow(&s->cache, s->admin) ?: acls_load(s->admin, &s->cache, &fresh);
 
         s->acls_stale = r < 0;
         if (!s->o.authorizes && fresh.count > 0)
@@ -71,7 +68,9 @@ static int reload_users(struct security_store *s)
 {
         json_auto_t *fresh = NULL;
         json_t *old = s->users;
-        int r = s->o.needs_users ? users_load(s->admin, &fresh) : 0;
+        int r = s->o.needs_users
+                        ? record_cache_follow(&s->cache, s->admin) ?: users_load(s->admin, &s->cache, &fresh)
+                        : 0;
 
         s->users_stale = r < 0;
         if (r < 0)
@@ -104,7 +103,7 @@ static void reload_quotas(struct security_store *s)
 {
         cleanup_with(quota_set_done) struct quota_set fresh = {0};
         struct quota_set old = s->quotas;
-        int r = quotas_load(s->admin, &fresh);
+        int r = record_cache_follow(&s->cache, s->admin) ?: quotas_load(s->admin, &s->cache, &fresh);
 
         s->quotas_stale = r < 0;
         if (r < 0) {
@@ -150,9 +149,10 @@ static int watch_feeds(struct security_store *s)
                         continue;
                 /* Quotas alone can wait until the broker's registration has created the znode. */
                 if (i != FEED_CONFIGS || s->o.needs_users)
-                        r = zk_admin_create(s->admin, feed_paths[i], NULL);
+                        r = zk_admin_create(s->admin, notification_feeds[i].folder, NULL);
                 if (r == 0 || r == -EEXIST)
-                        r = zk_children(s->zk, s->loop, feed_paths[i], on_changed, on_watching, &s->feeds[i]);
+                        r = zk_children(s->zk, s->loop, notification_feeds[i].folder, on_changed, on_watching,
+                                        &s->feeds[i]);
                 s->feeds[i].watched = r == 0;
         }
         return r;
@@ -181,6 +181,16 @@ static int refresh(struct loop *l, void *userdata)
                 loop_timer_arm(s->timer, RETRY_MS, 0);
         }
         return 0;
+}
+
+static int on_cache_expired(struct loop *l, void *userdata)
+{
+        struct security_store *s = userdata;
+
+        record_cache_clear(&s->cache);
+        s->acls_stale |= s->o.authorizes;
+        s->users_stale = s->quotas_stale = true;
+        return refresh(l, s);
 }
 
 static void on_connected(void *userdata)
@@ -262,7 +272,11 @@ int security_store_new(struct zk *z, const struct security_options *o, struct se
         if (r == 0)
                 r = loop_add_timer(s->loop, refresh, s, &s->timer);
         if (r == 0)
+                r = loop_add_timer(s->loop, on_cache_expired, s, &s->expiry_timer);
+        if (r == 0) {
+                loop_timer_arm(s->expiry_timer, RECORD_CACHE_LIFETIME_MS, RECORD_CACHE_LIFETIME_MS);
                 r = loop_thread_start(s->loop);
+        }
         *ret = r < 0 ? security_store_free(s) : s;
         return r;
 }
@@ -287,6 +301,7 @@ struct security_store *security_store_free(struct security_store *s)
                 return NULL;
         loop_free(s->loop);
         zk_admin_close(s->admin);
+        record_cache_clear(&s->cache);
         acl_set_done(&s->acls);
         json_decref(s->users);
         quota_set_done(&s->quotas);

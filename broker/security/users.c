@@ -33,11 +33,11 @@ char *users_encode_name(struct wire_str name, char *out)
         return out;
 }
 
-int users_load(struct zk_admin *z, json_t **ret)
+int users_load(struct zk_admin *z, struct record_cache *cache, json_t **ret)
 {
         cleanup_with(arena_donep) struct arena a = {0};
         struct records all;
-        int r = records_read(z, ZNODE_USERS, &a, &all);
+        int r = records_read(z, cache, ZNODE_USERS, &a, &all);
 
         *ret = json_object();
         for (size_t i = 0; r == 0 && i < all.n; i++) {
@@ -84,7 +84,7 @@ int users_describe(struct zk_admin *z, const struct describe_user_scram_credenti
         json_auto_t *users = NULL;
         int r = 0;
 
-        res->error_code = record_error(users_load(z, &users), &res->error_message);
+        res->error_code = record_error(users_load(z, NULL, &users), &res->error_message);
         if (res->error_code != KAFKA_NONE)
                 return 0;
         res->results.items = WIRE_NEW(a, describe_user_scram_credentials_response_result,

@@ -318,6 +318,14 @@ static const char *backup_dir(size_t i, void *userdata)
         return dir && log_manager_dir_failed(s->logs, i) ? "" : dir;
 }
 
+static uint64_t each_reassigned(uint64_t since, void (*fn)(const char *topic, void *arg), void *arg,
+                                void *userdata)
+{
+        const struct server *s = userdata;
+
+        return metadata_cache_each_reassigned(s->metadata, since, fn, arg);
+}
+
 struct keeper_options server_keeper_options(struct server *s)
 {
         return (struct keeper_options){.zk = s->zk,
@@ -325,6 +333,7 @@ struct keeper_options server_keeper_options(struct server *s)
                                        .broker_id = s->config->broker_id,
                                        .cluster_id = s->cluster_id,
                                        .dir = backup_dir,
+                                       .each_reassigned = each_reassigned,
                                        .on_checked = on_zookeeper_checked,
                                        .on_unusable = on_zookeeper_unusable,
                                        .userdata = s};

@@ -11,6 +11,7 @@
 #define SESSION_TIMEOUT_MS 10000
 #define PATH_SIZE          1024
 #define MAX_MULTI          16
+#define READ_BATCH         100 /* the lease and the controller share the session, and wait behind one batch */
 
 struct zk_admin {
         struct zk *zk;
@@ -177,7 +178,7 @@ struct read {
 
 static void call_end_one(struct call *c, int r)
 {
-        if (c->r == 0)
+        if (c->r == 0 || (c->r == -EPERM && r < 0))
                 c->r = r;
         if (--c->open == 0)
                 loop_stop(c->z->loop);
@@ -242,6 +243,8 @@ static void on_read(const struct zk_result *res, void *userdata)
                 v->data = copy;
                 v->len = res->data_len;
                 v->version = res->stat.version;
+                v->cversion = res->stat.cversion;
+                v->czxid = res->stat.czxid;
                 v->created_ms = res->stat.ctime_ms;
                 v->changed_ms = res->stat.mtime_ms;
                 v->n_children = res->stat.num_children;
@@ -267,6 +270,9 @@ int zk_admin_get_all(struct zk_admin *z, const char *const *paths, size_t n, str
                 if (r == 0)
                         r = zk_get(z->zk, z->loop, path, NULL, on_read, &reads[i]);
                 c.open += r == 0;
+                if (c.open == READ_BATCH)
+                        r = call_wait(&c);
+                r = r == -EPERM ? 0 : r;
         }
         if (r < 0)
                 c.r = r;

@@ -29,11 +29,11 @@ struct zk_value {
         int r;            /* of this node: 0, -ENOENT, … */
         const char *data; /* NUL-terminated, never NULL when r is 0 */
         size_t len;
-        int32_t version, n_children;
-        int64_t created_ms, changed_ms;
+        int32_t version, cversion, n_children;
+        int64_t czxid, created_ms, changed_ms;
 };
 /* Read many nodes, pipelined. Values live in @a. 0 when each was read or does not exist, else the first other
- * error. */
+ * error. -EPERM means that all other reads have succeeded. */
 int zk_admin_get_all(struct zk_admin *z, const char *const *paths, size_t n, struct arena *a,
                      struct zk_value *ret) must_check;
 /* -ENOENT without a sentence of its own: the caller knows what it means. */

@@ -1,5 +1,5 @@
-/* Any bytes as a properties file, a JAAS entry, a stored credential, an ACL or quota znode, and as SASL
- * tokens separated by newlines. */
+/* Any bytes as a properties file, a JAAS entry, a stored credential, an ACL or quota znode, a change
+ * notification, and as SASL tokens separated by newlines. */
 #include "fuzz.h"
 
 #include "auth/sasl.h"
@@ -64,6 +64,17 @@ static void read_quota(const char *text)
                            quota_charge(&set, &usage, &client, INT32_MAX, 1).throttle_ms >= 0);
 }
 
+static void read_notification(enum feed_kind kind, const char *text)
+{
+        cleanup_with(freep) char *path = NULL;
+        struct record_cache cache = {0};
+
+        if (notification_decode(kind, text, strlen(text), &path) < 0)
+                return;
+        FUZZ_CHECK(path[0] == '/');
+        record_cache_forget(&cache, path);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
         cleanup_with(freep) char *text = strndup(size > 0 ? (const char *)data : "", size);
@@ -74,6 +85,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         FUZZ_CHECK(text && sasl_library_init((1U << N_SASL_MECHANISMS) - 1, &why) == 0);
         for (enum sasl_mechanism m = 0; m <= SASL_SCRAM_SHA_512; m++)
                 log_in(m, data, size);
+        for (enum feed_kind kind = 0; kind < N_FEEDS; kind++)
+                read_notification(kind, text);
         read_acls(text);
         read_quota(text);
         if (jaas_option(text, "user_", "alice", word) == 1)
