@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/metrics.h"
+#include "base/slog.h"
 #include "zk/zk_internal.h"
 
 #define MAX_BEATS 16 /* unanswered heartbeats; the library drops the connection after 2/3 of the timeout */
@@ -169,9 +170,15 @@ static void finish(struct zk_req *q, int r)
 static void extend_lease(struct zk *z, int64_t sent_boot_ms)
 {
         int64_t deadline_ms = sent_boot_ms + atomic_load(&z->negotiated_ms) * 2 / 3;
+        int64_t old_ms = atomic_load(&z->lease_deadline_ms), now_ms = clock_boot_ms();
 
-        if (deadline_ms > atomic_load(&z->lease_deadline_ms))
-                atomic_store(&z->lease_deadline_ms, deadline_ms);
+        if (deadline_ms <= old_ms)
+                return;
+        atomic_store(&z->lease_deadline_ms, deadline_ms);
+        if (old_ms != 0 && old_ms < now_ms && deadline_ms > now_ms)
+                slog_warning("zk-lease-lapsed",
+                             "ZooKeeper has confirmed the session again, after its lease had run out",
+                             SL_INT("lapse_ms", now_ms - old_ms));
 }
 
 /* Give it to the library, which holds a reference from here until it replies or its handle is closed. */
