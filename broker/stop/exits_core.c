@@ -34,16 +34,10 @@ static const struct row {
         [EXIT_CYCLE] = {"cycle", CURES, SILENT_BUDGET, SILENT_BUDGET, REPLICAS, CAUSE_CYCLE,
                         "brokers that each need a restart depend on each other"},
         [EXIT_EXPIRED] = {"expired", CURES, CERTIFICATE, CERTIFICATE, EVERYTHING, CAUSE_NONE,
-                          "the certificate that the node presents to its peers has expired"},
+                          "the node's inter-broker or controller certificate has expired"},
         [EXIT_SLOTLESS_TURN] = {"slotless_turn", LACKS_SLOT, SILENT_BUDGET, SILENT_BUDGET, SLOT,
                                 CAUSE_SLOTLESS_TURN, "the drain slot is missing"},
 };
-
-/* Brokers with renewed certificates cannot rejoin singly, because their peers' certificates have expired. */
-static bool needs_no_turn(enum wait_exit exit)
-{
-        return exit == EXIT_EXPIRED;
-}
 
 /* Whether the observation proves what its row claims. */
 static enum exit_finding judge_proof(const struct exit_observation *o)
@@ -54,7 +48,7 @@ static enum exit_finding judge_proof(const struct exit_observation *o)
         if (!o->has_witness)
                 return FINDING_NO_WITNESS;
         /* The peers contradict the evidence, and the exit would itself cause the outage. */
-        if (o->starts_outage && !needs_no_turn(o->exit))
+        if (o->starts_outage)
                 return FINDING_STARTS_OUTAGE;
         return FINDING_OPEN;
 }
@@ -100,7 +94,7 @@ enum exit_finding exit_judge(const struct exit_watch *w, const struct exit_terms
         if (o->exit == EXIT_EXPIRED && !o->is_renewed)
                 return FINDING_NOT_RENEWED;
         /* Whatever keeps that node from returning may keep this one down too. */
-        if (may_serve && o->follows_absentee && !needs_no_turn(o->exit))
+        if (may_serve && o->follows_absentee)
                 return FINDING_FOLLOWS_ABSENTEE;
         /* What a ruling waits for may still be on its way. */
         if (row->cause != CAUSE_NONE && !t->is_stalled)
@@ -124,9 +118,10 @@ void exit_explain(enum wait_exit exit, enum exit_finding finding, struct reason 
                 [FINDING_STARTS_OUTAGE] = "no controller has reported the node as offline",
                 [FINDING_NO_HARM] =
                         "this restart would end no outage: reassign the missing replicas to another broker",
-                [FINDING_NOT_RENEWED] = "its key store has no valid one: renew that first",
+                [FINDING_NOT_RENEWED] =
+                        "its key store has no valid one that its trust store accepts: renew that first",
                 [FINDING_FOLLOWS_ABSENTEE] = "another node is down or behind: bring that one back first",
-                [FINDING_RISKS_RECORDS] = "committed records may depend on this broker",
+                [FINDING_RISKS_RECORDS] = "acknowledged records may depend on this broker",
                 [FINDING_NO_RESTART] = "only a restart cures that: systemctl start turns this stop into one",
         };
 

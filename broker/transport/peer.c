@@ -110,3 +110,24 @@ const char *peer_certificate_problem(gnutls_session_t s, gnutls_certificate_cred
                        "names";
         return NULL;
 }
+
+bool own_certificate_is_trusted(gnutls_certificate_credentials_t own)
+{
+        gnutls_x509_trust_list_t list;
+        gnutls_x509_crt_t *chain;
+        unsigned n, status;
+        bool is_trusted;
+
+        if (gnutls_certificate_get_x509_crt(own, 0, &chain, &n) < 0)
+                return false;
+        gnutls_certificate_get_trust_list(own, &list);
+        is_trusted =
+                is_pinned(chain[0], own) ||
+                (gnutls_x509_trust_list_verify_crt(list, chain, n, GNUTLS_VERIFY_DISABLE_TRUSTED_TIME_CHECKS,
+                                                   &status, NULL) == 0 &&
+                 status == 0);
+        for (unsigned i = 0; i < n; i++)
+                gnutls_x509_crt_deinit(chain[i]);
+        gnutls_free(chain);
+        return is_trusted;
+}

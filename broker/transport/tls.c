@@ -180,6 +180,16 @@ int64_t tls_context_expiry_s(struct tls_context *c)
         return c->expiry_s;
 }
 
+bool tls_context_trusts_itself(struct tls_context *c)
+{
+        bool is_trusted;
+
+        pthread_mutex_lock(&c->lock);
+        is_trusted = own_certificate_is_trusted(c->current->x509);
+        pthread_mutex_unlock(&c->lock);
+        return is_trusted;
+}
+
 int tls_session_verify(gnutls_session_t s)
 {
         struct session *own = gnutls_session_get_ptr(s);

@@ -31,6 +31,8 @@ struct tls_context *tls_context_free(struct tls_context *c); /* its sessions may
 int tls_context_reload(struct tls_context *c, bool force, struct reason *why) must_check;
 /* Like a reload, but @c keeps its certificates. 1: the files have changed, and *ret has the new ones. */
 int tls_context_renew(struct tls_context *c, struct tls_context **ret, struct reason *why) must_check;
+/* Whether its trust store accepts its own certificate. */
+bool tls_context_trusts_itself(struct tls_context *c);
 int64_t tls_context_expiry_s(struct tls_context *c); /* the earliest of its own chain, since 1970 */
 
 /* A session with a reference to the current certificates. @host, which must outlive the handshake, is NULL

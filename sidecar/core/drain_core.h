@@ -140,6 +140,8 @@ struct node_probe {
          * uses. */
         bool is_outside;
         bool is_renewed; /* with CONTACT_EXPIRED: its key store has a valid certificate */
+        /* Likewise: another broker is down, and the others present valid certificates. */
+        bool has_unrelated_absentee;
 };
 
 struct drain_params {             /* durations in milliseconds */

@@ -9,6 +9,8 @@ static struct exit_observation observe_expiry(const struct drain *d)
                 .has_witness = true, /* the broker has presented the certificate itself */
                 .does_harm = true,   /* no peer can connect to it any more */
                 .is_renewed = d->probe.is_renewed,
+                /* Nodes with renewed certificates cannot rejoin singly while their peers' have expired. */
+                .follows_absentee = d->probe.has_unrelated_absentee,
                 /* Only the broker's return on the same disk is safe for records that nobody can count. */
                 .risks_records = is_judged ? d->ruling.cause == CAUSE_LAST_REPLICA : !d->params.keeps_disk,
         };

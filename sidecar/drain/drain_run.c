@@ -773,6 +773,8 @@ static void describe(struct drain_run *run, struct drain_status *s)
                           "the cluster cannot record the shutdown, so declare it on each host");
         else if (s->state == DRAIN_INCOMPLETE && s->ruling.cause == CAUSE_CLUSTER_SHUTDOWN)
                 text_copy(s->message, sizeof(s->message), stop_cause_text(s->ruling.cause));
+        else if (run->core.exit == EXIT_EXPIRED)
+                text_copy(s->message, sizeof(s->message), exit_text(EXIT_EXPIRED));
         else if (s->why == DRAIN_WHY_BROKER_SILENT)
                 (void)snprintf(s->message, sizeof(s->message), "%s: %s", drain_why_text(s->why),
                                run->broker_message);

@@ -105,6 +105,7 @@ bool own_node_is_renewed(const struct own_node *own, const struct server_node *l
         (void)snprintf(without_sasl.protocol, sizeof(without_sasl.protocol), "SSL");
         if (own_node_identity(own, &without_sasl, &id, &ignored) < 0)
                 return false;
-        expiry_s = tls_context_expiry_s(id->tls); /* INT64_MAX without a certificate */
-        return expiry_s > time(NULL) && expiry_s != INT64_MAX;
+        expiry_s = tls_context_expiry_s(id->tls);
+        /* Kafka tests this key store against its trust store when it starts. */
+        return expiry_s > time(NULL) && tls_context_trusts_itself(id->tls);
 }

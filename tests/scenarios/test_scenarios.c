@@ -175,14 +175,12 @@ static void set_cluster(char *const words[])
 
 static void set_broker(char *const words[])
 {
-        static const char *const contacts[] = {[CONTACT_UNKNOWN] = "unknown",
-                                               [CONTACT_REFUSED] = "refuses",
-                                               [CONTACT_NO_ROUTE] = "no_route",
-                                               [CONTACT_HANGS] = "hangs",
-                                               [CONTACT_RESET] = "resets",
-                                               [CONTACT_EXPIRED] = "expired",
-                                               [CONTACT_REJECTS_LOGIN] = "rejects_login",
-                                               [CONTACT_RESPONDS] = "serves"};
+        static const char *const contacts[] = {
+                [CONTACT_UNKNOWN] = "unknown",   [CONTACT_REFUSED] = "refuses",
+                [CONTACT_NO_ROUTE] = "no_route", [CONTACT_NO_REPLY] = "no_reply",
+                [CONTACT_HANGS] = "hangs",       [CONTACT_RESET] = "resets",
+                [CONTACT_EXPIRED] = "expired",   [CONTACT_REJECTS_LOGIN] = "rejects_login",
+                [CONTACT_RESPONDS] = "serves"};
         struct node_probe *p = &scene.probe;
 
         *p = (struct node_probe){0};
@@ -196,6 +194,8 @@ static void set_broker(char *const words[])
                         p->host = HOST_FINDS_NO_LISTENER;
                 else if (is(*words, "renewed"))
                         p->is_renewed = true;
+                else if (is(*words, "absentee"))
+                        p->has_unrelated_absentee = true;
                 else if (is(*words, "outside"))
                         p->is_outside = true;
                 else

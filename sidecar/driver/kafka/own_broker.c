@@ -9,7 +9,8 @@
 #include "host/address.h"
 #include "host/listener.h"
 
-#define PROBE_MS 5000
+#define PROBE_MS  5000
+#define PEERS_MAX 32
 
 /* Uses a new connection, and leaves those alone that work. */
 static struct kpool_call try_address(struct kafka *k, const char *host, uint16_t port)
@@ -65,6 +66,34 @@ static bool serves_on_a_socket(struct kafka *k, int64_t pid, const char *host, c
         return false;
 }
 
+static bool is_same_listener(const struct kafka_address *at, const struct kafka_address *own)
+{
+        enum place place = at->port == own->port ? address_place(at->host) : PLACE_UNKNOWN;
+
+        return place == PLACE_HERE || place == PLACE_LOOPBACK;
+}
+
+/* Old connections would not show which certificates the other brokers present. */
+static bool has_unrelated_absentee(struct kafka *k, const struct kafka_address *own)
+{
+        const struct api_versions_request request = kafka_versions_request();
+        size_t n = 0, n_valid = 0, n_expired = 0;
+        struct api_versions_response ignored;
+        struct kpool_call calls[PEERS_MAX];
+
+        for (size_t i = 0; i < (size_t)k->n_addresses && n < PEERS_MAX; i++)
+                if (!is_same_listener(&k->addresses[i], own))
+                        calls[n++] = kafka_call_at(k->addresses[i].host, k->addresses[i].port,
+                                                   KEY_API_VERSIONS, &request, &ignored);
+        kpool_run(k->probe_pool, calls, n, k->timeout_ms, &k->arena);
+        kpool_close_idle(k->probe_pool);
+        for (size_t i = 0; i < n; i++) {
+                n_valid += calls[i].contact > CONTACT_EXPIRED;
+                n_expired += calls[i].contact == CONTACT_EXPIRED;
+        }
+        return n_expired == 0 && n_valid > 0 && n_valid < n;
+}
+
 /* Stepdown's own address may be wrong on every host, so the broker's address counts too. */
 static void probe_broker(struct kafka *k, const struct own_node *own, const struct kafka_address *failed,
                          struct node_probe *p)
@@ -80,8 +109,10 @@ static void probe_broker(struct kafka *k, const struct own_node *own, const stru
          * listener may be Stepdown's alone. */
         if (p->contact == CONTACT_EXPIRED && port != failed->port)
                 p->contact = CONTACT_RESET;
-        if (p->contact == CONTACT_EXPIRED)
+        if (p->contact == CONTACT_EXPIRED) {
                 p->is_renewed = own_node_is_renewed(own, &own->node);
+                p->has_unrelated_absentee = has_unrelated_absentee(k, failed);
+        }
         if (contact_is_reaction(p->contact))
                 return;
         if (port != failed->port || strcmp(host, failed->host) != 0)
