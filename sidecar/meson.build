@@ -41,7 +41,7 @@ sidecar_lib = static_library('sidecar', files(
         'driver/kafka/blocking.c',
         'driver/kafka/demote_core.c',
         'driver/kafka/demoted_record.c',
-        'driver/kafka/eligible.c',
+        'driver/kafka/eligible.c', 'driver/kafka/second_opinion.c',
         'driver/kafka/examine.c',
         'driver/kafka/kafka.c',
         'driver/kafka/known_brokers.c',

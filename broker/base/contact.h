@@ -8,7 +8,8 @@
 enum contact {
         CONTACT_UNKNOWN,       /* there was no request, or its failure is the client's own */
         CONTACT_REFUSED,       /* nothing listens at the address */
-        CONTACT_NO_ROUTE,      /* no connection was established: there is no route, name or reply */
+        CONTACT_NO_ROUTE,      /* the kernel reports that the host is unreachable */
+        CONTACT_NO_REPLY,      /* the name is unknown, or the attempt to connect has timed out */
         CONTACT_HANGS,         /* the server or a proxy accepted the connection, but no response followed */
         CONTACT_RESET,         /* it closed the connection, or the handshake or the response was invalid */
         CONTACT_EXPIRED,       /* it presented a certificate that has expired */
@@ -19,7 +20,7 @@ enum contact {
 /* A frozen server, a connection limit and a firewall all look like this. */
 static inline bool contact_is_silence(enum contact c)
 {
-        return c == CONTACT_NO_ROUTE || c == CONTACT_HANGS;
+        return c == CONTACT_NO_ROUTE || c == CONTACT_NO_REPLY || c == CONTACT_HANGS;
 }
 
 /* Whether a running program has reacted, so that it may well serve other clients. */

@@ -244,6 +244,7 @@ static void kclient_connect(struct kclient *c, struct addrinfo *found)
 {
         kclient_set_state(c, KC_CONNECTING);
         c->addrs = c->addr = found;
+        c->resolved = true;
         c->accepted = c->denied = false;
         kclient_connect_next(c);
 }
@@ -257,6 +258,7 @@ static void kclient_on_resolved(int r, struct addrinfo *found, void *userdata)
                 kclient_connect(c, found);
                 return;
         }
+        c->resolved = false;
         c->last_error = r;
         kclient_back_off(c);
 }

@@ -57,6 +57,7 @@ struct kclient {
         uint64_t generation;           /* of the connection: changes whenever it is lost */
         int broken;                    /* -errno of a failed write, handled by the timer */
         int last_error;                /* of the last attempt to connect; 0 once connected */
+        bool resolved;                 /* the last look-up of its name has succeeded */
         bool accepted, denied; /* the last attempt: TCP has connected; the broker has rejected the login */
         bool healthy;          /* an answer arrived on this connection */
         int64_t backoff_ms;    /* the next one's length */

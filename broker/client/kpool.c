@@ -154,10 +154,10 @@ static enum contact contact_of(const struct connection *c, int result)
         case -ECONNREFUSED:
                 return CONTACT_REFUSED;
         case -ETIMEDOUT:
-                return c->client->accepted ? CONTACT_HANGS : CONTACT_NO_ROUTE;
+                return c->client->accepted ? CONTACT_HANGS : CONTACT_NO_REPLY;
         case -EHOSTUNREACH:
         case -ENETUNREACH:
-                return CONTACT_NO_ROUTE;
+                return c->client->resolved ? CONTACT_NO_ROUTE : CONTACT_NO_REPLY;
         default:
                 return CONTACT_UNKNOWN;
         }

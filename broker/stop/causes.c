@@ -24,10 +24,10 @@ static const struct {
                  "the brokers that this stop waits for need a restart too, and would wait for this broker"},
         [CAUSE_SLOTLESS_TURN] = {"slotless_turn", GAP_NO_SLOT, SAFETY,
                                  "the stop lacks only the drain slot, so it takes its turn by the clock"},
-        [CAUSE_LAST_REPLICA] =
-                {"last_replica", GAP_UNSAFE, SAFETY,
-                 "only this broker is known to have all committed records of some partitions, so it may only "
-                 "be restarted on the same disk, with unclean leader election disabled"},
+        [CAUSE_LAST_REPLICA] = {"last_replica", GAP_UNSAFE, SAFETY,
+                                "only this broker is known to have all records of some partitions, so it may "
+                                "only be restarted on the same disk, and only if Kafka can elect neither an "
+                                "unclean nor an eligible replica meanwhile"},
         [CAUSE_SHUTDOWN_SPREADS] =
                 {"shutdown_spreads", GAP_NONE, SLOT,
                  "the other nodes are learning of the cluster shutdown, or copying the last records"},

@@ -37,7 +37,7 @@ struct exit_observation {
         bool starts_outage;
         bool does_harm;        /* the fault harms clients now */
         bool is_renewed;       /* the key store on the node's disk is valid */
-        bool risks_records;    /* only this node is known to have all committed records of a partition */
+        bool risks_records;    /* only this node is known to have all records of a partition */
         bool follows_absentee; /* another node has left, and has not returned */
 };
 

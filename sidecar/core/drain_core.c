@@ -586,6 +586,11 @@ static void on_answer(struct drain *d, const struct drain_event *ev, int64_t now
 static void on_unknown_broker(struct drain *d, enum drain_call call, uint32_t random, int64_t now_ms,
                               struct drain_effects *fx)
 {
+        /* This host's broker has yet to report what it leads, and unknown is not zero. */
+        if (d->params.local && d->leaders == DRAIN_UNKNOWN && d->broker_asked && !d->broker_silent) {
+                retry_elsewhere(d, call, random, fx);
+                return;
+        }
         /* L3: done. But a broker that says it leads partitions is not done, whatever this controller knows;
          * what it said before it fell silent does not count. */
         if (d->leaders <= 0 || d->broker_silent) {

@@ -89,7 +89,7 @@ static enum contact contact_of(int error)
         case -ETIMEDOUT:
                 return CONTACT_HANGS;
         case -EHOSTUNREACH:
-                return CONTACT_NO_ROUTE;
+                return CONTACT_NO_REPLY;
         default:
                 return CONTACT_UNKNOWN;
         }

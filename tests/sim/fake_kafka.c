@@ -316,8 +316,9 @@ static enum contact contact_with(const struct fake_kafka *k, const struct fake_c
 {
         if (fake_reaches(k, c, node))
                 return CONTACT_RESPONDS;
-        return k->now.nodes[node].unreachable || fake_has_bit(c->blind_to, node) ? CONTACT_NO_ROUTE
-                                                                                 : CONTACT_RESET;
+        if (fake_has_bit(c->blind_to, node))
+                return CONTACT_NO_REPLY;
+        return k->now.nodes[node].unreachable ? CONTACT_NO_ROUTE : CONTACT_RESET;
 }
 
 static void view(const struct fake_kafka *k, struct fake_client *c)
@@ -349,19 +350,13 @@ static void view(const struct fake_kafka *k, struct fake_client *c)
         view_partitions(k, c);
 }
 
-static bool has_successors(const struct fake_kafka *k, const struct fake_client *c)
+static bool may_elect_others(const struct fake_kafka *k, const struct fake_client *c)
 {
-        fake_for_each_partition (p, &k->now) {
-                bool found = !stall_needs_successor(&c->view, &c->partitions[p - k->now.partitions],
-                                                    c->step.broker, c->ask.keeps_disk);
-
-                for (int32_t r = 0; r < p->n_replicas; r++)
-                        found |= fake_has_bit(p->eligible, p->order[r]) &&
-                                 node_responds(&c->view.nodes[p->order[r] - 1]);
-                if (!found)
-                        return false;
-        }
-        return c->view.controller_available;
+        fake_for_each_partition (p, &k->now)
+                if (p->eligible &&
+                    stall_is_only_copy(&c->view, &c->partitions[p - k->now.partitions], c->step.broker))
+                        return true;
+        return false;
 }
 
 static void assess(const struct fake_kafka *k, struct fake_client *c)
@@ -376,7 +371,7 @@ static void assess(const struct fake_kafka *k, struct fake_client *c)
                         node_responds(&c->view.nodes[id - 1]) ? k->now.nodes[id].min_isr : 0;
         if (!k->now.nodes[c->step.broker].up)
                 c->view.nodes[c->step.broker - 1].contact = CONTACT_UNKNOWN;
-        c->step.has_successors = (c->ask.is_stalled || c->ask.awaits_records_check) && has_successors(k, c);
+        c->step.may_elect_others = c->ask.is_stalled && may_elect_others(k, c);
         c->step.own.leaders =
                 node_responds(&c->view.nodes[c->step.broker - 1]) ? fake_leaders(k, c->step.broker) : 0;
 }

@@ -72,11 +72,11 @@ static bool is_only_copy(const struct fake_partition *p, int32_t id)
 
 static bool risks_records(const struct fake_partition *p, int32_t id)
 {
-        for (int32_t r = 0; r < p->n_replicas; r++)
-                if (fake_has_bit(p->eligible, p->order[r]) && stays(p->order[r]))
-                        return false;
+        /* Exception: a broker with an expired certificate cannot be asked for its acks=1 records. */
+        bool loses_acks_1 = p->eligible && !cluster.now.nodes[id].rejects_logins;
+
         /* A pod may come back with another volume. */
-        return is_only_copy(p, id) && (p->unclean || incident.has_gate || !restarts(id));
+        return is_only_copy(p, id) && (loses_acks_1 || p->unclean || incident.has_gate || !restarts(id));
 }
 
 /* A stop that harms no reader and no writer. */
@@ -197,7 +197,7 @@ void judge_stop(int32_t id, const struct departure *d)
         /* Exception: while no broker accepts a connection, nobody can read the topics' settings. */
         for_each_data_partition (p)
                 if (!h->frozen && (d->is_judged || !restarts(id)))
-                        expect(id, !risks_records(p, id), "a stop puts committed records at risk");
+                        expect(id, !risks_records(p, id), "a stop puts acknowledged records at risk");
         /* Exception: a node that serves no client can wait for no turn, and takes nothing away. */
         if (!serves_nobody)
                 check_turn(id);
@@ -267,8 +267,8 @@ static bool lacks_exit(int32_t id)
                 return false;
         if (incident.only_dead || (!restarts(id) && !h->frozen))
                 return true;
-        /* No witness confirms these. */
-        return (h->cut_off && cluster.layout == FAKE_ZOOKEEPER) || (has_expired && incident.has_gate);
+        /* No witness confirms this. */
+        return has_expired && incident.has_gate;
 }
 
 /* The table of waits in docs/operating/waiting.md. */

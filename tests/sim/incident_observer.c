@@ -14,7 +14,7 @@ static enum contact contact_with(const struct fake_client *observer, int32_t id)
         bool is_dropped = incident.blindness == BLIND_FIREWALL || incident.blindness == BLIND_TO_PEERS;
 
         if (fake_has_bit(observer->blind_to, id))
-                return is_dropped ? CONTACT_NO_ROUTE : CONTACT_HANGS;
+                return is_dropped ? CONTACT_NO_REPLY : CONTACT_HANGS;
         if (world.hosts[id].process == PROCESS_IS_DOWN)
                 return CONTACT_REFUSED;
         if (world.hosts[id].frozen)

@@ -74,7 +74,7 @@ WRAP(wait_looks_first);
 WRAP(stall_is_not_serving);
 WRAP(stall_is_cycle);
 WRAP(stall_has_turn);
-WRAP(stall_needs_successor);
+WRAP(stall_is_only_copy);
 WRAP(stall_risks_records);
 WRAP(step_repair_slot);
 WRAP(stop_request_merge);
@@ -134,16 +134,15 @@ bool __wrap_stall_has_turn(const struct kafka_view *v, int32_t id, int64_t time_
         return removed.kind == CLOCK || __real_stall_has_turn(v, id, time_ms);
 }
 
-bool __wrap_stall_needs_successor(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
-                                  bool keeps_disk)
+/* Only the search for eligible replicas calls it from another file. */
+bool __wrap_stall_is_only_copy(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
 {
-        return __real_stall_needs_successor(v, p, id, keeps_disk && removed.kind != SAME_DISK);
+        return removed.kind != SUCCESSORS && __real_stall_is_only_copy(v, p, id);
 }
 
-bool __wrap_stall_risks_records(const struct kafka_view *v, int32_t id, bool has_successors, bool keeps_disk)
+bool __wrap_stall_risks_records(const struct kafka_view *v, int32_t id, bool keeps_disk)
 {
-        return __real_stall_risks_records(v, id, has_successors && removed.kind != SUCCESSORS,
-                                          keeps_disk && removed.kind != SAME_DISK);
+        return __real_stall_risks_records(v, id, keeps_disk && removed.kind != SAME_DISK);
 }
 
 int __wrap_step_repair_slot(struct step *s)

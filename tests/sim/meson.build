@@ -50,7 +50,7 @@ test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
 
 wrapped = []
 foreach name : ['stop_ruling', 'exit_note', 'exit_judge', 'wait_looks_first', 'stall_is_not_serving',
-                'stall_is_cycle', 'stall_has_turn', 'stall_needs_successor', 'stall_risks_records',
+                'stall_is_cycle', 'stall_has_turn', 'stall_is_only_copy', 'stall_risks_records',
                 'step_repair_slot', 'stop_request_merge']
         wrapped += '-Wl,--wrap=' + name
 endforeach

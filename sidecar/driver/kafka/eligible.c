@@ -1,25 +1,15 @@
-/* Kafka's eligible leader replicas (KIP-966): replicas outside the ISR that have every committed record. */
+/* Kafka's eligible leader replicas (KIP-966): replicas outside the ISR that the controller elects when the
+ * last member of the ISR stops. They have every committed record, but lack those written with acks=1 since.
+ */
 #include "driver/kafka/kafka.h"
 #include "driver/kafka/stall_core.h"
 #include "wire/describe_topic_partitions.h"
 
 #define PAGE_PARTITIONS 2000
 
-static bool has_successor(const struct kafka_view *v, const struct kafka_partition *p,
-                          const struct describe_topic_partitions_response_partition *described, int32_t id)
-{
-        for (int32_t i = 0; i < described->eligible_leader_replicas.n; i++) {
-                const struct kafka_node *n = view_node(v, described->eligible_leader_replicas.items[i]);
-
-                if (n && n->id != id && node_serves(n) && !partition_is_lost(v, p, n->id))
-                        return true;
-        }
-        return false;
-}
-
-/* Of the partitions in @res that need a successor, those that have one. */
+/* Of the partitions in @res that depend on @id, those that have no eligible replica. */
 static int32_t count_page(const struct kafka_view *v, const struct describe_topic_partitions_response *res,
-                          int32_t id, bool keeps_disk)
+                          int32_t id)
 {
         int32_t found = 0;
 
@@ -31,14 +21,13 @@ static int32_t count_page(const struct kafka_view *v, const struct describe_topi
                                 &t->partitions.items[k];
                         const struct kafka_partition *p = view_partition(v, t->name, d->partition_index);
 
-                        found += p && stall_needs_successor(v, p, id, keeps_disk) &&
-                                 has_successor(v, p, d, id);
+                        found += p && stall_is_only_copy(v, p, id) && d->eligible_leader_replicas.n <= 0;
                 }
         }
         return found;
 }
 
-bool kafka_has_successors(struct kafka *k, int32_t id, bool keeps_disk)
+bool kafka_may_elect_others(struct kafka *k, int32_t id)
 {
         KAFKA_SCRATCH(k);
         const struct kafka_view *v = &k->round->view;
@@ -46,29 +35,32 @@ bool kafka_has_successors(struct kafka *k, int32_t id, bool keeps_disk)
                 .topics.items = arena_alloc(&k->arena, (size_t)v->n_topics + 1, sizeof(*req.topics.items)),
                 .response_partition_limit = PAGE_PARTITIONS};
         const struct kafka_topic *last = NULL;
-        int32_t missing = 0;
+        int32_t unproven = 0;
 
-        /* Without a controller, no broker would be elected. */
-        if (!req.topics.items || !v->kraft || !v->controller_available)
+        if (!v->kraft)
                 return false;
+        if (!req.topics.items)
+                return true;
         for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
-                if (!stall_needs_successor(v, p, id, keeps_disk))
+                if (!stall_is_only_copy(v, p, id))
                         continue;
                 if (p->topic != last)
                         req.topics.items[req.topics.n++].name = wire_str(p->topic->name);
                 last = p->topic;
-                missing++;
+                unproven++;
         }
         /* Each page has at least one partition. */
-        for (int32_t page = 0; missing > 0 && page < v->n_partitions; page++) {
+        for (int32_t page = 0; unproven > 0 && page < v->n_partitions; page++) {
                 struct describe_topic_partitions_response res;
+                int r = kafka_ask(k, k->round->via, KEY_DESCRIBE_TOPIC_PARTITIONS, &req, &res);
 
-                if (kafka_ask(k, k->round->via, KEY_DESCRIBE_TOPIC_PARTITIONS, &req, &res) < 0)
-                        return false;
-                missing -= count_page(v, &res, id, keeps_disk);
+                /* A Kafka without this request has no eligible replicas either. */
+                if (r < 0)
+                        return r != -EPROTONOSUPPORT;
+                unproven -= count_page(v, &res, id);
                 req.cursor = res.next_cursor;
                 if (!req.cursor)
                         break;
         }
-        return missing == 0;
+        return unproven > 0;
 }

@@ -232,8 +232,11 @@ int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n) must_check;
 
 /* --- eligible.c --- */
 
-/* For step.has_successors. False if that cannot be determined. */
-bool kafka_has_successors(struct kafka *k, int32_t id, bool keeps_disk);
+/* For step.may_elect_others. True if that cannot be determined. */
+bool kafka_may_elect_others(struct kafka *k, int32_t id);
+/* @source, or another broker if that one lists a running broker which @source omits. */
+const struct kafka_node *kafka_confirm_source(struct kafka *k, const struct kafka_node *source,
+                                              int32_t subject);
 
 /* --- visibility.c: topics that ACLs hide from Metadata. Each function fails with -EACCES if it finds one.
  * --- */

@@ -29,6 +29,14 @@ bool stall_is_isolated(const struct kafka_view *v, int32_t id)
         return unreachable >= 2;
 }
 
+bool stall_has_no_route(const struct kafka_view *v, int32_t id)
+{
+        for (const struct kafka_node *n = v->nodes; n < v->nodes + v->n_nodes; n++)
+                if (n->id != id && n->registered && n->contact != CONTACT_NO_ROUTE)
+                        return false;
+        return true;
+}
+
 /* Whether @follower is in sync with a leader other than @id, which shows that it can replicate. */
 static bool follows_another_leader(const struct kafka_view *v, int32_t follower, int32_t id)
 {
@@ -175,23 +183,19 @@ bool stall_follows_absentee(const struct kafka_view *v, int32_t id)
         return false;
 }
 
-bool stall_needs_successor(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
-                           bool keeps_disk)
+bool stall_is_only_copy(const struct kafka_view *v, const struct kafka_partition *p, int32_t id)
 {
-        /* Such a partition stays offline until its broker is back with every record. */
-        if (keeps_disk && p->topic->elects_cleanly)
-                return false;
         return partition_depends_on(p, id) && p != view_slot_partition(v);
 }
 
-bool stall_risks_records(const struct kafka_view *v, int32_t id, bool has_successors, bool keeps_disk)
+bool stall_risks_records(const struct kafka_view *v, int32_t id, bool keeps_disk)
 {
-        /* Kafka prefers an eligible leader replica to an unclean election. */
-        if (has_successors)
-                return false;
-        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++)
-                if (stall_needs_successor(v, p, id, keeps_disk))
+        for (const struct kafka_partition *p = v->partitions; p < v->partitions + v->n_partitions; p++) {
+                bool awaits_return = keeps_disk && p->topic->elects_cleanly;
+
+                if (stall_is_only_copy(v, p, id) && !awaits_return)
                         return true;
+        }
         return false;
 }
 

@@ -11,6 +11,8 @@ struct absence {
 /* Broker @id responds, but is cut off from the controller and from every other broker, which could spare it.
  */
 bool stall_is_isolated(const struct kafka_view *v, int32_t id);
+/* Whether this host's kernel reports every broker other than @id as unreachable. */
+bool stall_has_no_route(const struct kafka_view *v, int32_t id);
 /* The stop of @id waits only for its own followers, and the fault is not theirs. */
 bool stall_is_not_serving(const struct kafka_view *v, int32_t id);
 /* The stop of @id waits only for brokers that need a restart, and each of their stops waits in turn.
@@ -27,12 +29,10 @@ bool stall_does_harm(const struct kafka_view *v, int32_t id);
 /* Whether a broker with data or a voter, other than @id, has left or is about to. */
 bool stall_follows_absentee(const struct kafka_view *v, int32_t id);
 
-/* Whether the committed records of @p survive the stop of @id only if Kafka knows another replica that has
- * them. */
-bool stall_needs_successor(const struct kafka_view *v, const struct kafka_partition *p, int32_t id,
-                           bool keeps_disk);
-/* Whether the stop of @id could lose committed records. @has_successors: see struct step. */
-bool stall_risks_records(const struct kafka_view *v, int32_t id, bool has_successors, bool keeps_disk);
+/* Whether @id is the only member of the ISR of a replicated partition with users' records. */
+bool stall_is_only_copy(const struct kafka_view *v, const struct kafka_partition *p, int32_t id);
+/* Whether the stop of @id could lose committed records. */
+bool stall_risks_records(const struct kafka_view *v, int32_t id, bool keeps_disk);
 
 /* Counts the nodes other than @id. A stop raises the result until its node is back in sync. */
 struct absence stall_measure_absence(const struct kafka_view *v, int32_t id);

@@ -41,7 +41,8 @@ enum step_action {
         STEP_VERIFY,  /* test the settings of the slot's topic */
         STEP_CREATE,  /* create the slot's topic */
         STEP_REPAIR,  /* reassign the slot's topic to `slot_replicas` */
-        STEP_ASSESS,  /* fill `own`, `has_successors` and the settings; clear `responds` if the node is silent
+        STEP_ASSESS,  /* fill `own`, `may_elect_others` and the settings; clear `responds` if the node is
+                       * silent
                        */
         STEP_CONFIRM, /* clear `responds` and `caught_up` of nodes that give no new sign of life */
         STEP_COMPARE, /* set `records_owed` and `records_unreplicated` */
@@ -194,8 +195,8 @@ struct step {
         bool slot_is_damaged;    /* no retry can read it */
         bool slot_lacks_replica; /* one is offline, and another broker may be able to replace it */
         struct kafka_tally own;  /* by the node itself */
-        /* Only for a stall: every partition that needs a successor has a live eligible leader replica. */
-        bool has_successors;
+        /* Only for a stall: a partition whose ISR has only this node also has an eligible leader replica. */
+        bool may_elect_others;
         /* Of the partitions that the node leads, the records that an in-sync follower lacks: those that the
          * node had when its stop got its turn, and all. */
         int64_t records_owed, records_unreplicated;

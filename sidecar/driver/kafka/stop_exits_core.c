@@ -24,7 +24,7 @@ static enum wait_exit find_cure(const struct step *s, const struct stop_facts *f
 
 static bool risks_records(const struct step *s)
 {
-        return stall_risks_records(s->view, s->broker, s->has_successors, s->request->ask->keeps_disk);
+        return stall_risks_records(s->view, s->broker, s->request->ask->keeps_disk);
 }
 
 static struct exit_observation observe_cure(const struct step *s, const struct stop_facts *f)
@@ -36,12 +36,14 @@ static struct exit_observation observe_cure(const struct step *s, const struct s
                 return (struct exit_observation){0};
         return (struct exit_observation){
                 .exit = exit,
-                /* A KRaft broker forwards DescribeQuorum itself. In ZooKeeper mode, only this client has
-                 * failed to reach the controller. The other evidence is Kafka's metadata. */
-                .has_witness = !is_isolated || s->view->kraft,
+                /* Peers that only time out may still replicate over their old connections. The other evidence
+                   is Kafka's metadata. */
+                .has_witness =
+                        !is_isolated || (!s->client->is_gate && stall_has_no_route(s->view, s->broker)),
                 .starts_outage = !is_isolated && stall_is_sound(s->view, s->broker),
                 .does_harm = is_isolated || stall_does_harm(s->view, s->broker),
-                .risks_records = risks_records(s),
+                /* An eligible replica would drop every record that was written with acks=1 since it left. */
+                .risks_records = risks_records(s) || s->may_elect_others,
                 .follows_absentee = stall_follows_absentee(s->view, s->broker),
         };
 }

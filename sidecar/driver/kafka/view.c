@@ -252,7 +252,7 @@ static int download_once(struct kafka *k, int32_t subject, bool from_any, struct
 
         if (r < 0)
                 return r;
-        from = from_any ? choose_source(k, subject) : k->round->via;
+        from = kafka_confirm_source(k, from_any ? choose_source(k, subject) : k->round->via, subject);
         shared_view_publish(NULL);
         k->reply->probe.contact = CONTACT_UNKNOWN;
         r = load_metadata(k, from, s, v);
@@ -470,8 +470,8 @@ int kafka_assess(struct kafka *k, struct kafka_node *n)
                 k->round->reads_all_lagging = t.lost + t.behind > 0; /* for stall_is_cycle() */
         }
         r = kafka_load_min_isr(k, n->id);
-        if (r == 0 && ask && (ask->is_stalled || ask->awaits_records_check))
-                k->round->step.has_successors = kafka_has_successors(k, n->id, ask->keeps_disk);
+        if (r == 0 && ask && ask->is_stalled)
+                k->round->step.may_elect_others = kafka_may_elect_others(k, n->id);
         return r;
 }
 
