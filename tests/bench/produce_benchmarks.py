@@ -49,17 +49,26 @@ class Cost(Benchmark):
 
     def fetch(self, topic, mb):
         source = ["-Xauto.offset.reset=earliest", "-G", topic] if self.args.coordinated else ["-C", "-t"]
-        dots, seconds, cpu_s = self.run_client("kcat", "-b", self.cluster.bootstrap, "-e", "-q", "-f", ".",
+        # With -e, every run would end with an empty fetch, for which any broker waits for half a second.
+        dots, seconds, cpu_s = self.run_client("kcat", "-b", self.cluster.bootstrap, "-c", self.args.records, "-qf.",
                                                *(f"-X{key}={value}" for key, value in self.security.items()),
                                                *source, topic)
         if len(dots) != self.args.records:
             raise c.ClusterError(f"read {len(dots)} of {self.args.records} records")
         return {"fetch_mb_per_cpu_s": mb / cpu_s, "fetch_mb_per_s": mb / seconds}
 
+    def fetch_with_java(self, topic, mb):
+        output, _, _ = self.run_client(
+            *java(), "org.apache.kafka.tools.ConsumerPerformance", "--bootstrap-server", self.cluster.bootstrap,
+            "--topic", topic, "--num-records", self.args.records, "--timeout", 120000,
+            "--command-config", self.cluster.dir / "client.properties")
+        names, values = (line.split(", ") for line in output.splitlines()[-2:])
+        return {"java_fetch_mb_per_s": mb * 1000 / int(values[names.index("fetch.time.ms")])}
+
     def round(self, number):
         topic, mb = f"cost{number}", self.args.records * RECORD_BYTES / 1e6
         self.create(topic, [[1, 2, 3], [2, 3, 1], [3, 1, 2]] * 4)
-        figures = self.produce(topic, mb) | self.fetch(topic, mb)
+        figures = self.produce(topic, mb) | self.fetch(topic, mb) | self.fetch_with_java(topic, mb)
         return figures | {"peak_rss_mb": peak_rss_mb(b.pid() for b in self.cluster.brokers)}
 
 

@@ -26,8 +26,8 @@ class SickKafka(StockKafka):
     def ca(self):
         return Authority(self.dir)
 
-    def issue(self, days):
-        self.store.write_text("".join(path.read_text() for path in self.ca.issue("broker", days=days)))
+    def issue(self, days, ca=None):
+        self.store.write_text("".join(path.read_text() for path in (ca or self.ca).issue("broker", days=days)))
 
     def launch(self):
         self.store = self.dir / "keystore.pem"
@@ -42,7 +42,8 @@ class SickKafka(StockKafka):
                              f"PEERS://127.0.0.1:{node.settings['gate']}",
                 "listener.security.protocol.map": "CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT,PEERS:PLAINTEXT,TLS:SSL",
                 "inter.broker.listener.name": "PEERS", "replica.lag.time.max.ms": 10000,
-                "ssl.keystore.type": "PEM", "ssl.keystore.location": self.store}
+                "ssl.keystore.type": "PEM", "ssl.keystore.location": self.store,
+                "ssl.truststore.type": "PEM", "ssl.truststore.location": self.ca.cert}
 
 
 class Exits(StockKafkaCase):
@@ -109,13 +110,13 @@ class Exits(StockKafkaCase):
 
         c.wait_for("the leader is alone", is_alone, interval=1)
 
-    def test_a_leader_that_serves_no_follower_restarts_if_kafka_has_an_eligible_replica(self):
-        self.configure("orders", "--add-config", "unclean.leader.election.enable=true")
-        self.addCleanup(self.configure, "orders", "--delete-config", "unclean.leader.election.enable")
+    def test_a_leader_that_serves_no_follower_waits_if_an_eligible_replica_would_drop_its_records(self):
         self.strand_leader()
-        self.begin_stop(1, restart=False)
-        self.wait_status(1, "message", "only a restart cures that")
-        self.assert_exit(self.begin_stop(1), "not_serving")
+        stop = self.begin_stop(1)
+        self.wait_status(1, "ruling_cause", "last_replica")
+        self.assert_keeps_waiting(stop)
+        self.cluster[1].stepdown("drain", "--force", "--reason", "the records may be lost")
+        self.assertTrue(result_of(stop)["unprotected"])
         self.cluster[1].stop()
         c.wait_for("writes work again", lambda: len(metadata(self.cluster[2])["orders", 0]["isr"]) == 2)
         self.cluster[1].start()
@@ -130,29 +131,12 @@ class Exits(StockKafkaCase):
         self.assert_keeps_waiting(stop)
         self.assert_exit(self.begin_stop(1), "not_serving")
 
-    def test_an_isolated_broker_stops(self):
+    def test_a_broker_whose_peers_only_time_out_is_not_isolated(self):
         for node in self.cluster.brokers[1:]:
             node.signal(signal.SIGSTOP)
-        self.assert_exit(self.begin_stop(1), "isolated")
-
-    def test_an_isolated_broker_that_the_cluster_needed_waits(self):
-        self.cluster[3].stop()
-        c.wait_for("broker 3 has left the ISR", lambda: self.isr() == [1, 2])
-        for node in (self.cluster[i] for i in (2, 4, 11)):
-            node.signal(signal.SIGSTOP)
         stop = self.begin_stop(1)
-        with self.assertRaises(subprocess.TimeoutExpired):
-            stop.wait(90)  # each request to another node must time out
-
-    def test_an_isolated_broker_waits_if_an_unrelated_broker_was_down_already(self):
-        self.succeed(self.cluster.ask("topics", "create", "apart", "--replica-assignment-list", "4"))
-        self.addCleanup(self.cluster.ask, "topics", "delete", "apart")
-        self.cluster[4].stop()
-        c.wait_for("broker 4 is fenced", lambda: metadata(self.cluster[1])["apart", 0]["leader"] < 0)
-        for node in (self.cluster[i] for i in (2, 3, 11)):
-            node.signal(signal.SIGSTOP)
-        with self.assertRaises(subprocess.TimeoutExpired):
-            self.begin_stop(1).wait(90)
+        self.wait_status(1, "message", "nor another broker responds, but only Stepdown's own requests show that")
+        self.assert_keeps_waiting(stop)
 
     def fail_directory(self, node, partition):
         [failed] = [node.dir / name for name in "ab" if (node.dir / name / f"orders-{partition}").exists()]
@@ -200,6 +184,8 @@ class Exits(StockKafkaCase):
         self.wait_status(1, "closed_exit", "renew that first")
         self.assert_keeps_waiting(restart)
         self.addCleanup(self.cluster.issue, -1)
+        self.cluster.issue(2, Authority(self.cluster.dir, "other"))
+        self.assert_keeps_waiting(restart)
         self.cluster.issue(2)
         record = result_of(restart)
         self.assertIn("certificate has expired", record["unprotected"])

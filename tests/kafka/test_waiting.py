@@ -58,7 +58,11 @@ class Operator(cases.Operator, Kafka):
 
 
 class SickBroker(cases.SickBroker, Kafka):
-    pass
+    def test_a_host_without_a_network_restarts_its_broker(self):
+        self.addCleanup(self.cluster.hosts, "net", "ip", "link", "set", "p3", "up")
+        self.cluster.hosts("net", "ip", "link", "set", "p3", "down")
+        self.systemctl(3, "restart")
+        self.assertEqual(self.wait_record(3, 240)["wait_exit"], "isolated")
 
 
 class WholeCluster(cases.WholeCluster, Kafka):

@@ -9,6 +9,7 @@ import subprocess
 import unittest
 
 import cluster as c
+import jvm_threads
 import kafka_wire
 from kafka_link import Link
 from stock_kafka import StockKafka, StockKafkaCase, metadata, result_of
@@ -198,6 +199,28 @@ class OneController(WitnessCase):
         self.assertTrue(result_of(stop)["unprotected"])
         # It serves no broker, and a restart at its old address is the other cure.
         self.assertEqual(result_of(self.begin_stop(11))["wait_exit"], "outside_cluster")
+
+
+class Debuggable(StockKafka):
+    layout, java_options = SlowFollowers.layout, (jvm_threads.AGENT,)
+
+    def kafka_settings(self, _node):
+        return {"replica.lag.time.max.ms": 10000}
+
+
+class OutdatedPeer(WitnessCase):
+    cluster_class = Debuggable
+
+    def test_a_peer_that_has_missed_a_registration_does_not_make_a_broker_offline(self):
+        self.succeed(self.cluster.ask("topics", "create", "pair", "--replica-assignment-list", "1:3"))
+        self.cluster[1].stop()
+        c.wait_for("broker 2 has seen that", lambda: metadata(self.cluster[2])["pair", 0]["isr"] == [3])
+        with jvm_threads.suspended(self.cluster[2].log_since_start(), "metadata-loader"):
+            self.cluster[1].start()
+            c.wait_for("it is in sync", lambda: len(metadata(self.cluster[3])["pair", 0]["isr"]) == 2)
+            r = self.cluster[1].stepdown("check", 1, "--json")
+            self.assertEqual(r.returncode, 80, r)
+            self.assertIn("pair", r.stdout)
 
 
 class ControllersWithLogin(StockKafka):
