@@ -564,8 +564,7 @@ const struct cli_verb cli_verb_drain = {
                     "stepdown drain 2 --undo                      # let it lead again\n"
                     "stepdown drain --status                      # why does this stop wait?\n"
                     "stepdown drain --force --reason TEXT         # stop anyway\n"
-                    "# Beside Apache Kafka, only wait for a turn; SIGTERM moves the leaders:\n"
-                    "stepdown drain --wait --restart --before-stop --deadline 10min",
+                    "stepdown drain --wait --restart --before-stop --deadline 10min  # a turn only",
         .sections = sections,
         .options = options,
         .n_options = ARRAY_SIZE(options),
