@@ -339,6 +339,24 @@ static void forget_topic(const char *topic, void *cache)
         record_cache_forget(cache, path);
 }
 
+/* The end of a reassignment that only adds replicas changes no assignment. Returns whether there is one. */
+static bool forget_reassignments(struct keeper *k)
+{
+        bool found = false;
+        const char *path;
+        json_t *data;
+
+        json_object_foreach(k->last.znodes, path, data)
+        {
+                if (backup_kind_of(path) != BACKUP_TOPIC ||
+                    !strstr(json_string_value(data) ?: "", "\"adding_replicas\":{\""))
+                        continue;
+                record_cache_forget(&k->cache, path);
+                found = true;
+        }
+        return found;
+}
+
 /* No part of the result is older than the content that @marks records. */
 static int read_content(struct keeper *k, const struct backup_marks *marks, struct backup *ret)
 {
@@ -399,7 +417,9 @@ static int take_content(struct keeper *k, struct backup *read, int64_t read_ms)
 static int renew(struct keeper *k, struct reading *z, int64_t began_ms)
 {
         cleanup_with(backup_done) struct backup read = {0};
-        bool is_stale = atomic_exchange(&k->znodes_stale, false) || !k->last.lineage.writers ||
+        bool is_reassigning = forget_reassignments(k);
+        bool is_stale = atomic_exchange(&k->znodes_stale, false) || is_reassigning ||
+                        !k->last.lineage.writers ||
                         !lineage_records(&z->marks.lineage, k->last.lineage.digest);
         int r = is_stale ? read_content(k, &z->marks, &read) ?: record_content(k, &z->marks, &read) : 0;
         bool is_overtaken = r == -ESTALE;

@@ -60,7 +60,7 @@ static int load_resource(struct acl resource, const struct zk_value *v, struct a
         if (r == -EBADMSG) {
                 slog_error("acl-malformed",
                            "an ACL znode is malformed; only super users can use the resource until it is "
-                           "repaired",
+                           "repaired and one of its ACLs is changed",
                            SL_STR("resource_type", acl_resource_names[resource.resource_type]),
                            SL_STR("resource", resource.resource_name.data));
                 resource.principal = wire_str("User:*");

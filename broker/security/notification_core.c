@@ -1,9 +1,11 @@
 #include "security/notification_core.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "auth/acl.h"
 #include "base/json_get.h"
 #include "zk/znode.h"
 
@@ -27,27 +29,44 @@ int64_t feed_count_between(struct feed_position earlier, struct feed_position la
         return is_replaced || has_overflowed ? -1 : later.next - earlier.next;
 }
 
-/* "Topic:orders" */
+/* Kafka's notifications spell the folder TransactionalId as TRANSACTIONAL_ID. */
+static bool is_spelling_of(const char *folder, struct wire_str type)
+{
+        for (int32_t i = 0; i < type.len; i++)
+                if (type.data[i] != '_' &&
+                    (!*folder || tolower((unsigned char)type.data[i]) != tolower(*folder++)))
+                        return false;
+        return !*folder;
+}
+
+static int format_acl_path(const char *root, struct wire_str type, struct wire_str name, char **ret)
+{
+        for (int i = ACL_TOPIC; i < N_ACL_RESOURCES && name.len > 0; i++)
+                if (is_spelling_of(acl_resource_names[i], type))
+                        return asprintf(ret, "%s/%s/%.*s", root, acl_resource_names[i], name.len, name.data) <
+                                               0
+                                       ? -ENOMEM
+                                       : 0;
+        return -EBADMSG;
+}
+
+/* "TOPIC:orders" */
 static int decode_literal(const char *text, size_t len, char **ret)
 {
         const char *colon = memchr(text, ':', len);
 
         if (!colon || !znode_text_valid(text, len))
                 return -EBADMSG;
-        return asprintf(ret, "/kafka-acl/%.*s/%.*s", (int)(colon - text), text, (int)(text + len - colon - 1),
-                        colon + 1) < 0
-                       ? -ENOMEM
-                       : 0;
+        return format_acl_path("/kafka-acl", (struct wire_str){text, (int32_t)(colon - text)},
+                               (struct wire_str){colon + 1, (int32_t)(text + len - colon - 1)}, ret);
 }
 
 static int decode_prefixed(const char *text, size_t len, char **ret)
 {
         json_auto_t *o = json_loadb(text, len, 0, NULL);
-        const char *type = json_get_text(o, "resourceType"), *name = json_get_text(o, "name");
 
-        if (!type[0] || !name[0])
-                return -EBADMSG;
-        return asprintf(ret, "/kafka-acl-extended/prefixed/%s/%s", type, name) < 0 ? -ENOMEM : 0;
+        return format_acl_path("/kafka-acl-extended/prefixed", wire_str(json_get_text(o, "resourceType")),
+                               wire_str(json_get_text(o, "name")), ret);
 }
 
 static int decode_config(const char *text, size_t len, char **ret)

@@ -13,12 +13,24 @@ void record_cache_clear(struct record_cache *c)
         c->n_values = 0;
 }
 
+/* There can be as many of these folders as users, so their lists of children are cached too. */
+static bool is_of_one_user(const char *folder, size_t len)
+{
+        return len > strlen(ZNODE_USERS) && strncmp(folder, ZNODE_USERS "/", strlen(ZNODE_USERS "/")) == 0;
+}
+
 void record_cache_forget(struct record_cache *c, const char *path)
 {
         for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
-                json_t *values = json_object_getn(c->folders, path, (size_t)(slash - path));
+                size_t len = (size_t)(slash - path);
+                json_t *values = json_object_getn(c->folders, path, len);
 
-                c->n_values -= json_object_deln(values, slash + 1, strcspn(slash + 1, "/")) == 0;
+                if (is_of_one_user(path, len)) {
+                        c->n_values -= json_object_size(values);
+                        (void)json_object_deln(c->folders, path, len);
+                } else {
+                        c->n_values -= json_object_deln(values, slash + 1, strcspn(slash + 1, "/")) == 0;
+                }
         }
 }
 
@@ -89,6 +101,28 @@ int record_cache_follow(struct record_cache *c, struct zk_admin *z)
 
 /* --- values --- */
 
+int record_cache_list(struct record_cache *c, struct zk_admin *z, const char *folder, struct arena *a,
+                      char ***ret, size_t *ret_n)
+{
+        json_t *known =
+                c && is_of_one_user(folder, strlen(folder)) ? json_object_get(c->folders, folder) : NULL;
+        char **names = arena_alloc(a, json_object_size(known) + 1, sizeof(*names));
+        const char *name;
+        size_t n = 0;
+        json_t *value;
+
+        if (!known)
+                return zk_admin_children(z, folder, a, ret, ret_n);
+        json_object_foreach(known, name, value)
+        {
+                if (!names || !(names[n++] = arena_strndup(a, name, strlen(name))))
+                        return -ENOMEM;
+        }
+        *ret = names;
+        *ret_n = n;
+        return 0;
+}
+
 static int recall(const json_t *known, struct arena *a, struct zk_value *ret)
 {
         const json_t *data = json_array_get(known, 0);
@@ -153,5 +187,8 @@ int record_cache_read(struct record_cache *c, struct zk_admin *z, const char *fo
                 else if (recall(value, a, &ret[i]) < 0)
                         return -ENOMEM;
         }
-        return c ? remember(c, folder, names, n, ret) ?: r : r;
+        /* The list of such a folder would lack the child that could not be read. */
+        if (!c || (r < 0 && is_of_one_user(folder, strlen(folder))))
+                return r;
+        return remember(c, folder, names, n, ret) ?: r;
 }

@@ -13,7 +13,7 @@ int records_read(struct zk_admin *z, struct record_cache *cache, const char *par
         int r;
 
         *ret = (struct records){0};
-        r = zk_admin_children(z, parent, a, &ret->names, &ret->n);
+        r = record_cache_list(cache, z, parent, a, &ret->names, &ret->n);
         if (r < 0 && r != -ENOENT)
                 return r;
         ret->values = arena_alloc(a, ret->n + 1, sizeof(*ret->values));

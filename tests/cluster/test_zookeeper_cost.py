@@ -29,13 +29,13 @@ class BackupCase(ClusterCase):
     def setUp(self):
         self.zk = self.enterContext(ZooKeeperClient(self.cluster.zookeeper, 60))
 
-    def await_backups(self, path, text=""):
+    def await_backups(self, path, text="", brokers=None):
         def holds(broker):
             file = broker.dir / "data/.stepdown_metadata"
             znodes = json.loads(file.read_text()[9:])["znodes"] if file.exists() else {}
             return path not in znodes if text is None else path in znodes and text in znodes[path]
 
-        c.wait_for(f"the backups have {path}", lambda: all(map(holds, self.cluster.brokers)), 300)
+        c.wait_for(f"the backups have {path}", lambda: all(map(holds, brokers or self.cluster.brokers)), 300)
 
     def create(self, *names, broker=1):
         with Link(self.cluster.controller(), 300) as link:
@@ -68,6 +68,8 @@ class Cost(BackupCase):
             for name in names[::5]:
                 self.zk.create(f"/kafka-acl/Topic/{name}", json.dumps(ACL).encode())
                 self.zk.create(f"/config/users/{name}", settings(producer_byte_rate="1000000"))
+            for name in names[::25]:
+                self.zk.make(f"/config/users/{name}/clients/c", settings(producer_byte_rate="1000000"))
             self.create(*names)
 
     def costs(self, topics):
@@ -119,6 +121,7 @@ class Completeness(BackupCase):
         self.edit("edited", "2345678")
         self.cluster[3].stop()
         self.cluster[3].start()
+        self.await_backups("/config/topics/edited", "2345678", [self.cluster[3]])
         self.create("after-edit")
         self.await_backups("/config/topics/edited", "2345678")
 
@@ -134,18 +137,28 @@ class Completeness(BackupCase):
     def test_reassigned_grown_and_recreated_topics_are_followed(self):
         self.create("moved")
         plan = self.dir / "plan.json"
-        plan.write_text(json.dumps({"partitions": [{"topic": "moved", "partition": 0, "replicas": [2]}]}))
-        self.command("reassign", "--reassignment-json-file", plan, "--execute")
-        self.await_backups("/brokers/topics/moved", '"0":[2]')
+        for replicas in ([2], [2, 1]):
+            plan.write_text(json.dumps({"partitions": [{"topic": "moved", "partition": 0, "replicas": replicas}]}))
+            self.command("reassign", "--reassignment-json-file", plan, "--execute")
+            self.await_backups("/brokers/topics/moved", json.dumps({"0": replicas}, separators=(",", ":")))
+            self.await_backups("/brokers/topics/moved", '"adding_replicas":{}')
         admin = KafkaAdminClient(bootstrap_servers=self.cluster[1].address, api_version_auto_timeout_ms=30000)
         self.addCleanup(admin.close)
         admin.create_partitions({"moved": NewPartitions(2)})
         self.await_backups("/brokers/topics/moved", '"1":[')
-        self.command("topics", "delete", "--topic", "moved")
+        self.command("topics", "delete", "moved")
         self.await_backups("/brokers/topics/moved", None)
         self.await_backups("/config/topics/moved", None)
         self.create("moved", broker=3)
         self.await_backups("/brokers/topics/moved", '"0":[3]')
+
+    def test_an_acl_notification_in_kafkas_spelling_is_followed(self):
+        self.create("kafka")
+        self.command("acls", "add", "--principal", "User:old", "--operation", "Write", "--transactional-id", "x")
+        self.await_backups("/kafka-acl/TransactionalId/x", "User:old")
+        self.zk.set("/kafka-acl/TransactionalId/x", json.dumps(ACL).encode())
+        self.zk.create("/kafka-acl-changes/acl_changes_", b"TRANSACTIONAL_ID:x", sequential=True)
+        self.await_backups("/kafka-acl/TransactionalId/x", "User:a")
 
     def test_prefixed_acls_and_quotas_of_a_users_client_are_followed(self):
         for user in ("first", "second"):

@@ -79,8 +79,8 @@ class ZooKeeperClient:
             raise ZooKeeperError(error, path)
         return reply[16:]
 
-    def create(self, path, data=b"", acl=OPEN, ephemeral=False):
-        self._call(1, path, _buffer(data) + _acl(acl) + struct.pack(">i", 1 if ephemeral else 0))
+    def create(self, path, data=b"", acl=OPEN, ephemeral=False, sequential=False):
+        self._call(1, path, _buffer(data) + _acl(acl) + struct.pack(">i", ephemeral + 2 * sequential))
 
     def make(self, path, data=b""):
         """Create @path and what is missing above it."""

@@ -125,7 +125,11 @@ static void a_notification_names_its_znode(void **state)
                 const char *text, *path;
         } rows[] = {
                 {FEED_LITERAL, "Group:a:b", "/kafka-acl/Group/a:b"},
+                {FEED_LITERAL, "TRANSACTIONAL_ID:x", "/kafka-acl/TransactionalId/x"},
                 {FEED_LITERAL, "Group", NULL},
+                {FEED_LITERAL, "Groups:g", NULL},
+                {FEED_PREFIXED, "{\"resourceType\":\"TOPIC\",\"name\":\"p\"}",
+                 "/kafka-acl-extended/prefixed/Topic/p"},
                 {FEED_PREFIXED, "{\"resourceType\":\"Topic\",\"name\":\"p\"}",
                  "/kafka-acl-extended/prefixed/Topic/p"},
                 {FEED_PREFIXED, "{}", NULL},
