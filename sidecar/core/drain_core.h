@@ -140,7 +140,7 @@ struct node_probe {
          * uses. */
         bool is_outside;
         bool is_renewed; /* with CONTACT_EXPIRED: its key store has a valid certificate */
-        /* Likewise: another broker is down, and the others present valid certificates. */
+        /* Likewise: a peer is down, and the others present valid certificates. */
         bool has_unrelated_absentee;
 };
 

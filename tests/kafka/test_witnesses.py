@@ -223,6 +223,34 @@ class OutdatedPeer(WitnessCase):
             self.assertIn("pair", r.stdout)
 
 
+class ProxiedZooKeeper(StockKafka):
+    version, layout, share_zookeeper = "3.9", dict.fromkeys((1, 2, 3)), False
+
+    def launch(self):
+        self.proxies = {i: Proxy(lambda: self.zookeeper) for i in self.layout}
+        super().launch()
+
+    def down(self):
+        super().down()
+        for proxy in self.proxies.values():
+            proxy.close()
+
+    def kafka_settings(self, node):
+        return {"zookeeper.connect": self.proxies[node.id].address}
+
+
+class ReplacedController(WitnessCase):
+    cluster_class = ProxiedZooKeeper
+
+    def test_a_controller_that_has_lost_zookeeper_restarts_once_its_peers_have_dropped_it(self):
+        old = self.cluster.controller()
+        peer, proxy = next(n for n in self.cluster.brokers if n is not old), self.cluster.proxies[old.id]
+        proxy.set(SILENT)
+        proxy.cut()
+        c.wait_for("it has left the ISRs", lambda: old.id not in metadata(peer)["orders", 0]["isr"], 180, 1)
+        self.assertIn(result_of(self.begin_stop(old.id))["verdict"], ("unknown-broker", "no-controller"))
+
+
 class ControllersWithLogin(StockKafka):
     layout = {1: "broker"} | dict.fromkeys((11, 12, 13), "controller")
 

@@ -155,6 +155,11 @@ void kafka_remember_brokers(struct kafka *k);
 void kafka_probe_own(struct kafka *k, const struct kafka_address *failed, struct node_probe seen);
 /* The view lists the node neither as a broker nor as a voter that is caught up. */
 void kafka_probe_outsider(struct kafka *k);
+/* Fails if this host's dedicated controller presents an expired certificate, which old connections hide. */
+int kafka_check_controller_expiry(struct kafka *k) must_check;
+/* Whether a node at @addresses is down, while the others present valid certificates. It skips @own. */
+bool kafka_has_unrelated_absentee(struct kafka *k, const struct kafka_address *addresses, size_t n_addresses,
+                                  const struct kafka_address *own);
 /* Fails, with the reply's probe, if a new connection to this host's broker @n finds that its inter-broker
  * certificate has expired. Old connections outlive that. */
 int kafka_check_expiry(struct kafka *k, const struct kafka_node *n) must_check;
@@ -234,6 +239,8 @@ int kafka_confirm_peers(struct kafka *k, const struct kafka_node *n) must_check;
 
 /* For step.may_elect_others. True if that cannot be determined. */
 bool kafka_may_elect_others(struct kafka *k, int32_t id);
+/* In ZooKeeper mode: @named, or the controller of two other brokers if neither lists it. May be NULL. */
+const struct kafka_node *kafka_confirm_controller(struct kafka *k, const struct kafka_node *named);
 /* @source, or another broker if that one lists a running broker which @source omits. */
 const struct kafka_node *kafka_confirm_source(struct kafka *k, const struct kafka_node *source,
                                               int32_t subject);

@@ -9,8 +9,7 @@
 #include "host/address.h"
 #include "host/listener.h"
 
-#define PROBE_MS  5000
-#define PEERS_MAX 32
+#define PROBE_MS 5000
 
 /* Uses a new connection, and leaves those alone that work. */
 static struct kpool_call try_address(struct kafka *k, const char *host, uint16_t port)
@@ -66,34 +65,6 @@ static bool serves_on_a_socket(struct kafka *k, int64_t pid, const char *host, c
         return false;
 }
 
-static bool is_same_listener(const struct kafka_address *at, const struct kafka_address *own)
-{
-        enum place place = at->port == own->port ? address_place(at->host) : PLACE_UNKNOWN;
-
-        return place == PLACE_HERE || place == PLACE_LOOPBACK;
-}
-
-/* Old connections would not show which certificates the other brokers present. */
-static bool has_unrelated_absentee(struct kafka *k, const struct kafka_address *own)
-{
-        const struct api_versions_request request = kafka_versions_request();
-        size_t n = 0, n_valid = 0, n_expired = 0;
-        struct api_versions_response ignored;
-        struct kpool_call calls[PEERS_MAX];
-
-        for (size_t i = 0; i < (size_t)k->n_addresses && n < PEERS_MAX; i++)
-                if (!is_same_listener(&k->addresses[i], own))
-                        calls[n++] = kafka_call_at(k->addresses[i].host, k->addresses[i].port,
-                                                   KEY_API_VERSIONS, &request, &ignored);
-        kpool_run(k->probe_pool, calls, n, k->timeout_ms, &k->arena);
-        kpool_close_idle(k->probe_pool);
-        for (size_t i = 0; i < n; i++) {
-                n_valid += calls[i].contact > CONTACT_EXPIRED;
-                n_expired += calls[i].contact == CONTACT_EXPIRED;
-        }
-        return n_expired == 0 && n_valid > 0 && n_valid < n;
-}
-
 /* Stepdown's own address may be wrong on every host, so the broker's address counts too. */
 static void probe_broker(struct kafka *k, const struct own_node *own, const struct kafka_address *failed,
                          struct node_probe *p)
@@ -111,7 +82,8 @@ static void probe_broker(struct kafka *k, const struct own_node *own, const stru
                 p->contact = CONTACT_RESET;
         if (p->contact == CONTACT_EXPIRED) {
                 p->is_renewed = own_node_is_renewed(own, &own->node);
-                p->has_unrelated_absentee = has_unrelated_absentee(k, failed);
+                p->has_unrelated_absentee =
+                        kafka_has_unrelated_absentee(k, k->addresses, (size_t)k->n_addresses, failed);
         }
         if (contact_is_reaction(p->contact))
                 return;
@@ -201,4 +173,22 @@ int kafka_check_expiry(struct kafka *k, const struct kafka_node *n)
         k->reply->is_examined = false;
         k->probe_after_ms = clock_mono_ms() + PROBE_MS;
         return 0;
+}
+
+int kafka_check_controller_expiry(struct kafka *k)
+{
+        cleanup_with(own_node_done) struct own_node own = {0};
+        struct node_probe p = {0};
+
+        if (!k->request->local_stop || clock_mono_ms() < k->probe_after_ms)
+                return 0;
+        if (own_node_find(k->request->broker, 0, &own) && !own.node.is_broker)
+                p = kafka_probe_controller(k, &own);
+        if (p.contact != CONTACT_EXPIRED) {
+                k->probe_after_ms = clock_mono_ms() + PROBE_MS;
+                return 0;
+        }
+        k->reply->probe = p;
+        k->reply->is_examined = true;
+        return -EKEYREJECTED;
 }

@@ -1,7 +1,9 @@
 /* Asks this host's KRaft controller about the quorum at its own listener (KIP-919), and with the login that
  * it uses for its peers. Only a stop that gets no such report from a broker does this. */
 #include <inttypes.h>
+#include <string.h>
 
+#include "base/json_get.h"
 #include "base/parse.h"
 #include "driver/kafka/kafka.h"
 #include "host/listener.h"
@@ -9,6 +11,7 @@
 #include "wire/error.h"
 
 #define ENDPOINT_CONTROLLERS 2
+#define VOTERS_MAX           16
 
 static enum contact ask(struct kafka *k, const struct kafka_address *at, int16_t key, const void *body,
                         void *response)
@@ -61,11 +64,27 @@ static struct node_probe ask_about_quorum(struct kafka *k, const struct kafka_ad
         return report_outside(k, "has no quorum");
 }
 
+static size_t list_voters(struct kafka *k, const struct own_node *own, struct kafka_address ret[VOTERS_MAX])
+{
+        const char *fixed = json_get_text(own->settings, "controller.quorum.voters");
+        const char *list =
+                fixed[0] ? fixed : json_get_text(own->settings, "controller.quorum.bootstrap.servers");
+        char *rest = arena_strndup(&k->arena, list, strlen(list)), *voter;
+        size_t n = 0;
+
+        while (n < VOTERS_MAX && (voter = strsep(&rest, ", \t"))) {
+                const char *after_id = strchr(voter, '@');
+
+                n += parse_host_port(after_id ? after_id + 1 : voter, ret[n].host, &ret[n].port) == 0;
+        }
+        return n;
+}
+
 struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node *own)
 {
         cleanup_with(identity_unrefp) struct identity *id = NULL;
         struct server_node listener;
-        struct kafka_address at;
+        struct kafka_address at, voters[VOTERS_MAX];
         struct node_probe p;
         struct reason why;
 
@@ -75,9 +94,12 @@ struct node_probe kafka_probe_controller(struct kafka *k, const struct own_node 
                 return (struct node_probe){0};
         kpool_set_identity(k->probe_pool, id);
         p = ask_about_quorum(k, &at);
-        kpool_set_identity(k->probe_pool, NULL);
-        if (p.contact == CONTACT_EXPIRED)
+        if (p.contact == CONTACT_EXPIRED) {
                 p.is_renewed = own_node_is_renewed(own, &listener);
+                p.has_unrelated_absentee =
+                        kafka_has_unrelated_absentee(k, voters, list_voters(k, own, voters), &at);
+        }
+        kpool_set_identity(k->probe_pool, NULL);
         /* The file may name a new port, while the process still serves on the old one. */
         if (p.contact == CONTACT_REFUSED && !listener_is_open(own->pid))
                 p.host = HOST_FINDS_NO_LISTENER;

@@ -128,6 +128,21 @@ static void describe_slot(const struct kafka_round *round, struct reason *ret)
                                                     : round->slot_trouble.text);
 }
 
+static void describe_no_controller(const struct kafka_view *v, struct reason *ret)
+{
+        const struct kafka_node *named = view_node(v, v->controller);
+
+        if (!v->kraft && !v->migrating && named && node_responds(named))
+                reason_format(ret,
+                              "%s: broker %" PRId32
+                              " has that role but does not act; restore ZooKeeper's quorum, or if there is "
+                              "one, force the restart of that broker",
+                              stop_cause_text(CAUSE_NO_CONTROLLER), named->id);
+        else
+                reason_format(ret, "%s",
+                              v->kraft ? NO_KRAFT_CONTROLLER : stop_cause_text(CAUSE_NO_CONTROLLER));
+}
+
 void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
 {
         const struct step *s = &k->round->step;
@@ -155,7 +170,7 @@ void kafka_describe(struct kafka *k, enum stop_cause cause, struct reason *ret)
                               k->round->failures[STEP_ASSESS].why.text);
                 break;
         case CAUSE_NO_CONTROLLER:
-                reason_format(ret, "%s", s->view->kraft ? NO_KRAFT_CONTROLLER : stop_cause_text(cause));
+                describe_no_controller(s->view, ret);
                 break;
         case CAUSE_REPLICAS:
                 if (s->records_owed > 0)

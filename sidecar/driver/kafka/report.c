@@ -204,6 +204,9 @@ static int report_unregistered(struct kafka *k, int32_t broker)
                 kafka_probe_outsider(k);
                 return r;
         }
+        r = node_is_broker(n) ? 0 : kafka_check_controller_expiry(k);
+        if (r < 0)
+                return r;
         return respond_own(k, broker, node_is_broker(n) ? "starting" : "running", &tally, !node_is_broker(n));
 }
 

@@ -175,7 +175,7 @@ static int load_controller(struct kafka *k)
 {
         const struct list_partition_reassignments_request none = {.timeout_ms = (int32_t)k->timeout_ms};
         struct kafka_view *v = &k->round->view;
-        const struct kafka_node *to = view_node(v, v->controller);
+        const struct kafka_node *to = kafka_confirm_controller(k, view_node(v, v->controller));
         struct list_partition_reassignments_response res;
         int r;
 
