@@ -248,7 +248,7 @@ class ReplacedController(WitnessCase):
         proxy.set(SILENT)
         proxy.cut()
         c.wait_for("it has left the ISRs", lambda: old.id not in metadata(peer)["orders", 0]["isr"], 180, 1)
-        self.assertIn(result_of(self.begin_stop(old.id))["verdict"], ("unknown-broker", "no-controller"))
+        self.assertEqual(result_of(self.begin_stop(old.id))["wait_exit"], "outside_cluster")
 
 
 class ControllersWithLogin(StockKafka):
