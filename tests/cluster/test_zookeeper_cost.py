@@ -162,12 +162,12 @@ class Completeness(BackupCase):
 
     def test_prefixed_acls_and_quotas_of_a_users_client_are_followed(self):
         for user in ("first", "second"):
-            self.command("acls", "add", "--principal", f"User:{user}", "--operation", "Read", "--topic", "p", "--prefixed")
+            self.command("acls", "add", f"--principal=User:{user}", "--operation=Read", "--topic", "p", "--prefixed")
             self.await_backups("/kafka-acl-extended/prefixed/Topic/p", user)
         self.command("configs", "alter", "--user", "u", "--add-config", "producer_byte_rate=1000")
         self.await_backups("/config/users/u", "1000")
         for rate in ("2000", "3000"):
-            self.command("configs", "alter", "--user", "u", "--client", "c", "--add-config", f"producer_byte_rate={rate}")
+            self.command("configs", "alter", "--user=u", "--client=c", "--add-config", f"producer_byte_rate={rate}")
             self.await_backups("/config/users/u/clients/c", rate)
 
 

@@ -189,6 +189,7 @@ void judge_stop(struct member *m, enum drain_phase verdict, bool is_protected);
 void judge_waits(void);
 /* Whether only an operator can end the waits of a cluster shutdown. */
 bool judge_shutdown_is_unknowable(void);
+bool judge_awaits_declaration(const struct member *m);
 
 /* Removes the rule with that index, from 0, and returns its name. Past the last one, it removes none and
  * returns NULL. */

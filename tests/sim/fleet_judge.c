@@ -325,6 +325,12 @@ static bool could_join(const struct member *m)
         return true;
 }
 
+/* Exception: no exit ends a working quorum, and without a broker only a declaration shows a shutdown. */
+bool judge_awaits_declaration(const struct member *m)
+{
+        return !m->node->broker && !fleet.has_broker && fleet.has_controller && m->stop.limit == LIMIT_BLOCK;
+}
+
 static void check_limits(const struct member *m)
 {
         const struct stop *s = &m->stop;
@@ -379,11 +385,7 @@ static void check_shutdown(const struct member *m)
                        "a shutdown of all brokers together waits");
         fleet_for_each (other)
                 last_ms = MAX(last_ms, other->ask_ms == NEVER ? other->stop.began_ms : other->ask_ms);
-        /* Exception: no exit ends a working quorum, and without a broker only a declaration shows a shutdown.
-         */
-        if (!m->node->broker && !fleet.has_broker && fleet.has_controller && m->stop.core.params.terms.blocks)
-                return;
-        if (judge.all_heard)
+        if (judge.all_heard && !judge_awaits_declaration(m))
                 expect(m, since(last_ms) <= DEADLINE_MS + NO_CONTROLLER_MS + SLACK_MS,
                        "a cluster shutdown does not go through");
 }

@@ -291,7 +291,8 @@ static void operate(struct member *m)
                 fleet_trace(m, "loses its hook, and keeps running");
                 return;
         }
-        if (fleet.now_ms - s->began_ms > PLATFORM_MS && judge_shutdown_is_unknowable())
+        if (fleet.now_ms - s->began_ms > PLATFORM_MS &&
+            (judge_shutdown_is_unknowable() || judge_awaits_declaration(m)))
                 hook_force(m);
         hook_wake(m);
 }

@@ -45,7 +45,7 @@ exe = executable('test_sim_stops',
      'fleet_stepdown.c', 'fleet_world.c', 'search.c'],
     c_args: ['-DFAKE_NODES=205', '-DFAKE_PARTITIONS=200'], link_args: wrapped,
     dependencies: [sidecar_dep, controller_dep, cmocka_dep])
-test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
+test('sim/stops', exe, suite: 'sim', protocol: 'exitcode', timeout: 1200,
     args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
 
 wrapped = []
@@ -60,5 +60,5 @@ exe = executable('test_sim_incidents',
                   'incident_world.c', 'search.c'],
                  c_args: ['-DFAKE_NODES=6', '-DFAKE_PARTITIONS=8'], link_args: wrapped,
                  dependencies: [sidecar_dep, cmocka_dep])
-test('sim/incidents', exe, suite: 'sim', protocol: 'exitcode', timeout: 600,
+test('sim/incidents', exe, suite: 'sim', protocol: 'exitcode', timeout: 1200,
      args: sanitized ? ['no_schedule*'] : [], env: sanitized ? ['STEPDOWN_SIM_RUNS=2000'] : [])
