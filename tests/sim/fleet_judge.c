@@ -384,7 +384,9 @@ static void check_shutdown(const struct member *m)
                 expect(m, spread_of_stops(fleet.n_nodes) >= TOGETHER_MS,
                        "a shutdown of all brokers together waits");
         fleet_for_each (other)
-                last_ms = MAX(last_ms, other->ask_ms == NEVER ? other->stop.began_ms : other->ask_ms);
+                last_ms =
+                        MAX(last_ms, other->ask_ms == NEVER ? MAX(other->stop.began_ms, other->stop.forced_ms)
+                                                            : other->ask_ms);
         if (judge.all_heard && !judge_awaits_declaration(m))
                 expect(m, since(last_ms) <= DEADLINE_MS + NO_CONTROLLER_MS + SLACK_MS,
                        "a cluster shutdown does not go through");
