@@ -339,7 +339,12 @@ static void forget_topic(const char *topic, void *cache)
         record_cache_forget(cache, path);
 }
 
-/* The end of a reassignment that only adds replicas changes no assignment. Returns whether there is one. */
+static bool shows_reassignment(const char *text)
+{
+        return text && (strstr(text, "\"adding_replicas\":{\"") || strstr(text, "\"removing_replicas\":{\""));
+}
+
+/* A reassignment can end without a change of the replicas. Returns whether there is one. */
 static bool forget_reassignments(struct keeper *k)
 {
         bool found = false;
@@ -348,8 +353,7 @@ static bool forget_reassignments(struct keeper *k)
 
         json_object_foreach(k->last.znodes, path, data)
         {
-                if (backup_kind_of(path) != BACKUP_TOPIC ||
-                    !strstr(json_string_value(data) ?: "", "\"adding_replicas\":{\""))
+                if (backup_kind_of(path) != BACKUP_TOPIC || !shows_reassignment(json_string_value(data)))
                         continue;
                 record_cache_forget(&k->cache, path);
                 found = true;

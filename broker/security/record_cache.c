@@ -14,23 +14,35 @@ void record_cache_clear(struct record_cache *c)
 }
 
 /* There can be as many of these folders as users, so their lists of children are cached too. */
-static bool is_of_one_user(const char *folder, size_t len)
+static bool is_of_one_user(const char *folder)
 {
-        return len > strlen(ZNODE_USERS) && strncmp(folder, ZNODE_USERS "/", strlen(ZNODE_USERS "/")) == 0;
+        return strncmp(folder, ZNODE_USERS "/", strlen(ZNODE_USERS "/")) == 0;
+}
+
+static void forget_folders_of_user(struct record_cache *c, const char *path)
+{
+        size_t len = strlen(ZNODE_USERS "/") + strcspn(path + strlen(ZNODE_USERS "/"), "/");
+        const char *folder;
+        json_t *values;
+        void *next;
+
+        json_object_foreach_safe(c->folders, next, folder, values)
+        {
+                if (strncmp(folder, path, len) != 0 || (folder[len] != '/' && folder[len] != '\0'))
+                        continue;
+                c->n_values -= json_object_size(values);
+                (void)json_object_del(c->folders, folder);
+        }
 }
 
 void record_cache_forget(struct record_cache *c, const char *path)
 {
+        if (is_of_one_user(path))
+                forget_folders_of_user(c, path);
         for (const char *slash = strchr(path, '/'); slash; slash = strchr(slash + 1, '/')) {
-                size_t len = (size_t)(slash - path);
-                json_t *values = json_object_getn(c->folders, path, len);
+                json_t *values = json_object_getn(c->folders, path, (size_t)(slash - path));
 
-                if (is_of_one_user(path, len)) {
-                        c->n_values -= json_object_size(values);
-                        (void)json_object_deln(c->folders, path, len);
-                } else {
-                        c->n_values -= json_object_deln(values, slash + 1, strcspn(slash + 1, "/")) == 0;
-                }
+                c->n_values -= json_object_deln(values, slash + 1, strcspn(slash + 1, "/")) == 0;
         }
 }
 
@@ -104,8 +116,7 @@ int record_cache_follow(struct record_cache *c, struct zk_admin *z)
 int record_cache_list(struct record_cache *c, struct zk_admin *z, const char *folder, struct arena *a,
                       char ***ret, size_t *ret_n)
 {
-        json_t *known =
-                c && is_of_one_user(folder, strlen(folder)) ? json_object_get(c->folders, folder) : NULL;
+        json_t *known = c && is_of_one_user(folder) ? json_object_get(c->folders, folder) : NULL;
         char **names = arena_alloc(a, json_object_size(known) + 1, sizeof(*names));
         const char *name;
         size_t n = 0;
@@ -188,7 +199,7 @@ int record_cache_read(struct record_cache *c, struct zk_admin *z, const char *fo
                         return -ENOMEM;
         }
         /* The list of such a folder would lack the child that could not be read. */
-        if (!c || (r < 0 && is_of_one_user(folder, strlen(folder))))
+        if (!c || (r < 0 && is_of_one_user(folder)))
                 return r;
         return remember(c, folder, names, n, ret) ?: r;
 }
