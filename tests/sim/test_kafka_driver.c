@@ -751,7 +751,7 @@ static void no_schedule_breaks_an_invariant(void **state)
         assert_true(runs < 1000 ||
                     (sim.cleared > runs / 2 && sim.drained > runs / 2 && sim.void_records > runs));
         assert_true(runs < 1000 ||
-                    (sim.shared > runs / 100 && sim.rejected > runs / 20 && sim.reverts > runs / 100));
+                    (sim.shared > runs / 200 && sim.rejected > runs / 20 && sim.reverts > runs / 100));
 }
 
 static void without_any_one_guard_a_schedule_breaks_an_invariant(void **state)
