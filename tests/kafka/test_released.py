@@ -1,10 +1,12 @@
 """Sidecars of earlier releases beside those of this one, on one Apache Kafka cluster."""
 
 import json
+import subprocess
 import sys
 import unittest
 
 import cluster as c
+from fake_nodes import TOKEN, FakeNodes
 from stock_kafka import Node, StockKafkaCase, metadata, result_of
 
 sys.path.append(str(c.ROOT / "tests/upgrade"))
@@ -91,3 +93,33 @@ class FourthRelease(ThirdRelease):
 
 class FifthRelease(ThirdRelease):
     commit = release.FIFTH
+
+    def start_gate(self, build, name):
+        """Returns a function that evicts a pod. The API server is a fake."""
+        directory, address = self.cluster.dir / name, f"127.0.0.1:{c.free_port()}"
+        directory.mkdir()
+        api = FakeNodes(directory, len(self.cluster.brokers))
+        self.addCleanup(api.close)
+        settings = api.settings | {
+            "broker.kind": "kafka", "bootstrap.servers": self.cluster.bootstrap, "broker.unit": "",
+            "control.socket": directory / "socket", "state.dir": directory, "gate.listener": address,
+            "gate.selector": "app=k", "gate.namespace": "prod", "gate.id.names": "k=0",
+            "gate.token.file": directory / "token"}
+        config = directory / "gate.yaml"
+        config.write_text("".join(f"{key}: {json.dumps(str(value))}\n" for key, value in settings.items()))
+        with open(directory / "log", "wb") as log:
+            gate = subprocess.Popen([build / "sidecar/stepdown-sidecar", "--config", config], stderr=log)
+        self.addCleanup(gate.wait)
+        self.addCleanup(gate.kill)
+        c.wait_for("the gate is ready", lambda: "sidecar-ready" in (directory / "log").read_text())
+        return lambda pod: api.evict(f"https://{address}/v1/admissions/{TOKEN}", pod)
+
+    def test_with_their_gates_only_one_pod_goes(self):
+        old, new = self.start_gate(self.released, "old-gate"), self.start_gate(self.cluster.build, "new-gate")
+        self.succeed(self.old.stepdown("drain", "--undo"))
+        for first, second in ((old, new), (new, old)):
+            c.wait_for("pod 1 may go", lambda first=first: first(1)["allowed"], 120, 0.5)
+            response = second(2)
+            self.assertFalse(response["allowed"], response)
+            self.assertIn("node 1 holds the drain slot", response["status"]["message"])
+            self.succeed(self.cluster.client("drain", "--undo", "--broker", 1, "--bootstrap-server", self.new.address))
