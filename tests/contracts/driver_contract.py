@@ -5,7 +5,7 @@ Each test_when_* and test_without_* arranges one state of the cluster, and has a
     entry point, a method in entry_points.py | drivers | exit code and decisive values
 
 The drivers are Stepdown (S), Apache Kafka (K) and a fake of Redpanda (R). `gate` is the stand-alone gate. Every JSON
-document is also compared with released_members.txt. docs/internals/testing.md shows how to run one state.
+document is also compared with released_members.txt. tests/README.md shows how to run one state.
 """
 
 import cluster as c

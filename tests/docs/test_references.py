@@ -80,6 +80,9 @@ class References(unittest.TestCase):
         decisions = [text for name, text in pages().items() if re.search("/002[89]-", name)]
         self.assertLessEqual(len(" ".join([section, *decisions]).split()), 1000)
 
+    def test_the_manual_stays_short(self):
+        self.assertLessEqual(sum(len(text.split()) for name, text in pages().items() if name.startswith("docs/")), 65500)
+
     def test_the_pages_for_a_first_maintenance_stay_short(self):
         for name in "kafka.md", "kubernetes-gate.md":
             self.assertLessEqual(len(pages()[f"docs/operating/{name}"].split()), 1200, name)
@@ -88,7 +91,7 @@ class References(unittest.TestCase):
         self.assertLessEqual(len(pages()["docs/operating/waiting.md"].split()), 1000)
 
     def test_every_cited_rule_is_defined_once(self):
-        defined = re.findall(r"(?m)^- ([A-Z]\d+): \S", pages()["docs/internals/rules.md"])
+        defined = re.findall(r"(?m)^- ([A-Z]\d+): \S", pages()["tests/rules.md"])
         self.assertEqual(len(defined), len(set(defined)))
         cited = find(r"(?<![A-Za-z0-9])[RDLFIKP][1-9]\d?(?![A-Za-z0-9])", sources())
         for name, (letter, first, last) in find(r"\b([RDLFIKP])(\d+)(?:[-–]| to )\1(\d+)\b", sources()):

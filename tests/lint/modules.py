@@ -1,4 +1,4 @@
-"""The module table of the architecture page.
+"""The table of modules.md.
 
     modules.py BUILD_DIR    check that no object file uses a symbol of a module that is listed below its own
 
@@ -12,13 +12,12 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PAGE = ROOT / "docs/internals/architecture.md"
+PAGE = ROOT / "tests/lint/modules.md"
 
 
 def read_table():
-    section = PAGE.read_text().split("## Modules\n")[1].split("\n## ")[0]
     names, allowed = {}, {}
-    for name, paths, includes in re.findall(r"^\| ([\w-]+) \| (`.*`) \|.*\|(.*)\|$", section, re.M):
+    for name, paths, includes in re.findall(r"^\| ([\w-]+) \| (`.*`) \|.*\|(.*)\|$", PAGE.read_text(), re.M):
         edges = set(re.findall(r"[\w-]+", includes))
         if upward := edges - set(allowed):
             sys.exit(f"{PAGE}: {name} includes {', '.join(sorted(upward))}, which must be listed above it")

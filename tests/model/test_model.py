@@ -1,5 +1,5 @@
 """The model of one partition (partition.pml), checked by spin: what must hold holds within the bound, and with any one
-guard taken away the checker finds a violation (R87, F4). And docs/internals/replication.md names guards, functions and tests that
+guard taken away the checker finds a violation (R87, F4). And README.md names guards, functions and tests that
 exist.
 
 The bound here keeps the run short; STEPDOWN_MODEL="RECORDS=2 EPOCHS=4 FAULTS=3" tries another one on the whole model.
@@ -16,7 +16,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent.parent
 MODEL = Path(__file__).resolve().parent / "partition.pml"
-DOCUMENT = ROOT / "docs" / "internals" / "replication.md"
+DOCUMENT = MODEL.with_name("README.md")
 
 BOUND = os.environ.get("STEPDOWN_MODEL", "RECORDS=1 EPOCHS=3 FAULTS=2").split()
 SHORT = ["RECORDS=1", "EPOCHS=3", "FAULTS=2"]
